@@ -76,5 +76,6 @@ func TestPageTellsConsequences(t *testing.T) {
 	eve.do(chat.Edit{In: chat.Where{Name: "ada"}, Seq: 1, Body: "nice day"})
 	ada.clicks("Administration", "Reports")
 	ada.sees(".reasons", "Edited after this report")
+	ada.sees(".reasons .said", "a threat")
 	ada.look("report-edited")
 }

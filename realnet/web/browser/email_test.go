@@ -100,11 +100,22 @@ func TestEmailAddressAndPasswordReset(t *testing.T) {
 	scanner.submit("password", "another password")
 	scanner.sees(".error", "To request another")
 
-	laptop.clicks("Settings", "Change password", "Hold scheduled")
+	laptop.clicks("Settings", "Change password")
+	laptop.sees("label", "Sign out my other devices")
 	laptop.submit("password", "a new password", "newPassword", "the last password")
-	laptop.sees("#toast", "was removed from your account")
-	laptop.openEmail()
-	laptop.sees(".addresses", "No email address")
+	laptop.sees("#toast", "Password changed")
+
+	// Only the device that followed the emailed link keeps the address without asking.
+	c.give(chat.Set{Name: "login-policy", Value: "multi"})
+	phone := open(t, c.url).signIn("ada", "the last password")
+	phone.clicks("Settings", "Change password")
+	phone.sees(".consequences", "because it can reset the password")
+	phone.look("password-address")
+	phone.submit("password", "the last password", "newPassword", "the very last password")
+	phone.sees("p", "was removed from your account")
+	phone.click("Done")
+	phone.openEmail()
+	phone.sees(".addresses", "No email address")
 }
 
 // An email links to the missed message and to the unsubscribe page. The switch resumes emails, also after a bounce.

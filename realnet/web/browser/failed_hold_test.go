@@ -11,9 +11,11 @@ import (
 	"parley/internal/tier"
 )
 
-// failHolds makes the server reject this tab's holds, by changing the account in each to one that doesn't exist.
+// failHolds makes the server reject this tab's holds, by changing the account in each to one that doesn't exist. The
+// tab is told of level 12, at which it must send the holds itself.
 func (p *tab) failHolds() {
 	p.t.Helper()
+	p.believesLevel(12)
 	p.is(`((send) => WebSocket.prototype.send = function (frame) {
 		send.call(this, frame.replace('"holdScheduled":{"name":"', (start) => start + 'not-'));
 	})(WebSocket.prototype.send), true`)
@@ -30,9 +32,8 @@ func TestFailedHoldKeepsNewToken(t *testing.T) {
 	ada.failHolds()
 	ada.clickAmong("button.row", "deploy bot")
 	ada.click("New token")
-	ada.clickAmong("dialog label", "Hold scheduled messages")
 	ada.click("Create token")
-	ada.sees("dialog .error", "scheduled messages may still be sent")
+	ada.sees(".consequences", "scheduled messages may still be sent")
 	ada.look("hold-failed")
 
 	hooks := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/"
@@ -41,7 +42,7 @@ func TestFailedHoldKeepsNewToken(t *testing.T) {
 	postTo(t, hooks+old, payload, http.StatusNotFound)
 }
 
-// A suspension revokes the tokens of all the user's bots, even if the hold for the first bot fails.
+// Below level 13, a suspension revokes the tokens of all the user's bots, even if the hold for the first bot fails.
 func TestFailedHoldRevokesAllTokens(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -51,8 +52,8 @@ func TestFailedHoldRevokesAllTokens(t *testing.T) {
 	lea.do(chat.CreateBot{Name: "deploy", Hash: chat.InviteHash{1}})
 	lea.do(chat.CreateBot{Name: "digest", Hash: chat.InviteHash{2}})
 	ada.failHolds()
-	ada.clicks("Administration", "Lea Brandt", "Suspend", "Revoke these bots’ tokens")
-	ada.clickAmong("dialog label", "Hold scheduled messages")
+	ada.clicks("Administration", "Lea Brandt", "Suspend")
+	ada.sees("label", "Revoke these bots’ tokens")
 	ada.click("Suspend")
 	ada.sees("dialog .error", "scheduled messages may still be sent")
 	ada.is(`(await (await importFile('net/connection.js')).askNow({ listBelongings: { name: 'lea' } }))

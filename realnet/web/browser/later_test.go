@@ -431,7 +431,7 @@ func backUpBeforeDue(c *cluster, p *tab) (restore func()) {
 	}
 }
 
-// A password change can hold what is scheduled, and its writer then resumes it.
+// A password change holds what is scheduled, and its writer then resumes it.
 func TestHoldScheduledWithNewPassword(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -441,11 +441,11 @@ func TestHoldScheduledWithNewPassword(t *testing.T) {
 	ada.submit("when", "tomorrow 9:00")
 	ada.sees(".scheduled", "1 message scheduled")
 	ada.clicks("Settings", "Change password")
-	ada.clickAmong("dialog label", "Hold scheduled messages")
+	ada.sees(".consequences", "1 scheduled item will be held")
 	ada.look("hold-password")
 	ada.submit("password", password, "newPassword", "new")
-	ada.sees("#toast", "1 scheduled item held for review")
-	ada.clickAmong("#later", "Later")
+	ada.sees("p", "1 scheduled item is held for review")
+	ada.click("Open Later")
 	ada.sees(".trouble", "Held for review")
 	ada.look("hold-later")
 	ada.pressAtItem("bank account", "Resume")

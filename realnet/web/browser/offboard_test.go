@@ -30,9 +30,11 @@ func TestOffboarding(t *testing.T) {
 	ada.clicks("Administration", "Lea Brandt", "Suspend")
 	ada.sees(".consequences", "until lea is reactivated or someone takes them over: alerts in #ops")
 	ada.clicks("Revoke these bots’ tokens", "Suspend")
+	ada.sees("p", "These bots have stopped")
+	ada.click("Done")
 	ada.sees(".row", "No token")
 	ada.click("Webhooks")
-	ada.sees(".stopped", "lea is suspended")
+	ada.sees(".stopped", "its owner is suspended")
 	postTo(t, url, `{"text":"one"}`, http.StatusForbidden)
 
 	ada.clicks("Accounts", "Lea Brandt", "Offboard")
@@ -41,16 +43,18 @@ func TestOffboarding(t *testing.T) {
 	ada.sees(".error", "cannot take over")
 	ada.submit("to", "ada")
 	ada.sees(".belongings", "owned by ada")
-	postTo(t, url, `{"text":"two"}`, http.StatusOK)
+	postTo(t, url, `{"text":"two"}`, http.StatusForbidden)
 
-	ada.clicks("Done", "Webhooks", "New URL: alerts", "Replace URL")
+	ada.clicks("New URL: alerts", "Replace URL")
 	postTo(t, ada.shownSecret(), `{"text":"three"}`, http.StatusOK)
 	postTo(t, url, `{"text":"four"}`, http.StatusNotFound)
+	ada.sees("#dialog-title", "lea was offboarded")
+	ada.click("Done")
 	ada.until("location.hash = '#/to/lea'")
 	ada.sees(".composer", "is suspended and cannot read")
 }
 
-// The webhook of a deleted account goes on until the page offboards that account.
+// The webhook of a deleted account is paused until the page offboards that account.
 func TestOffboardingDeletedAccount(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -69,14 +73,14 @@ func TestOffboardingDeletedAccount(t *testing.T) {
 	ada.submit("name", "lea")
 	ada.sees(".error", "lea exists")
 	lea.do(chat.DeleteAccount{}, password)
-	postTo(t, url, `{"text":"one"}`, http.StatusOK)
+	postTo(t, url, `{"text":"one"}`, http.StatusForbidden)
 	ada.submit("name", "lea (deleted)")
-	ada.clicks("Revoke them instead", "Offboard")
+	ada.clicks("Revoke them", "Offboard")
 	ada.sees("#dialog-title", "lea was offboarded")
 	postTo(t, url, `{"text":"two"}`, http.StatusNotFound)
 }
 
-// Offboarding offers to end the team's invite, and says where the next owner is a member.
+// Offboarding revokes the team's invite and offers a replacement, and says where the next owner is a member.
 func TestOffboardingDialogClosesWaysBack(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -87,11 +91,15 @@ func TestOffboardingDialogClosesWaysBack(t *testing.T) {
 
 	ada.clicks("Administration", "Lea Brandt", "Offboard")
 	ada.sees("p", "ada is not a member of #ops")
-	ada.clicks("Revoke the invite from an operator, with 49 uses left", "Offboard")
+	ada.sees("p", "This revokes the invite from an operator, with 49 uses left")
+	ada.click("Offboard")
 	ada.sees("#dialog-title", "lea was offboarded")
-	ada.clicks("Done", "Lea Brandt", "Offboard")
-	ada.sees("p", "will stay suspended")
-	ada.until("!document.getElementById('dialog').textContent.includes('49 uses')")
+	ada.click("Create a replacement")
+	ada.sees("label", "New invite for 49 members")
+	ada.look("offboard-replacement")
+	open(t, value[string](ada, "all('[name=link]')[0].value")).signUp("max")
+	ada.clicks("Done", "Invites")
+	ada.until("texts('.entries b').join() === 'For 48 members'")
 }
 
 // The conversation with a deleted account can be searched by that account's name.

@@ -235,7 +235,7 @@ func TestSuspensionAdviceBelowLevel8(t *testing.T) {
 	lea.do(chat.CreateHook{Room: chat.Where{Name: "#ops"}, Name: "alerts", Hash: chat.InviteHash{1}})
 	ada.clicks("Administration", "Lea Brandt")
 	ada.sees("dialog button", "Offboard")
-	ada.is("Object.defineProperty((await import('/lib/state.js')).state.hello, 'levelInForce', {get: () => 7, set() {}})")
+	ada.believesLevel(7)
 	ada.click("Suspend")
 	ada.sees(".consequences", "until lea is reactivated: alerts")
 	ada.look("parts-suspend")

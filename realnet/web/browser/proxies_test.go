@@ -51,7 +51,7 @@ func (s *site) startProxy(name string) {
 		s.t.Fatalf("-proxies has %q, want nginx, caddy, haproxy or traefik", name)
 	}
 	local := strings.NewReplacer("chat.example.com", proxyName, "/etc/ssl/parley", s.data, "/etc/traefik", s.data,
-		"user haproxy", "user root", "group haproxy", "group root")
+		"/var/log/nginx", s.data, "user haproxy", "user root", "group haproxy", "group root")
 	files, err := filepath.Glob("../../../docs/proxies/*")
 	check(s.t, err)
 	for _, file := range files {

@@ -1,10 +1,10 @@
 // Opens the dialogs for the user's own account, which are loaded on demand from parts/directory/account.js.
 
 import { toast } from '../lib/dom.js';
-import { firstScreen, state } from '../lib/state.js';
+import { firstScreen, on, state } from '../lib/state.js';
 import { signingIn } from './on_demand.js';
 import { directory, importedNamesake, labelOf, onPeople, showFromDirectory } from './people.js';
-import { INVITED, RECOVERED } from './signin.js';
+import { ENROLLED, INVITED, RECOVERED, WAS_RESET } from './signin.js';
 
 export const showAccount = () => showFromDirectory(labelOf(state.me.name), (loaded) => loaded.showAccount());
 
@@ -22,6 +22,7 @@ export function remind() {
     (state.hello.policy.providerPage && !linked) ||
     localStorage.getItem(RECOVERED) ||
     localStorage.getItem(INVITED) ||
+    localStorage.getItem(ENROLLED) ||
     importedNamesake(),
   );
   if (reminded)
@@ -41,3 +42,14 @@ export function tellRole({ admin, guest }) {
 }
 
 onPeople(remind);
+
+let hasReviewed = false;
+
+// After a reset link, ask whether someone else had access. If the dialog fails to load, the next connection retries.
+on('listed', async () => {
+  if (hasReviewed || !state.online || !localStorage.getItem(WAS_RESET)) return;
+  const loaded = await firstScreen.then(directory).catch(() => null);
+  if (!loaded || hasReviewed) return;
+  hasReviewed = true;
+  await loaded.reviewAfterReset();
+});

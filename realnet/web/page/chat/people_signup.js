@@ -7,6 +7,7 @@ import { fold } from '../lib/fold.js';
 import { on, state } from '../lib/state.js';
 import { NAME_RULE } from '../net/refusals.js';
 import { run } from '../net/sender.js';
+import { BROADCASTS } from './markup.js';
 import { askAbout, oneLine } from './people.js';
 
 // The localStorage key that holds the requested display name from sign-up until a server has responded.
@@ -79,9 +80,13 @@ export function signupNames() {
   async function create(signUp) {
     const wanted = second.hidden ? name.value.trim() : account.value.trim();
     localStorage.removeItem(WISH);
+    if (BROADCASTS.includes(wanted.toLowerCase()))
+      throw Object.assign(new Error(`@${wanted} mentions a whole room, so it cannot be an account name.`), {
+        field: second.hidden ? 'name' : 'account',
+      });
     if (second.hidden)
       return signUp(wanted).catch((error) => {
-        if (error.code === 'E_NAME_TAKEN') error.message += ' If the account is yours, choose Sign in.';
+        if (error.code === 'E_NAME_TAKEN' && !error.label) error.message += ' If the account is yours, choose Sign in.';
         throw error;
       });
     localStorage.setItem(WISH, JSON.stringify([wanted, oneLine(name.value)]));

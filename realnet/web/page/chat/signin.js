@@ -32,6 +32,12 @@ export const RECOVERED = 'recovered';
 // INVITED is the localStorage key that is set after joining with a link that may have been emailed, until the user has
 // answered whether its address is theirs.
 export const INVITED = 'invited';
+// ENROLLED is the localStorage key that is set after the account's first second factor was added, until its other
+// devices have been signed out.
+export const ENROLLED = 'enrolled';
+// WAS_RESET is the localStorage key that is set after a sign-in with a reset link, until the user has reviewed the
+// account.
+export const WAS_RESET = 'was reset';
 const NEEDS_MORE = ['E_CODE_NEEDED', 'E_FACTOR_NEEDED', 'E_COMPANY_SIGN_IN', 'E_LINK_NEEDED'];
 
 // deviceLabel returns the name under which this device is listed, such as "Firefox on Linux".
@@ -176,6 +182,9 @@ export async function openDevice(call, flow) {
     localStorage.setItem('name', (call.login ?? call.signup ?? call.useReset)?.name ?? reply.result?.label ?? '');
     localStorage.setItem(PROVED, call.way ? `${Date.now()}` : '');
     localStorage.setItem(RECOVERED, call.way === 'WAY_RECOVERY_CODE' ? '1' : '');
+    localStorage.removeItem(ENROLLED);
+    const isReset = call.useReset || (call.signIn?.code && call.way !== 'WAY_RESCUE');
+    localStorage.setItem(WAS_RESET, isReset ? '1' : '');
     const usedLink = call.signup?.invite || call.useReset || call.signIn?.code;
     if (usedLink && state.hello.policy.mail) localStorage.setItem(INVITED, '1');
     return flow.done(reply, call);
@@ -203,7 +212,11 @@ export async function openDevice(call, flow) {
   if (code === 'E_NAME_NEEDED' && flow.askForName) return flow.askForName(reply.result?.label ?? '');
   if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(reply, call, flow);
   if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
-  const error = new Refusal(code, reply);
+  // Below feature level 13, this is how servers reject a reserved name.
+  const error =
+    code === 'E_OLDER_SERVER' && call.signup
+      ? new Refusal('E_NAME_TAKEN', { result: { label: 'deleted-name' } })
+      : new Refusal(code, reply);
   if (flow.inDoubt && call.signup)
     throw new Error(`${error.message} Your account may have been created, so try signing in later.`);
   return flow.refused?.(error, call) ?? Promise.reject(error);
@@ -268,18 +281,32 @@ export function signIn(why = '', unsent = []) {
           { oninput: openPersonalInvite },
           cutOff
             ? 'This link is incomplete. Paste the whole link here.'
-            : 'Paste the invite that an administrator sent you.',
+            : 'You need an invite to join. Paste the link that an administrator sent you, or ask for one.',
         ),
     ];
     showCard(
       'Create your account',
       invite ? `You are invited to ${team}.` : `Join ${team}.`,
       form(all, 'Create account', ({ code = invite, password }) =>
-        names.create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {})),
+        names
+          .create((name) => submit('signup', { name, password }, code ? { invite: wholeCode(code) } : {}))
+          .catch(askForInvite),
       ),
       el('p.hint', 'Already have an account? ', button('Sign in', showLogin, '.link')),
       backToChoice(),
     );
+  }
+
+  /**
+   * askForInvite adds the missing field if the server needs an invite although its policy didn't say so.
+   * @param {Refusal} error
+   */
+  function askForInvite(error) {
+    if (error.code === 'E_INVITE_NEEDED' && !policy.inviteOnly) {
+      policy.inviteOnly = true;
+      showSignup();
+    }
+    throw error;
   }
 
   /** @param {Values} values */

@@ -96,6 +96,14 @@ const CAPABILITIES = {
   sections: inForce(11), // custom sidebar sections
 
   mailFailures: inForce(12), // administrators can list failed emails
+
+  reportsHiddenFromSubject: known(13),
+  // An account's belongings include its scheduled items, email address, rooms and the shared invites.
+  revocationPreview: known(13),
+  // Revoking access pauses webhooks and bots, holds scheduled messages and revokes shared invites.
+  pauses: inForce(13),
+  reportedText: inForce(13), // a report keeps the text that was reported
+  reservedNames: inForce(13), // a deleted account's name is reserved unless anyone can sign up
 };
 
 /** @type {(capability: Capability) => boolean} */

@@ -90,7 +90,7 @@ const OLDER = /** @type {Received.Reply} */ ({
 });
 // LEVEL is the newest feature level whose events the web app understands. A tab that stays open during an upgrade
 // receives newer kinds of event as plain messages.
-export const LEVEL = 12;
+export const LEVEL = 13;
 // The web app handles these kinds of event. It skips and acknowledges all others, including those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = [

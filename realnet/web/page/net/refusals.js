@@ -63,6 +63,15 @@ const FIXED = {
   'status': 'A status must be a single line of up to # characters.',
 };
 
+/**
+ * FORBIDDEN contains the error message for each label of E_NOT_ALLOWED.
+ * @type {Record<string, string | undefined>}
+ */
+const FORBIDDEN = {
+  'owners-only': 'Only owners can post in this room. You can reply in threads.',
+  'reported': 'You cannot delete this room right now. Ask another administrator or an operator.',
+};
+
 /** @param {string} name */
 const setting = (name) => `An operator can change this limit with the ${name} setting.`;
 
@@ -100,7 +109,10 @@ const TEXTS = {
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_IS_REPLY: 'That message is part of a thread. Reply in the thread instead.',
   E_MAIL_OFF: 'Email is turned off for this team.',
-  E_NAME_TAKEN: 'That name is taken.',
+  E_NAME_TAKEN: (reply) =>
+    reply.result?.label === 'deleted-name'
+      ? 'That name belonged to a deleted account and is reserved. Choose another, or ask an administrator to release it under Accounts.'
+      : 'That name is taken.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
   E_NO_SUCH_INVITE: 'This invite has expired or has no uses left. Ask for a new one.',
@@ -108,15 +120,13 @@ const TEXTS = {
   E_NO_SUCH_ROOM: 'Room not found. It may be archived or private.',
   E_NO_SUCH_USER: 'No one has that account name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
-  E_NOT_ALLOWED: (reply) =>
-    reply.result?.label === 'owners-only'
-      ? 'Only owners can post in this room. You can reply in threads.'
-      : 'You do not have permission to do that.',
+  E_NOT_ALLOWED: (reply) => FORBIDDEN[reply.result?.label ?? ''] ?? 'You do not have permission to do that.',
   E_NOT_LEADER: 'The servers are electing a leader.',
   E_NOT_MEMBER: 'Only members of the room can do that.',
   E_OFFLINE: 'You are offline. Try again when you reconnect.',
   E_OLDER_SERVER: (reply) =>
-    `This feature is not enabled yet. ${reply.why || 'An operator must run parleyd upgrade once all servers have the new version.'}`,
+    `This feature is not enabled yet. ${reply.why || 'It becomes available once all servers run the new version.'}`,
+  E_PAUSED: 'This bot is paused. An administrator can resume it or give it a new token under Accounts.',
   E_QUEUE_FULL: `This person has too many undelivered messages. Try again after they have been online. ${setting('max-queue')}`,
   E_RATE: (reply) =>
     `You have reached a rate limit${reply.why ? `: ${reply.why}` : ''}. ${reply.afterMs ? again(reply) : ''}`,
@@ -186,6 +196,7 @@ export class Refusal extends Error {
   constructor(code, reply) {
     super(explain(code, reply));
     this.code = code;
+    this.label = reply?.result?.label ?? '';
     this.field = FIELDS[code] ?? PROFILE_FIELDS[reply?.result?.label?.split('=')[0] ?? ''];
   }
 }

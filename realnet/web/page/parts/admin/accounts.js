@@ -2,20 +2,7 @@
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';
-import {
-  $,
-  button,
-  checkbox,
-  confirm,
-  dialog,
-  el,
-  form,
-  formDialog,
-  inputOf,
-  load,
-  thisDialog,
-  toast,
-} from '../../lib/dom.js';
+import { button, confirm, dialog, el, form, formDialog, field, load, thisDialog, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -30,6 +17,7 @@ import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
 import { offerPersonalInvite, renderAddress } from './email.js';
 import { offboard, offboardDeleted } from './offboard.js';
+import { confirmRestriction } from './restrictions.js';
 
 /** @typedef {Received.Account} Account */
 
@@ -57,7 +45,7 @@ const stateOf = (a) =>
       ? tag(a.removed ? 'Removed' : 'Not confirmed', true)
       : isUnclaimed(a)
         ? tag('Unclaimed')
-        : a.bot && !a.hasToken && tag('No token');
+        : a.bot && (a.paused ? tag('Paused', true) : !a.hasToken && tag('No token'));
 
 /** @param {Account & {shown: string}} a shown is the account's display name */
 const describe = (a) =>
@@ -90,6 +78,7 @@ export function accountsSection() {
       a.email ?? '',
       roleOf(a),
       a.suspended ? 'suspended' : '',
+      a.paused ? 'paused' : '',
       a.online ? 'online' : '',
       a.bot ? 'bot' : '',
       isUnclaimed(a) ? 'unclaimed' : '',
@@ -127,8 +116,24 @@ export function accountsSection() {
     'div.buttons',
     supports('offboarding') && button('Offboard a deleted account', offboardDeleted, '.destructive'),
     supports('erasure') && button('Erase a deleted account', eraseDeleted, '.destructive'),
+    supports('reservedNames') && button('Release a deleted name', releaseName),
   );
   return { content: [supports('bots') && button('Create a bot', createBot), content, forDeleted], update };
+}
+
+function releaseName() {
+  const text =
+    'A deleted account’s name is reserved, so that no one else receives messages that were meant for it. Once you release it, the next person who signs up can take it.';
+  const fields = [el('p', text), field('Account name', 'name', { maxLength: 64 })];
+  formDialog('Release a deleted name', fields, 'Release', async (values) => {
+    const name = values.name.trim().replace(/^@/, '');
+    await runNow({ releaseName: { name } }).catch((error) => {
+      if (error.code === 'E_NAME_TAKEN') error.message = 'An existing account has that name.';
+      if (error.code === 'E_NO_SUCH_USER') error.message = 'No deleted account had that name.';
+      throw error;
+    });
+    toast(`The name ${name} can be used again.`);
+  });
 }
 
 /** @param {string} name @param {number} uid */
@@ -199,6 +204,7 @@ async function manageAccount(name, uid) {
         'p.hint',
         a.tokenHolder ? `Its token was issued to ${a.tokenHolder}.` : 'There is no record of who received its token.',
       ),
+    a.paused && el('p.caution', `This bot is paused, because ${rows.pauseOf(a)}. Give it a new token, or resume it.`),
     renderRefusal(a),
     renderGivenUp(a),
     a.bot && actions && el('div.buttons', rows.renderTokenActions(a), rows.offerBotSettings(a)),
@@ -224,47 +230,6 @@ async function change(name, uid, command, passwords) {
 }
 
 /**
- * confirmRestriction asks to confirm a demotion or suspension. It lists the effects on what the account owns, and
- * offers to revoke the bot tokens that were issued to it.
- * @param {string} name
- * @param {'demote' | 'suspend'} kind
- * @param {string} label
- * @param {string} text
- * @param {() => unknown} action
- */
-async function confirmRestriction(name, kind, label, text, action) {
-  dialog(`${label}?`, el('p.hint', 'Loading…'));
-  const isShown = thisDialog();
-  const { dismissFromWarnings, holdField, holdScheduled, renderConsequences, tryBelongings, waysBack } =
-    await directory();
-  const b = await tryBelongings(name);
-  const back = b && kind === 'suspend' ? await waysBack(name) : undefined;
-  if (!isShown()) return;
-  const choice = checkbox('Revoke these bots’ tokens', 'revoke');
-  const hold = el('div', { hidden: true }, holdField());
-  choice.onchange = (event) => (hold.hidden = !inputOf(event).checked);
-  /** @type {Set<string>} kept for a retry, when the server no longer lists these bots */
-  const revoked = new Set();
-  confirm(`${label}?`, text, label, async () => {
-    await action();
-    await back?.close();
-    if (kind === 'demote') await dismissFromWarnings(name);
-    if (!choice.querySelector('input')?.checked) return;
-    for (const bot of (await askNow({ listBelongings: { name } })).belongings.bots) {
-      await runNow({ setBotToken: { name: bot } });
-      revoked.add(bot);
-    }
-    // Hold the bots' scheduled messages only after revoking all tokens, so that a failure here leaves no token valid.
-    if (!hold.querySelector('input')?.checked) return;
-    for (const bot of revoked) await holdScheduled(bot);
-  });
-  const consequences = renderConsequences(b, kind);
-  $('dialog')
-    .querySelector('.buttons')
-    ?.before(consequences || '', ...(b?.bots.length ? [choice, hold] : []), back?.node ?? '');
-}
-
-/**
  * @param {string} name
  * @param {number} uid
  * @param {Account | null} a null if the account's state is unknown, in which case all actions are offered
@@ -280,8 +245,17 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
    * @param {import('../../lib/dom.js').Classes} [style]
    */
   const offer = (label, text, action, style) => button(label, () => confirm(`${label}?`, text, label, action, style));
-  /** @param {string} label @param {string} text @param {() => unknown} action */
-  const demote = (label, text, action) => button(label, () => confirmRestriction(name, 'demote', label, text, action));
+  /** @param {'demote' | 'guest'} kind @param {string} label @param {string} text @param {string} role */
+  const demote = (kind, label, text, role) =>
+    button(label, () =>
+      confirmRestriction(name, {
+        kind,
+        label,
+        text,
+        done: `${name} is now a ${role}.`,
+        give: (rooms) => change(name, uid, { setRole: kind === 'guest' ? { name, guest: true, ...rooms } : { name } }),
+      }),
+    );
   const promote = () =>
     grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is now an administrator'));
   const roles = el(
@@ -295,9 +269,10 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
       ),
     (!a || a.admin) &&
       demote(
+        'demote',
         'Make member',
         `${name} will no longer be an administrator. Their invites and reset links will be revoked.`,
-        give({ setRole: { name } }, 'is now a member'),
+        'member',
       ),
     a?.guest &&
       offer(
@@ -310,22 +285,23 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
       !a.guest &&
       supports('guests') &&
       demote(
+        'guest',
         'Make guest',
-        `${name} will stay in their current rooms but will not see any others. Remove them from rooms they should not read, such as #general.`,
-        give({ setRole: { name, guest: true } }, 'is now a guest'),
+        `${name} will only see the rooms that you select, and the people in them. Their DMs will be kept.`,
+        'guest',
       ),
   );
   const suspend = () =>
-    confirmRestriction(
-      name,
-      'suspend',
-      'Suspend',
-      `${name} will be signed out and unable to sign in. Their messages will be kept.`,
-      give({ suspend: { name } }, 'was suspended'),
-    );
+    confirmRestriction(name, {
+      kind: 'suspend',
+      label: 'Suspend',
+      text: `${name} will be signed out and unable to sign in. Their messages will be kept.`,
+      done: `${name} was suspended.`,
+      give: () => change(name, uid, { suspend: { name } }),
+    });
   const reactivate = offer(
     'Reactivate',
-    `${name} will be able to sign in again.`,
+    `${name} will be able to sign in again.${supports('pauses') ? ' Webhooks and bots that the suspension paused will resume.' : ''}`,
     give({ resume: { name } }, 'can sign in again'),
     '.primary',
   );
@@ -390,14 +366,17 @@ async function createLink(name, uid, isInvite = false) {
 /** @param {string} name @param {number} uid */
 function offerReset(name, uid) {
   const setPassword = async () => {
-    const { holdField, holdScheduled } = await directory();
+    const { Revocation, showStopped } = await directory();
+    const revocation = new Revocation(name, 'password');
     const hint =
       'All their devices will be signed out, and their invites and reset links will be revoked.' +
       (state.hello.policy.mail ? ' Their email address will be removed.' : '');
-    const fields = [newPasswordField('newPassword', hint), holdField()];
-    formDialog(`New password for ${name}`, fields, 'Set password', async ({ hold, ...passwords }) => {
-      await change(name, uid, { resetPassword: { name } }, passwords);
-      toast(`${name} has a new password.${hold ? ` ${await holdScheduled(name)}` : ''}`);
+    const fields = [newPasswordField('newPassword', hint), revocation.element];
+    formDialog(`New password for ${name}`, fields, 'Set password', async ({ newPassword }) => {
+      const stopped = await revocation.run((keep) =>
+        change(name, uid, { resetPassword: { name, ...keep } }, { newPassword }),
+      );
+      showStopped(`${name} has a new password.`, stopped);
     });
   };
   const text =

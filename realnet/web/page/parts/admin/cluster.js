@@ -168,7 +168,7 @@ function describeHealth(view) {
   const waiting = older?.length
     ? `${older.join(', ')}: running an older version, or not yet reached`
     : level < LEVEL &&
-      `The cluster is at feature level ${level}. To enable newer features, run \`parleyd upgrade --data DIR\` on one of the servers.`;
+      `The cluster is at feature level ${level}. Newer features are enabled automatically, and \`parleyd status --data DIR\` says when. To enable them now, run \`parleyd upgrade --data DIR\` on one of the servers.`;
   const { state = '', summary = 'No response', findings = [] } = verdict ?? OLDER_VERDICTS[health ?? ''] ?? {};
   const risk = state === 'healthy' && riskOf(view);
   const causes = findings.filter((f) => !f.in_problems).map((f) => asSentence(f.text));

@@ -2,12 +2,14 @@
 // the administrator confirms by typing the name.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import { dialog, el, field, form, formDialog, offerCancel, thisDialog, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { directory, oneLine, titleOf } from '../../chat/people.js';
+import { renderReplacements } from './replacements.js';
 
 export const FINAL = 'This cannot be undone. Existing backups keep their copies until they are deleted.';
 
@@ -67,12 +69,18 @@ export async function eraseAccount(name, uid) {
   const reply = await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ACCOUNT', name, deleted: !uid } });
   const { preview } = reply;
   if (uid && preview.uid !== uid) throw new Refusal('E_RECREATED');
+  const earlier =
+    uid && (await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ACCOUNT', name, deleted: true } }).catch(() => null));
+  const { findStopped, nameAfterDeletion, renderConsequences, showStopped, tryBelongings } = await directory();
   const text =
-    `${preview.deleted ? 'This account has already been deleted.' : 'The account will be deleted and its name will become available.'} ` +
+    `${preview.deleted ? 'This account has already been deleted.' : `The account will be deleted. ${nameAfterDeletion('Its name')}`} ` +
     `All its messages and reactions in rooms and DMs will be erased. It has ${filesIn(preview)}${preview.files?.files ? ', which will also be erased' : ''}. ` +
-    'Its name will still appear in place of the messages.';
-  const { renderConsequences, tryBelongings } = await directory();
-  const belongings = await tryBelongings(name);
+    'Its name will still appear in place of the messages.' +
+    (earlier
+      ? ' An earlier account also had this name. To erase its messages too, choose “Erase a deleted account” afterwards.'
+      : '');
+  const found = await tryBelongings(name);
+  const belongings = found?.uid === preview.uid ? found : undefined;
   if (!isShown()) return;
   confirmByName(
     `Erase ${preview.name}${preview.deleted ? ' (deleted)' : ''}?`,
@@ -82,9 +90,15 @@ export async function eraseAccount(name, uid) {
     async (typed) => {
       if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
       await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
-      toast(`${preview.name} was erased.`);
+      const before = supports('pauses') && !preview.deleted ? belongings : undefined;
+      const stopped = await findStopped(name, before);
+      if (before?.bots.length)
+        stopped.notes.push(`These bots have stopped: ${before.bots.join(', ')}. Give each a new token under Accounts.`);
+      showStopped(`${preview.name} was erased.`, stopped, {
+        more: renderReplacements(before?.sharedInvites ?? [], name),
+      });
     },
-    belongings?.uid === preview.uid && renderConsequences(belongings, 'erase'),
+    renderConsequences(belongings, 'erase'),
   );
 }
 

@@ -2,6 +2,7 @@
 // only a room's managers create them.
 
 /** @import { Section } from './admin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
@@ -9,7 +10,7 @@ import { directory } from '../../chat/people.js';
 import { searchList } from './elements.js';
 
 /** @param {Received.Hook} hook */
-const isStopped = (hook) => hook.makerSuspended || hook.roomArchived;
+const isStopped = (hook) => Boolean(hook.paused) || hook.roomArchived || (hook.makerSuspended && !supports('pauses'));
 
 /** @returns {Section} */
 export function hooksSection() {
@@ -22,7 +23,11 @@ export function hooksSection() {
       render = (hook) => renderHook(hook, reply);
       return { items: reply.hooks.hooks };
     },
-    words: (hook) => [`${hook.name} ${hook.roomName} ${hook.maker}`, isStopped(hook) ? 'stopped' : ''],
+    words: (hook) => [
+      `${hook.name} ${hook.roomName} ${hook.maker}`,
+      isStopped(hook) ? 'stopped' : '',
+      hook.paused ? 'paused' : '',
+    ],
     summary: (all) =>
       count(all.length, 'webhook') + (all.some(isStopped) ? ` · ${all.filter(isStopped).length} stopped` : ''),
     order: (a, b) => a.roomName.localeCompare(b.roomName),

@@ -2,19 +2,7 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
-import {
-  $,
-  button,
-  checkbox,
-  closeDialog,
-  dialog,
-  el,
-  field,
-  form,
-  offerCancel,
-  thisDialog,
-  toast,
-} from '../../lib/dom.js';
+import { $, button, checkbox, closeDialog, dialog, el, field, form, offerCancel, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -25,6 +13,7 @@ import { loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
 import { askForDeleted } from './erasure.js';
+import { renderReplacements } from './replacements.js';
 
 addRefusals({
   E_BAD_HANDOVER:
@@ -102,13 +91,13 @@ const renderHolds = (b, text) =>
     text,
   );
 
-/** @param {number} uid the departing user's ID */
-function handoverField(uid) {
+/** @param {Received.Belongings} b */
+function handoverField({ uid, successor }) {
   const node = field(
     'Transfer to',
     'to',
-    { value: state.me.name, maxLength: 33, required: false },
-    'The account name of the person who takes over.',
+    { value: successor || state.me.name, maxLength: 33, required: false },
+    `The account name of the person who takes over.${successor ? ` ${successor} is a member of most of these rooms.` : ''}`,
   );
   const able = everybody().filter((p) => p.uid !== uid && !p.guest && !p.bot && !p.suspended);
   node.children[0].setAttribute('list', 'handover');
@@ -143,8 +132,33 @@ async function renderBotHooks(b) {
   return part(
     'Bots’ webhooks',
     items,
-    `The bots keep these webhooks, and ${b.name} may know their URLs. In Webhooks, take over each one and replace its URL, or revoke it.`,
+    `The bots keep these webhooks, and ${b.name} may know their URLs. ${supports('pauses') ? 'They are paused when a bot’s token is revoked. ' : ''}In Webhooks, take over each one and replace its URL, or revoke it.`,
   );
+}
+
+/**
+ * hookChoice asks what happens to the webhooks. By default their URLs stop working, because the user knows them.
+ * @param {string} name the departing user's name
+ */
+function hookChoice(name) {
+  /** @type {(label: string, value: string, checked?: boolean) => Child} */
+  const option = (label, value, checked = false) => checkbox(label, 'hooks', { type: 'radio', value, checked });
+  const pauses = supports('pauses');
+  return el(
+    'div',
+    { role: 'radiogroup', ariaLabel: 'What happens to the webhooks' },
+    pauses && option('Pause and transfer them. The new owner is notified and can get new URLs', 'pause', true),
+    option('Revoke them', 'end', !pauses),
+    option(`Transfer them and keep the URLs working. ${name} can still post with them`, 'keep'),
+  );
+}
+
+/** @param {Received.Belongings} b @param {Sent.Offboard} did */
+function describeHooks({ name }, { endHooks, keepHooks, to }) {
+  if (endHooks) return 'These were revoked. A room’s owners can create new ones in its Details.';
+  if (keepHooks || !supports('pauses'))
+    return `${to} now owns these webhooks. ${name} may still know their URLs, which ${to} can replace in each room’s Details.`;
+  return `These are paused. ${to} now owns them, was notified, and can get new URLs under Webhooks in each room’s Details.`;
 }
 
 /** @param {Received.Belongings} b @param {Child} botHooks */
@@ -157,22 +171,17 @@ function renderPlan(b, botHooks) {
     el(
       'p',
       b.deleted
-        ? `${b.name} has been deleted. ${b.hooks.length + b.bots.length > 0 ? 'The following still work:' : 'They have no known webhooks or tokens.'}`
+        ? `${b.name} has been deleted. ${b.hooks.length + b.bots.length > 0 ? 'They left the following behind:' : 'They have no known webhooks or tokens.'}`
         : `${labelOf(b.name)} ${b.suspended ? 'will stay' : 'will be'} suspended${b.admin ? ' and will lose the administrator role' : ''}. Their messages will be kept.`,
     ),
-    b.rooms.length + b.hooks.length > 0 && handoverField(b.uid),
+    b.rooms.length + b.hooks.length > 0 && handoverField(b),
     part(
       'Rooms',
       b.rooms.map((r) => renderRoom(r, 'no other owner')),
       'Rooms with no other owner are transferred to that person if they are already a member. Otherwise, administrators manage those rooms.',
       checkbox('Archive rooms left without an owner, which stops their webhooks', 'archiveRooms'),
     ),
-    part(
-      'Webhooks',
-      b.hooks.map(renderHook),
-      'These are transferred to that person and keep their URLs.',
-      checkbox('Revoke them instead', 'endHooks'),
-    ),
+    part('Webhooks', b.hooks.map(renderHook), `${b.name} may know their URLs.`, hookChoice(b.name)),
     part(
       'Bots',
       b.bots,
@@ -202,15 +211,17 @@ function openLater() {
  * showDone shows the result of the offboarding and the remaining manual steps.
  * @param {Received.Belongings} b what the user owned before the offboarding
  * @param {Sent.Offboard} did
- * @param {() => boolean} isShown
+ * @param {Child} replacements the revoked invites
  */
-async function showDone(b, did, isShown) {
-  const { stepsElsewhere, tryBelongings } = await directory();
+async function showDone(b, did, replacements) {
+  const { findStopped, renderPaused, stepsElsewhere, tryBelongings } = await directory();
+  // An administrator who takes over the webhooks can restore them right here.
+  const takesOver = supports('pauses') && did.to === state.me.name && !did.endHooks && !did.keepHooks;
+  const stopped = await findStopped(b.name, takesOver ? b : undefined);
   const after = await tryBelongings(b.name);
   // Fetch the bots' webhooks again, because the bots' tokens could still create more while the confirmation dialog was
   // open.
   const botHooks = await renderBotHooks(b);
-  if (!isShown()) return toast(`${b.name} was offboarded.`);
   dialog(
     `${b.name} was offboarded`,
     !b.deleted && el('p', 'The account is suspended and signed out on all devices.'),
@@ -220,12 +231,14 @@ async function showDone(b, did, isShown) {
       (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')),
       'You can assign an owner to these rooms under Rooms.',
     ),
-    !did.endHooks &&
-      part(
-        'Webhooks',
-        b.hooks.map(renderHook),
-        `${did.to} now owns these webhooks. ${b.name} may still know their URLs, which you can replace under Webhooks.`,
-      ),
+    takesOver
+      ? stopped.hooks.length > 0 &&
+          el(
+            'section.belongings',
+            renderPaused(stopped, () => showDone(b, did, replacements)),
+          )
+      : part('Webhooks', b.hooks.map(renderHook), describeHooks(b, did)),
+    replacements,
     part(
       'Bots',
       b.bots,
@@ -271,7 +284,7 @@ export async function offboard(name, uid) {
       `An account named ${b.name} exists. To offboard it, choose it from the list. For the deleted account, check Webhooks and the bots’ accounts.`,
     );
   const { addressField, dismissFromWarnings, renderMembership, waysBack } = await directory();
-  const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b.name)]);
+  const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b)]);
   if (!isShown()) return;
   dialog(
     `Offboard ${name}?`,
@@ -284,7 +297,8 @@ export async function offboard(name, uid) {
           name,
           uid: b.uid,
           to,
-          endHooks: 'endHooks' in values,
+          endHooks: values.hooks === 'end',
+          ...(values.hooks === 'keep' && supports('pauses') && { keepHooks: true }),
           keepTokens: 'keepTokens' in values,
           archiveRooms: 'archiveRooms' in values,
           ...(values.refuse ? { refuse: values.refuse } : {}),
@@ -292,21 +306,21 @@ export async function offboard(name, uid) {
         if (b.hooks.length > 0 && !to && !command.endHooks)
           throw Object.assign(new Error('Choose who takes over the webhooks, or revoke them.'), { field: 'to' });
         const give = async () => {
-          const isStillShown = thisDialog();
           await runNow({ offboard: command }, null, aboutMessage(reply));
           await back.close();
           if (b.admin) await dismissFromWarnings(name);
           // Refresh the user's profile and the conversation list. A failure is ignored, because the next refresh
           // updates them.
           Promise.all([askAbout([name]), loadConversations()]).catch(() => {});
-          await showDone(b, command, isStillShown);
+          await showDone(b, command, renderReplacements(back.shared, b.name));
         };
         return to ? grant(to, 'Offboard', give) : give();
       },
       '.danger',
     ),
   );
-  if (b.rooms.length > 0) $('handover').after(renderMembership(name, $('dialog').querySelector('[name=to]')));
+  if (b.rooms.length + b.hooks.length > 0)
+    $('handover').after(renderMembership(name, $('dialog').querySelector('[name=to]')));
   offerCancel();
   // Focus the title, so that a stray key press can't confirm the offboarding.
   $('dialog-title').focus();
@@ -315,6 +329,8 @@ export async function offboard(name, uid) {
 export const offboardDeleted = () =>
   askForDeleted(
     'Offboard',
-    'A deleted account’s webhooks keep working, as do any bot tokens that it received.',
+    supports('pauses')
+      ? 'A deleted account’s webhooks are paused until someone takes them over. Offboarding transfers or revokes them all at once.'
+      : 'A deleted account’s webhooks keep working, as do any bot tokens that it received.',
     offboard,
   );

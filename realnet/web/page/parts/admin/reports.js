@@ -89,7 +89,7 @@ function renderCase({ m, where, reports }) {
   const dismiss = () =>
     confirm(
       'Dismiss this report?',
-      `${m.body ? 'The message will be kept. ' : ''}All reports about it will be closed without notifying anyone.`,
+      `${m.body ? 'The message will be kept. ' : ''}All reports about it will be closed without notifying anyone${reports.some((r) => r.reportedText) ? ', and the reported text will be erased' : ''}.`,
       'Dismiss',
       () => runNow({ dismissReport: { in: { id: m.conversation }, seq: m.seq } }, null, aboutMessage(m)),
       '.primary',
@@ -110,7 +110,7 @@ function renderCase({ m, where, reports }) {
     ),
     el(
       'ul.reasons',
-      reports.map(({ id: position, by, date, reason }) =>
+      reports.map(({ id: position, by, date, reason, reportedText }) =>
         el(
           'li',
           'Reported by ',
@@ -118,7 +118,12 @@ function renderCase({ m, where, reports }) {
           reason && [': ', el('bdi', reason)],
           ' ',
           el('small', dayAndTime(date)),
-          m.body && m.edited > position && el('p', el('b', 'Edited after this report. The reported text was erased.')),
+          reportedText
+            ? [
+                el('p', el('b', `${m.body ? 'Edited' : 'Deleted'} after this report. The reported text was:`)),
+                el('div.said', renderText(reportedText)),
+              ]
+            : m.body && m.edited > position && el('p', el('b', 'Edited after this report.')),
         ),
       ),
     ),

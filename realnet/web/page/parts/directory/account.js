@@ -12,7 +12,6 @@ import {
   leadBackHere,
   load,
   thisDialog,
-  toast,
 } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { forgetDrafts, on, sleep, state, teamName } from '../../lib/state.js';
@@ -21,14 +20,14 @@ import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
 import { notifying, picking, showHelp, signingIn } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { PROVED, newPasswordField } from '../../chat/signin.js';
-import { renderConsequences, tryBelongings } from './belongings.js';
+import { nameAfterDeletion, renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
 import { endedInvites } from './consequences.js';
 import { showDevices } from './devices.js';
-import { reviewEmail } from './email.js';
-import { holdField, holdScheduled } from './hold.js';
 import { byShownName } from './list.js';
+import { Revocation } from './revocation.js';
 import { renderStatusPresets } from './status_presets.js';
+import { showStopped } from './stopped.js';
 
 const ended = new Promise((resolve) => on('ended', resolve));
 
@@ -36,7 +35,8 @@ const ended = new Promise((resolve) => on('ended', resolve));
  * askForProof prepares a command that requires reauthentication. A user who signs in with only a password enters it in
  * the returned field. Any other user reauthenticates first.
  * @param {import('../signin/provider.js').Task} [task]
- * @returns {Promise<{field: import('../../lib/dom.js').Child, run: typeof runNow}>}
+ * @returns {Promise<{field: import('../../lib/dom.js').Child, run: (command: Command, passwords?:
+ *   import('../../net/sender.js').Passwords) => Promise<unknown>}>}
  */
 async function askForProof(task) {
   if (!state.me.linked && !state.me.noPassword && !localStorage.getItem(PROVED)) {
@@ -44,7 +44,12 @@ async function askForProof(task) {
       field:
         !state.hello.policy.openAuth &&
         field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }),
-      run: runNow,
+      // The account may have gained a second factor since this device signed in.
+      run: (command, { password, ...others } = {}) =>
+        runNow(command, { password, ...others }).catch(async (error) => {
+          if (error.code !== 'E_PROOF_NEEDED') throw error;
+          return (await signingIn()).runFresh(command, { ...others, way: 'WAY_FRESH_PROOF' }, task);
+        }),
     };
   }
   const { needFreshProof, runFresh } = await signingIn();
@@ -168,19 +173,21 @@ async function showBlocked() {
 
 async function changePassword() {
   const proof = await askForProof();
+  const revocation = new Revocation(state.me.name, 'password');
   const fields = [
     proof.field,
     newPasswordField('newPassword'),
-    checkbox('Sign out my other devices', 'others'),
-    holdField(
-      `This also signs out your other devices${state.hello.policy.mail ? ' and removes your email address' : ''}.`,
-    ),
+    checkbox('Sign out my other devices', 'others', { checked: true }),
+    revocation.element,
     endedInvites(state.me.name),
   ];
-  formDialog('Change password', fields, 'Change password', async ({ others, hold, ...passwords }) => {
-    await proof.run({ passwd: { closeOthers: Boolean(others || hold) } }, passwords);
-    const notes = await Promise.all([hold && holdScheduled(state.me.name), reviewEmail(Boolean(hold))]);
-    toast(['Password changed.', ...notes].filter(Boolean).join(' '));
+  formDialog('Change password', fields, 'Change password', async ({ others, password, newPassword }) => {
+    // An older server signs out other devices only on request, and doesn't know keepOthers.
+    const devices = others ? { closeOthers: true } : supports('revocationPreview') ? { keepOthers: true } : {};
+    const stopped = await revocation.run((keep) =>
+      proof.run({ passwd: { ...devices, ...keep } }, { password, newPassword }),
+    );
+    showStopped('Password changed.', stopped);
   });
 }
 
@@ -211,7 +218,7 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
     why && el('p', why),
     el(
       'p',
-      `This cannot be undone. ${choice ? 'Your profile will be deleted' : 'Your messages will be kept'}, and your account name will become available.`,
+      `This cannot be undone. ${choice ? 'Your profile will be deleted' : 'Your messages will be kept'}. ${nameAfterDeletion('Your account name')}`,
     ),
     consequences,
     choice,

@@ -11,8 +11,23 @@ import { refreshPolicy } from '../../chat/signin.js';
 const MOST_NAMES = 20;
 
 /** @param {string[]} names */
-const list = (names) =>
+export const nameList = (names) =>
   names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
+
+/** @param {Received.Hook[]} hooks */
+export const hookNames = (hooks) =>
+  nameList(hooks.map((hook) => `${hook.name} in ${titleOf({ name: hook.roomName })}`));
+
+/**
+ * nameAfterDeletion says whether a deleted account's name can be used again.
+ * @param {string} subject such as "Its name"
+ */
+export function nameAfterDeletion(subject) {
+  const { inviteOnly, closedRegistration } = state.hello.policy;
+  return supports('revocationPreview') && (inviteOnly || closedRegistration)
+    ? `${subject} stays reserved until an administrator releases it.`
+    : `${subject} will become available.`;
+}
 
 /**
  * tryBelongings fetches the rooms, webhooks, bots and invites that an account owns. It returns undefined if the server
@@ -51,33 +66,62 @@ export function stepsElsewhere(b, shutsOut) {
       ].filter(Boolean);
 }
 
-/** @param {Received.Belongings | undefined} b @param {'demote' | 'suspend' | 'delete' | 'erase'} change */
+/** @typedef {'demote' | 'guest' | 'suspend' | 'delete' | 'erase'} Change */
+
+/** @param {Received.Belongings} b @param {Change} change */
+function describeHooks(b, change) {
+  if (b.hooks.length === 0) return '';
+  const hooks = hookNames(b.hooks);
+  const deletes = change === 'delete' || change === 'erase';
+  if (change === 'suspend')
+    return `These webhooks will stop until ${b.name} is reactivated${supports('webhookTakeover') ? ' or someone takes them over' : ''}: ${hooks}.`;
+  if (deletes && b.suspended)
+    return `These webhooks will be revoked permanently${supports('webhookTakeover') ? ' unless someone takes them over first' : ''}: ${hooks}.`;
+  if (change !== 'demote' && supports('pauses'))
+    return `These webhooks will be paused until someone resumes them or gets new URLs: ${hooks}.`;
+  return b.suspended ? '' : `These webhooks will keep working with the same URLs: ${hooks}.`;
+}
+
+/** @param {Received.Belongings} b @param {Change} change @param {string} who */
+function describeBots(b, change, who) {
+  if (b.bots.length === 0) return '';
+  const [lead, bots] = [`${who} received these bots’ tokens`, nameList(b.bots)];
+  if (!supports('pauses')) return `${lead} and can use them until they are revoked: ${bots}.`;
+  return {
+    demote: `${lead}: ${bots}. Those that are administrators will be paused.`,
+    guest: `${lead}, so the bots will be paused: ${bots}.`,
+    suspend: `${lead}, so the bots will be paused until ${b.name} is reactivated or you resume them: ${bots}.`,
+    delete: `${lead}, so the bots will stop until an administrator gives them new tokens: ${bots}.`,
+  }[change === 'erase' ? 'delete' : change];
+}
+
+/** @param {Received.Belongings | undefined} b @param {Change} change */
 export function renderConsequences(b, change) {
   if (!b) return null;
   const deletes = change === 'delete' || change === 'erase';
   const [who, is] = b.uid === state.me.uid ? ['You', 'are'] : [b.name, 'is'];
-  const hooks = list(b.hooks.map((hook) => `${hook.name} in ${titleOf({ name: hook.roomName })}`));
-  const rooms = list(b.rooms.filter((r) => r.owners.length === 0).map(titleOf));
+  const rooms = nameList(b.rooms.filter((r) => r.owners.length === 0).map(titleOf));
   const lines = [
     b.lastAdmin &&
       `${who} ${is} the last administrator. Without an administrator, no one receives warnings or reports. Make someone else an administrator first.`,
-    hooks &&
-      change === 'suspend' &&
-      `These webhooks will stop until ${who} ${is} reactivated${supports('webhookTakeover') ? ' or someone takes them over' : ''}: ${hooks}.`,
-    hooks &&
-      deletes &&
-      b.suspended &&
-      `These webhooks will be revoked permanently${supports('webhookTakeover') ? ' unless someone takes them over first' : ''}: ${hooks}.`,
-    hooks && change !== 'suspend' && !b.suspended && `These webhooks will keep working with the same URLs: ${hooks}.`,
+    describeHooks(b, change),
     rooms && change !== 'demote' && `These rooms have no other owner: ${rooms}.`,
-    b.bots.length > 0 && `${who} received these bots’ tokens and can use them until they are revoked: ${list(b.bots)}.`,
-    b.admin && b.otherBots.length > 0 && `There is no record of who received these bots’ tokens: ${list(b.otherBots)}.`,
-    deletes && b.userGroups?.length > 0 && `This removes the account from these user groups: ${list(b.userGroups)}.`,
+    describeBots(b, change, who),
+    b.admin &&
+      b.otherBots.length > 0 &&
+      `There is no record of who received these bots’ tokens: ${nameList(b.otherBots)}.`,
+    deletes &&
+      b.userGroups?.length > 0 &&
+      `This removes the account from these user groups: ${nameList(b.userGroups)}.`,
     b.invites.length > 0 && `This revokes ${count(b.invites.length, 'invite')}.`,
+    change === 'erase' &&
+      supports('pauses') &&
+      b.sharedInvites.length > 0 &&
+      `This revokes ${count(b.sharedInvites.length, 'shared invite')} that ${b.name} may know. You can create new ones under Invites.`,
     b.resetLinks > 0 && `This revokes ${count(b.resetLinks, 'reset link')}.`,
     deletes && b.groups > 0 && `This closes ${count(b.groups, 'group DM')}, which the other members can still read.`,
     change === 'erase' && b.reports > 0 && `This closes ${count(b.reports, 'open report')}.`,
-    ...stepsElsewhere(b, change !== 'demote' && b.uid !== state.me.uid),
+    ...stepsElsewhere(b, change !== 'demote' && change !== 'guest' && b.uid !== state.me.uid),
   ].filter(Boolean);
   return (
     lines.length > 0 &&

@@ -3,8 +3,11 @@
 import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
+import { isRoom } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
-import { loadConversations } from '../../chat/conversations.js';
+import { joined, loadConversations } from '../../chat/conversations.js';
+import { titleOf } from '../../chat/people.js';
+import { listed } from '../../chat/text.js';
 
 /**
  * repeat runs a batched command until it has nothing left to do, and returns the totals.
@@ -26,12 +29,19 @@ async function repeat(command) {
 const bare = (typed) => typed.normalize('NFKC').trim().replace(/^@/, '');
 
 export function leaveRooms() {
+  const alone = joined().filter((c) => c.private && isRoom(c) && c.members === 1);
   const fields = [
     el(
       'p.hint',
       `You will stay in rooms where you have posted${supports('cleanupKeepsPrivateRooms') ? ', and in group DMs' : ''}. ` +
         'To rejoin a private room you need a new invitation, which may not restore its history.',
     ),
+    alone.length > 0 &&
+      el(
+        'p',
+        el('b', `You are the last member of ${listed(alone.map(titleOf))}.`),
+        ' If you leave such a room, no one will be able to read it.',
+      ),
     field('Added by', 'name', { maxLength: 33, required: false }, 'Leave this empty to leave your archived rooms.'),
   ];
   formDialog('Leave multiple rooms', fields, 'Leave', async ({ name }) => {

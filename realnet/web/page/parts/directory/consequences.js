@@ -33,9 +33,32 @@ export function afterLeaving(room) {
     'You will lose access to its messages.',
     room.private &&
       room.members === 1 &&
-      el('b', ' You are the last member, so no one will be able to read or reopen it, not even an administrator.'),
+      el(
+        'b',
+        ' You are the last member, so the room will be archived and no one will be able to read it. ',
+        supports('pauses')
+          ? 'Only an operator can give it an owner again.'
+          : 'Not even an administrator can reopen it.',
+      ),
+    pausedHooks(room, state.me.name),
   ];
 }
+
+/**
+ * pausedHooks names the webhooks that stop when a member leaves a private room.
+ * @param {Received.Summary} room
+ * @param {string} name the member's name
+ */
+export const pausedHooks = (room, name) =>
+  room.private &&
+  later(async () => {
+    const { hooks } = (await askNow({ listHooks: { room: { id: room.id } } })).hooks;
+    const names = listed(hooks.filter((hook) => hook.maker === name && !hook.paused).map((hook) => hook.name));
+    if (!names) return '';
+    return supports('pauses')
+      ? ` These webhooks will be paused until an owner resumes them or gets new URLs: ${names}.`
+      : ` These webhooks will keep working until an owner replaces their URLs: ${names}.`;
+  });
 
 /** @param {Received.Summary} room the room that is about to be archived */
 export const stoppedHooks = (room) =>

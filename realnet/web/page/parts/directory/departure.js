@@ -11,29 +11,39 @@ import { personOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 
 /**
- * waysBack lists the ways in which a user could rejoin, and offers to revoke other users' active invites. The returned
- * close function revokes the selected ones.
- * @param {string} name
+ * waysBack lists the ways in which a user could rejoin. The shared invites are revoked in any case, and the
+ * administrator can select others. Call the returned close function after the change.
+ * @param {Received.Belongings} b
  */
-export async function waysBack(name) {
+export async function waysBack({ name, sharedInvites }) {
   const [reply, settings] = await Promise.all([askNow({ listInvites: {} }), askNow({ listSettings: {} })]).catch(
     () => [],
   );
-  const invites = reply?.invites.open.filter((v) => v.by !== name) ?? [];
-  const boxes = invites.map((v) =>
-    checkbox(`Revoke the invite from ${v.by || 'an operator'}, with ${count(v.uses, 'use')} left`, 'invite'),
-  );
+  const { bot, guest } = personOf(name) ?? {};
+  const open = bot ? [] : (reply?.invites.open ?? []);
+  // An older server doesn't report the shared invites.
+  const shared = sharedInvites ?? open.filter((v) => !v.address && (v.guests || !guest));
+  const others = open.filter((v) => v.by !== name && !shared.some(({ hash }) => hash === v.hash));
+  const describe = (/** @type {Received.OpenInvite} */ v) =>
+    `the invite from ${v.by || 'an operator'}${v.address && ` to ${v.address}`}, with ${count(v.uses, 'use')} left`;
+  const boxes = others.map((v) => checkbox(`Revoke ${describe(v)}`, 'invite'));
   const hints = [
-    (!reply || invites.length > 0) && `${name} may have an active invite link and could rejoin under another name.`,
+    ...shared.map((v) => `This revokes ${describe(v)}, because ${name} may know its link.`),
+    shared.length > 0 && 'You can create a replacement afterwards.',
+    (!reply || others.length > 0) && `If ${name} has seen another invite, they could rejoin under another name.`,
     settings?.settings.settings.some((s) => s.name === 'registration' && s.value === 'open') &&
       'Anyone can sign up without an invite. You can change this in Settings.',
   ].filter(Boolean);
-  const matters = hints.length > 0 && !personOf(name)?.bot;
+  const matters = hints.length > 0 && !bot;
   return {
+    shared,
     node: matters ? el('section.belongings', el('h3', 'Ways to rejoin'), el('p.hint', hints.join(' ')), boxes) : '',
     async close() {
-      for (const [i, { hash }] of invites.entries())
-        if (hash && boxes[i].querySelector('input')?.checked) await runNow({ revokeInvite: { hash } });
+      const chosen = others.filter((_, i) => boxes[i].querySelector('input')?.checked);
+      for (const { hash } of [...(supports('pauses') ? [] : shared), ...chosen])
+        await runNow({ revokeInvite: { hash: hash ?? '' } }).catch((error) => {
+          if (error.code !== 'E_NO_SUCH_INVITE') throw error; // the change itself revokes the user's own invites
+        });
     },
   };
 }

@@ -8,7 +8,8 @@ import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 import { dateAndTime } from '../../chat/text.js';
-import { confirmRevocation } from './hold.js';
+import { confirmRevocation } from './revocation.js';
+import { showStopped } from './stopped.js';
 
 const HOUR_MS = 3600000; // the precision of a device's last-use time
 
@@ -44,12 +45,11 @@ export async function listDevices(name, uid, showAgain) {
         text: ['This will sign out ', what, '. Anyone with the account’s credentials can sign in again.'],
         label: 'Sign out',
       },
-      async (holdIfChosen) => {
+      async (revocation) => {
         const isShown = thisDialog();
         if (!isOwn) await checkSame(name, uid);
-        await runNow({ endDevices: { ...whose, ...which } });
-        await holdIfChosen();
-        if (isShown()) showAgain();
+        const stopped = await revocation.run((keep) => runNow({ endDevices: { ...whose, ...which, ...keep } }));
+        showStopped('Signed out.', stopped, { next: isShown() ? showAgain : undefined });
       },
     );
   const rows = devices

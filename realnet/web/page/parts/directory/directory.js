@@ -3,7 +3,7 @@
 
 export { allowSeveralDevices, deleteAccount, showAccount } from './account.js';
 export { addPeople } from './adding.js';
-export { renderConsequences, stepsElsewhere, tryBelongings } from './belongings.js';
+export { nameAfterDeletion, renderConsequences, stepsElsewhere, tryBelongings } from './belongings.js';
 export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';
@@ -11,12 +11,15 @@ export { afterLeaving } from './consequences.js';
 export { addressField, dismissFromWarnings, renderMembership, waysBack } from './departure.js';
 export { renderDetails } from './details.js';
 export { listDevices, showDevices } from './devices.js';
-export { holdField, holdScheduled } from './hold.js';
 export { closeConversation } from './listing.js';
 export { addPeopleTo, hasOwner, renderMembers } from './members.js';
-export { createBot, renderHook, renderTokenActions } from './programs.js';
+export { pauseOf, renderHook } from './programs.js';
+export { createBot, renderTokenActions } from './bot_tokens.js';
 export { offerBotSettings } from './bot_settings.js';
+export { reviewAfterReset } from './reset_review.js';
+export { Revocation, confirmRevocation, holdScheduled } from './revocation.js';
 export { dangerZone, renderErasure, renderRoomSettings, setting } from './room_settings.js';
 export { browseRooms, createRoom } from './rooms.js';
 export { setStatus } from './status_presets.js';
+export { findStopped, renderPaused, showStopped } from './stopped.js';
 export { editUserGroup, showUserGroup, showUserGroups } from './usergroup_dialogs.js';

@@ -13,6 +13,7 @@ import { changeRoom } from '../../chat/rooms.js';
 import { statusOf } from '../../chat/status.js';
 import { addPeople } from './adding.js';
 import { showCard } from './card.js';
+import { pausedHooks } from './consequences.js';
 import { byShownName } from './list.js';
 
 // The maximum number of uncached member profiles to fetch for a room, which takes three queries.
@@ -126,7 +127,12 @@ function renderActions(listing, m, showAgain) {
         ? 'will no longer be able to read the room'
         : 'will still be able to read and rejoin the room';
   const remove = () =>
-    confirm(`Remove ${label} from ${title}?`, `${label} ${afterRemoval}.`, 'Remove', change('REMOVE'));
+    confirm(
+      `Remove ${label} from ${title}?`,
+      [`${label} ${afterRemoval}.`, pausedHooks(c, user)],
+      'Remove',
+      change('REMOVE'),
+    );
   const isMe = m.uid === state.me.uid;
   const stepDown = () =>
     confirm(

@@ -1,5 +1,5 @@
-// The dialogs for webhooks and bots. The browser generates each token and sends only its hash, so a token can be shown
-// only once.
+// The dialogs for webhooks, and what they share with those for bots. The browser generates each token and sends only
+// its hash, so a token can be shown only once.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64, utf8 } from '../../lib/bytes.js';
@@ -23,11 +23,9 @@ import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { checkSame } from '../../chat/namesake.js';
-import { askAbout, headingOf, runIfSupported, titleOf } from '../../chat/people.js';
+import { headingOf, personOf, runIfSupported, titleOf } from '../../chat/people.js';
 import { dateAndTime, when } from '../../chat/text.js';
 import { offerHookSettings } from './bot_settings.js';
-import { confirmRevocation } from './hold.js';
 
 /** @typedef {{id: number, name: string, archived: boolean}} Room */
 
@@ -44,9 +42,23 @@ addRefusals({
   },
 });
 
+// The reason for each value of chat.Pause.
+const PAUSES = [
+  '',
+  'its owner’s password, device or token was revoked',
+  'its owner is suspended',
+  'its owner has left or lost access',
+];
+
+/**
+ * pauseOf says why a webhook or bot is paused, or returns an empty string.
+ * @param {{paused?: number}} program
+ */
+export const pauseOf = ({ paused = 0 }) => PAUSES[paused] ?? 'access was revoked';
+
 // drawToken generates a random bot or webhook token, in the same format as the server's trust.NewToken. It returns the
 // token and its SHA-256 hash.
-async function drawToken() {
+export async function drawToken() {
   const token = Array.from(
     crypto.getRandomValues(new Uint8Array(32)),
     (byte) => 'abcdefghijklmnopqrstuvwxyz234567'[byte % 32],
@@ -91,9 +103,10 @@ function copyButton(label, text, shown, style) {
  *   token: string,
  *   payload: object,
  *   done: () => unknown,
+ *   notes?: Child[],
  * }} parts
  */
-function showSecret(title, { label, secret, hint, lead, token, payload, done }) {
+export function showSecret(title, { label, secret, hint, lead, token, payload, done, notes = [] }) {
   const shown = field(
     label,
     'secret',
@@ -106,6 +119,11 @@ function showSecret(title, { label, secret, hint, lead, token, payload, done }) 
     title,
     shown,
     el('div.field', el('small', lead), command),
+    notes.length > 0 &&
+      el(
+        'ul.consequences',
+        notes.map((note) => el('li', note)),
+      ),
     el(
       'div.buttons',
       copyButton(label === 'URL' ? 'Copy URL' : 'Copy token', secret, shown.children[0], '.primary'),
@@ -115,8 +133,12 @@ function showSecret(title, { label, secret, hint, lead, token, payload, done }) 
   );
 }
 
-/** showHooks lists a room's webhooks. @param {Room} room @returns {Promise<void>} */
-export function showHooks(room) {
+/**
+ * showHooks lists a room's webhooks. A member who doesn't manage the room sees only their own.
+ * @param {Room} room
+ * @returns {Promise<void>}
+ */
+export function showHooks(room, manages = true) {
   const part = el('div.parts');
   dialog(
     `Webhooks for ${titleOf(room)}`,
@@ -133,12 +155,13 @@ export function showHooks(room) {
       hooks.length > 0
         ? el(
             'ul.hooks',
-            hooks.map((hook) => renderHook(hook, reply, () => showHooks(room))),
+            hooks.map((hook) => renderHook(hook, reply, () => showHooks(room, manages))),
           )
         : el('p', 'This room has no webhooks.'),
       room.archived
         ? el('p.hint', 'Webhooks cannot post while the room is archived.')
-        : el(
+        : manages &&
+          el(
             'div.buttons',
             button('New webhook', () => createHook(room), '.primary'),
           ),
@@ -150,11 +173,20 @@ export function showHooks(room) {
  * @param {Received.Hook} hook
  * @param {{index: number}} listed the response that listed the webhook, whose log index guards against its ID being
  *   reused after a restore
- * @param {() => unknown} [showAgain] reloads a single room's list. If it is omitted, the row includes the room's name
+ * @param {() => unknown} [showAgain] reloads the list
+ * @param {boolean} [namesRoom] whether the row includes the room's name
  */
-export function renderHook(hook, listed, showAgain) {
+export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
   const { id, name, roomName, maker, date, lastDate } = hook;
-  const stopped = hook.roomArchived ? 'the room is archived' : hook.makerSuspended && `${maker} is suspended`;
+  const isSuspended = hook.makerSuspended && !supports('pauses');
+  const stopped = hook.roomArchived ? 'the room is archived' : isSuspended && `${maker} is suspended`;
+  const resume = () =>
+    confirmResumption(
+      `the webhook ${name}`,
+      'URL',
+      () => runNow({ resumeProgram: { id } }, null, aboutMessage(listed)),
+      showAgain,
+    );
   const take = maker === state.me.name ? 'New URL' : 'Take over';
   const revoke = () =>
     confirm(
@@ -172,15 +204,18 @@ export function renderHook(hook, listed, showAgain) {
     'li.hook',
     el(
       'span.words',
-      el('b', name, !showAgain && [' in ', headingOf({ name: roomName })]),
+      el('b', name, namesRoom && [' in ', headingOf({ name: roomName })]),
       ' ',
       el(
         'small',
         `Created by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
       ),
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
+      pauseOf(hook) && el('small.stopped', ` Paused: ${pauseOf(hook)}`),
     ),
-    offerHookSettings(hook, listed, showAgain),
+    hook.paused
+      ? Object.assign(button('Resume', resume), { id: `resume-${id}`, ariaLabel: `Resume ${name}` })
+      : offerHookSettings(hook, listed, showAgain),
     supports('webhookTakeover') &&
       Object.assign(
         button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)),
@@ -188,6 +223,44 @@ export function renderHook(hook, listed, showAgain) {
       ),
     Object.assign(button('Revoke', revoke), { id: `hook-${id}`, ariaLabel: `Revoke ${name}` }),
   );
+}
+
+/**
+ * confirmResumption asks before a paused webhook or bot is resumed with its old secret.
+ * @param {string} what
+ * @param {'URL' | 'token'} secret
+ * @param {() => Promise<unknown>} give
+ * @param {() => unknown} [showAgain]
+ */
+function confirmResumption(what, secret, give, showAgain) {
+  const text = `Its current ${secret} will work again for everyone who knows it. If that may include the wrong person, get a new ${secret} instead.`;
+  async function resume() {
+    const isShown = thisDialog();
+    await give();
+    toast(`Resumed ${what}.`);
+    if (isShown()) await showAgain?.();
+  }
+  confirm(`Resume ${what}?`, text, 'Resume', resume, '.primary');
+}
+
+/** @param {string} name @param {number} uid @param {() => unknown} [showAgain] */
+export const resumeBot = (name, uid, showAgain) =>
+  Object.assign(
+    button('Resume', () =>
+      confirmResumption(
+        name,
+        'token',
+        () => runNow({ resumeProgram: { id: uid } }, null, aboutMessage(state)),
+        showAgain,
+      ),
+    ),
+    { ariaLabel: `Resume ${name}` },
+  );
+
+/** @param {string} name @param {() => unknown} showAgain */
+export function renderPausedBot(name, showAgain) {
+  const uid = state.me.admin && personOf(name)?.uid;
+  return el('li.hook', el('span.words', el('b', name)), uid && resumeBot(name, uid, showAgain));
 }
 
 /** @param {string} name @param {{name: string}} room @param {string} token @param {() => unknown} done */
@@ -209,22 +282,26 @@ function showURL(name, room, token, done) {
  * @param {{index: number}} listed
  * @param {() => unknown} done
  */
-function takeHook({ id, name, roomName, maker }, listed, done) {
+function takeHook({ id, name, roomName, maker, paused }, listed, done) {
   const isMine = maker === state.me.name;
   const fields = isMine
     ? el('p', 'The current URL will stop working.')
     : [
         el('p', `You will become its owner, so it will no longer depend on ${maker}’s account.`),
-        checkbox(`Replace its URL, which ${maker} may know`, 'renew'),
+        paused
+          ? el('p', 'It will get a new URL, because someone else may know the current one.')
+          : checkbox(`Replace its URL, which ${maker} may know`, 'renew', { checked: true }),
       ];
   dialog(
     isMine ? `Replace the URL for ${name}?` : `Take over the webhook ${name}?`,
     form(fields, isMine ? 'Replace URL' : 'Take over', async ({ renew }) => {
       const isShown = thisDialog();
-      const drawn = isMine || renew ? await drawToken() : undefined;
+      const drawn = isMine || paused || renew ? await drawToken() : undefined;
       await runNow({ takeHook: { id, hash: drawn?.hash } }, null, aboutMessage(listed)).catch((error) => {
         throw error.code === 'E_NOT_ALLOWED' && drawn
-          ? new Error('Only a member of this private room can get a new URL for it.')
+          ? new Error(
+              'Only a member of this private room can get a new URL for it. Ask one of its owners to take the webhook over in the room’s Details.',
+            )
           : error;
       });
       if (drawn && isShown()) return showURL(name, { name: roomName }, drawn.token, done);
@@ -256,80 +333,4 @@ function createHook(room) {
       showURL(name, room, token, () => showHooks(room));
     }),
   );
-}
-
-/**
- * giveToken generates a bot token, and shows it once the cluster has stored its hash.
- * @param {string} name
- * @param {(hash: string) => Promise<unknown>} give
- */
-async function giveToken(name, give) {
-  const isShown = thisDialog();
-  const { token, hash } = await drawToken();
-  await give(hash);
-  if (!isShown()) return toast(`The token for ${name} could not be shown. Create a new token.`);
-  showSecret(`Token for ${name}`, {
-    label: 'Token',
-    secret: token,
-    hint: 'Copy this token now, because it will not be shown again. The bot signs in with its name and uses the token as its password.',
-    lead: 'Add the bot to rooms like any other member. It can then post like this:',
-    token,
-    payload: { channel: '#general', text: 'Hello' },
-    done: closeDialog,
-  });
-}
-
-export function createBot() {
-  const fields = [
-    el(
-      'p.hint',
-      'A bot is an account for an app that reads and replies to messages. If the app only posts, use a webhook instead.',
-    ),
-    field('Name', 'name', { maxLength: 64 }, NAME_RULE),
-  ];
-  dialog(
-    'Create a bot',
-    form(fields, 'Create bot', async (values) => {
-      const name = values.name.trim();
-      await giveToken(name, (hash) => runIfSupported('bots', { createBot: { name, hash } }));
-      // Fetch the new bot's profile. If that fails, the next refresh of the user directory adds it.
-      askAbout([name]).catch(() => {});
-    }),
-  );
-}
-
-/**
- * renderTokenActions renders an administrator's buttons for replacing or revoking a bot's token.
- * @param {Received.Account} bot
- * @returns {Child}
- */
-export function renderTokenActions({ name, uid, hasToken }) {
-  /** @param {string} [hash] the new token's hash, or undefined to revoke the token */
-  const set = (hash) => checkSame(name, uid).then(() => runNow({ setBotToken: { name, hash } }));
-  const effect =
-    `${hasToken ? 'The current token will stop working, and the bot will be signed out.' : 'The token lets an app sign in as this bot.'} ` +
-    'Anyone who has the new token can read the bot’s private rooms and DMs, including their history.';
-  const renew = () =>
-    confirmRevocation(
-      { name, title: `Create a new token for ${name}?`, text: effect, label: 'Create token', style: '.primary' },
-      async (holdIfChosen) => {
-        await giveToken(name, set);
-        await holdIfChosen();
-      },
-    );
-  const revoke = () =>
-    confirmRevocation(
-      {
-        name,
-        title: `Revoke the token for ${name}?`,
-        text: 'The bot will be signed out and cannot sign in or post until it has a new token. Its messages will be kept.',
-        label: 'Revoke',
-      },
-      async (holdIfChosen) => {
-        await set();
-        toast(`Revoked the token for ${name}.`);
-        await holdIfChosen();
-      },
-    );
-  return [button('New token', renew), hasToken && button('Revoke token', revoke)];
 }

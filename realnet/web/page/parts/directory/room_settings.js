@@ -6,6 +6,7 @@ import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { NAME_RULE } from '../../net/refusals.js';
+import { askNow } from '../../net/connection.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { keptFor } from '../../chat/conversations.js';
 import { administration } from '../../chat/on_demand.js';
@@ -173,6 +174,26 @@ function renderOptions(c, manages, showAgain) {
   ];
 }
 
+/**
+ * renderHooks offers the room's webhooks to its managers, and to a member who has taken one over.
+ * @param {Received.Summary} c
+ * @param {boolean} manages
+ */
+function renderHooks(c, manages) {
+  const node = setting(
+    'Webhooks',
+    'Let apps post here, such as alerts or build results.',
+    button('Manage webhooks', () => showHooks(c, manages)),
+  );
+  node.hidden = !manages;
+  if (!manages && !state.me.guest && supports('pauses'))
+    askNow({ listHooks: { room: { id: c.id } } }).then(
+      ({ hooks }) => (node.hidden = hooks.hooks.length === 0),
+      () => {}, // the server rejects the query if the user has no webhook here
+    );
+  return node;
+}
+
 /** @param {Received.Listing} listing @param {boolean} manages @param {() => unknown} showAgain */
 function renderSettings({ conversations: [c], members, oldNames }, manages, showAgain) {
   /** @param {'RENAME' | 'FREE_NAME' | 'UNARCHIVE' | 'SHARE_HISTORY' | 'HIDE_HISTORY'} op @param {string} [name] */
@@ -257,12 +278,7 @@ function renderSettings({ conversations: [c], members, oldNames }, manages, show
         changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share)),
       ),
     supports('roomOptions') && !c.archived && renderOptions(c, changes, showAgain),
-    manages &&
-      setting(
-        'Webhooks',
-        'Let apps post here, such as alerts or build results.',
-        button('Manage webhooks', () => showHooks(c)),
-      ),
+    renderHooks(c, manages),
     renderRoomRetention(c),
   ];
 }

@@ -30,8 +30,12 @@ export function report(m) {
     el(
       'p',
       'Administrators will see this message, its files and your name. They will not see the rest of a private conversation. ' +
-        'Editing a message erases the reported text, so quote the relevant part. ' +
-        'The author is not notified unless they are an administrator.',
+        (supports('reportedText')
+          ? 'The report keeps the text, even if the message is edited or deleted. '
+          : 'Editing a message erases the reported text, so quote the relevant part. ') +
+        (supports('reportsHiddenFromSubject')
+          ? 'The author cannot see the report, even if they are an administrator.'
+          : 'The author is not notified unless they are an administrator.'),
     ),
     field('Reason (optional)', 'reason', {
       required: false,

@@ -135,6 +135,7 @@ function troubleOf(item) {
   if (outcome === 'SCHEDULED_STATE_HELD')
     return `${lead} The cluster was restored from a backup, so it may have been sent already.`;
   if (outcome !== 'SCHEDULED_STATE_FAILED') return '';
+  if (label === 'paused') return `${lead} This bot was paused at the time.`;
   const stopped = repeat && !due ? ' Change it to resume the schedule.' : '';
   return `${lead} ${CAUSES[cause] ?? explain(cause, { result: { label } })}${stopped}`;
 }

@@ -73,7 +73,7 @@ export function hasWebPush() {
 // obstacle returns the reason why this device can't use Web Push at all, or an empty string.
 export function obstacle() {
   if (!supports('notificationSettings'))
-    return 'To enable notifications while Parley is closed, an operator must upgrade the servers and run parleyd upgrade.';
+    return 'To enable notifications while Parley is closed, an operator must upgrade the servers.';
   if (notifyState()?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
   return window.PushManager ? '' : 'This browser does not support push notifications.';

@@ -2,11 +2,13 @@
 // out.
 
 /** @import { Task } from './provider.js' */
-import { button, confirm, el, toast } from '../../lib/dom.js';
+import { supports } from '../../lib/capabilities.js';
+import { button, confirm, el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
+import { directory } from '../../chat/people.js';
 import { needFreshProof, runFresh } from './fresh.js';
 import { providerName } from './provider.js';
 
@@ -103,12 +105,15 @@ export function renderWays(a, offboard, offerReset) {
 
 /** @param {Account} a */
 function renderDoubt({ name, uid, devices }) {
-  const signOut = () =>
-    confirm(`Sign out ${name}?`, `They can sign in again once ${providerName()} allows it.`, 'Sign out', async () => {
+  async function signOut() {
+    const { confirmRevocation, showStopped } = await directory();
+    const text = `They can sign in again once ${providerName()} allows it.`;
+    confirmRevocation({ name, title: `Sign out ${name}?`, text, label: 'Sign out' }, async (revocation) => {
       await checkSame(name, uid);
-      await runNow({ endDevices: { name, all: true } });
-      toast(`${name} was signed out.`);
+      const stopped = await revocation.run((keep) => runNow({ endDevices: { name, all: true, ...keep } }));
+      showStopped(`${name} was signed out.`, stopped);
     });
+  }
   return el(
     'div.caution.parts',
     el('p', `${providerName()} is not confirming ${name}’s account. The provider may be down, or they may have left.`),
@@ -128,28 +133,38 @@ export async function helpWithLostPhone(name, uid) {
       ? 'Anyone who has their password can then set up new ones.'
       : 'They can then sign in with just their password.',
   ];
-  confirm(`Reset 2FA for ${name}?`, text, 'Sign out and reset', async () => {
-    await checkSame(name, uid);
-    const signOut = () => runNow({ endDevices: { name, all: true } });
-    // Sign out all devices before the reset, so that the lost phone can't add a new second factor.
-    await signOut();
-    await runFresh({ resetFactors: { name } }, null, task);
-    // Sign out again, because the lost phone's passkey could still sign in until the reset.
-    await signOut();
-    toast(`${name} was signed out, and their 2FA was reset.`);
-  });
+  const { confirmRevocation, showStopped } = await directory();
+  confirmRevocation(
+    { name, title: `Reset 2FA for ${name}?`, text, label: 'Sign out and reset' },
+    async (revocation) => {
+      await checkSame(name, uid);
+      const stopped = await revocation.run(async (keep) => {
+        const signOut = () => runNow({ endDevices: { name, all: true, ...keep } });
+        // Sign out all devices before the reset, so that the lost phone can't add a new second factor.
+        await signOut();
+        await runFresh({ resetFactors: { name } }, null, task);
+        // Sign out again, because the lost phone's passkey could still sign in until the reset.
+        await signOut();
+      });
+      showStopped(`${name} was signed out, and their 2FA was reset.`, stopped);
+    },
+  );
 }
 
-/** @param {string} name @param {number} uid @param {() => unknown} offerReset */
-export function confirmUnlink(name, uid, offerReset = () => toast(`${name} was unlinked and needs a reset link.`)) {
+/** @param {string} name @param {number} uid @param {() => unknown} [offerReset] */
+export function confirmUnlink(name, uid, offerReset) {
   confirm(
     `Unlink ${name}?`,
-    `${name} will be signed out and will need a reset link to set a password or link another SSO account.`,
+    `${name} will be signed out and will need a reset link to set a password or link another SSO account.${supports('pauses') ? ' Their scheduled messages will be held, and their webhooks and bots will be paused.' : ''}`,
     'Unlink',
     async () => {
+      const { findStopped, showStopped, tryBelongings } = await directory();
+      const before = await tryBelongings(name);
       await checkSame(name, uid);
       await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
-      offerReset();
+      showStopped(`${name} was unlinked and needs a reset link.`, await findStopped(name, before), {
+        next: offerReset,
+      });
     },
   );
 }

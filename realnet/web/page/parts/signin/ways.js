@@ -4,7 +4,7 @@
 import { confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { remind } from '../../chat/account.js';
-import { refreshPolicy } from '../../chat/signin.js';
+import { ENROLLED, refreshPolicy } from '../../chat/signin.js';
 import { shortDay } from '../../chat/text.js';
 import { action, row, showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
@@ -58,7 +58,7 @@ function summary(factors) {
   if (factors.length === 0)
     return state.me.noPassword
       ? 'Your account has no password. Ask an administrator for a reset link.'
-      : 'Your account is protected only by your password.';
+      : 'Your account is protected only by your password. Adding a passkey or an app signs out your other devices.';
   return `You sign in with ${factors.some((f) => f.passkey) ? 'a passkey, or with ' : ''}your password and a ${factors.every((f) => f.passkey) ? 'recovery ' : ''}code.`;
 }
 
@@ -133,6 +133,7 @@ function newEnrolment(factors, withCodes) {
     async send(proof) {
       const isShown = thisDialog();
       await runFresh({ addFactor: {} }, proof);
+      if (factors.length === 0) localStorage.setItem(ENROLLED, '1');
       state.me.mustEnrol = false;
       remind();
       // Show the recovery codes even if the dialog was closed, because this is the only copy.

@@ -1,0 +1,205 @@
+//go:build slow || nightly
+
+package browser
+
+import (
+	"crypto/sha256"
+	"net/http"
+	"strings"
+	"testing"
+
+	"parley/core/chat"
+	"parley/internal/tier"
+)
+
+// believesLevel makes the tab behave as if the cluster were at an earlier feature level.
+func (p *tab) believesLevel(level int) {
+	p.t.Helper()
+	p.is(`Object.defineProperty((await importFile('lib/state.js')).state.hello, 'levelInForce',
+		{get: () => $[0], set() {}})`, level)
+}
+
+// addHook creates the room #ops with the webhook "alerts", and returns the webhook's URL.
+func (c *cluster) addHook(owner person, private bool, members ...string) string {
+	ops := chat.Where{Name: "#ops"}
+	token := strings.Repeat("a", 32)
+	owner.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: private})
+	for _, name := range members {
+		owner.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: name})
+	}
+	owner.do(chat.CreateHook{Room: ops, Name: "alerts", Hash: sha256.Sum256([]byte(token))})
+	return strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
+}
+
+const alert = `{"text":"disk full"}`
+
+// A password change signs out other devices and pauses webhooks unless the user opts out, and offers to resume them.
+func TestPasswordChangeRevokesByDefault(t *testing.T) {
+	tier.Slow(t)
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	url := c.addHook(c.person(chat.Login{Name: "ada"}), false)
+	thief := open(t, c.url).signIn("ada", password)
+
+	ada.clicks("Settings", "Change password")
+	ada.sees(".consequences", "These webhooks will be paused: alerts in #ops")
+	ada.look("password-review")
+	ada.clicks("Sign out my other devices", "Keep these working")
+	ada.submit("password", password, "newPassword", "routine")
+	ada.sees("#toast", "Password changed")
+	postTo(t, url, alert, http.StatusOK)
+	thief.say("still here")
+	ada.sees(".body", "still here")
+
+	ada.clicks("Settings", "Change password")
+	ada.submit("password", "routine", "newPassword", "after a theft")
+	thief.sees("#signin", "signed out")
+	ada.sees(".stopped", "Paused")
+	ada.look("password-stopped")
+	postTo(t, url, alert, http.StatusForbidden)
+	ada.clicks("Resume alerts", "Resume")
+	ada.sees("#toast", "Password changed")
+	postTo(t, url, alert, http.StatusOK)
+}
+
+// A reset link pauses nothing, but shows the account's webhooks and asks until the user has answered.
+func TestResetLinkAsksAboutWebhooks(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	url := c.addHook(c.person(chat.Signup{Name: "bob"}), false)
+	code, hash := newLinkCode()
+	c.give(chat.CreateReset{Name: "bob", Hash: hash, LifeNs: 3600e9})
+	bob := open(t, strings.TrimSuffix(c.pageOf(1), "/")+"/reset#bob."+code)
+	bob.submit("password", "a new password")
+	bob.sees(".consequences", "alerts in #ops")
+	bob.look("reset-review")
+	postTo(t, url, alert, http.StatusOK)
+	bob.reloadAndWait()
+	bob.click("Stop these")
+	bob.sees(".stopped", "Paused")
+	postTo(t, url, alert, http.StatusForbidden)
+	bob.clicks("New URL: alerts", "Replace URL")
+	postTo(t, bob.shownSecret(), alert, http.StatusOK)
+	bob.is("!localStorage.getItem('was reset')")
+}
+
+// Offboarding proposes a successor in a private room that the administrator isn't in. The successor gets the new URL.
+func TestSuccessorGetsTheNewURL(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	bob := open(t, c.url).signUp("bob")
+	url := c.addHook(c.named("lea", "Lea Brandt"), true, "bob")
+
+	ada.clicks("Administration", "Lea Brandt", "Offboard")
+	ada.until("all('[name=to]')[0].value === 'bob'")
+	ada.look("offboard-successor")
+	ada.click("Offboard")
+	ada.sees(".belongings", "bob now owns them, was notified")
+	ada.look("offboard-paused")
+	postTo(t, url, alert, http.StatusForbidden)
+
+	bob.openConversation("#ops")
+	bob.sees(".notice", "is paused")
+	bob.clicks("Details", "Manage webhooks")
+	bob.sees(".stopped", "Paused")
+	bob.look("hook-paused")
+	bob.clicks("New URL: alerts", "Replace URL")
+	postTo(t, bob.shownSecret(), alert, http.StatusOK)
+	postTo(t, url, alert, http.StatusNotFound)
+}
+
+// Setting a password pauses the bots whose tokens the user received, and the administrator can resume them.
+func TestSetPasswordPausesBots(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	lea := c.named("lea", "Lea Brandt")
+	c.give(chat.SetRole{Name: "lea", Admin: true})
+	token := strings.Repeat("b", 32)
+	lea.do(chat.CreateBot{Name: "digest", Hash: sha256.Sum256([]byte(token))})
+	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
+	const payload = `{"channel":"@ada","text":"hello"}`
+
+	ada.clicks("Administration", "Lea Brandt", "Reset password", "set a password yourself")
+	ada.sees(".consequences", "These bots will be paused: digest")
+	ada.submit("newPassword", "a new password")
+	ada.sees("h3", "Paused bots")
+	ada.look("bots-paused")
+	postTo(t, url, payload, http.StatusForbidden)
+	ada.click("Done")
+	ada.clickAmong("button.row", "Paused")
+	ada.sees(".caution", "This bot is paused")
+	ada.look("bot-paused")
+	ada.clicks("Resume digest", "Resume")
+	ada.sees("#toast", "Resumed digest")
+	postTo(t, url, payload, http.StatusOK)
+}
+
+// A member who becomes a guest keeps only the rooms that the administrator selects.
+func TestNewGuestKeepsOnlySelectedRooms(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	bob := open(t, c.url).signUp("bob")
+	lea := c.named("lea", "Lea Brandt")
+	lea.createRoom("#project", "bob")
+	c.addHook(lea, true, "bob")
+	bob.until("all('#rooms a').length === 3")
+
+	ada.clicks("Administration", "bob", "Make guest")
+	ada.sees("small", "including 1 private room")
+	ada.clickAmong("dialog label", "#project")
+	ada.look("make-guest")
+	ada.click("Make guest")
+	ada.sees("#toast", "bob is now a guest")
+	bob.until("all('#rooms a').length === 1 && texts('#rooms a')[0].includes('project')")
+}
+
+// A mention word or a deleted account's name can't be taken, until an administrator releases the latter.
+func TestReservedNames(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.person(chat.Signup{Name: "lea"}).do(chat.DeleteAccount{}, password)
+	c.give(chat.Set{Name: "registration", Value: "invite"})
+	code, hash := newLinkCode()
+	c.give(chat.CreateInvite{Hash: hash, Uses: 1, LifeNs: 3600e9})
+	newcomer := open(t, c.url+"/join#"+code)
+	newcomer.submit("name", "Channel", "password", password)
+	newcomer.sees(".error", "mentions a whole room")
+	newcomer.submit("name", "lea")
+	newcomer.sees(".error", "belonged to a deleted account")
+	newcomer.look("reserved-name")
+
+	ada.clicks("Administration", "Release a deleted name")
+	ada.look("release-name")
+	ada.submit("name", "lea")
+	ada.sees("#toast", "can be used again")
+	newcomer.signUp("lea")
+}
+
+// A sign-up form that was opened before invites became necessary asks for one.
+func TestSignUpAsksForAnInvite(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	stranger := open(t, c.url)
+	stranger.sees("h1", "Create your account")
+	c.give(chat.Set{Name: "registration", Value: "invite"})
+	stranger.submit("name", "eve", "password", password)
+	stranger.sees(".error", "You need an invite")
+	stranger.sees("small", "Paste the link that an administrator sent you")
+	stranger.look("invite-needed")
+}
+
+// Adding the first second factor signs out the other devices.
+func TestFirstFactorSignsOutOtherDevices(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	thief := open(t, c.url).signIn("ada", password)
+	ada.openWays("Set up an authenticator app")
+	ada.submit("password", password)
+	ada.submit("code", ada.shownApp()())
+	ada.sees("h2", "Save your recovery codes")
+	thief.sees("#signin", "two-factor authentication")
+}

@@ -1,0 +1,33 @@
+// A reset link stops nothing, because most people who follow one have only forgotten their password. The web app then
+// shows what the account has, and asks whether someone else may have created it.
+
+import { addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { runNow } from '../../net/sender.js';
+import { WAS_RESET } from '../../chat/signin.js';
+import { Revocation } from './revocation.js';
+import { showStopped } from './stopped.js';
+
+// reviewAfterReset asks the question once per page load, until the user has answered it.
+export async function reviewAfterReset() {
+  const revocation = new Revocation(state.me.name, 'reset');
+  const answered = () => localStorage.removeItem(WAS_RESET);
+  if (!(await revocation.listed)) return answered();
+  if (theDialog().open) return;
+  const text =
+    'Your password was reset, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:';
+  dialog(
+    'Did someone else have access?',
+    form([el('p', text), revocation.element], 'Stop these', async () => {
+      const stopped = await revocation.run((keep) => runNow({ endDevices: { all: true, ...keep } }));
+      answered();
+      showStopped('Your account was reviewed.', stopped, { next: closeDialog });
+    }),
+  );
+  addToFooter(
+    button('Keep them working', () => {
+      answered();
+      closeDialog();
+    }),
+  );
+}

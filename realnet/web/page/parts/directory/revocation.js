@@ -1,0 +1,166 @@
+// Revoking a password, device or token also stops what its holder may have created or learned: scheduled messages are
+// held, webhooks and bots are paused, and the email address is removed. The dialogs list these beforehand and let the
+// user keep them. From feature level 13 the servers do the rest. Below it, the web app does what it can.
+
+/** @import { Child, Classes } from '../../lib/dom.js' */
+/** @import { Stopped } from './stopped.js' */
+import { supports } from '../../lib/capabilities.js';
+import { checkbox, el, fill, formDialog, isolated, offerCancel } from '../../lib/dom.js';
+import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { runNow, watchCancel } from '../../net/sender.js';
+import { hookNames, nameList, tryBelongings } from './belongings.js';
+import { findStopped } from './stopped.js';
+
+// The bits of a command's keep field. They must match chat.Keep on the server.
+const [KEEP_CREATED, KEEP_ADDRESS] = [1, 2];
+
+/**
+ * holdScheduled holds an account's scheduled messages for review, and returns their number. Call it after revoking the
+ * compromised credential, when an intruder can no longer schedule anything.
+ * @param {string} name
+ */
+export async function holdScheduled(name) {
+  if (!supports('holds')) return 0;
+  const { result } = await runNow({ holdScheduled: { name } }).catch((error) => {
+    throw new Error(`The change was saved, but scheduled messages may still be sent. ${error.message}`);
+  });
+  return result?.discarded ?? 0;
+}
+
+/**
+ * addressAtRisk returns the account's email address, unless the user confirmed it on this device.
+ * @param {Received.Belongings | undefined} b
+ * @param {boolean} isOwn
+ */
+async function addressAtRisk(b, isOwn) {
+  if (!b || !supports('revocationPreview')) {
+    const reply = isOwn && state.hello.policy.mail && (await askNow({ showEmail: {} }).catch(() => undefined));
+    return reply && !state.me.linked ? reply.email.address : '';
+  }
+  return isOwn && b.devices.some((d) => d.current && d.id === b.addressDevice) ? '' : b.address;
+}
+
+/**
+ * describeCreated lists what a revocation stops.
+ * @param {Received.Belongings | undefined} b
+ * @param {boolean} endsInvites whether the user's choice also decides about the account's invites
+ */
+function describeCreated(b, endsInvites) {
+  if (!b) return ['Any scheduled messages, webhooks and bots of this account will be stopped.'];
+  const hooks = b.hooks.filter((hook) => !hook.paused);
+  const bots = b.bots.filter((bot) => !b.pausedBots?.includes(bot));
+  const pauses = supports('pauses');
+  return [
+    supports('revocationPreview')
+      ? b.scheduled > 0 && `${count(b.scheduled, 'scheduled item')} will be held for review.`
+      : supports('holds') && 'Any scheduled messages will be held for review.',
+    pauses && hooks.length > 0 && `These webhooks will be paused: ${hookNames(hooks)}.`,
+    pauses && bots.length > 0 && `These bots will be paused: ${nameList(bots)}.`,
+    pauses && endsInvites && b.invites.length > 0 && `${count(b.invites.length, 'invite')} will be revoked.`,
+    pauses && endsInvites && b.resetLinks > 0 && `${count(b.resetLinks, 'reset link')} will be revoked.`,
+  ].filter((line) => typeof line === 'string');
+}
+
+// A Revocation is the part of a dialog that lists what else will stop. Nothing is kept unless the user asks for that.
+export class Revocation {
+  element = el('div.revocation');
+  #keepCreated = checkbox('Keep these working, because no one else had access', 'keepCreated');
+  #keepAddress = checkbox('', 'keepAddress');
+  #name;
+  #isOwn;
+  /** @type {Received.Belongings | undefined} */
+  #before;
+  #address = '';
+  /** @type {Promise<boolean>} resolves once the list is shown, to whether anything is in it */
+  listed;
+
+  /**
+   * @param {string} name the account's name
+   * @param {'password' | 'access' | 'reset'} what a new password always revokes invites, and if an administrator sets
+   *   it, also the email address. The review after a reset link has no checkboxes, and keeps the address
+   */
+  constructor(name, what) {
+    this.#name = name;
+    this.#isOwn = name === state.me.name;
+    this.#keepAddress.children[0].toggleAttribute('checked', what === 'reset');
+    this.listed = this.#list(what);
+  }
+
+  /** @param {'password' | 'access' | 'reset'} what */
+  async #list(what) {
+    const [isPassword, isReview] = [what === 'password', what === 'reset'];
+    const b = (this.#before = await tryBelongings(this.#name));
+    const canKeepAddress = this.#isOwn ? !isReview : !isPassword && supports('pauses');
+    const address = (this.#address = canKeepAddress ? await addressAtRisk(b, this.#isOwn) : '');
+    const lines = describeCreated(b, !isPassword);
+    this.#keepAddress.append(this.#isOwn ? 'Keep this address, because it is mine' : 'Keep this address');
+    /** @type {(texts: string[], choice: Child) => Child} */
+    const section = (texts, choice) =>
+      texts.length > 0 && [
+        el(
+          'ul.consequences',
+          texts.map((text) => el('li', text)),
+        ),
+        choice,
+      ];
+    fill(
+      this.element,
+      section(lines, !isReview && this.#keepCreated),
+      section(
+        address ? [`The email address ${isolated(address)} will be removed, because it can reset the password.`] : [],
+        this.#keepAddress,
+      ),
+    );
+    return lines.length > 0 || Boolean(address);
+  }
+
+  /**
+   * run revokes the access, and returns what has stopped as a result.
+   * @param {(keep: {keep?: number}) => Promise<unknown>} give sends the command, with these additional fields
+   * @returns {Promise<Stopped>}
+   */
+  async run(give) {
+    const checkCancel = watchCancel();
+    await this.listed;
+    checkCancel();
+    const [keepsCreated, keepsAddress] = [this.#keepCreated, this.#keepAddress].map((box) =>
+      Boolean(box.querySelector('input')?.checked),
+    );
+    const isAutomatic = supports('pauses');
+    const keep = Number(keepsCreated) * KEEP_CREATED + Number(keepsAddress) * KEEP_ADDRESS;
+    await give(isAutomatic && keep ? { keep } : {});
+    const stopped = await findStopped(this.#name, keepsCreated ? undefined : this.#before);
+    // A failure from here on is reported with the result, because the access has been revoked.
+    const note = (/** @type {Error} */ error) => void stopped.notes.push(error.message);
+    if (!isAutomatic && !keepsCreated) stopped.held = (await holdScheduled(this.#name).catch(note)) ?? 0;
+    if (this.#address && !keepsAddress) await this.#removeAddress(isAutomatic, stopped.notes).catch(note);
+    return stopped;
+  }
+
+  /** @param {boolean} isAutomatic @param {string[]} notes */
+  async #removeAddress(isAutomatic, notes) {
+    const address = isolated(this.#address);
+    if (!isAutomatic)
+      await runNow({ removeEmail: {} }).catch(() => {
+        throw new Error(`${address} could not be removed. Check it in Settings > Email.`);
+      });
+    notes.push(
+      this.#isOwn
+        ? `${address} was removed from your account. If it is yours, add it again in Settings > Email.`
+        : `${address} was removed from the account. ${this.#name} can add it again in Settings > Email.`,
+    );
+  }
+}
+
+/**
+ * confirmRevocation asks the user to confirm revoking a device or token.
+ * @param {{name: string, title: string, text: Child, label: string, style?: Classes}} question
+ * @param {(revocation: Revocation) => unknown} action
+ */
+export function confirmRevocation({ name, title, text, label, style = '.danger' }, action) {
+  const revocation = new Revocation(name, 'access');
+  formDialog(title, [el('p', text), revocation.element], label, () => action(revocation), style);
+  offerCancel();
+}
