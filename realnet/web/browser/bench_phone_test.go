@@ -110,8 +110,7 @@ func (p phone) timeVisit(url string, reload bool) (ms []float64) {
 
 // How long a slow phone takes to show a message, alternating between the latest release and the current source.
 func BenchmarkSlowPhone(b *testing.B) {
-	releases := proctest.Releases(0)
-	latest := releases[len(releases)-1]
+	latest := proctest.Latest()
 	uninstall := install(b, latest)
 	released := startPhone(b, nil)
 	uninstall()

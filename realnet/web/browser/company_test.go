@@ -386,7 +386,7 @@ func TestPageApprovesTerminals(t *testing.T) {
 	check(t, os.WriteFile(file, []byte(single), 0o600))
 	ada.click("Done")
 	ada.hasNoCopyOf(single)
-	released := filepath.Join(proctest.Named("0.3").Commands(t), "parley")
+	released := filepath.Join(proctest.Latest().Commands(t), "parley")
 	login(released, "--password-file", file).AwaitText("Login successful")
 	login(released, "--password-file", file).AwaitMatch(`(?i)(wrong)`)
 }

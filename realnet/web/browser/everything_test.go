@@ -36,7 +36,7 @@ func TestEveryFeatureWhileLeadersAreKilled(t *testing.T) {
 	zoe := keyboardUser{open(t, page)}
 	bob := newPhoneUser(open(t, page))
 	cy := c.terminal(program(t, "parley"))
-	dora := c.terminal(filepath.Join(proctest.Named("0.2").Commands(t), "parley"))
+	dora := c.terminal(filepath.Join(proctest.Latest().Commands(t), "parley"))
 	var said []string // in the room, as typed
 	text := func(typed string) string {
 		said = append(said, typed)

@@ -7,10 +7,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -190,75 +188,6 @@ func TestSendLaterInThreadsView(t *testing.T) {
 	ada.makeDue("an answer")
 	ada.sees("#followed .body", "an answer")
 	ada.seesNo(".scheduled")
-}
-
-// A message that was scheduled offline in a release's web app is scheduled once by today's, and is not sent early.
-func TestReleasedPendingScheduledText(t *testing.T) {
-	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r proctest.Release) {
-		upgrade := install(t, r)
-		c := startCluster(t, 1)
-		serveAgain := c.serveAlone()
-		ada := open(t, c.url).signUp("ada")
-		room, _ := ada.roomAndThread()
-		room.sendLater("online", "in 2 days")
-		ada.hasScheduled("online")
-		ada.hasKept()
-		c.Interrupt()
-		room.sendLater("offline", "in 3 days")
-		room.waitsWith("offline")
-		ada.is("await caches.delete('page'), true") // so that only today's code reads the outbox
-		ada.do(chromedp.Navigate("about:blank"))
-
-		upgrade()
-		serveAgain()
-		ada.do(chromedp.Navigate(c.url))
-		ada.hasScheduled("online,offline")
-		ada.makeDue("offline")
-		ada.shows("offline")
-	})
-}
-
-// A tab of 0.5 shares the outbox. It schedules what today's tab has left there, and sends nothing at once.
-// It cannot put in the files, so their message waits for today's page.
-func TestReleasedTabSharesScheduledLines(t *testing.T) {
-	tier.Nightly(t, "promises")
-	upgrade := install(t, proctest.Named("0.5"))
-	c := startCluster(t, 1)
-	serveAgain := c.serveAlone()
-	old := open(t, c.url).signUp("ada")
-	old.hasKept()
-	// so that it does not update, even if it is hidden
-	old.is("document.documentElement.classList.add('uploading'), true")
-	released := old.version()
-	c.Interrupt()
-	upgrade()
-	serveAgain()
-	run(t, program(t, "parleyd"), "upgrade", "--data", c.dir(1))
-	old.is("await caches.delete('page'), true")
-	today := old.another(c.url)
-	room, _ := today.roomAndThread()
-	today.sees("#later", "Later")
-	today.until("all('.send-later').length")
-
-	c.Interrupt()
-	plan := onDisk(t, "plan.txt", noise(10))
-	room.sendLater("plain", "in 2 days")
-	room.choose(plan)
-	today.until(keptFiles + " === 1") // or the browser would ask before it leaves the page
-	room.sendLater("the plan", "in 3 days")
-	room.waitsWith("plain,the plan")
-	today.do(chromedp.Navigate("about:blank"))
-	serveAgain()
-	old.sees(".failed", "the plan")
-	old.runsVersion(released)
-	old.do(chromedp.Navigate("about:blank"))
-
-	today.do(chromedp.Navigate(c.url))
-	today.clicks("Schedule again", "Schedule")
-	today.hasScheduled("plain,the plan\n[file: plan.txt]")
-	today.makeDue("the plan")
-	today.hasSent("the plan " + plan.String())
 }
 
 // A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change swaps a

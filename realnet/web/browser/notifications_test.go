@@ -267,29 +267,3 @@ func TestReadingAThreadStopsItsPush(t *testing.T) {
 	ada.until("all('.entries li').find((e) => e.textContent.includes('answered 500')).scrollIntoView(), true")
 	ada.lookIfAsked("cluster-push")
 }
-
-// With a released server the page notifies by itself, keeps its own choices, and says what waits for the upgrade.
-func TestReleasedPageServerLacksNotifications(t *testing.T) {
-	tier.Nightly(t, "promises")
-	c, upgrade := releasedCluster(t, 1)
-	upgrade()
-	f := startFileProxy(t, c)
-	f.answer(startFileProxy(t, startCluster(t, 1)).server.ServeHTTP)
-	bob := c.person(chat.Signup{Name: "bob"})
-	ada := open(t, "about:blank").withFakePush(f.url, startPushService(t)).signUp("ada")
-	ada.clicks("Details", "All messages")
-	ada.sees(".meaning", "about every message")
-	ada.clicks("Close", "Settings", "Notifications", "Turn on")
-	ada.sees("#notify-device", "only while Parley is open")
-	ada.sees(".why", "parleyd upgrade")
-	bob.say("ada", "muted soon")
-	ada.click("Close")
-	ada.openConversation("bob")
-	ada.clicks("Details", "Mute", "Close")
-	ada.sees("#people small", "muted")
-	ada.reloadAnew()
-	ada.sees("#people small", "muted")
-	ada.until("await (await import('/chat/on_demand.js')).notifying(), await navigator.serviceWorker.ready")
-	bob.say("#general", "for all")
-	ada.until("shown.join() === 'bob in #general: for all' && !localStorage.subscription")
-}

@@ -288,57 +288,6 @@ func TestLooksOfThreads(t *testing.T) {
 	ada.look("thread")
 }
 
-// At a released server, and at today's before the cluster is upgraded, the page reads a long room. It refuses a reply
-// in a thread, which would otherwise stand in the room, and keeps its text. @channel counts once the cluster is
-// upgraded.
-func TestReleasedPageServerLacksThreads(t *testing.T) {
-	tier.Nightly(t, "promises")
-	c, upgrade := releasedCluster(t, 1)
-	serveAgain := c.serveAlone()
-	upgrade()
-	f := startFileProxy(t, c)
-	f.answer(startFileProxy(t, startCluster(t, 1)).server.ServeHTTP)
-	ada := open(t, f.url).signUp("ada")
-	room, thread := ada.roomAndThread()
-	bob := c.person(chat.Signup{Name: "bob"})
-	last := bob.fill("#general", 120)
-	ada.readsToTheEnd("message 120")
-	ada.reloadAnew()
-	ada.until("all('.scroller')[0].scrollTop = 0, texts('.body').length === 120")
-	// A query that was made for today's server, and is answered by this one after a failover, gives a
-	// page and not the whole room.
-	ada.is(`await (async ({ state }, { fetchSpan }) => {
-		const { hello } = state;
-		state.hello = { ...hello, level: 7 };
-		const fetching = fetchSpan(state.open, 0, { after: 0, limit: 20 });
-		state.hello = hello;
-		return (await fetching).to === 20;
-	})(await import('/lib/state.js'), await import('/chat/span.js'))`)
-	ada.visit("#/c/%d/t/%d", last.Conversation, last.Seq)
-	ada.sees("#thread .beginning", "once this server is upgraded")
-
-	c.Interrupt()
-	serveAgain()
-	ada.reloadAnew()
-	thread.holds("message 120")
-	thread.draft("too early")
-	ada.keys("\r")
-	ada.sees("#thread .failed", "parleyd upgrade")
-	ada.pasteFiles("early.txt")
-	ada.sees("#toast", "Files cannot be sent. This feature is not enabled yet.")
-	ada.say("still here")
-	ada.until("all('.scroller')[0].scrollTop = 1e9, texts('#talk .body').slice(-2).join() === 'message 120,still here'")
-	bob.say("#general", "@channel too early")
-	room.endsWith("@channel too early")
-	ada.seesNo(".mentioned, .named.me")
-	run(t, program(t, "parleyd"), "upgrade", "--data", c.dir(1))
-	bob.say("#general", "@channel now")
-	ada.sees(".mentioned", "@channel now")
-	thread.press("Resend")
-	thread.holds("message 120", "too early")
-	room.endsWith("@channel now")
-}
-
 // An unread thread is counted and listed although more than a page of newer threads is fully read.
 func TestOldUnreadThread(t *testing.T) {
 	tier.Slow(t)

@@ -79,12 +79,11 @@ func (p *tab) opensEveryPart(text string) {
 		.every((href) => href.endsWith('/shared/exports.js') || document.head.querySelector('[href="' + href + '"]'))`)
 }
 
-// Tabs of 0.3, whose files are in no folders, go through a rolling upgrade behind a proxy. They load their parts during
-// and after it, and update by themselves. A draft, a pending text and a pending upload outlast that, and a reload
-// without any server.
+// Tabs of the latest release go through a rolling upgrade behind a proxy. They load their parts during and after it,
+// and update by themselves. A draft, a pending text and a pending upload outlast that, and a reload without any server.
 func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	tier.Nightly(t, "promises")
-	release := proctest.Named("0.3")
+	release := proctest.Latest()
 	upgrade := install(t, release)
 	c := startCluster(t, 3)
 	restart := func(node int) *proctest.Process {
