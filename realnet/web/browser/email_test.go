@@ -42,7 +42,7 @@ func (p *tab) addAddress(address string) {
 }
 
 // Email is hidden until it is configured. A link confirms an address only in its own account, and only after a click.
-// The address can then reset the password, until the user reports that password as stolen.
+// The address can then reset the password, until another device changes that password.
 func TestEmailAddressAndPasswordReset(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -106,8 +106,7 @@ func TestEmailAddressAndPasswordReset(t *testing.T) {
 	laptop.sees("#toast", "Password changed")
 
 	// Only the device that followed the emailed link keeps the address without asking.
-	c.give(chat.Set{Name: "login-policy", Value: "multi"})
-	phone := open(t, c.url).signIn("ada", "the last password")
+	phone = open(t, c.url).signIn("ada", "the last password")
 	phone.clicks("Settings", "Change password")
 	phone.sees(".consequences", "because it can reset the password")
 	phone.look("password-address")

@@ -193,13 +193,13 @@ func TestSignUpAsksForAnInvite(t *testing.T) {
 
 // Adding the first second factor signs out the other devices.
 func TestFirstFactorSignsOutOtherDevices(t *testing.T) {
-	tier.Nightly(t, "page")
+	tier.Nightly(t, "signin")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
 	thief := open(t, c.url).signIn("ada", password)
-	ada.openWays("Set up an authenticator app")
+	ada.openWays("Set up")
 	ada.submit("password", password)
-	ada.submit("code", ada.shownApp()())
+	ada.submit("code", ada.shownApp()(0))
 	ada.sees("h2", "Save your recovery codes")
 	thief.sees("#signin", "two-factor authentication")
 }

@@ -21,7 +21,7 @@ import { awaitedDrafts, loadDraft, moveDraft, noteRoot, saveDraft } from './draf
 import { askForFirstMessages } from './first_messages.js';
 import { renderHeader, renderPlainHeader } from './header.js';
 import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
-import { onPeople } from './people.js';
+import { onPeople, titleOf } from './people.js';
 import { THREADS, address, beginVisit, goTo } from './places.js';
 import { Timeline } from './timeline.js';
 import { recount } from './waiting.js';
@@ -178,7 +178,8 @@ function handOver(hash, { c, root = 0 }) {
 function showLookup(hash) {
   const c = awaitedAt(hash);
   if (JSON.stringify(composer.conversation.awaited) === JSON.stringify(c.awaited)) return;
-  if (!isInOpenConversation(hash)) return showAwaited(c, 'Opening…', 'You can start writing.');
+  const invitation = c.name === '#' ? 'You can start writing.' : `You can start writing to ${titleOf(c)}.`;
+  if (!isInOpenConversation(hash)) return showAwaited(c, 'Opening…', invitation);
   hideThread();
   composer.show(c);
 }

@@ -4,6 +4,7 @@
 import { addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
+import { signingIn } from '../../chat/on_demand.js';
 import { WAS_RESET } from '../../chat/signin.js';
 import { Revocation } from './revocation.js';
 import { showStopped } from './stopped.js';
@@ -21,7 +22,8 @@ export async function reviewAfterReset() {
     form([el('p', text), revocation.element], 'Stop these', async () => {
       const stopped = await revocation.run((keep) => runNow({ endDevices: { all: true, ...keep } }));
       answered();
-      showStopped('Your account was reviewed.', stopped, { next: closeDialog });
+      const next = stopped.before?.passkeys ? async () => (await signingIn()).showWays() : closeDialog;
+      await showStopped('Your account was reviewed.', stopped, { next });
     }),
   );
   addToFooter(

@@ -63,6 +63,31 @@ function describeCreated(b, endsInvites) {
   ].filter((line) => typeof line === 'string');
 }
 
+/**
+ * describePasskeys says what happens to an account's passkeys, which sign in without the password.
+ * @param {number | undefined} passkeys
+ * @param {'password' | 'access' | 'reset'} what
+ * @param {boolean} isOwn
+ */
+function describePasskeys(passkeys, what, isOwn) {
+  if (!passkeys || what === 'access') return [];
+  if (what === 'reset') return [`You will be asked to check your ${count(passkeys, 'passkey')}.`];
+  if (!supports('pauses')) return [];
+  return isOwn
+    ? ['Your passkeys will be removed, except those that were last added or used on this device.']
+    : [`${count(passkeys, 'passkey')} will be removed.`];
+}
+
+/** @param {string} name @param {number} lost */
+function describeLostPasskeys(name, lost) {
+  if (lost <= 0) return [];
+  const remedy =
+    name === state.me.name
+      ? 'You can add them again in Settings > Sign-in methods.'
+      : `If ${name} has no authenticator app or recovery code, also reset their 2FA.`;
+  return [`${count(lost, 'passkey was', 'passkeys were')} removed. ${remedy}`];
+}
+
 // A Revocation is the part of a dialog that lists what else will stop. Nothing is kept unless the user asks for that.
 export class Revocation {
   element = el('div.revocation');
@@ -70,6 +95,7 @@ export class Revocation {
   #keepAddress = checkbox('', 'keepAddress');
   #name;
   #isOwn;
+  #what;
   /** @type {Received.Belongings | undefined} */
   #before;
   #address = '';
@@ -83,18 +109,19 @@ export class Revocation {
    */
   constructor(name, what) {
     this.#name = name;
+    this.#what = what;
     this.#isOwn = name === state.me.name;
     this.#keepAddress.children[0].toggleAttribute('checked', what === 'reset');
-    this.listed = this.#list(what);
+    this.listed = this.#list();
   }
 
-  /** @param {'password' | 'access' | 'reset'} what */
-  async #list(what) {
+  async #list() {
+    const what = this.#what;
     const [isPassword, isReview] = [what === 'password', what === 'reset'];
     const b = (this.#before = await tryBelongings(this.#name));
     const canKeepAddress = this.#isOwn ? !isReview : !isPassword && supports('pauses');
     const address = (this.#address = canKeepAddress ? await addressAtRisk(b, this.#isOwn) : '');
-    const lines = describeCreated(b, !isPassword);
+    const lines = [...describeCreated(b, !isPassword), ...describePasskeys(b?.passkeys, what, this.#isOwn)];
     this.#keepAddress.append(this.#isOwn ? 'Keep this address, because it is mine' : 'Keep this address');
     /** @type {(texts: string[], choice: Child) => Child} */
     const section = (texts, choice) =>
@@ -132,6 +159,7 @@ export class Revocation {
     const keep = Number(keepsCreated) * KEEP_CREATED + Number(keepsAddress) * KEEP_ADDRESS;
     await give(isAutomatic && keep ? { keep } : {});
     const stopped = await findStopped(this.#name, keepsCreated ? undefined : this.#before);
+    if (this.#what === 'password') stopped.notes.push(...describeLostPasskeys(this.#name, stopped.lostPasskeys ?? 0));
     // A failure from here on is reported with the result, because the access has been revoked.
     const note = (/** @type {Error} */ error) => void stopped.notes.push(error.message);
     if (!isAutomatic && !keepsCreated) stopped.held = (await holdScheduled(this.#name).catch(note)) ?? 0;

@@ -19,6 +19,7 @@ import { renderHook, renderPausedBot } from './programs.js';
  * @property {Received.Hook[]} hooks its paused webhooks, and those of its bots
  * @property {string[]} bots its paused bots
  * @property {number} held the number of scheduled items that are held for review
+ * @property {number} [lostPasskeys]
  * @property {{index: number}} at the log position at which the webhooks were listed
  * @property {string[]} notes any other sentences for the user
  */
@@ -48,6 +49,7 @@ export async function findStopped(name, before) {
     bots: after?.pausedBots ?? [],
     held: after && after.heldItems > before.heldItems ? after.heldItems : 0,
     at: { index: state.index },
+    lostPasskeys: before.passkeys - (after ?? before).passkeys,
     notes: after || all ? [] : [UNKNOWN],
   };
 }

@@ -161,7 +161,7 @@ async function link() {
   showDialog(
     'Link your account',
     `You will keep your name and messages, and will only be able to sign in with ${providerName()}. ` +
-      'Your password, passkeys and codes will be removed. You cannot undo this yourself.',
+      'Your password, passkeys and codes will be removed, and your other devices will be signed out. You cannot undo this yourself.',
     form([], `Continue with ${providerName()}`, () =>
       leaveForProvider({ task: { name: 'ways' }, links: true, fresh: true }),
     ),
