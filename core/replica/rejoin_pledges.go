@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica/internal/logsurvey"
 )
@@ -15,8 +16,8 @@ import (
 // (Config.AbsentAfter). It leaves time for those promises to be in place after a minute.
 const DefaultAbsentAfter = 50 * time.Second
 
-// UnknownAbsent is the value to put in Config.Absent if the saved list of absent voters can't be read. The replica then
-// ignores all peers until every voter has responded, or for Config.SurveyWait.
+// UnknownAbsent is the value to put in Config.Absent if the saved list of absent voters is missing or can't be read.
+// The replica then ignores all peers until every voter has responded, or for Config.SurveyWait.
 const UnknownAbsent = logsurvey.UnknownAbsent
 
 // Pledge is a server's promise to ignore voters that have long been silent.
@@ -97,6 +98,10 @@ func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case AbsentStored:
 		p.pledges.Stored(in.Absent, in.Date)
+	case Dialed:
+		if in.Result == DialLinked && m.levels.supportedBy(in.Peer) < chat.Oversight {
+			p.pledges.TooOld(in.Peer)
+		}
 	case Peer:
 		msg := in.Message
 		if msg == nil {

@@ -54,7 +54,8 @@
 //     stops if its machine is suspended, so the restarted server also checks the pledge's age on its own wall clock.
 //   - A run in between would have voided the pledge by contacting any holder. A server saves the list of absent voters
 //     before it pledges, so a run that reaches no holder still ignores those voters until the pledge has expired. If
-//     the list is unreadable, the run ignores all peers until every voter has responded or the pledge has expired.
+//     the list is missing or unreadable, the run ignores all peers until every voter has responded or the pledge has
+//     expired.
 //   - The set of voters can't have changed unnoticed, because a change needs a quorum of the old set. If a report has a
 //     newer configuration, the wait stays. Learners belong to no quorum, so they neither hold pledges nor appear in them.
 //
@@ -73,8 +74,8 @@
 // unreachable or runs a version without the survey, or if those servers don't know that it is committed and fail to win
 // an election in time.
 //
-// A pledge can be broken only by a run that doesn't inherit it, because the saved list was deleted or rolled back or
-// because the server was downgraded. That run must also start and be rolled back within the pledge's ten seconds, and
+// A pledge can be broken only by a run that doesn't inherit it, because the saved list was rolled back or because
+// the server was downgraded. That run must also start and be rolled back within the pledge's ten seconds, and
 // must skip its own wait for the holders without contacting them. Version 0.7 and later do that only if a firewall makes
 // every holder appear to be down. Without pledges, the following run would have waited for the absent voters.
 package logsurvey

@@ -40,7 +40,8 @@ type PledgeConfig struct {
 	StartedMs int64
 }
 
-// UnknownAbsent in PledgeConfig.Inherited means that the saved list was unreadable, so any peer may have been on it.
+// UnknownAbsent in PledgeConfig.Inherited means that the saved list was missing or unreadable, so any peer may have
+// been on it.
 const UnknownAbsent raft.ID = 0
 
 // Pledge is a server's promise to ignore the absent voters. It is immutable.
@@ -92,6 +93,8 @@ type peerContact struct {
 	// unless that promise was still in force when the new run first made contact.
 	previousPledge *Pledge
 
+	isTooOld bool // its current version can't hold pledges
+
 	latestNotice   *Notice // the latest notice from the current run
 	receivedAt     time.Duration
 	receivedDateMs int64
@@ -142,6 +145,10 @@ func (p *Pledges) Heard(id raft.ID, now time.Duration) {
 		p.nextRoundAt = now
 	}
 }
+
+// TooOld records that a peer has connected during this run with a version that predates pledges. It holds none, and
+// will never respond to a notice.
+func (p *Pledges) TooOld(id raft.ID) { p.findOrAddContact(id).isTooOld = true }
 
 // Ignores reports whether this server has pledged to ignore a peer.
 func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
@@ -223,7 +230,9 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 		if id == p.cfg.Self || !members.Votes(id) || slices.Contains(p.inheritedAbsent, id) {
 			continue
 		}
-		if n := p.findOrAddContact(id).latestNotice; n == nil || n.EchoRun != p.cfg.Run {
+		c := p.findOrAddContact(id)
+		hasResponded := c.latestNotice != nil && c.latestNotice.EchoRun == p.cfg.Run
+		if !hasResponded && !c.isTooOld {
 			ids = append(ids, id)
 		}
 	}
