@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,6 +38,7 @@ type trio struct {
 	files  folders
 	push   pushServices
 	clock  func(at int, q *replica.ClockQuery) replica.ClockRead // nil: that of push
+	backUp func(at int) replica.BackedUp                         // responds to the note BackupWanted
 }
 
 type happening struct {
@@ -123,6 +125,9 @@ func (c *trio) step(at int, in replica.Input) {
 		if out.Clock != nil && c.clock != nil {
 			c.todo = append(c.todo, happening{at, c.clock(at, out.Clock)})
 			out.Clock = nil
+		}
+		if slices.Contains(out.Notes, replica.Note{Kind: replica.BackupWanted}) {
+			c.todo = append(c.todo, happening{at, c.backUp(at)})
 		}
 		for _, in := range c.push.do(c.now, out) {
 			c.todo = append(c.todo, happening{at, in})

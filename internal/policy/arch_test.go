@@ -97,13 +97,14 @@ var rooms = []room{
 	{name: examples, std: coreStd},
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
+	{name: "core/replica/internal/autoraise", ours: "core/raft core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/files", ours: "core/chat core/raft core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/mailer", ours: "core/chat core/replica/internal/part", std: coreStd, tests: "core/raft"},
 	{name: "core/replica/internal/notify", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/refresh", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/wallclock", ours: "core/raft core/replica/internal/part", std: coreStd},
 	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session core/replica/internal/logsurvey " +
-		"core/replica/internal/part core/replica/internal/files core/replica/internal/notify " +
+		"core/replica/internal/part core/replica/internal/files core/replica/internal/notify core/replica/internal/autoraise " +
 		"core/replica/internal/mailer core/replica/internal/refresh core/replica/internal/wallclock",
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},

@@ -149,8 +149,9 @@ func (r *Raiser) Hear(h Host, from raft.ID, p *Poll) {
 	}
 }
 
-// Connected discards a member's responses to all polls so far, because it may have restarted with another version.
-func (r *Raiser) Connected(id raft.ID, now time.Duration) {
+// Forget discards a member's responses to all polls so far. It must be called when the member connects or is seen to
+// stop, because it may be changing its version.
+func (r *Raiser) Forget(id raft.ID, now time.Duration) {
 	if r.enabled {
 		r.record(response{id, now, Waiting})
 	}
