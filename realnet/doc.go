@@ -32,7 +32,7 @@
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //
-//	home.go create.go invite_code.go replace_home.go recovery_leftovers.go
+//	home.go create.go invite_code.go replace_home.go recovery_leftovers.go removed_servers.go
 //
 // The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
 //
@@ -49,6 +49,7 @@
 // Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
 //
 //	peers.go detour.go tunnel.go handshake.go accept.go keys.go peer_keys.go feature_levels.go majority_contact.go
+//	auto_raise.go
 //
 // Members: which servers may link, and how they join and leave.
 //

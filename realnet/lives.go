@@ -94,6 +94,25 @@ func readLife(f disk.File, slot uint64) (life replica.Life, known bool, err erro
 	return life, crc32.Checksum(life[:], castagnoli) == binary.BigEndian.Uint32(b[len(life):]), nil
 }
 
+// previous returns the last life before the present one. It is zero if there was none, or if its slot is damaged.
+func (l *lives) previous() (life replica.Life, err error) {
+	f, err := l.disk.Open(l.path, os.O_RDONLY)
+	if err != nil {
+		return life, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	for slot := l.kept.Boot; slot > max(l.since, 1); slot-- {
+		life, known, err := readLife(f, slot-1)
+		if err != nil || !known {
+			return replica.Life{}, err
+		}
+		if life != (replica.Life{}) {
+			return life, nil
+		}
+	}
+	return life, nil
+}
+
 // saved is told of each Save before the machine is.
 func (l *lives) saved(s *replica.Save) {
 	l.mu.Lock()

@@ -60,6 +60,8 @@ func (l *loop) note(n replica.Note) {
 			"free", l.machine.Status().Free)
 	case replica.BallastWanted:
 		l.space.want()
+	case replica.BackupWanted:
+		l.raise.wantBackup()
 	case replica.SpaceBack:
 		l.log.Info("there is room on the disk again", "free", l.machine.Status().Free)
 	case replica.DiskStalled:

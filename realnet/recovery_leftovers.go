@@ -4,18 +4,86 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
+	"strconv"
 	"strings"
+	"time"
 
+	"parley/core/raft"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/wire"
 )
 
 // A recovery (ReplaceHome) leaves copies of the data in the server's directory, where purges don't reach them. The copy
-// that it keeps deliberately may be the only one of some messages, so the server only reports it in its status and
-// leaves deletion to the operator. The files of an interrupted recovery are removed automatically.
+// that it keeps deliberately may be the only one of some messages, so the server only reports it in its status. parleyd
+// deletes it later if the recovery has marked it as redundant. The files of an interrupted recovery are removed
+// automatically.
 
-// watchLeftovers periodically removes the files of an interrupted recovery, and records in s.beforeRecover whether a
-// kept copy exists. It runs until ctx is done.
+// OldDirectory is a directory in which a recovery has kept the old database or unreferenced attachments.
+type OldDirectory struct {
+	Path      string
+	Recovered time.Time
+	Expires   bool // see LetExpire
+}
+
+// oldDirectoryPattern captures the epoch of the recovered cluster, which is a date in Unix milliseconds.
+var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?` + oldFilesPrefix + `(\d+)$`)
+
+// expiresName is the marker file that LetExpire creates.
+const expiresName = "EXPIRES"
+
+// OldDirectories lists what recoveries have kept in the data directory dir.
+func OldDirectories(dir string) (list []OldDirectory, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if parts := oldDirectoryPattern.FindStringSubmatch(e.Name()); parts != nil && e.IsDir() {
+			path := filepath.Join(dir, e.Name())
+			epoch, badEpoch := strconv.ParseInt(parts[1], 10, 64)
+			_, unmarked := os.Lstat(filepath.Join(path, expiresName))
+			list = append(list, OldDirectory{path, time.UnixMilli(epoch), badEpoch == nil && unmarked == nil})
+		}
+	}
+	return list, err
+}
+
+// LetExpire marks the directory that ReplaceHome has returned as holding nothing that the new cluster lacks.
+func LetExpire(kept string) error {
+	const text = "The recovered cluster has all the data in this directory, so the server deletes it together with " +
+		"the backups of its time. To keep the directory, delete this file.\n"
+	path := filepath.Join(kept, expiresName)
+	if err := datadir.ReplaceFile(path, []byte(text)); err != nil {
+		return err
+	}
+	return datadir.GiveToOwner(filepath.Dir(kept), path)
+}
+
+// oldCopies is what the data directory says about the copies that purges don't reach. It is immutable.
+type oldCopies struct {
+	directories    []OldDirectory
+	deletedServers []raft.ID
+}
+
+func (s *Server) describeOldCopies(e *wire.ErasureStatus) {
+	copies := s.oldCopies.Load()
+	if copies == nil {
+		return
+	}
+	e.BeforeRecover = len(copies.directories) > 0
+	for _, d := range copies.directories {
+		path := strings.ToValidUTF8(d.Path, "?") // protobuf can't encode invalid UTF-8
+		e.OldDirectories = append(e.OldDirectories, &wire.OldDirectory{Path: path, Expires: d.Expires})
+	}
+	for _, id := range s.home.removedIn(s.roster.now()) {
+		e.RemovedServers = append(e.RemovedServers, uint64(id))
+	}
+	for _, id := range copies.deletedServers {
+		e.DeletedServers = append(e.DeletedServers, uint64(id))
+	}
+}
+
+// watchLeftovers periodically removes the files of an interrupted recovery, and updates s.oldCopies. It runs until ctx
+// is done.
 func (s *Server) watchLeftovers(ctx context.Context) {
 	failed := false
 	for {
@@ -25,10 +93,9 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 				"err", err)
 		}
 		failed = err != nil
-		if entries, err := os.ReadDir(s.cfg.Dir); err == nil {
-			s.beforeRecover.Store(slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-				return strings.HasPrefix(e.Name(), oldFilesPrefix)
-			}))
+		if directories, err := OldDirectories(s.cfg.Dir); err == nil {
+			deleted, _ := readDeletedServers(s.cfg.Dir) // without the list, status names those servers again
+			s.oldCopies.Store(&oldCopies{directories, deleted})
 		}
 		if !rest(ctx, lookEvery) {
 			return

@@ -20,19 +20,33 @@ import (
 
 const absentName = "absent.json"
 
-// recallAbsent loads the list of absent voters into the replica's configuration.
-func (s *Server) recallAbsent(cfg *replica.Config) {
+// recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
+// behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
+func (s *Server) recallAbsent(cfg *replica.Config, rec *replica.Recovered) {
 	cfg.StartDate = s.cfg.WallDate()
 	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName))
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("cannot read "+absentName+", which lists the servers that have long been silent, so this server "+
-			"waits until all voters have responded, for at most ten seconds", "err", err)
+	isNew := rec.Verdict == replica.Clean && uint64(LogEnd(*rec).Index) <= cfg.Fork
+	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
+		"have responded, for at most ten seconds"
+	switch isMissing := errors.Is(err, fs.ErrNotExist); {
+	case isMissing && isNew:
+		_ = s.storeAbsent(nil) // without the file, the next start only waits longer
+	case isMissing: // normal at the first start after an upgrade from 0.8
+		s.log.Info("there is no " + absentName + consequence)
+		cfg.Absent = []raft.ID{replica.UnknownAbsent}
+	case err != nil:
+		s.log.Warn("cannot read "+absentName+consequence, "err", err)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	}
 	s.absentAtStart = cfg.Absent
+}
+
+func (s *Server) storeAbsent(absent []raft.ID) error {
+	text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
+	return datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))
 }
 
 // watchAbsent keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
@@ -44,9 +58,7 @@ func (s *Server) watchAbsent(ctx context.Context) {
 		var absent []raft.ID
 		s.inspectReplica(func(m *replica.Machine) { absent = m.AbsentToStore() })
 		if isUncertain || !slices.Equal(absent, stored) {
-			text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
-			err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))
-			if err != nil {
+			if err := s.storeAbsent(absent); err != nil {
 				isUncertain = true
 				if s.refusals.IsNews(absentName, s.now()) {
 					s.log.Warn("cannot save "+absentName+", so a restart will wait for silent servers", "err", err)

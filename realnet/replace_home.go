@@ -176,7 +176,8 @@ func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 // to the operator and stay. Attachments stay too: the new server needs them, and their names contain their hashes.
 var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
 	ballastName, witnessName,
-	adminsocket.Name, absentName, lastcontact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
+	adminsocket.Name, absentName, lastcontact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName,
+	tenureName, deletedServersName}
 
 // appendMoves appends a move for each file in from that chosen selects, except node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

@@ -174,6 +174,7 @@ type Server struct {
 
 	lastRestartWait atomic.Int64 // see replica.Machine.LastRestartWait
 	absentAtStart   []raft.ID    // see recallAbsent
+	raise           autoRaise
 
 	listener      net.Listener
 	grpc          *grpc.Server
@@ -210,9 +211,9 @@ type Server struct {
 	mailer    *mailworker.Worker
 	pauses    *pause.Watch
 
-	inputLog      bool        // it has begun one, which may have ended since
-	beforeRecover atomic.Bool // see watchLeftovers
-	crashDates    []int64     // see noteStart
+	inputLog   bool                      // it has begun one, which may have ended since
+	oldCopies  atomic.Pointer[oldCopies] // see watchLeftovers
+	crashDates []int64                   // see noteStart
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -291,6 +292,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
 		over: make(chan struct{}), ending: make(chan struct{}),
 	}
+	s.raise.backupWanted = make(chan struct{}, 1)
 	s.tasks = longtask.NewBoard(s.log)
 	if cfg.OpenStore == nil {
 		s.cfg.OpenStore = storeOpener(cfg.disk(), s.tasks)
@@ -338,7 +340,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Adaptive = true
 		cfg.SurveyWait = cmp.Or(cfg.SurveyWait, replica.DefaultSurveyWait)
 		cfg.AbsentAfter = cmp.Or(cfg.AbsentAfter, replica.DefaultAbsentAfter)
-		s.recallAbsent(&cfg)
+		s.recallAbsent(&cfg, &rec)
 		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
@@ -355,6 +357,9 @@ func (s *Server) recover() error {
 		}
 		now := s.now()
 		s.lives, err = openLives(s.cfg.disk(), s.cfg.Dir, &rec)
+		if err == nil {
+			s.recallTenure(&cfg, &rec)
+		}
 		if err == nil && s.cfg.Diary != nil {
 			err = s.cfg.Diary.Begin(cfg, rec, now)
 		}
@@ -419,6 +424,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.lineage.run(dialing) })
 	helpers.Go(func() { s.watchContact(dialing) })
 	helpers.Go(func() { s.watchAbsent(dialing) })
+	helpers.Go(func() { s.serveAutoRaise(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.Run(dialing) })
 	helpers.Go(func() { s.files.WatchBucket(dialing) })

@@ -64,7 +64,9 @@ func (l *loop) status() *wire.StatusReply {
 	l.files.Describe(reply, &st.Files, l.machine.Settings().ClusterFileQuota)
 	st.Erasure.Files += l.files.HeldBack()
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
-	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
+	reply.Erasure.InputLog = l.inputLog
+	l.describeOldCopies(reply.Erasure)
+	reply.Raise = l.raiseStatus()
 	reply.DiskTestOverdue = l.diskTest.isOverdue()
 	l.describeSyncs(reply)
 	reply.Crashes = l.recentCrashes()

@@ -44,7 +44,7 @@ func TestRemarksGoOnlyToATerminal(t *testing.T) {
 func oneLevelBehind(t *testing.T) *realnettest.Cluster {
 	older := true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return older }})
-	says(t, cli.ExitOK, "", "upgrade", "--data", c.Dir(c.Leader()))
+	says(t, cli.ExitNo, "still runs an older version", "upgrade", "--data", c.Dir(c.Leader()))
 	c.Stop(0)
 	older = false
 	c.Restart(0)

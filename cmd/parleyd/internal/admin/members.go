@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,8 @@ replace a server, use parleyd invite server.`,
 		Use:   "remove NAME...",
 		Short: "Permanently remove servers from the cluster",
 		Long: `Permanently remove servers from the cluster, whether they are running or down. A removed server
-exits, and its data directory cannot be used again.
+exits, and its data directory cannot be used again. Erasure no longer reaches that directory, so
+delete it and then run parleyd members confirm-deleted.
 
 A majority of the remaining servers must be reachable. The command waits until such a majority has a
 copy of every attachment.`,
@@ -50,11 +52,57 @@ copy of every attachment.`,
 					strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
 				status.AdviseOdd(io.Out, len(left.Voters))
 				fmt.Fprint(io.Out, advice)
+				fmt.Fprintf(io.Err, "erasure no longer reaches the data directory or the backups of %s. Delete them, and then run:  %s\n",
+					strings.Join(args, ", "), cli.DirOf(data).Command("parleyd members confirm-deleted "+strings.Join(args, " ")))
 			}
 			return err
 		},
 	})
+	cmd.AddCommand(&cobra.Command{
+		Use:   "confirm-deleted NAME...",
+		Short: "Confirm that the data of removed servers was deleted",
+		Long: `Confirm that you have deleted the data directories and backups of removed or replaced servers.
+Erasure does not reach them, so parleyd status names each such server until you confirm.
+
+The command deletes nothing. It stores the confirmation on the server in DIR, so you need to repeat
+it if you later remove that server too.`,
+		Example: "  parleyd members confirm-deleted n4 n5",
+		RunE:    func(_ *cobra.Command, args []string) error { return confirmDeleted(io, data, args) },
+	})
 	return cmd
+}
+
+func confirmDeleted(io cli.Stdio, data string, names []string) error {
+	if data == "" {
+		return cli.ErrNoData
+	}
+	if len(names) == 0 {
+		return cli.Usage("name a removed server, such as n4: parleyd status shows them")
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	if home.Configuration().Removed(home.ID) {
+		return cli.Misconfigured(realnet.ErrRemoved, "delete this directory, and run the command on a remaining server")
+	}
+	var ids []raft.ID
+	for _, name := range names {
+		id, err := realnet.ParseNode(name)
+		if err != nil {
+			return cli.Usage("%v", err)
+		}
+		if !slices.Contains(home.RemovedServers(), id) {
+			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was changed: %s is not a removed server", name),
+				"parleyd status shows the removed servers")
+		}
+		ids = append(ids, id)
+	}
+	if err := realnet.ConfirmDeleted(data, ids); err != nil {
+		return cli.ExplainDataError(data, err)
+	}
+	fmt.Fprintf(io.Out, "confirmed that the data of %s was deleted\n", strings.Join(names, ", "))
+	return nil
 }
 
 // LeadCommand returns the parleyd lead command.

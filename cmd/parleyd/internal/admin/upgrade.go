@@ -28,12 +28,14 @@ func UpgradeCommand(io cli.Stdio) *cobra.Command {
 been started with a version that supports this level. You can run the command on any running server,
 and it is safe to repeat at any time.
 
+Without this command, the cluster upgrades automatically once all servers have run the new version
+for 24 hours, after a backup on each server that takes backups. parleyd status shows when, and
+parleyd serve --upgrade-after postpones it. This command neither waits nor takes a backup.
+
 If a server is down, the command uses the version that it last ran and prints a warning. Pass --ask
 to be prompted for confirmation in that case.
 
-The exit code is 1 if another server runs an older version than the server in DIR. If the server in
-DIR is itself out of date, the command prints a warning and exits with 0, so scripts should check
-the level in the output.
+The exit code is 1 if any server still runs an older version than this program.
 
 An upgrade from level 9 or lower stores the current legacy settings of each bot and webhook. All
 running servers must have the same --no-legacy flag (see parleyd serve).
@@ -69,13 +71,20 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 			return err
 		}
 	}
-	return cli.AskServer(ctx, data, func(ctx context.Context) error {
-		level, err := realnet.UpgradeCluster(ctx, data)
-		if err == nil {
-			reportUpgrade(io, before.Level, level)
-		}
+	var level uint32
+	if err := cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
+		level, err = realnet.UpgradeCluster(ctx, data)
 		return err
-	})
+	}); err != nil {
+		return err
+	}
+	reportUpgrade(io, before.Level, level)
+	if level < uint32(chat.NewestLevel) {
+		return cli.Fail(cli.ExitNo,
+			fmt.Errorf("level %d is not in force, because this server still runs an older version", chat.NewestLevel),
+			"restart each server with this version, and then repeat the command")
+	}
+	return nil
 }
 
 // confirmUpgradeWithout warns that the servers in missed didn't respond. It asks for confirmation only if ask is set,
@@ -105,9 +114,5 @@ func reportUpgrade(io cli.Stdio, before, level uint32) {
 	}
 	if before < uint32(chat.Teams) {
 		fmt.Fprintln(io.Err, upgradeErases)
-	}
-	if level < uint32(chat.NewestLevel) {
-		fmt.Fprintf(io.Err, "warning: level %d is not in force, because this server still runs an older version. "+
-			"Restart each server with this version, and give the command again\n", chat.NewestLevel)
 	}
 }

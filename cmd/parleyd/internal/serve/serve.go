@@ -35,6 +35,7 @@ type serveFlags struct {
 	insecure, attached, noSearch    bool
 	recordPauses, paceLargeRooms    bool
 	noLegacy                        legacyFlag
+	upgradeAfter                    upgradeDelay
 	supervised                      bool
 	ballast, answers, buffers       cli.Size
 	fileCache                       cli.Size
@@ -60,7 +61,7 @@ var flagGroups = []cli.FlagGroup{
 	{Topic: "Storage", Names: "ballast file-cache file-grace purge-after no-search stale-for"},
 	{Topic: "Authentication", Names: "client-secret-file mail-password-file min-password guesses login-within calls-before-login"},
 	{Topic: "Resource Limit", Names: "max-connections max-per-address requests feeds answers buffers share pace-large-rooms"},
-	{Topic: "Compatibility", Names: "no-legacy"},
+	{Topic: "Compatibility", Names: "upgrade-after no-legacy"},
 	{Topic: "Monitoring and Debugging", Names: "log metrics warn-after profiles record-pauses diary"},
 }
 
@@ -82,10 +83,10 @@ Ctrl+C, the server transfers leadership, redirects its clients, finishes pending
 within 8 seconds.
 
 The server remembers these flags once they have been applied successfully: --listen, --advertise,
---web, --web-cert, --web-key, --web-url, --web-name, --domain-listen, --metrics and the backup
-flags. At startup, it logs the remembered values and how to clear each one (by passing off or
-default). All other flags, including --insecure, --diary, --profiles, --peer and --web-proxy, apply
-only to the current run.
+--web, --web-cert, --web-key, --web-url, --web-name, --domain-listen, --metrics, --upgrade-after and
+the backup flags. At startup, it logs the remembered values and how to clear each one (by passing
+off or default). All other flags, including --insecure, --diary, --profiles, --peer and --web-proxy,
+apply only to the current run.
 
 --domain sets the cluster's domain only if its value differs from that of the previous start, so a
 restart does not undo parleyd domain set.`,
@@ -136,6 +137,8 @@ restart does not undo parleyd domain set.`,
 		"`percent` of server time that one account can use while others are active (100 for no limit)")
 	fl.BoolVar(&f.paceLargeRooms, "pace-large-rooms", false,
 		"rate-limit each account's messages to large rooms; bursts may be rejected")
+	fl.Var(&f.upgradeAfter, upgradeDelayName, "postpone the cluster's automatic upgrade until this server has run "+
+		"a new version for this long, such as 14d; pass default for 1d (remembered)")
 	fl.Var(&f.noLegacy, "no-legacy", "below feature level 10, turn off these legacy settings for all bots and webhooks: "+
 		"a comma-separated `LIST` of api, mentions and retries (see parleyd bot set)")
 	fl.IntVar(&f.feeds, "feeds", 1024, "maximum open feeds per account; the server-wide limit is 64 times this value")
@@ -228,7 +231,7 @@ func (f *serveFlags) followsBackupSchedule() bool {
 
 // lastingFlags have an effect also if the server is only made.
 var lastingFlags = slices.Concat(setup.AddressFlags, strings.Fields(
-	"data advertise backups backup-every backup-keep domain acme-directory acme-root no-serve token-file"))
+	"data advertise backups backup-every backup-keep domain acme-directory acme-root no-serve token-file upgrade-after"))
 
 // leave remembers the flags for the first start of a server that was made and is not run.
 func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
@@ -246,7 +249,7 @@ func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 	if err := f.backups.Check(f.flags); err != nil {
 		return err
 	}
-	return cmp.Or(f.web.domain.Request(f.data), f.backups.Remember(f.data))
+	return cmp.Or(f.web.domain.Request(f.data), f.backups.Remember(f.data), f.upgradeAfter.remember(f.data))
 }
 
 func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
@@ -336,6 +339,7 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.TracePauses = !on.SharesProcess
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
 	cfg.Tuning.NoLegacy = f.noLegacy.LegacySet
+	cfg.Tuning.RaiseAfter = f.upgradeAfter.resolve(f.data, logger)
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
 	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, storage.BucketOpener(f.data)
@@ -350,6 +354,9 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	}
 	if givenByDev := f.attached && (f.flags.Changed("web") || f.flags.Changed("metrics")); !givenByDev {
 		f.memory.keep(ctx, server, logger)
+	}
+	if err := f.upgradeAfter.remember(f.data); err != nil {
+		logger.Error("cannot remember --upgrade-after, so pass it again at the next start", "err", err)
 	}
 	if err := f.web.domain.RequestIfChanged(f.data, logger); err != nil {
 		logger.Error("the domain stays as it is", "err", err)

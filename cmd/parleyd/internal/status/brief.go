@@ -105,6 +105,7 @@ func (v *erasureView) printBriefly(w io.Writer) {
 		fmt.Fprintf(w, "Erasure: pending on %s%s %s\n", strings.Join(d.servers, ", "),
 			cli.Either(len(d.servers) == 1, ", which", ", each of which"), d.text)
 	}
+	v.printOldCopies(w, "Old data")
 }
 
 // withoutRoutineCertificates returns the view without the certificates that are valid and renewed automatically.

@@ -24,6 +24,8 @@ type erasureView struct {
 	Blanking     bool   `json:"blanking"` // a sweep for erased accounts and replaced texts is running
 	RetentionSec int64  `json:"retention_sec"`
 	Reports      uint32 `json:"open_reports"`
+	// OldCopies lists the copies that erasure never reaches. Once anything was erased, they are also in MayHold.
+	OldCopies []Holding `json:"old_copies,omitempty"`
 }
 
 // Holding is a reason why a server may still hold erased data. A server can have several.
@@ -94,6 +96,10 @@ func erasureOf(members ...MemberView) *erasureView {
 			})
 		}
 	}
+	v.OldCopies = oldCopiesOf(members)
+	if v.Last > 0 {
+		v.MayHold = append(v.MayHold, v.OldCopies...)
+	}
 	v.Done = len(v.MayHold) == 0
 	return v
 }
@@ -149,9 +155,6 @@ func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
 	if e.InputLog {
 		add("input_log", "writes an input log, which keeps all texts. Start it without --diary, and delete that folder")
 	}
-	if e.BeforeRecover {
-		add("before_recover", "keeps its old files in before-recover-EPOCH. Delete that folder")
-	}
 }
 
 // erasureProblems returns only overdue erasures. A server that is down or being repaired is already reported as a
@@ -189,6 +192,7 @@ func (v *erasureView) print(w io.Writer, where string) {
 	for _, h := range v.MayHold {
 		fmt.Fprintf(w, "  %s %s\n", h.Server, cli.Reword(w, h.Text))
 	}
+	v.printOldCopies(w, "old data")
 }
 
 func (v *erasureView) printRetention(w io.Writer) {

@@ -32,6 +32,11 @@ func TestStatusOfErasure(t *testing.T) {
 			"after 10m1s: no room\n", "n3 erasure"},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Files: 1, InputLog: true, BeforeRecover: true}},
 			"files input_log before_recover", "--diary", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, BeforeRecover: true,
+			OldDirectories: []*wire.OldDirectory{{Path: "d/before-recover-5"}}}},
+			"before_recover", "d/before-recover-5, which never expires", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, RemovedServers: []uint64{3, 4}, DeletedServers: []uint64{4}}},
+			"removed", "parleyd members confirm-deleted n3\n", ""},
 	} {
 		v := judgeErasure(&erasure{Last: 9, Purged: 9}, c.third)
 		var reasons, topics []string

@@ -86,14 +86,15 @@ func (v *View) upgradeAdvice() string {
 	case v.Level >= newest || v.Leader == "":
 		return ""
 	case v.namesWhere((*MemberView).isHidden) != "":
-		return fmt.Sprintf("Level %d needs the new version on all servers, and then parleyd upgrade", newest)
+		return fmt.Sprintf("Level %d needs the new version on all servers, and takes effect automatically a day later",
+			newest)
 	case old != "":
 		return fmt.Sprintf("Still on a version without level %d: %s", newest, old)
 	case down != "":
 		return fmt.Sprintf("For level %d, first start the new version on %s", newest, down)
 	}
-	return fmt.Sprintf("All servers are ready for level %d. This last step cannot be undone: %s",
-		newest, v.dir.Command("parleyd upgrade"))
+	return fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. "+
+		"This last step cannot be undone. To take it now: %s", newest, v.AutoUpgrade.when(), v.dir.Command("parleyd upgrade"))
 }
 
 // printLevel prints the feature level. At a terminal it adds the next upgrade step, whereas piped output keeps the
@@ -112,7 +113,7 @@ func (v *View) printLevel(w io.Writer) (err error) {
 			strings.Join(v.Older, ", "))
 	case v.Leader != "" && v.Level < uint32(chat.NewestLevel):
 		_, err = fmt.Fprintf(w, "feature level %d is in force. Level %d waits for parleyd upgrade, "+
-			"once all servers run a version that knows it\n", v.Level, chat.NewestLevel)
+			"or takes effect automatically %s\n", v.Level, chat.NewestLevel, v.AutoUpgrade.when())
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 		"ono": ": n1, n3\n",
 		"nnd": "first start the new version on n3\n",
 		"hhh": "needs the new version on all servers",
-		"nnn": "cannot be undone: parleyd upgrade --data here\n",
+		"nnn": "cannot be undone. To take it now: parleyd upgrade --data here\n",
 	} {
 		v := judgeReplies(mixedReplies(chat.Upkeep, servers))
 		if out, notes := printed(v, true); !strings.Contains(out, want) ||
@@ -127,6 +127,33 @@ func TestLegacyConflict(t *testing.T) {
 		replies[1].NoLegacy = "api"
 		if got := judgeReplies(replies).LegacyConflict(); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// Status says when the last server's waiting period ends, and what else delays the automatic upgrade. Only a failed
+// backup is a problem.
+func TestStatusOfAutomaticUpgrade(t *testing.T) {
+	const hour = 3_600_000
+	for want, third := range map[string]*wire.RaiseStatus{
+		"(in 5h0m)": {AfterMs: 24 * hour, LeftMs: 5 * hour},
+		"(in 48h0m, postponed by --upgrade-after on n3)": {AfterMs: 72 * hour, LeftMs: 48 * hour},
+		"in a moment":                     {AfterMs: 72 * hour},
+		"after a successful backup on n3": {AfterMs: 24 * hour, BackupError: "no\nspace"},
+	} {
+		replies := mixedReplies(chat.Upkeep, "nnn")
+		for _, r := range replies {
+			r.Raise = &wire.RaiseStatus{AfterMs: 24 * hour}
+		}
+		replies[3].Raise = third
+		v := judgeReplies(replies)
+		for _, onScreen := range []bool{false, true} {
+			if out, _ := printed(v, onScreen); !strings.Contains(out, want) {
+				t.Errorf("want %q in:\n%s", want, out)
+			}
+		}
+		if err := v.verdict(); (err != nil) != (third.BackupError != "") {
+			t.Errorf("%v: %v", third, err)
 		}
 	}
 }

@@ -69,6 +69,9 @@ func AskOne(ctx context.Context, address string, keys trust.ClusterKeys) *Server
 	v.WebPush = v.Server.push
 	v.Scheduled = v.Server.scheduled
 	v.Mail = v.Server.mail
+	if e := r.GetErasure(); e != nil && len(r.GetMembers()) > 1 {
+		e.RemovedServers = nil // their deletion may have been confirmed on another server
+	}
 	v.Erasure = erasureOf(v.Server)
 	v.Server.ClockAheadMs = replies[0].clock.aheadOf(ownClock)
 	v.Wrong = []string{}

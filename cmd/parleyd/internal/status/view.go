@@ -41,6 +41,8 @@ type View struct {
 	// Older lists the servers that don't support the newest feature level that another server supports, or haven't
 	// reported their level yet.
 	Older []string `json:"older"`
+	// AutoUpgrade says when the feature level will rise. It is nil unless all servers are up and ready for a new level.
+	AutoUpgrade *autoUpgradeView `json:"auto_upgrade,omitempty"`
 
 	// LeaderUnreachable means that this machine can't reach the leader, but its followers confirm that it leads.
 	LeaderUnreachable bool `json:"leader_unreachable,omitempty"`
@@ -157,6 +159,7 @@ type MemberView struct {
 	// lockedOut is true if the server is running, but its peers reject it because it doesn't support the active feature
 	// level.
 	lockedOut bool
+	raise     *wire.RaiseStatus // nil unless the server supports a higher level than the active one
 
 	warningTopics, toldWarnings []string
 
@@ -215,6 +218,7 @@ func judge(evidence health.Evidence, problems ...string) *View {
 		v.MachineLoss = machineLossOf(evidence.Reports)
 	}
 	v.findOlderServers(replies)
+	v.findAutoUpgrade(time.Now())
 	v.findKeys(replies)
 	v.findLinks(replies)
 	v.findRollbacks(replies)
@@ -278,6 +282,7 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.toldWarnings = r.GetToldWarnings()
 	d.separateCloneWarnings()
 	d.newestLevel = r.GetNewestLevel()
+	d.raise = r.GetRaise()
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
 	d.NoLegacy = r.GetNoLegacy()
 	d.Term = r.GetTerm()
@@ -393,6 +398,9 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	}
 	for _, text := range m.backupProblems() {
 		add("backups", text)
+	}
+	if text := m.upgradeProblem(); text != "" {
+		add("upgrade", text)
 	}
 	m.fileProblems(add)
 	return append(list, m.erasureProblems(leads)...)

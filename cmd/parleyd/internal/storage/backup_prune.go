@@ -142,6 +142,7 @@ func (s *scheduler) cleanUp(ctx context.Context, base string) {
 		s.lastErr = fmt.Errorf("old backups pile up: %w", err)
 		s.log.Error("an old backup cannot be deleted", "err", err)
 	}
+	s.expireOldDirectories()
 	s.folder.findLeftovers(ctx, s.recipients != nil)
 	if base == "" {
 		s.folder.probeDeletion(ctx)

@@ -300,6 +300,9 @@ func (s *Schedule) runPlan(
 	case plan.Dir == "":
 		log.Info("this server makes no backups: " + plan.origin())
 		s.report.Store(nil)
+		var expiring sync.WaitGroup
+		defer expiring.Wait()
+		expiring.Go(func() { expireWithoutBackups(ctx, data, plan, log) })
 		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: "backups are off", NoLocation: true})
 	default:
 		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every",

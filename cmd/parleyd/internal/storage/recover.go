@@ -40,6 +40,8 @@ type recovery struct {
 	force, damaged, trial   bool
 	sources                 []string // additional attachment sources
 	report                  strings.Builder
+
+	keptEverything bool // the old files are known to hold nothing that the new cluster lacks
 }
 
 // RecoverCommand returns parleyd recover.
@@ -106,6 +108,9 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	report, err := os.ReadFile(filepath.Join(r.data, recoveryReportFile))
 	_, _ = cli.PrintLines(std.Out, cli.ForPod(string(report))+fmt.Sprintf("the old files are kept in %s", kept))
+	if r.keptEverything && realnet.LetExpire(kept) == nil { // otherwise they stay, and status says so
+		fmt.Fprintln(std.Err, "the new cluster has all the data in the old files, so they expire with the backups of their time")
+	}
 	dir := cli.DirOf(r.data)
 	fmt.Fprint(std.Err, cli.RewordLines(std.Err, fmt.Sprintf("run it with:  %s\nthen add servers with:  %s\n%s",
 		dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())))
@@ -144,6 +149,7 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 			return err
 		}
 		r.describeLogEnd(w)
+		r.keptEverything = !r.damaged && !cli.Exists(r.data, filepath.Join("store", sqlite.Aside))
 		claim = r.recoveryClaim(w, address, answering)
 		defer ShowSnapshotProgress(ctx, r.data, scratch)()
 		return exportBackup(w, old, file)

@@ -4,17 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
 )
-
-// preRecoverDirPattern matches the directories in which recover keeps the old store and the unreferenced attachments.
-var preRecoverDirPattern = regexp.MustCompile(`^(files-)?before-recover-\d+$`)
 
 func newRecoverClean(std cli.Stdio) *cobra.Command {
 	var data string
@@ -24,7 +19,8 @@ func newRecoverClean(std cli.Stdio) *cobra.Command {
 		Short: "List or delete the old data kept by recover",
 		Long: `List the directories in which recover kept the old database and attachments. Erasure never applies
 to these directories, and they may contain the only copy of data that the new cluster is missing,
-such as files uploaded after a backup.
+such as files uploaded after a backup. A directory that contains nothing of that kind expires
+automatically with the backups of its time, or after a week if the server takes no backups.
 
 Pass --yes to delete them. The server must then be running and able to reach a majority.`,
 		Args: cli.NoArgs,
@@ -39,21 +35,17 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 	if data == "" {
 		return cli.ErrNoData
 	}
-	entries, err := os.ReadDir(data)
+	dirs, err := realnet.OldDirectories(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		return !e.IsDir() || !preRecoverDirPattern.MatchString(e.Name())
-	})
-	if len(entries) == 0 {
+	if len(dirs) == 0 {
 		cli.Println(std.Out, "no old data is kept here")
 		return nil
 	}
 	if !yes {
-		for _, e := range entries {
-			path := filepath.Join(data, e.Name())
-			fmt.Fprintf(std.Out, "%s  %s\n", path, cli.Size(DirSize(path)).Rounded())
+		for _, d := range dirs {
+			fmt.Fprintf(std.Out, "%s  %s\n", d.Path, cli.Size(DirSize(d.Path)).Rounded())
 		}
 		cli.Println(std.Err, "nothing was deleted; add --yes to delete them for good")
 		return nil
@@ -61,12 +53,11 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 	if _, err := cli.ReadSettings(ctx, data); err != nil { // first make sure that the new cluster works
 		return fmt.Errorf("nothing was deleted: %w", err)
 	}
-	for _, e := range entries {
-		path := filepath.Join(data, e.Name())
-		if err := os.RemoveAll(path); err != nil {
+	for _, d := range dirs {
+		if err := os.RemoveAll(d.Path); err != nil {
 			return cli.ExplainDataError(data, err)
 		}
-		fmt.Fprintln(std.Out, "deleted", path)
+		fmt.Fprintln(std.Out, "deleted", d.Path)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"parley/cmd/internal/backuplog"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
 	"parley/realnet/backup"
 )
 
@@ -22,11 +23,9 @@ func (r *recovery) useSpools(ctx context.Context, warnings io.Writer) {
 		return
 	}
 	dirs := []string{r.data}
-	entries, _ := os.ReadDir(r.data) // ReplaceHome reports the error
-	for _, e := range entries {
-		if e.IsDir() && preRecoverDirPattern.MatchString(e.Name()) {
-			dirs = append(dirs, filepath.Join(r.data, e.Name()))
-		}
+	kept, _ := realnet.OldDirectories(r.data) // ReplaceHome reports the error
+	for _, d := range kept {
+		dirs = append(dirs, d.Path)
 	}
 	var err error
 	if p.unshipped, err = backuplog.ReadUnshipped(dirs...); err != nil {
@@ -39,7 +38,9 @@ func (r *recovery) keepSpool(b *backup.Backup, next string) error {
 	if !cli.Exists(r.data, backuplog.SpoolName) {
 		return nil
 	}
-	if u, _ := backuplog.ReadUnshipped(r.data); u.Last > b.Head.Index { // an unreadable spool is kept too
+	u, unreadable := backuplog.ReadUnshipped(r.data) // an unreadable spool is kept too
+	r.keptEverything = r.keptEverything && unreadable == nil && u.Last <= b.Head.Index
+	if u.Last > b.Head.Index {
 		fmt.Fprintf(&r.report, "continuous backup had not uploaded its latest changes, up to index %d. "+
 			"They are kept with the old files. To include them, run recover again with  --from LOCATION --at latest --branch %s\n",
 			u.Last, u.Series)

@@ -1,0 +1,68 @@
+package storage
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"slices"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
+)
+
+// Erasure doesn't reach the old files that recover keeps. If the new cluster has everything in them, they are no more
+// than a backup from the time of the recovery, and expire like one. Otherwise only parleyd recover clean deletes them.
+
+// retention returns how long the plan keeps a backup. A server without backups uses the default.
+func (p BackupPlan) retention() time.Duration {
+	if p.Dir == "" {
+		p = defaultPlan
+	}
+	const forever = 100 * 365 * 24 * time.Hour // keeps the product from overflowing
+	every := time.Duration(p.every)
+	return every * min(time.Duration(p.keep), forever/every)
+}
+
+// expireOldDirectories must be called after a new backup and its pruning. It waits until the backups from before the
+// recovery are gone, because the scheduler recognises them by the old files.
+func (s *scheduler) expireOldDirectories() {
+	spared := s.folder.protectedPrefixes()
+	awaitsPruning := func(b *backupFile) bool { return b.prefix != s.folder.prefix && !spared[b.prefix] }
+	if !slices.ContainsFunc(s.folder.files, awaitsPruning) {
+		deleteOldDirectories(expiredDirectories(s.data, s.plan, s.now()), s.log)
+	}
+}
+
+// expireWithoutBackups deletes the expired directories of a server that takes no backups, until ctx is done.
+func expireWithoutBackups(ctx context.Context, data string, plan BackupPlan, log *slog.Logger) {
+	for {
+		if expired := expiredDirectories(data, plan, time.Now()); len(expired) > 0 {
+			if _, err := cli.ReadSettings(ctx, data); err == nil { // first make sure that the new cluster works
+				deleteOldDirectories(expired, log)
+			}
+		}
+		select {
+		case <-time.After(time.Minute):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func expiredDirectories(data string, plan BackupPlan, now time.Time) []realnet.OldDirectory {
+	dirs, _ := realnet.OldDirectories(data) // on error, nothing expires
+	return slices.DeleteFunc(dirs, func(d realnet.OldDirectory) bool {
+		return !d.Expires || now.Sub(d.Recovered) < plan.retention()
+	})
+}
+
+func deleteOldDirectories(dirs []realnet.OldDirectory, log *slog.Logger) {
+	for _, d := range dirs {
+		if err := os.RemoveAll(d.Path); err != nil {
+			log.Error("cannot delete the expired files from before a recovery", "directory", d.Path, "err", err)
+		} else {
+			log.Info("deleted the expired files from before a recovery", "directory", d.Path)
+		}
+	}
+}

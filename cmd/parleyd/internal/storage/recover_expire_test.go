@@ -1,0 +1,51 @@
+package storage
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// Redundant files from before a recovery outlast the backups of their time, and stay for as long as backups fail.
+func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+	n.must(err)
+	old := realnet.Home{Birth: birth, ID: 1}
+	n.home.Epoch = uint64(n.clock.UnixMilli())
+	n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
+	kept := filepath.Join(n.data, fmt.Sprint("before-recover-", n.home.Epoch))
+	n.must(realnet.CreateHome(kept, old, func(string, *realnet.Home) error { return nil }))
+	n.must(realnet.LetExpire(kept))
+	oldBackup := n.put(&old, n.clock.Add(-time.Hour), 10)
+	n.start(n.data, nil)
+
+	n.fails = errors.New("the disk is full")
+	n.pass(10 * day)
+	n.fails = nil
+	n.pass(day)
+	if !cli.Exists(kept, "") || !cli.Exists(oldBackup, "") {
+		t.Fatalf("the old files expired before their backup: %q", n.files())
+	}
+	n.pass(day)
+	if cli.Exists(kept, "") || cli.Exists(oldBackup, "") {
+		t.Errorf("the old files or their backup remain: %q", n.files())
+	}
+
+	n.must(realnet.CreateHome(kept, old, func(string, *realnet.Home) error { return nil }))
+	n.must(realnet.LetExpire(kept))
+	recovered := time.UnixMilli(int64(n.home.Epoch))
+	for age, want := range map[time.Duration]int{6 * day: 0, 7 * day: 1} {
+		if got := expiredDirectories(n.data, BackupPlan{}, recovered.Add(age)); len(got) != want {
+			t.Errorf("without backups, after %v: %+v have expired", age, got)
+		}
+	}
+}
