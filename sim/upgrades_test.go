@@ -70,3 +70,60 @@ func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// Without an operator, the level rises from any old release, despite a downgrade, a change of leader and failing backups
+// during the waiting period.
+func TestLevelRisesAutomatically(t *testing.T) {
+	t.Parallel()
+	met := map[Mark]int{}
+	for level := chat.Rooms; level < chat.NewestLevel; level++ {
+		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"seed": %d, "chaos": "9s", "faults": [
+			{"kind": "old-release", "arg": %[1]d}, {"kind": "upgrade", "at": "1500ms"},
+			{"kind": "automatic-upgrade", "for": "4s", "arg": 7}], "ops": [{"client": 1, "op": "send"}]}`, level)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := Options{}.newWorld(p)
+		w.Live()
+		r := w.Result()
+		if r.Failure != nil || w.Checks.Level() != chat.NewestLevel || r.Stats.Marks[raisedAutomatically] == 0 {
+			t.Errorf("from level %d: level %d, %v", level, w.Checks.Level(), r.Failure)
+		}
+		for mark, n := range r.Stats.Marks {
+			met[mark] += n
+		}
+	}
+	for _, mark := range []Mark{
+		"server downgraded while the cluster waits to raise its level",
+		"leader crashes while the cluster waits to raise its level",
+		"backup before an automatic raise fails",
+	} {
+		if met[mark] < 3 {
+			t.Errorf("%q was reached %d times, want at least 3", mark, met[mark])
+		}
+	}
+}
+
+const raisedAutomatically Mark = "leader raises the level without an operator"
+
+// Generated plans with an automatic upgrade pass, and most of them raise the level without a request.
+func TestGeneratedPlansUpgradeAutomatically(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	const plans = 10
+	catalog := Options{}.catalog()
+	raised := 0
+	for seed, found := uint64(0), 0; found < plans; seed++ {
+		if p := catalog.Generate(seed, Lite); p.Has(plan.AutomaticUpgrade) {
+			found++
+			r := runSeed(seed, Lite)
+			if r.Failure != nil {
+				t.Errorf("seed %d: %v", seed, r.Failure)
+			}
+			raised += min(1, r.Stats.Marks[raisedAutomatically])
+		}
+	}
+	if raised < plans/2 {
+		t.Errorf("%d of %d runs raise the level automatically, want half", raised, plans)
+	}
+}

@@ -61,6 +61,11 @@ const (
 	// Upgrade restarts the servers one at a time with the new version, and requests the newest feature level. For is
 	// the downtime of each server.
 	Upgrade FaultKind = "upgrade"
+
+	// AutomaticUpgrade means that an Upgrade doesn't request the newest feature level, so the servers must raise it. For
+	// is their waiting period, which is a day in production. In Arg, bit 0 downgrades a server during that period, bit 1
+	// crashes the leader, and bit 2 makes some backups fail.
+	AutomaticUpgrade FaultKind = "automatic-upgrade"
 )
 
 // ChangesMembers reports whether the cluster's membership can change during the run.

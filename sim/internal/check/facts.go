@@ -176,7 +176,7 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 	f := &k.facts[s.ID]
 	switch in := in.(type) {
 	case replica.Knows:
-		f.levels.recordAnnouncement(in)
+		f.levels.recordAnnouncement(in, k.w.Now())
 	case replica.Resign:
 		f.resigning = true
 	case replica.Drain:

@@ -11,7 +11,8 @@ import (
 
 // The "levels" checker verifies that every replica, at every index, uses the feature level that the committed log
 // specifies. An upgrade is rejected only if a member is not known to support it, and has taken effect by the end of the
-// run. A level above Rooms is activated only at an operator's request.
+// run. A level above Rooms is activated only at an operator's request, or once all members are ready for an automatic
+// upgrade.
 
 const ofLevels = "levels"
 
@@ -21,11 +22,13 @@ const AppliedAtOldRelease plan.Mark = "command applied at the level of an old re
 
 const raisedInChaos plan.Mark = "level raised during the chaos, over what an old release has stored"
 
+const raisedAutomatically plan.Mark = "leader raises the level without an operator"
+
 func levelsChecker() Checker {
 	return Checker{
 		Name:   ofLevels,
 		Demand: "every replica uses the feature level that the log has activated, and no entry requires a higher one",
-		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos},
+		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos, raisedAutomatically},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Applied:   k.watchOldRelease(),
@@ -89,8 +92,8 @@ func (l levelCheck) at(i raft.Index) uint8 {
 	return level
 }
 
-// upgradeRequestKey returns the key that is added to Checks.attempts once an operator has requested an upgrade. Like the
-// feature level, that map survives a restore.
+// upgradeRequestKey returns the key that is added to Checks.attempts once an operator has requested an upgrade, or a
+// leader has begun an automatic one. Like the feature level, that map survives a restore.
 func upgradeRequestKey() commandID {
 	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
 }

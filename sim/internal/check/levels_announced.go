@@ -2,6 +2,7 @@ package check
 
 import (
 	"strings"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -16,6 +17,8 @@ import (
 //   - A leader proposes a level only when every member, including learners, has most recently announced support for it.
 //   - A level above Rooms needs an operator's request after those announcements. A rejected request does not take
 //     effect later.
+//   - Without a request, every member must have been ready since the leader last heard its announcement: it has run the
+//     newest version for the whole waiting period without a downgrade, and has then taken a backup.
 //   - A rejection names at least one server, and only servers that have not announced support for the level.
 //   - A server neither opens nor applies data of a level that it doesn't support.
 
@@ -25,11 +28,14 @@ type levelFacts struct {
 	supported uint8
 	// announced is the feature level that each member last announced support for.
 	announced [plan.MaxMachines + 1]uint8
+	// announcedAt is when the replica received each of those announcements.
+	announcedAt [plan.MaxMachines + 1]time.Duration
 	// requested is the feature level that an operator has requested at a time when all members supported it.
 	requested uint8
 }
 
-func (l *levelFacts) recordAnnouncement(in replica.Knows) {
+func (l *levelFacts) recordAnnouncement(in replica.Knows, now time.Duration) {
+	l.announcedAt[in.Member] = now
 	l.announced[in.Member] = in.Level
 	if in.Level < l.requested {
 		l.requested = 0
@@ -133,11 +139,26 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 	case behind != 0:
 		k.fail(ofLevels, "n%d proposed feature level %d as entry %d before %v announced support for it",
 			s.ID, level, at, behind.IDs())
-	case level > chat.Rooms && f.levels.requested < level:
+	case level <= chat.Rooms || f.levels.requested >= level:
+	case k.w.Plan().Has(plan.AutomaticUpgrade):
+		k.checkAutomaticRaise(s, members, at)
+	default:
 		k.fail(ofLevels,
 			"n%d proposed feature level %d as entry %d, although no operator has requested it since all members began to support it",
 			s.ID, level, at)
 	}
+}
+
+// checkAutomaticRaise verifies that all members were ready for a raise that no operator has requested.
+func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at raft.Index) {
+	for _, id := range members.IDs() {
+		if readyAt := k.w.Servers()[id-1].ReadyToRaiseAt; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
+			k.fail(ofLevels, "n%d raised the feature level automatically as entry %d, before n%d had run the new version "+
+				"for the whole waiting period and taken a backup", s.ID, at, id)
+		}
+	}
+	k.attempts[upgradeRequestKey()] = attempts{}
+	k.markOn(true, raisedAutomatically, s.Name)
 }
 
 // UpgradeAnswered checks the response to a request for the newest feature level.

@@ -92,6 +92,8 @@ func Input(in replica.Input) string {
 		return fmt.Sprint("its wall clock shows ", in.Date)
 	case replica.Purged:
 		return fmt.Sprintf("the purge up to entry %d %s", in.Through, ifElse(in.Why == "", "is done", "fails: "+in.Why))
+	case replica.BackedUp:
+		return "the backup before the upgrade " + ifElse(in.Failed, "fails", "is done")
 	case replica.Knows:
 		return fmt.Sprintf("%v supports feature level %d", in.Member, in.Level)
 	}
@@ -264,6 +266,8 @@ func Note(n replica.Note) string {
 		return fmt.Sprintf("installs the snapshot at entry %d", n.Index)
 	case replica.BallastWanted:
 		return "asks for some of its reserved disk space"
+	case replica.BackupWanted:
+		return "starts a backup before the upgrade"
 	case replica.DiskStalled:
 		return "stops serving, because its disk has stalled"
 	case replica.DiskBack:

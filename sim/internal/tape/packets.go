@@ -27,6 +27,7 @@ var packetNames = map[string]string{
 	"survey-reply":        "rollback check response",
 	"pledge-notice":       "rollback check notice",
 	"history-check":       "log checksum check",
+	"raise-poll":          "upgrade poll",
 	"typist":              "typing notice",
 	"files":               "file status",
 	"reserve":             "upload reservation",

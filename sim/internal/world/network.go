@@ -260,6 +260,8 @@ func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
 		c.Survey = new(*msg.Survey)
 	case msg.History != nil:
 		c.History = new(*msg.History)
+	case msg.Raise != nil:
+		c.Raise = new(*msg.Raise)
 	case msg.Clock != nil:
 		c.Clock = new(*msg.Clock)
 	case msg.Files != nil:
@@ -324,6 +326,8 @@ func sayingOf(m *replica.PeerMessage) plan.Saying {
 		s.Kind = "survey"
 	case m.History != nil:
 		s.Kind, s.Index = "history-check", raft.Index(m.History.Entry)
+	case m.Raise != nil:
+		s.Kind = "raise-poll"
 	case m.Typist != nil:
 		s.Kind = "typist"
 	case m.Files != nil:

@@ -60,6 +60,7 @@ type Server struct {
 	// absent is the saved list of long-absent voters, which the next start passes in replica.Config.Absent.
 	absent    []raft.ID
 	downgrade downgrade
+	versions  versionHistory
 	known     known // what it has seen of its peers; survives restarts
 	// kept summarises the state that the server has saved and that its peers may have seen.
 	kept                   replica.Kept
@@ -115,6 +116,7 @@ func (s *Server) start() {
 	cfg.StaleFor = s.staleFor()
 	cfg.SurveyWait = s.surveyWait()
 	s.configureAbsent(&cfg)
+	s.configureRaise(&cfg)
 	cfg.CutOff = s.restoreContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
@@ -285,6 +287,7 @@ func (s *Server) step(in replica.Input) {
 	}
 	s.flagUnknownZones(in)
 	s.contacts.record(w, in)
+	s.noteReadiness()
 	s.Out.Reset()
 	s.steps++
 	applied := s.Status.Applied
@@ -471,6 +474,7 @@ func (s *Server) performOutput() {
 	s.answerTransfers(out)
 	s.sendNotifications(out)
 	s.sendMails(out)
+	s.takeBackup(out)
 	s.toClients(out)
 	w.degradation.noteReplies(out.Replies)
 }

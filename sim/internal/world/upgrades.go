@@ -23,15 +23,18 @@ const (
 type oldRelease struct {
 	level     uint8 // the release's feature level; 0 if the plan has no old release
 	upgrading bool  // plan.Upgrade has been injected
+
+	automatic plan.Fault // the plan's AutomaticUpgrade; zero if it has none
 }
 
 // Upgrades returns the feature that founds the cluster with an earlier release. It must be listed last, because other
 // features set Plan.Newest.
 func Upgrades() Feature {
 	return Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{serverUpgraded,
-		crowdUpgrades}, Faults: []FaultType{
+		crowdUpgrades, downgradedWhileWaiting, leaderLostWhileWaiting, backupBeforeRaiseFailed}, Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.OldRelease, Aim: nobody, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
 		{plan.FaultSpec{Kind: plan.Upgrade, Aim: nobody, ByHand: true, Mixed: true}, (*World).beginUpgrade},
+		{plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: nobody, ByHand: true, Mixed: true}, func(*World, plan.Fault) {}},
 	}}
 }
 
@@ -57,12 +60,18 @@ func addUpgrade(p *plan.Plan, r *plan.Roll) {
 	p.Faults = append(p.Faults,
 		plan.Fault{ID: firstID + 1, Kind: plan.Upgrade, For: down, When: check.AppliedAtOldRelease, Nth: commands},
 		plan.Fault{ID: firstID + 2, Kind: plan.Upgrade, For: down, At: latest})
+	leaveUpgradeToServers(p, r, firstID+3)
 }
 
 // foundWithOldRelease sets up a cluster of an earlier release. It must be called before any server starts.
 func (w *World) foundWithOldRelease() {
 	w.release.level = check.OldReleaseLevel(&w.Plan)
 	w.olderInstalled = true
+	for _, f := range w.Plan.Faults {
+		if f.Kind == plan.AutomaticUpgrade {
+			w.release.automatic = f
+		}
+	}
 	w.raiseToOldRelease(0)
 }
 
@@ -82,9 +91,10 @@ func (w *World) raiseToOldRelease(nth uint64) {
 func (w *World) keepsOldLevel() bool { return w.release.level != 0 && !w.release.upgrading }
 
 // WantedLevel returns the feature level that users should request. In the fault phase that is the newest, which old
-// servers reject. Afterwards no old server is left, so a cluster that wasn't upgraded requests only its old level.
+// servers reject. Afterwards no old server is left, so a cluster that wasn't upgraded requests only its old level. So
+// does one that must raise its level automatically.
 func (w *World) WantedLevel() uint8 {
-	if w.keepsOldLevel() && w.healed {
+	if (w.keepsOldLevel() && w.healed) || w.raisesAutomatically() {
 		return w.release.level
 	}
 	return chat.NewestLevel
@@ -99,12 +109,16 @@ func (w *World) beginUpgrade(f plan.Fault) {
 
 // upgradeNext stops a server that runs the old version, unless another is still shutting down. It doesn't wait for
 // servers that are down for other reasons. Once no old server is running, it requests the new level until that is
-// active.
+// active, or leaves that to the servers.
 func (w *World) upgradeNext(f plan.Fault) {
 	servers := w.shuffled(f)
 	next := slices.IndexFunc(servers, func(s *Server) bool { return s.Up && s.levelsBehind() > 0 })
 	if next < 0 || w.healed {
-		w.requestLevelNow(f)
+		if w.raisesAutomatically() {
+			w.disturbWait()
+		} else {
+			w.requestLevelNow(f)
+		}
 		w.requestNewestLevel(0)
 		return
 	}

@@ -172,7 +172,7 @@ func (w *World) requestNewestLevel(nth uint64) {
 		if standing := w.standing(); w.healed && !s.Up && len(standing) > 0 { // most machines may be spares
 			s = standing[r.UpTo(len(standing))]
 		}
-		if s.Up && !s.Paused && !s.Older {
+		if s.Up && !s.Paused && !s.Older && !w.needsNoOperator() {
 			s.take(replica.Calls{List: []replica.Call{{ID: nth, Query: replica.Require{Level: chat.NewestLevel}}}})
 			for i := range s.Out.Replies {
 				if a := &s.Out.Replies[i]; a.Conn == 0 && a.ID == nth {
