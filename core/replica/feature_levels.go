@@ -208,11 +208,19 @@ func requiredLevel(c *Call) uint8 {
 	return LevelOf(c.Command, c.Query)
 }
 
+// levelToAdmit is like requiredLevel, but also covers the commands that only a later level handles safely.
+func (m *Machine) levelToAdmit(c *Call) uint8 {
+	if c.Command == nil || m.unfit() || m.chat.Level() >= chat.SafeDefaults {
+		return requiredLevel(c)
+	}
+	return max(requiredLevel(c), m.chat.LevelToRefuse(m.who(c).uid, c.Command, c.Invite))
+}
+
 // lacks handles a call that needs a feature level that is not in effect, and reports whether it did. The call is
 // rejected if a member doesn't support the level or an operator has to request it. If the level is about to be raised,
 // the caller is told to retry shortly.
 func (m *Machine) lacks(c *Call, out *Output) bool {
-	level := requiredLevel(c)
+	level := m.levelToAdmit(c)
 	if m.unfit() || level <= m.chat.Level() {
 		return false
 	}
@@ -265,7 +273,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 // recheckLevel continues with a command that needed a higher feature level than the one in effect, once a read index
 // has confirmed that the state is current.
 func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
-	if level := requiredLevel(&w.call); m.leads() && level > m.chat.Level() {
+	if level := m.levelToAdmit(&w.call); m.leads() && level > m.chat.Level() {
 		m.rejectBelowLevel(level, &w.call, out)
 		return
 	}
