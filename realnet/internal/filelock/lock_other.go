@@ -12,9 +12,6 @@ var errNoLock = errors.New("this system has no file locks that Parley knows")
 // Open returns an error, because file locks are unsupported on this system.
 func Open(string) (*Lock, error) { return nil, errNoLock }
 
-// OpenAll returns an error, because file locks are unsupported on this system.
-func OpenAll(string, ...string) (*Lock, error) { return nil, errNoLock }
-
 // Lock always returns an error on this system.
 func (*Lock) Lock() error { return errNoLock }
 

@@ -14,15 +14,6 @@ import (
 // it when its holder dies.
 type Lock struct {
 	file *os.File
-	also *[]*os.File // a pointer, as programs may compare locks
-}
-
-// files are all that stand for the lock, its own first.
-func (l *Lock) files() []*os.File {
-	if l.also == nil {
-		return []*os.File{l.file}
-	}
-	return append([]*os.File{l.file}, *l.also...)
 }
 
 // Open opens or makes the lock file. It does not lock.
@@ -34,22 +25,6 @@ func Open(path string) (*Lock, error) {
 	return &Lock{file: f}, nil
 }
 
-// OpenAll is Open for a lock that has other files too, where older programs look for it. Those that cannot be
-// opened are left out. All who use the lock name path first, so nobody waits in a circle.
-func OpenAll(path string, also ...string) (*Lock, error) {
-	l, err := Open(path)
-	if err != nil {
-		return nil, err
-	}
-	l.also = &[]*os.File{}
-	for _, other := range also {
-		if f, err := os.OpenFile(other, os.O_RDWR|os.O_CREATE, 0o600); err == nil {
-			*l.also = append(*l.also, f)
-		}
-	}
-	return l, nil
-}
-
 // Lock waits until this process has the lock.
 func (l *Lock) Lock() error {
 	_, err := l.take(syscall.LOCK_EX)
@@ -59,26 +34,16 @@ func (l *Lock) Lock() error {
 // TryLock takes the lock if nobody has it, and says whether it did.
 func (l *Lock) TryLock() (bool, error) { return l.take(syscall.LOCK_EX | syscall.LOCK_NB) }
 
-// take locks all files. A file system may have no locks: then it has to be one of the others that keeps processes apart.
+// take locks the file. It reports false if the lock is busy and how includes LOCK_NB.
 func (l *Lock) take(how int) (bool, error) {
-	var none error
-	taken := 0
-	for _, f := range l.files() {
-		switch err := flock(f, how); {
-		case err == nil:
-			taken++
-		case hasNoLocks(err):
-			none = err
-		case errors.Is(err, syscall.EWOULDBLOCK):
-			return false, l.Unlock()
-		default:
-			return false, errors.Join(wrapLock(f, err), l.Unlock())
-		}
+	switch err := flock(l.file, how); {
+	case err == nil:
+		return true, nil
+	case errors.Is(err, syscall.EWOULDBLOCK):
+		return false, nil
+	default:
+		return false, wrapLock(l.file, err)
 	}
-	if taken == 0 {
-		return false, wrapLock(l.file, none)
-	}
-	return true, nil
 }
 
 func flock(f *os.File, how int) error {
@@ -100,22 +65,15 @@ func hasNoLocks(err error) bool {
 
 // Unlock lets others have it.
 func (l *Lock) Unlock() error {
-	var failed error
-	for _, f := range l.files() {
-		if err := flock(f, syscall.LOCK_UN); err != nil && !hasNoLocks(err) {
-			failed = errors.Join(failed, wrapLock(f, err))
-		}
+	if err := flock(l.file, syscall.LOCK_UN); err != nil && !hasNoLocks(err) {
+		return wrapLock(l.file, err)
 	}
-	return failed
+	return nil
 }
 
 // Close unlocks too, at once: a child process that has just begun has the files open for another moment.
 func (l *Lock) Close() error {
-	err := l.Unlock()
-	for _, f := range l.files() {
-		err = errors.Join(err, f.Close())
-	}
-	return err
+	return errors.Join(l.Unlock(), l.file.Close())
 }
 
 func wrapLock(f *os.File, err error) error {
