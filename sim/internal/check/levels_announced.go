@@ -158,6 +158,7 @@ func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at r
 		}
 	}
 	k.attempts[upgradeRequestKey()] = attempts{}
+	k.liveCallsByIntent[upgradeIntent(chat.NewestLevel)]++ // the members' agreement takes the place of a request
 	k.markOn(true, raisedAutomatically, s.Name)
 }
 

@@ -13,7 +13,7 @@ import (
 func TestEarlyAutomaticRaiseIsFound(t *testing.T) {
 	for _, hidesDowngrade := range []bool{false, true} {
 		p := calm(1)
-		p.Newest = true
+		p.Ops = nil
 		p.Chaos = plan.Span(30 * time.Second)
 		p.Faults = []plan.Fault{
 			{ID: 1, Kind: plan.OldRelease, Arg: uint64(chat.NewestLevel - 1)},
