@@ -136,6 +136,7 @@ var everyCall = map[string]struct {
 
 	"offboard":            {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
 	"take_hook":           {command: chat.TakeHook{ID: 1}},
+	"resume_program":      {command: chat.ResumeProgram{ID: 1}},
 	"set_hook_option":     {command: chat.SetHookOption{ID: 1}},
 	"manage_reminder":     {command: chat.ManageReminder{ID: 1, Op: chat.CancelReminder}},
 	"list_room_reminders": {query: replica.ListRoomReminders{}},

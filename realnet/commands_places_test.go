@@ -45,7 +45,7 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
-			CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
+			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
 			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
@@ -128,6 +128,7 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
 	MailInvite.Address MailInvite.Name MailInvite.LifeNs MailInvite.Admin MailInvite.KeepOpen MailInvite.Link
 	ResendInvite AnswerEmailOffer
+	Passwd.Keep ResetPassword.Keep EndDevices.Keep SetBotToken.Keep SetRole.Rooms Offboard.KeepHooks
 	ManageReminder.Op ManageReminder.Room ManageReminder.Due ManageReminder.Body
 	ChangeUserGroup.Description ChangeUserGroup.People ChangeUserGroup.MembersManage`)
 

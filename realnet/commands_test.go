@@ -362,6 +362,8 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.NoLegacy = 0
 			older = append(older, c)
 		case chat.Offboard:
+			c.KeepHooks = false
+			older = append(older, c)
 			c.Refuse = ""
 			older = append(older, c)
 		case chat.MarkThread:
@@ -381,8 +383,15 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Date = 0
 			older = append(older, c)
 		case chat.SetRole:
+			c.Rooms = ""
+			older = append(older, c)
 			c.Guest = false
 			older = append(older, c)
+		case chat.Passwd, chat.ResetPassword, chat.SetPassword, chat.EndDevices, chat.SetBotToken:
+			v := reflect.New(reflect.TypeOf(c)).Elem()
+			v.Set(reflect.ValueOf(c))
+			v.FieldByName("Keep").SetZero()
+			older = append(older, v.Interface().(chat.Command))
 		case chat.CreateInvite:
 			c.Guest = false
 			older = append(older, c)
@@ -409,6 +418,8 @@ func fill(v reflect.Value, n *int) {
 		v.Set(reflect.ValueOf(chat.SetRole{Name: "ada"}))
 	case v.Type() == reflect.TypeFor[chat.FileIDs]():
 		v.SetString(string(chat.FileIDsOf(chat.FileID(*n))))
+	case v.Type() == reflect.TypeFor[chat.Keep]():
+		v.Set(reflect.ValueOf(chat.KeepAll))
 	case v.Type() == reflect.TypeFor[chat.Placement](): // a counted value would be unknown
 		v.Set(reflect.ValueOf(chat.InBoth))
 	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text

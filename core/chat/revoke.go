@@ -38,7 +38,8 @@ func (k Keep) level(otherwise uint8) uint8 {
 	return otherwise
 }
 
-func (k Keep) appendTo(b []byte) []byte { return appendLater(b, byte(k)) }
+// appendTo drops unknown bits, because no replica could decode them.
+func (k Keep) appendTo(b []byte) []byte { return appendLater(b, byte(k&KeepAll)) }
 
 func (r *reader) keep() Keep { return Keep(r.later(byte(KeepAll))) }
 

@@ -56,7 +56,7 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 		{"a member", func() {
 			a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "ci"}, toOps("late"))
 		}, true},
-		{"a guest", func() { a.operator(chat.SetRole{Name: "ci", Guest: true}) }, true},
+		{"a guest", func() { a.operator(chat.SetRole{Name: "ci", Guest: true, Rooms: ops.Name}) }, true},
 		{"a former member", func() { a.apply(bot, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}) }, false},
 	} {
 		c.change()

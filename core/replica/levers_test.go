@@ -214,6 +214,11 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.do(administrator(a), chat.Suspend{Name: "bob"})
 			return login(a, 3, "bob", true)
 		}},
+		{"E_PAUSED", true, nil, func(a *alone) replica.Reply {
+			a.do(administrator(a), chat.CreateBot{Name: "ci", Hash: chat.InviteHash{1}})
+			a.operator(chat.Suspend{Name: "ada"})
+			return login(a, 3, "ci", true)
+		}},
 		{"E_INVITE_NEEDED", true, func(s *chat.Settings) { s.InviteOnly = true }, func(a *alone) replica.Reply {
 			p := device(3)
 			return a.do(p, chat.Signup{Name: "cat", Token: chat.Token(p.tok)})

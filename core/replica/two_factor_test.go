@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -68,4 +69,17 @@ func TestRefusedCodeIsNoted(t *testing.T) {
 	stranger := device(11)
 	try(thief, chat.Login{Name: "ADA", Token: chat.Token(thief.tok)}, wrong, chat.BadCode)
 	try(stranger, chat.UseReset{Name: "ada", Token: chat.Token(stranger.tok)}, wrong, chat.NoSuchReset)
+}
+
+// A stolen device and the password are not enough to change or delete an account that uses 2FA.
+func TestSensitiveCommandsNeedTheSecondFactor(t *testing.T) {
+	for _, cmd := range []chat.Command{chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}} {
+		a := start(t, func(s *chat.Settings) { s.OpenAuth = false })
+		ada := enrolled(a)
+		a.wait(11 * time.Minute)
+		a.showFactor(ada, chat.Prove{}, chat.Proof{})
+		want(t, "with the password", a.showFactor(ada, cmd, chat.Proof{}).Code, string(chat.ProofNeeded))
+		a.showFactor(ada, chat.Prove{}, chat.Proof{Way: chat.ByRecoveryCode, Data: strings.Repeat("r", 32)})
+		want(t, "with a second factor", a.showFactor(ada, cmd, chat.Proof{}).Code, "")
+	}
 }

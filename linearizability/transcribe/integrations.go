@@ -81,6 +81,8 @@ func integrationCommand(cmd chat.Command) lin.Event {
 		return otherCommand("set-bot-option")
 	case chat.SetHookOption:
 		return otherCommand("set-hook-option")
+	case chat.ResumeProgram:
+		return otherCommand("resume-program")
 	case chat.NoteRefusal:
 		return otherCommand("note-refusal")
 	case chat.NoteDelivery:

@@ -309,6 +309,10 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	case reply.Code == string(chat.IsReply):
 		e.E = lin.Err
 		e.Seq = res.Seq
+	case reply.Code == string(chat.NameTaken) && res.Label == chat.DeletedNameLabel:
+		// The checker would look for a live account with that name, so record a reason that it does not model.
+		e.E = lin.Err
+		e.Code = "E_NAME_RESERVED"
 	case reply.Code != "":
 		e.E = lin.Err
 	case reply.Page != nil:
