@@ -15,6 +15,10 @@ scheduled messages are therefore held for review, its webhooks and the bots whos
 tokens it received are paused, and its invites are revoked. The command lists
 them, and says how to restore each. For a routine change, pass --keep-created.`
 
+// PasskeyHelp is the additional sentence for the commands that set a password.
+const PasskeyHelp = `Passkeys work without the password, so they are removed too, unless you pass
+--keep-created.`
+
 // The names of the flags. HoldFlag only states the default, and is accepted because scripts pass it.
 const (
 	KeepCreatedFlag = "keep-created"

@@ -13,15 +13,16 @@ import (
 // Stopped lists what has been paused, held or revoked together with an account's access. It includes anything that was
 // already paused or held, so that a repeated command names it again.
 type Stopped struct {
-	Held           uint64           `json:"held,omitempty"` // scheduled messages and reminders held for review
-	PausedHooks    []listedHook     `json:"paused_hooks,omitempty"`
-	RevokedHooks   []listedHook     `json:"revoked_hooks,omitempty"`
-	PausedBots     []string         `json:"paused_bots,omitempty"`
-	RevokedBots    []string         `json:"revoked_bots,omitempty"`
-	RevokedInvites []invites.Listed `json:"revoked_invites,omitempty"`
-	RemovedEmail   string           `json:"removed_email,omitempty"`
-	LeftRooms      []string         `json:"left_rooms,omitempty"`
-	LeftOtherRooms int              `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
+	Held            uint64           `json:"held,omitempty"` // scheduled messages and reminders held for review
+	PausedHooks     []listedHook     `json:"paused_hooks,omitempty"`
+	RevokedHooks    []listedHook     `json:"revoked_hooks,omitempty"`
+	PausedBots      []string         `json:"paused_bots,omitempty"`
+	RevokedBots     []string         `json:"revoked_bots,omitempty"`
+	RevokedInvites  []invites.Listed `json:"revoked_invites,omitempty"`
+	RemovedEmail    string           `json:"removed_email,omitempty"`
+	RemovedPasskeys int              `json:"removed_passkeys,omitempty"`
+	LeftRooms       []string         `json:"left_rooms,omitempty"`
+	LeftOtherRooms  int              `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
 
 	// The next three fields are set only below feature level chat.SafeDefaults, which can't pause anything.
 	SuspendedHooks []listedHook `json:"suspended_hooks,omitempty"` // refused while their holder is suspended
@@ -44,6 +45,7 @@ func (s *Stopped) addLosses(before, after *chat.Belongings) {
 	if after.Deleted {
 		return
 	}
+	s.RemovedPasskeys = max(before.Passkeys-after.Passkeys, 0)
 	if after.Address == "" {
 		s.RemovedEmail = before.Address
 	}
@@ -86,6 +88,11 @@ func (s Stopped) Notes() (lines []string) {
 		lines = append(lines, fmt.Sprintf(
 			"removed the email address %s, which could reset the password. To add it again, %s can run parley email set %s",
 			s.RemovedEmail, s.name, shell.Word(s.RemovedEmail)))
+	}
+	if s.RemovedPasskeys > 0 {
+		lines = append(lines, fmt.Sprintf(
+			"removed %s, which %s can add again in the web app. If 2FA now locks them out, an administrator can run %s",
+			overview.Count(s.RemovedPasskeys, "passkey"), s.name, s.command("user reset-factors "+s.name)))
 	}
 	if len(s.LeftRooms)+s.LeftOtherRooms > 0 {
 		lines = append(lines, fmt.Sprintf("removed %s from %s. A member of a room can undo that: parley room invite ROOM %[1]s",

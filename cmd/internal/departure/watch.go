@@ -58,6 +58,14 @@ func (c Cluster) Offboarding(planned chat.Offboard) chat.Offboard {
 	return planned
 }
 
+// LeavingRoom returns what happens to a member's webhooks in a private room when the member leaves it.
+func (c Cluster) LeavingRoom(hooks []chat.Hook) Stopped {
+	if !c.pauses() {
+		return Stopped{WorkingHooks: each(hooks, describeHook)}
+	}
+	return Stopped{PausedHooks: each(hooks, describeHook)}
+}
+
 // Watch observes one change to an account's access. Call one of its methods after the change has been applied. They
 // return what has stopped even if a follow-up command fails.
 type Watch struct {

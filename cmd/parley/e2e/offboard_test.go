@@ -34,7 +34,8 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("ada", exit.Usage, "delete-account", "there is no administrator but ada")
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.prints("bob", 0, "bot list --json", `"token_holder":"ada"`)
-	p.prints("bob", 0, "user suspend ada", `(?s)alerts in #ops, builds in #ops.*no other owner: #ops.*digest`)
+	p.prints("bob", 0, "user suspend ada",
+		`(?s)no other owner: #ops.*paused the webhook alerts in #ops.*builds in #ops.*paused the bot digest`)
 	p.prints("bob", 0, "people ada --json", `"suspended":true`)
 	p.prints("bob", 0, "people ada", `ada +admin\w* +suspended`)
 	p.prints("bob", 0, "room members ops", `ada \(owner\)\n`)
@@ -44,11 +45,22 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
 	p.prints("bob", 0, "hook list ops", `never used +stopped: maker suspended\n`)
 	p.prints("bob", exit.Usage, "user erase ada", "end for good")
+	p.prints("bob", 0, "hook take ops alerts", `^https://chat.example.com/hooks/\w+\n`) // it was paused
 	p.prints("bob", 0, "hook take ops alerts", "is yours, with the same URL")
 	p.prints("bob", 0, "hook take ops alerts --new-url", `^https://chat.example.com/hooks/\w+\n`)
 	p.prints("bob", exit.Refused, "user offboard ada --to digest --yes", "--to needs another member")
-	p.prints("bob", exit.Usage, "user offboard ada", `(?s)builds in #ops +goes to bob.*--yes`)
-	p.prints("bob", 0, "user offboard ada --yes", `(?s)^ada is offboarded.*need a new token: digest`)
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)builds in #ops +will be paused and transferred to bob.*--yes`)
+	p.prints("bob", 0, "user offboard ada --yes", `(?s)^ada is offboarded.*need a new token: digest.*hook resume '#ops' builds`)
+	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"builds".*"paused":"departed"`)
+	p.prints("bob", 0, "hook resume ops builds", "with its old URL")
+	p.prints("bob", 0, "hook list ops --json", `"state":"active".*"builds"`)
+
+	p.as("bob", 0, "signup eve --profile eve")
+	for _, line := range []string{"room create vault --private", "room invite vault eve", "room role vault eve owner"} {
+		p.as("bob", 0, line)
+	}
+	p.as("bob", 0, "hook create vault feed --profile eve")
+	p.prints("bob", 0, "room remove vault eve", "paused the webhook feed in #vault")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"owners":\["bob"\].*"hooks":\[\],"bots":\[\]`)
 }
 
@@ -58,11 +70,12 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p := newInProcess(t)
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xab}, Uses: 50, LifeNs: chat.MaxInviteLifeNs})
+	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xcd}, Uses: 1, LifeNs: chat.MaxInviteLifeNs})
 	p.as("ada", 0, "room create plans")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"rooms_without_to":\[[^]]*#plans`)
 	p.as("bob", 0, "room join plans")
-	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000.*--end-invites`)
-	p.prints("bob", 0, "user suspend ada", `(?s)ab000000.*registration is open`)
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000 +will be revoked.*cd000000.*--end-invites`)
+	p.prints("bob", 0, "user suspend ada", `(?s)cd000000.*registration is open.*ab000000: parley invite --uses 50`)
 	p.prints("bob", exit.Usage, "user offboard ada --yes --refuse-address ada", "not an address")
 	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com",
 		"this ends 1 open invite")

@@ -52,6 +52,9 @@ func TestScripts(t *testing.T) {
 				if strings.Contains(name, "level6") {
 					b.Level = chat.Rooms
 				}
+				if strings.Contains(name, "level12") {
+					b.Level = chat.Oversight
+				}
 			}
 			if s.servers, err = startServers(t, s.dir, 1, !strings.Contains(name, "password"), nil, level); err != nil {
 				t.Fatal(err)

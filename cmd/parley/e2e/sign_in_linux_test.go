@@ -113,7 +113,7 @@ func TestTerminalSecondFactor(t *testing.T) {
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 }
 
-// Resetting a user's 2FA holds their scheduled messages only with --hold-scheduled, and only if the reset succeeds.
+// Resetting a user's 2FA holds their scheduled messages unless they are kept, and only if the reset succeeds.
 func TestResetFactorsHoldsScheduled(t *testing.T) {
 	tier.Slow(t)
 	r := newSignInRoom(t)
@@ -125,7 +125,7 @@ func TestResetFactorsHoldsScheduled(t *testing.T) {
 	r.script("root", exit.Refused, "user reset-factors root --password-stdin --hold-scheduled", "another administrator")
 	r.script("root", exit.OK, "later", "  scheduled  ")
 
-	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "no second factor")
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin --keep-created", "no second factor")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 	r.script("laptop", exit.OK, "later", "  scheduled  ")
 

@@ -48,8 +48,11 @@ func (d *Dialogue) RunAndDelete(warn cluster.Job, c Call) []Action {
 	return d.work(runJob{warn, func(d *Dialogue) []Action { return d.Delete(c) }})
 }
 
-// Passwd handles \passwd.
-func (d *Dialogue) Passwd(Call) []Action { return d.withPassword(atPresent) }
+// ChangePassword prompts for the current and the new password, and runs the job that changer creates for them.
+func (d *Dialogue) ChangePassword(changer func(old, new string) cluster.Job) []Action {
+	d.changer = changer
+	return d.withPassword(atPresent)
+}
 
 // Quit handles \quit.
 func (d *Dialogue) Quit(Call) []Action { return []Action{quit{exit.OK}} }

@@ -35,21 +35,23 @@ type Dialogue struct {
 	gone   string   // instead of to: the conversation that further lines are meant for, but that is not open
 	thread thread   // of to, if plain lines go there. Invariant: between steps, it is zero or its conversation is to
 
-	entering cluster.Login // what is being typed at the door
-	open     *bool         // whether the cluster goes without passwords; nil: not known yet
-	browser  bool          // known with open: an empty password turns to a browser
-	wanted   *codeWanted   // atCode
-	secretAt mode          // which password is asked for, if it has them
-	old, new string        // \passwd
-	draft    string        // what is to be sent, while something is asked about it
+	entering cluster.Login                     // what is being typed at the door
+	open     *bool                             // whether the cluster goes without passwords; nil: not known yet
+	browser  bool                              // known with open: an empty password turns to a browser
+	wanted   *codeWanted                       // atCode
+	secretAt mode                              // which password is asked for, if it has them
+	old, new string                            // \passwd
+	changer  func(old, new string) cluster.Job // creates the job for \passwd
+	draft    string                            // what is to be sent, while something is asked about it
 	draftTo  string
 	draftIn  thread         // where a plain line goes; zero for any other line
 	once     bool           // the draft is from \send: the prompt stays as it is
 	draftFor cluster.Person // who was found under that name for \send
 	question *question      // atQuestion
 
-	confirming *confirmation // atPlan
-	erases     bool          // the last \delete had --erase
+	confirming  *confirmation // atPlan
+	deletesWith string        // the password of a \delete that may still need a 2FA code
+	erases      bool          // the last \delete had --erase
 
 	emojiOnTab func(prefix string) []string // asks a server for custom emoji; only the copy that answers Tab has it
 
@@ -203,7 +205,6 @@ type (
 	enter     struct{ contact cluster.Login }
 	logout    struct{}
 	remove    struct{ password string }
-	change    struct{ old, new string } // the password
 	send      struct{ letter pendingSend }
 	// meet asks who it is that plain lines shall go to from now on.
 	meet struct{ name string }
@@ -221,7 +222,6 @@ type (
 )
 
 func (alert) isAct()      {}
-func (change) isAct()     {}
 func (choose) isAct()     {}
 func (meet) isAct()       {}
 func (say) isAct()        {}
@@ -405,6 +405,9 @@ func (d *Dialogue) Invalid(line, hint string) []Action {
 // interrupt is Ctrl+C: it logs out, as the original promised; where there is nothing to log out of,
 // or a logout is under way, it quits.
 func (d *Dialogue) interrupt() []Action {
+	if (d.mode == atCode && d.me != "") || (d.mode == atQuestion && d.question.changes) {
+		return d.cancelChange()
+	}
 	switch d.mode {
 	case atDoor, atPassword, atRepeat, atCode, busy:
 		return []Action{quit{exit.Interrupted}}
@@ -443,8 +446,8 @@ func (d *Dialogue) typed(line string) []Action {
 	case atConfirm:
 		return d.confirmed(line)
 	case atSecret:
-		d.mode = busy
-		return []Action{remove{line}}
+		d.deletesWith = line
+		return d.work(remove{line})
 	case atPresent, atNew, atNewAgain:
 		return d.changing(line)
 	case atPaste:
@@ -481,6 +484,11 @@ func (d *Dialogue) confirmed(line string) []Action {
 }
 
 func (d *Dialogue) deleted(in deleteDone) []Action {
+	password := d.deletesWith
+	d.deletesWith = ""
+	if password != "" && problem.HasCode(in.err, string(chat.ProofNeeded)) {
+		return d.prove(password, cluster.Proof{}, func(d *Dialogue) []Action { return d.work(remove{password}) })
+	}
 	if in.err != nil {
 		d.mode = atWork
 		return d.failure(in.err, "")

@@ -1,8 +1,11 @@
 package linemode
 
 import (
+	"slices"
+	"strconv"
 	"testing"
 
+	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
@@ -122,24 +125,41 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 
 // \passwd asks for the present password, and twice for the new one.
 func TestChangePassword(t *testing.T) {
-	play(t, atTerminal(), []exchange{
-		{typed{`\passwd`}, "askPolicy {}>", "busy"},
-		{policyIs{open: false}, "", "Present password: "},
-		{typed{"old"}, "", "New password: "},
-		{typed{"new"}, "", "New password again: "},
-		{typed{"new"}, "change {old new}>", "busy"},
-		{workDone{acts: []Action{say{text: passwordDone}}}, passwordDone, ""},
-		{typed{`\passwd`}, "", "Present password: "},
-		{typed{"old"}, "", "New password: "},
-		{typed{""}, "-- a password has at least one character; yours stays as it is", ""},
-		{typed{`\passwd`}, "", "Present password: "},
-		{typed{"old"}, "", "New password: "},
-		{typed{"new"}, "", "New password again: "},
-		{typed{"nwe"}, "-- the two passwords differ; yours stays as it is", ""},
-		{typed{`\passwd`}, "", "Present password: "},
-		{ctrlC{}, "-- interrupted; yours stays as it is", ""},
-	})
-	open := true
-	play(t, &Dialogue{mode: atWork, me: "ada", open: &open},
+	d := atTerminal()
+	d.open = new(false)
+	var got []string
+	start := func() {
+		d.ChangePassword(func(old, next string) cluster.Job {
+			got = append(got, old, next)
+			return nil
+		})
+	}
+	for _, turns := range [][]exchange{
+		{{typed{"old"}, "", "New password: "},
+			{typed{""}, "-- a password has at least one character; yours stays as it is", ""}},
+		{{typed{"old"}, "", "New password: "}, {typed{"new"}, "", "New password again: "},
+			{typed{"nwe"}, "-- the two passwords differ; yours stays as it is", ""}},
+		{{ctrlC{}, "-- interrupted; yours stays as it is", ""}},
+	} {
+		start()
+		play(t, d, turns)
+	}
+	start()
+	for _, line := range []string{"old", "new", "new"} {
+		d.step(typed{line})
+	}
+	if !slices.Equal(got, []string{"old", "new"}) || d.mode != busy {
+		t.Errorf("the job was created with %q", got)
+	}
+	play(t, &Dialogue{mode: atWork, me: "ada", open: new(true)},
 		[]exchange{{typed{`\passwd`}, "-- this cluster has no passwords", ""}})
+}
+
+// Ctrl+C at a question about what to keep cancels the command, whereas Enter continues it with no.
+func TestAskCanBeCancelled(t *testing.T) {
+	for in, want := range map[input]string{typed{"y"}: "-- true", typed{""}: "-- false", ctrlC{}: "-- nothing was changed"} {
+		d := atTerminal()
+		d.Ask(nil, "Keep it?", func(_ *Dialogue, yes bool) []Action { return []Action{note{strconv.FormatBool(yes)}} })
+		play(t, d, []exchange{{in, want, ""}})
+	}
 }

@@ -129,9 +129,9 @@ func (d *Dialogue) changing(line string) []Action {
 	case line != d.new:
 		return d.unchanged("the two passwords differ")
 	}
-	c := change{d.old, d.new}
+	old, job := d.old, d.changer(d.old, d.new)
 	d.old, d.new = "", ""
-	return d.work(c)
+	return d.runWithSecondFactor(old, job)
 }
 
 func (d *Dialogue) unchanged(why string) []Action {

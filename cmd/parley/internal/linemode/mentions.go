@@ -58,6 +58,6 @@ func (d *Dialogue) membersCounted(in membersCounted) []Action {
 	}
 	no := func(d *Dialogue) []Action { return append(d.unsaid(l.to, l.body), d.dropFiles(l.files)...) }
 	d.mode = atQuestion
-	d.question = &question{in.question, yes, no}
+	d.question = &question{text: in.question, yes: yes, no: no}
 	return nil
 }

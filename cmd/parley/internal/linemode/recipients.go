@@ -50,6 +50,6 @@ func (d *Dialogue) confirmGroup(line string, yes func(*Dialogue) []Action) []Act
 		return append(d.unsaid(group, text), d.hint(`\send %s TEXT writes only to %[1]s`, first)...)
 	}
 	d.mode = atQuestion
-	d.question = &question{"Write to the group DM with " + strings.ReplaceAll(group, ",", ", ") + "?", yes, no}
+	d.question = &question{text: "Write to the group DM with " + strings.ReplaceAll(group, ",", ", ") + "?", yes: yes, no: no}
 	return nil
 }

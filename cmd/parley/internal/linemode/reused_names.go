@@ -18,6 +18,27 @@ type question struct {
 	text string
 	yes  func(*Dialogue) []Action
 	no   func(*Dialogue) []Action
+	// changes is set if both answers continue a command, which only Ctrl+C cancels.
+	changes bool
+}
+
+// Ask prints lines and asks a question whose answer chooses how a command continues.
+func (d *Dialogue) Ask(lines []string, text string, then func(d *Dialogue, yes bool) []Action) (acts []Action) {
+	answer := func(yes bool) Step { return func(d *Dialogue) []Action { return then(d, yes) } }
+	d.mode = atQuestion
+	d.question = &question{text: text, yes: answer(true), no: answer(false), changes: true}
+	for _, line := range lines {
+		acts = append(acts, note{line})
+	}
+	return acts
+}
+
+// cancelChange abandons a command that is waiting for an answer or a 2FA code.
+func (d *Dialogue) cancelChange() []Action {
+	d.mode = atWork
+	d.question = nil
+	d.wanted = nil
+	return []Action{note{"nothing was changed"}}
 }
 
 // confirmPerson calls the question's yes callback. If the account has reused a deleted account's name, it first asks
@@ -52,7 +73,7 @@ func (d *Dialogue) RunAndOffer(do cluster.Job, hasMore func() bool, ask string) 
 		if hasMore() {
 			again := func(d *Dialogue) []Action { return d.RunAndOffer(do, hasMore, ask) }
 			d.mode = atQuestion
-			d.question = &question{ask, again, func(*Dialogue) []Action { return nil }}
+			d.question = &question{text: ask, yes: again, no: func(*Dialogue) []Action { return nil }}
 		}
 		return nil
 	}})
@@ -75,7 +96,8 @@ func (d *Dialogue) RunFor(
 		func(d *Dialogue) []Action {
 			no := func(*Dialogue) []Action { return []Action{note{"nothing was changed"}} }
 			run := func(d *Dialogue) []Action { return d.Run(job(meant)) }
-			return d.confirmPerson(meant, question{ask, func(d *Dialogue) []Action { return d.Warn(warning, run) }, no})
+			yes := func(d *Dialogue) []Action { return d.Warn(warning, run) }
+			return d.confirmPerson(meant, question{text: ask, yes: yes, no: no})
 		},
 	})
 }

@@ -68,7 +68,7 @@ func (m *shell) enterAs(c cluster.Login) {
 		_, err := m.Session.LogIn(waiting, c)
 		done()
 		if q := m.NextQuestion(m.ctx, c, err); q != nil && m.hasPerson() {
-			m.tasks.post(func() { m.step(codeWanted{c, q}) })
+			m.tasks.post(func() { m.step(codeWanted{login: c, question: q}) })
 			return
 		}
 		m.tasks.post(func() {

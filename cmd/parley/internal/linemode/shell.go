@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"parley/cmd/parley/internal/app"
@@ -16,7 +15,6 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/core/chat"
 	"parley/internal/onpanic"
 	"parley/realnet/client"
 )
@@ -347,20 +345,6 @@ func (m *shell) act(a Action) error {
 				m.tasks.post(func() { m.DropAccount(uid, m.reader.Inbox) })
 			}
 			return deleteDone{gone, err}
-		})
-	case change:
-		holdCommand := m.dialogue.withSlashes(`\end others --hold-scheduled`)
-		m.later(func(ctx context.Context) input {
-			notes := m.WatchInvites(ctx, m.Profile.Device.Account)
-			_, err := m.Decide(ctx, chat.Passwd{}, problem.Details{}, a.old, a.new)
-			if err != nil {
-				return workDone{err: err}
-			}
-			acts := []Action{say{text: passwordDone, object: account(m.Profile.Device.Account, "password changed")}}
-			for _, text := range slices.Concat(notes(), m.OfferHold(ctx, "", holdCommand), m.ResetAddressNotes(ctx)) {
-				acts = append(acts, note{text})
-			}
-			return workDone{acts: acts}
 		})
 	case send:
 		m.post(a.letter, client.Request{Command: a.letter.command()})

@@ -141,7 +141,7 @@ func (d *Dialogue) met(in met) []Action {
 	for _, line := range in.notes {
 		notes = append(notes, note{line})
 	}
-	return append(notes, d.confirmPerson(meant, question{"Write to the new account?", func(d *Dialogue) []Action {
+	return append(notes, d.confirmPerson(meant, question{text: "Write to the new account?", yes: func(d *Dialogue) []Action {
 		if once {
 			d.draftFor = meant
 			return d.write(in.name, text)
@@ -151,7 +151,7 @@ func (d *Dialogue) met(in met) []Action {
 			return d.recall(in.past)
 		}
 		return d.write(d.to, text)
-	}, func(d *Dialogue) []Action { return d.unsaid(in.name, text) }})...)
+	}, no: func(d *Dialogue) []Action { return d.unsaid(in.name, text) }})...)
 }
 
 // unsaid repeats a text that was taken off the screen and goes nowhere.

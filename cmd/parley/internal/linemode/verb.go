@@ -152,6 +152,12 @@ func (d *Dialogue) Refuse(err error) []Action { return d.failure(err, "") }
 // Run runs a job and prints its result before prompting for the next line.
 func (d *Dialogue) Run(do cluster.Job) []Action { return d.work(runJob{do: do}) }
 
+// Step continues a verb after a job or a question.
+type Step = func(*Dialogue) []Action
+
+// RunAndThen runs a job and, if it succeeds, calls then.
+func (d *Dialogue) RunAndThen(do cluster.Job, then Step) []Action { return d.work(runJob{do, then}) }
+
 // RunAndEnter runs a job and, if it succeeds, makes room the current conversation.
 func (d *Dialogue) RunAndEnter(do cluster.Job, room string) []Action {
 	return d.work(runJob{do, func(d *Dialogue) []Action {

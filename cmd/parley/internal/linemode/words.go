@@ -19,7 +19,5 @@ const (
 	elsewhere      = "You are already logged in elsewhere."
 	noRecipient    = "Recipient not found."
 
-	passwordDone = "Password changed."
-
 	pendingMark = "  (pending, will be sent once)" // after an S line without its acknowledgement
 )

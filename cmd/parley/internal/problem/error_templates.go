@@ -128,6 +128,8 @@ var sentences = map[string]sentence{
 		"run parley invite list to see them, and parley invite revoke ID to revoke one"},
 	"E_NOT_ADMIN": {exit.Refused, "only an administrator may do this",
 		"ask an administrator. A server operator can appoint one with parleyd user role NAME admin --data DIR"},
+	"E_PAUSED": {exit.Refused, "this bot is paused, because the holder of its token has lost access",
+		"ask an administrator for a new token with parley bot token NAME, or to run parley bot resume NAME"},
 	"E_SUSPENDED": {exit.Refused, "this account is suspended", "ask an administrator to resume it"},
 
 	"E_MAIL_OFF":        {exit.Refused, "email is not set up for this team", "ask the server operator to set it up with parleyd mail set"},
@@ -317,6 +319,7 @@ var (
 		"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken",
 			"choose another name, or run parley bot token {bare} to give the existing bot a new token"},
 		"E_NO_SUCH_USER": {exit.NoSuch, "no such bot {name}", "run parley bot list to see all bots"},
+		"E_NO_SUCH_HOOK": {exit.NoSuch, "the bot {name} has no token", "run parley bot token {bare} to issue one"},
 		"E_YOURSELF":     {exit.Refused, "a bot cannot change its own token", "ask another administrator"},
 	}
 	messageSentences = map[string]sentence{
@@ -402,7 +405,7 @@ func (s sentence) withLimit(code, label string) sentence {
 func badNameHint(name string, byServers bool) string {
 	switch {
 	case byServers && format.ValidName(strings.TrimPrefix(name, "#")):
-		return "parley and system are reserved; choose another name"
+		return "parley, system, channel, everyone and here are reserved; choose another name"
 	case byServers && format.ValidRoom(name):
 		return "room names cannot contain invisible characters. A name that is not ASCII or is longer than 32 characters " +
 			"needs feature level 7, which the server operator can enable: parleyd upgrade --data DIR"
@@ -469,6 +472,14 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if code == "E_NOT_ALLOWED" && d.Label == chat.OwnersOnlyLabel {
 		s.text = "only owners begin messages in {room}"
 		s.hint = "you can still reply in threads; run parley room members {conv} to see the owners"
+	}
+	if code == "E_NAME_TAKEN" && d.Label == chat.DeletedNameLabel {
+		s.text = "the name {name} belonged to a deleted account and is reserved"
+		s.hint = "choose another name, or ask an administrator to run parley user release {bare}"
+	}
+	if code == "E_NOT_ALLOWED" && d.Label == chat.ReportedLabel {
+		s.text = "you cannot delete {room} while one of your messages in it is reported"
+		s.hint = "ask another administrator or the server operator"
 	}
 	if code == "E_NOT_ALLOWED" && d.Removes {
 		s.text = "only a room's owners and administrators may remove its messages"

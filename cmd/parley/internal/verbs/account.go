@@ -1,7 +1,6 @@
 package verbs
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,6 +141,9 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	if c.Claims || (c.Signup && c.Invite != nil) || c.OwnEmail != "" {
 		answerEmailOffer(ctx, s, c.OwnEmail)
 	}
+	if c.Reset && !c.Claims {
+		return reviewAfterReset(ctx, s)
+	}
 	return nil
 }
 
@@ -246,62 +248,6 @@ func countWaiting(ctx context.Context, s *cluster.Session, me chat.Identity) (n 
 	return n, upTo, nil
 }
 
-func passwdCommand(a *app.App) *cobra.Command {
-	pw := &passwords{app: a}
-	var closeOthers bool
-	var hold holdOption
-	cmd := &cobra.Command{
-		Args: args(cobra.NoArgs),
-		Long: `Change your password. With --password-stdin or --password-file, provide two
-lines: the current password, then the new password.
-
-If your password was stolen, pass --hold-scheduled, which also signs out your
-other devices and removes your email address.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := cluster.OpenLoggedIn(a, nil)
-			if err != nil {
-				return err
-			}
-			defer s.Close()
-			hold.keepsDevices = !closeOthers
-			changed := changePassword(cmd.Context(), s, pw, closeOthers || hold.on)
-			reviewed := reviewEmail(cmd.Context(), s, hold.on, changed)
-			return cmp.Or(hold.finish(cmd.Context(), s, "", changed), reviewed)
-		},
-	}
-	pw.flags(cmd.Flags())
-	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "sign out your other devices")
-	return hold.addTo(cmd)
-}
-
-func changePassword(ctx context.Context, s *cluster.Session, pw *passwords, closeOthers bool) error {
-	policy, err := s.Policy(ctx)
-	if err != nil {
-		return err
-	}
-	if policy.OpenAuth {
-		return &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
-	}
-	if isLinked(ctx, s, policy) {
-		return &problem.Error{Exit: exit.Refused, Code: string(chat.CompanySignIn), Text: "this account uses your company's sign-in, and has no password here"}
-	}
-	present, err := pw.next(ctx, "Present password: ", false)
-	if err != nil {
-		return err
-	}
-	next, err := pw.new(ctx, "New password: ", policy)
-	if err != nil {
-		return err
-	}
-	notes := s.WatchInvites(ctx, s.Profile.Device.Account)
-	if _, err := s.Decide(ctx, chat.Passwd{CloseOthers: closeOthers}, problem.Details{}, present, next); err != nil {
-		return err
-	}
-	s.ShowDone(s.AccountObject("password changed", 0), "Password changed.")
-	noteAll(s, notes())
-	return nil
-}
-
 // isLinked says that the account is known to use the company's sign-in.
 func isLinked(ctx context.Context, s *cluster.Session, policy client.ServerPolicy) bool {
 	if policy.SignInPage == "" {
@@ -323,7 +269,7 @@ func deleteCommand(a *app.App) *cobra.Command {
 Pass --erase to also erase your profile, messages, reactions and files for
 everyone. You must type your username to confirm this, or pass it with --confirm
 in a script. SSO accounts have no password, so you confirm the deletion in a
-browser.`,
+browser. If your account uses 2FA, you may also need a code.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != "" && !erase {
 				return problem.Usage("--confirm goes with --erase")
@@ -344,7 +290,7 @@ browser.`,
 			return deleteOwnAccount(cmd.Context(), s, pw, erase, proof)
 		},
 	}
-	browserFlag(cmd, &proof)
+	proofFlags(cmd, &proof)
 	pw.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; with --erase, use --confirm instead")
 	cmd.Flags().BoolVar(&erase, "erase", false, "also erase your profile, messages, reactions and files")
@@ -358,7 +304,11 @@ func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, er
 		return err
 	}
 	was := s.AccountObject("deleted", 0)
-	_, gone, err := s.DeleteAccount(ctx, erase, password, proof.Browser)
+	var gone bool
+	err = withSecondFactor(ctx, s, password, proof, func() (err error) {
+		_, gone, err = s.DeleteAccount(ctx, erase, password, proof.Browser)
+		return err
+	})
 	if err != nil {
 		return err
 	}

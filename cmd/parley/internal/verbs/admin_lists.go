@@ -54,6 +54,8 @@ type userJSON struct {
 	GivenUp     chat.GivenUp    `json:"given_up,omitzero"`
 
 	Email string `json:"email,omitempty"`
+
+	Paused chat.Pause `json:"paused,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -97,7 +99,7 @@ func listAccounts(
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
 					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
-					a.LastRefusal, a.GivenUp, a.Email}
+					a.LastRefusal, a.GivenUp, a.Email, a.Paused}
 				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
 				if s.StdoutIsTerminal() && a.Email != "" {
 					remark = a.Email + "  " + remark

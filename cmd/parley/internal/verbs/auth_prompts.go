@@ -130,6 +130,19 @@ func (p *reauthenticator) retryWithReauth(ctx context.Context, s *cluster.Sessio
 	return do()
 }
 
+// withSecondFactor calls do, which submits a command together with the password. If the account uses 2FA and this
+// device hasn't used it recently, withSecondFactor reauthenticates with a code and calls do again.
+func withSecondFactor(ctx context.Context, s *cluster.Session, password string, p cluster.Proof, do func() error) error {
+	if err := do(); !problem.HasCode(err, string(chat.ProofNeeded)) {
+		return err
+	}
+	c := cluster.Login{Proof: p}
+	if err := withCodes(ctx, s, &c, func() error { return s.Prove(ctx, password, c.Proof) }); err != nil {
+		return err
+	}
+	return do()
+}
+
 // remind warns the user if the account is missing an SSO link or 2FA that the team has made mandatory since the user
 // signed in.
 func remind(s *cluster.Session, me chat.Identity) {

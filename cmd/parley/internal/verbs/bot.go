@@ -12,19 +12,20 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/realnet/trust"
 )
 
 // botVerbs are the command table's entries for bot accounts.
 var botVerbs = []verb{
 	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
-		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token or revoke",
+		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token, resume, revoke",
 		section: linemode.ForAdministrators,
-		words:   []string{"create", "list", "set", "token", "revoke"}, typed: handleBotLine},
+		words:   []string{"create", "list", "set", "token", "resume", "revoke"}, typed: handleBotLine},
 	{use: "bot create NAME", short: "Create a bot and print its token", command: botCommand(createBot,
 		`Create a bot account and print its token, which the bot uses instead of a
 password. The token is a secret and is shown only once. A new bot is not in any
-room, so add it with parley room invite ROOM NAME.
+room and reads only its own rooms, so add it with parley room invite ROOM NAME.
 
 If the command exits with code 75, the token is still printed, and works once
 parley outbox retry succeeds.`)},
@@ -36,6 +37,11 @@ parley outbox retry succeeds.`)},
 		command: tokenCommand(replaceToken,
 			`Replace a bot's token and print the new token. The old token stops working, and
 the bot is signed out everywhere.`)},
+	{use: "bot resume NAME", short: "Resume a paused bot with its old token", arguments: []argument{argPerson},
+		command: botCommand(resumeBot,
+			`Resume a bot that was paused when the holder of its token lost access. Anyone
+who knows the token can use it again, so we recommend parley bot token NAME
+instead.`)},
 	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere",
 		arguments: []argument{argPerson}, command: tokenCommand(revokeToken,
 			`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
@@ -45,7 +51,7 @@ messages are kept. To issue a new token, run parley bot token NAME.`)},
 type botJSON struct {
 	V int    `json:"v"`
 	T string `json:"t"` // always "bot"
-	// State is "created", "token set", "revoked", "set", or "pending" if it is not yet known whether the token is
+	// State is "created", "token set", "revoked", "resumed", "set", or "pending" if it is not yet known whether the token is
 	// valid.
 	State string   `json:"state"`
 	Name  string   `json:"name"`
@@ -66,13 +72,12 @@ func botCommand(job func(name string) cluster.Job, long string) func(*app.App) *
 	}
 }
 
-// tokenCommand creates a bot command that invalidates the bot's current token. It adds the --hold-scheduled flag, which
-// holds the bot's scheduled messages for review.
-func tokenCommand(revoke func(name string) cluster.Job, long string) func(*app.App) *cobra.Command {
+// tokenCommand creates a bot command that invalidates the bot's current token.
+func tokenCommand(revoke func(name string) revoker, long string) func(*app.App) *cobra.Command {
 	return func(a *app.App) *cobra.Command {
-		var hold holdOption
-		job := func(name string) cluster.Job { return hold.wrap(name, revoke(name)) }
-		return hold.addTo(botCommand(job, long)(a))
+		var v revocation
+		job := func(name string) cluster.Job { return v.job(name, revoke(name)) }
+		return v.addTo(botCommand(job, long)(a), false)
 	}
 }
 
@@ -111,12 +116,14 @@ func setBot(bot, setting, value string) (cluster.Job, error) {
 }
 
 func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	jobs := map[string]func(string) cluster.Job{"token": replaceToken, "revoke": revokeToken}
-	switch words, hold := cutHoldFlag(c.Rest); {
-	case len(words) == 2 && jobs[words[0]] != nil:
-		return d.Run(hold.wrap(words[1], withUserName(words[1], jobs[words[0]])))
-	case hold.on:
-		// Only "token" and "revoke" accept --hold-scheduled, so fall through to the usage error.
+	revokers := map[string]func(string) revoker{"token": replaceToken, "revoke": revokeToken}
+	switch words, v := cutKeepFlags(c.Rest); {
+	case len(words) == 2 && revokers[words[0]] != nil:
+		return d.Run(withUserName(words[1], func(name string) cluster.Job { return v.job(name, revokers[words[0]](name)) }))
+	case *v != revocation{}:
+		// Only "token" and "revoke" accept flags, so fall through to the usage error.
+	case len(words) == 2 && words[0] == "resume":
+		return d.Run(withUserName(words[1], resumeBot))
 	case len(words) == 0, len(words) == 1 && words[0] == "list":
 		return d.Run(listBots)
 	case len(words) == 2 && words[0] == "create":
@@ -129,7 +136,7 @@ func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(job)
 	}
 	return d.Invalid(c.Line,
-		`usage: \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME or \bot revoke NAME`)
+		`usage: \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME, \bot resume NAME or \bot revoke NAME`)
 }
 
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -153,10 +160,12 @@ func createBot(name string) cluster.Job {
 	})
 }
 
-func replaceToken(name string) cluster.Job {
-	return issueToken(name, "token set", func(hash chat.InviteHash) chat.Command {
-		return chat.SetBotToken{Name: name, Hash: hash}
-	})
+func replaceToken(name string) revoker {
+	return func(keep chat.Keep) cluster.Job {
+		return issueToken(name, "token set", func(hash chat.InviteHash) chat.Command {
+			return chat.SetBotToken{Name: name, Hash: hash, Keep: keep}
+		})
+	}
 }
 
 // issueToken returns a job that generates a token, commits a command containing its hash, and prints the token.
@@ -183,12 +192,30 @@ func issueToken(name, state string, command func(chat.InviteHash) chat.Command) 
 	}
 }
 
-func revokeToken(name string) cluster.Job {
-	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := administer(ctx, s, chat.SetBotToken{Name: name}, problem.Details{Name: name, Bot: true})
-		revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
-			Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, revoked, s.Reword("The token of "+name+" is revoked, and it is logged out everywhere.")),
-			err
+func revokeToken(name string) revoker {
+	return func(keep chat.Keep) cluster.Job {
+		return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			reply, err := administer(ctx, s, chat.SetBotToken{Name: name, Keep: keep}, problem.Details{Name: name, Bot: true})
+			revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
+				Pos: uint64(reply.Pos.Index)}
+			return cluster.Decided(reply, revoked, s.Reword("The token of "+name+" is revoked, and it is logged out everywhere.")),
+				err
+		}
+	}
+}
+
+func resumeBot(name string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		d := problem.Details{Name: name, Bot: true}
+		page, err := directoryPage(ctx, s, replica.ListPeople{Only: name})
+		if err != nil {
+			return r, err
+		}
+		if len(page.List) == 0 || !page.List[0].Bot {
+			return r, problem.Refusal(0, string(chat.NoSuchUser), d).Local()
+		}
+		reply, err := administer(ctx, s, chat.ResumeProgram{ID: page.List[0].UID}, d)
+		resumed := botJSON{V: 1, T: "bot", State: "resumed", Name: name, UID: page.List[0].UID, Pos: uint64(reply.Pos.Index)}
+		return cluster.Decided(reply, resumed, "Resumed the bot "+name+" with its old token."), err
 	}
 }

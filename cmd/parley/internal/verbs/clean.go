@@ -66,6 +66,7 @@ parley user offboard instead.`,
 
 func leaveRoomsCommand(a *app.App) *cobra.Command {
 	var archived bool
+	var given cluster.Consent
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Leave all rooms that NAME invited you to, even if that account has been deleted.
@@ -78,13 +79,14 @@ access to its history. Use parley block NAME to prevent further invitations.`,
 			if err != nil {
 				return err
 			}
-			return runSingle(cmd.Context(), a,
-				repeatUntilUnchanged(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
-					return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
-				}))
+			leave := repeatUntilUnchanged(chat.LeaveRooms{InvitedBy: name}, name, stayedNote, func(did cleanedJSON) string {
+				return fmt.Sprintf("You have left %s.", format.Count(did.Memberships, "room"))
+			})
+			return runPlan(cmd.Context(), a, planLeavingAll(archived, leave), given)
 		},
 	}
 	cmd.Flags().BoolVar(&archived, "archived", false, "instead of NAME, select archived rooms where you never posted")
+	cmd.Flags().BoolVar(&given.Yes, "yes", false, "confirm that private rooms may lose their last member")
 	return cmd
 }
 

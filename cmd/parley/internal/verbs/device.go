@@ -45,18 +45,21 @@ func listDevicesCommand(a *app.App) *cobra.Command {
 }
 
 func endDeviceCommand(a *app.App) *cobra.Command {
-	var hold holdOption
-	return hold.addTo(&cobra.Command{
+	var v revocation
+	return v.addTo(&cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Sign out one of your other devices immediately. Pass an ID from
 parley device list, or "others" for every device except this one.
 
 Anyone who knows your password can sign in again. To change it, run
-parley passwd.`,
+parley passwd.
+
+An email address that another device added is removed. At a terminal, you are
+shown everything that would stop, and are asked whether to keep it.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, hold.wrap("", endDevices("", list[0])))
+			return runSingle(cmd.Context(), a, v.ownJob(endDevices("", list[0])))
 		},
-	})
+	}, true)
 }
 
 func userDevicesCommand(a *app.App) *cobra.Command {
@@ -69,16 +72,17 @@ func userDevicesCommand(a *app.App) *cobra.Command {
 }
 
 func userLogoutCommand(a *app.App) *cobra.Command {
-	var hold holdOption
-	return hold.addTo(&cobra.Command{
+	var v revocation
+	return v.addTo(&cobra.Command{
 		Args: args(cobra.RangeArgs(1, 2)),
 		Long: `Sign NAME out on all devices, or on one device if you pass an ID from
 parley user devices NAME. The password does not change. If NAME is your own
-account, this device stays signed in.`,
+account, this device stays signed in. The user's email address is removed, because
+it could reset the password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, hold.wrap(list[0], logOutUser(list)))
+			return runSingle(cmd.Context(), a, logOutUser(&v, list))
 		},
-	})
+	}, true)
 }
 
 func handleDevicesLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -92,15 +96,17 @@ func handleDevicesLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 }
 
 func handleEndDeviceLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words, hold := cutHoldFlag(c.Rest); len(words) == 1 {
-		return d.Run(hold.wrap("", endDevices("", words[0])))
+	if words, v := cutKeepFlags(c.Rest); len(words) == 1 {
+		return v.askInLineMode(d, func(d *linemode.Dialogue) []linemode.Action {
+			return d.Run(v.job("", endDevices("", words[0])))
+		})
 	}
 	return d.Invalid(c.Line, `usage: \end ID or \end others; \devices lists the IDs`)
 }
 
 func handleKickLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	if words, hold := cutHoldFlag(c.Rest); len(words) == 1 || len(words) == 2 {
-		return d.Run(hold.wrap(words[0], logOutUser(words)))
+	if words, v := cutKeepFlags(c.Rest); len(words) == 1 || len(words) == 2 {
+		return d.Run(logOutUser(v, words))
 	}
 	return d.Invalid(c.Line, `usage: \kick NAME, or \kick NAME ID for one device; \devices NAME lists the IDs`)
 }
@@ -117,8 +123,10 @@ func withUserName(name string, job func(name string) cluster.Job) cluster.Job {
 }
 
 // logOutUser returns a job that signs a user out. words holds an account name and an optional device ID.
-func logOutUser(words []string) cluster.Job {
-	return withUserName(words[0], func(name string) cluster.Job { return endDevices(name, append(words, allOtherDevices)[1]) })
+func logOutUser(v *revocation, words []string) cluster.Job {
+	return withUserName(words[0], func(name string) cluster.Job {
+		return v.job(name, endDevices(name, append(words, allOtherDevices)[1]))
+	})
 }
 
 func queryDevices(ctx context.Context, s *cluster.Session, name string) (*replica.DeviceList, error) {
@@ -150,13 +158,17 @@ func listDevices(name string) cluster.Job {
 	}
 }
 
-func endDevices(name, id string) cluster.Job {
+func endDevices(name, id string) revoker {
+	return func(keep chat.Keep) cluster.Job { return endDevicesKeeping(name, id, keep) }
+}
+
+func endDevicesKeeping(name, id string, keep chat.Keep) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := queryDevices(ctx, s, name)
 		if err != nil {
 			return r, err
 		}
-		cmd := chat.EndDevices{Name: name, All: id == allOtherDevices}
+		cmd := chat.EndDevices{Name: name, All: id == allOtherDevices, Keep: keep}
 		if !cmd.All {
 			d, err := overview.FindDevice(list.Devices, id)
 			switch {

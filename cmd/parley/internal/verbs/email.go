@@ -193,38 +193,6 @@ func removeEmail(name string) cluster.Job {
 		"Email address removed.")
 }
 
-// reviewEmail checks the account's email address after a password change, whose error is passed as changed. If the
-// password was stolen, it removes the address, which the attacker may have added in order to reset the new password.
-func reviewEmail(ctx context.Context, s *cluster.Session, wasStolen bool, changed error) error {
-	const advice = "an intruder may have added an email address to your account. Check it with parley email"
-	switch {
-	case wasStolen && isOutcomeUnknown(changed):
-		s.Note(advice)
-		return nil
-	case changed != nil:
-		return nil
-	case !wasStolen:
-		noteAll(s, s.ResetAddressNotes(ctx))
-		return nil
-	}
-	email, err := s.Email(ctx)
-	if problem.HasCode(err, "E_OLDER_SERVER") {
-		return nil
-	}
-	// The address that was just read may be stale, so remove it unconditionally and use the read only to decide what to
-	// print.
-	if _, err := removeEmail("")(ctx, s); err != nil {
-		s.Note(advice)
-		return err
-	}
-	if err == nil && email.Address == "" {
-		return nil
-	}
-	s.Note("%s was removed from your account. If it is yours, add it again with parley email set ADDRESS",
-		cmp.Or(safe.Text(email.Address), "any email address"))
-	return nil
-}
-
 func emailNotificationsCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),

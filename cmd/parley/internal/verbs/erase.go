@@ -224,7 +224,8 @@ reactions and files for everyone. This cannot be undone. Erased messages keep
 their numbers and still show the username.
 
 You must type the username to confirm, or pass it with --confirm in a script.
-With --deleted, the command shows the account ID and you confirm with NAME:ID.`,
+With --deleted, or if a deleted account had the same name, the command shows the
+account ID and you confirm with NAME:ID.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runPlan(cmd.Context(), a, planErasure(list[0], deleted), given)
 		},
@@ -262,35 +263,60 @@ func planErasure(name string, deleted bool) cluster.Planner {
 			return cluster.Plan{}, err
 		}
 		warning := warningLines(overview.AccountWarning(p))
-		if !p.Deleted {
-			if _, _, err := previewErasure(
-				ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true},
-			); err == nil {
-				warning = append(warning,
-					"An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
-			}
+		isAmbiguous, err := hasUnerasedNamesake(ctx, s, p)
+		if err != nil {
+			return cluster.Plan{}, err
+		}
+		if isAmbiguous {
+			warning = append(warning,
+				"An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
 		}
 		if !deleted {
 			warning = append(warning, consequences(ctx, s, name, departure.Erasure)...)
 		}
 		again := p.Name
-		// Require the ID too. Once this account is erased, the name alone would select an earlier account.
-		if deleted {
+		// Require the ID too if the name alone could mean another account, now or once this one is erased.
+		if deleted || isAmbiguous {
 			again = fmt.Sprintf("%s:%d", p.Name, p.UID)
 		}
 		return cluster.Plan{Warning: warning, Object: object, Name: again, Do: eraseUser(p)}, nil
 	}
 }
 
+// hasUnerasedNamesake reports whether an existing account has reused the name of a deleted one that can still be erased.
+func hasUnerasedNamesake(ctx context.Context, s *cluster.Session, p chat.Preview) (bool, error) {
+	if p.Deleted {
+		return false, nil
+	}
+	_, _, err := previewErasure(ctx, s, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: p.Name, Deleted: true})
+	if problem.HasCode(err, string(chat.NoSuchUser)) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 func eraseUser(p chat.Preview) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		c, err := s.Access(ctx)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		watch := c.Watch(ctx, p.Name)
 		reply, err := s.Decide(ctx, chat.EraseUser{Name: p.Name, UID: p.UID}, problem.Details{Name: p.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		s.DropErased(ctx)
-		return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
-			State: "erased"}, s.Reword(safe.Text(p.Name)+" is erased.")), nil
+		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
+			State: "erased"}, s.Reword(safe.Text(p.Name)+" is erased."))
+		if p.Deleted { // its access had already ended
+			return r, nil
+		}
+		if policy, _ := s.Policy(ctx); policy.InviteOnly || policy.ClosedRegistration {
+			r.Notes = []string{overview.NameReserved(safe.Text(p.Name), parleyCommandLine)}
+		}
+		stopped, err := watch.Departed(ctx)
+		return withStopped(s, r, stopped, err), nil
 	}
 }
 

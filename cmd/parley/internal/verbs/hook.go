@@ -31,8 +31,8 @@ import (
 // hookVerbs are the command table's entries for incoming webhooks.
 var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
-		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take or revoke", section: linemode.InRoom,
-		words: []string{"create", "list", "set", "take", "revoke"}, typed: handleHookLine},
+		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take, resume, revoke", section: linemode.InRoom,
+		words: []string{"create", "list", "set", "take", "resume", "revoke"}, typed: handleHookLine},
 	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom},
 		command: createHookCommand},
 	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom},
@@ -41,6 +41,8 @@ var hookVerbs = []verb{
 		command: setHookCommand},
 	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL",
 		arguments: []argument{argRoom}, command: takeHookCommand},
+	{use: "hook resume ROOM [ID|NAME]", short: "Resume a paused webhook with its old URL", arguments: []argument{argRoom},
+		command: resumeHookCommand},
 	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom},
 		command: revokeHookCommand},
 }
@@ -51,8 +53,8 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V int    `json:"v"`
 	T string `json:"t"` // always "hook"
-	// State is "active", "stopped", "created", "set", "taken", "revoked", or "pending" if it is not yet known whether
-	// the URL is valid.
+	// State is "active", "stopped", "created", "set", "taken", "resumed", "revoked", or "pending" if it is not yet known
+	// whether the URL is valid.
 	State  string   `json:"state"`
 	ID     chat.UID `json:"id,omitempty"`
 	Name   string   `json:"name"`
@@ -63,6 +65,8 @@ type hookJSON struct {
 	URL    string   `json:"url,omitempty"`
 	Pos    uint64   `json:"pos,omitempty"`
 	Why    string   `json:"why,omitempty"` // reason that the webhook is stopped
+
+	Paused chat.Pause `json:"paused,omitempty"`
 
 	LegacyMentions bool `json:"legacy_mentions,omitempty"`
 }
@@ -134,11 +138,12 @@ func takeHookCommand(a *app.App) *cobra.Command {
 	var newURL bool
 	cmd := hookJob(func(room chat.Where, which string) cluster.Job { return takeHook(newURL)(room, which) }).command(a,
 		1, 2)
-	cmd.Long = `Take ownership of a webhook so that it works even if its previous owner is
-suspended. You must be a room owner or an administrator.
+	cmd.Long = `Take ownership of a webhook. You must be a room owner or an administrator, unless
+the webhook is already yours.
 
-With --new-url, the old URL stops working and a new URL is shown once. To
-replace a URL in a private room, you must be a member of that room.`
+With --new-url, or if the webhook is paused, the old URL stops working and a new
+URL is shown once. To replace a URL in a private room, you must be a member of
+that room.`
 	cmd.Flags().BoolVar(&newURL, "new-url", false, "replace the URL, which the previous owner may still know")
 	return cmd
 }
@@ -172,6 +177,7 @@ func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		words = []string{"list"}
 	}
 	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL),
+		"resume": resumeHook,
 		"revoke": revokeHook}[words[0]]
 	if len(words) == 4 && words[0] == "set" {
 		job = setHook(words[2], words[3])
@@ -182,7 +188,7 @@ func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
 		return d.Invalid(c.Line,
 			`usage: \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
-				`\hook take #ROOM [ID|NAME] [--new-url] or \hook revoke #ROOM [ID|NAME]`)
+				`\hook take #ROOM [ID|NAME] [--new-url], \hook resume #ROOM [ID|NAME] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.bind(append([]string{room}, words[1:]...))
 	if err != nil {
@@ -312,6 +318,7 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		for i, line := range overview.Table(rows) {
 			listed := hookObject(hooks[i], "active")
 			listed.Why = whyStopped(hooks[i])
+			listed.Paused = hooks[i].Paused
 			if listed.Why != "" {
 				listed.State = "stopped"
 			}
@@ -320,14 +327,21 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 			}
 			r.Add(listed, line)
 		}
-		if slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }) {
-			r.Notes = []string{"to take a webhook over from a suspended maker: parley hook take ROOM ID"}
-		}
-		if len(hooks) == 0 {
-			r.Notes = []string{"no webhooks"}
-		}
+		r.Notes = hookListNotes(hooks)
 		return r, err
 	}
+}
+
+func hookListNotes(hooks []chat.Hook) []string {
+	switch {
+	case len(hooks) == 0:
+		return []string{"no webhooks"}
+	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.Paused != 0 }):
+		return []string{"to give a paused webhook a new URL: parley hook take ROOM ID. To keep its old URL: parley hook resume ROOM ID"}
+	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }):
+		return []string{"to take a webhook over from a suspended maker: parley hook take ROOM ID"}
+	}
+	return nil
 }
 
 func whyStopped(h chat.Hook) string {
@@ -336,6 +350,8 @@ func whyStopped(h chat.Hook) string {
 		return "room archived"
 	case h.MakerSuspended:
 		return "maker suspended"
+	case h.Paused != 0:
+		return "paused, because " + h.Paused.Reason()
 	}
 	return ""
 }
@@ -360,7 +376,9 @@ func takeHook(newURL bool) hookJob {
 			}
 			cmd := chat.TakeHook{ID: h.ID}
 			taken := hookObject(h, "taken")
-			if newURL {
+			// Whoever lost access still knows a paused webhook's URL, so taking it over must not revive that URL.
+			replacesURL := newURL || h.Paused != 0
+			if replacesURL {
 				if taken.URL, cmd.Hash, err = newHookURL(ctx, s); err != nil {
 					return r, err
 				}
@@ -374,7 +392,7 @@ func takeHook(newURL bool) hookJob {
 			}
 			taken.By = s.Profile.Device.Account
 			taken.Pos = uint64(reply.Pos.Index)
-			if newURL {
+			if replacesURL {
 				return hookURLResult(taken, err)
 			}
 			return cluster.Decided(reply, taken,

@@ -132,11 +132,9 @@ your name and your reason, and can remove the message. They cannot see the rest
 of the conversation. Use "last" as NUMBER for the latest message you received in
 the conversation.
 
-The author is not notified. However, an author who is an administrator can see
-the report and your name.
-
-The author can still edit or delete the message, which erases the original text,
-so quote anything important in your reason.`,
+The author is not notified and cannot see the report, even as an administrator.
+The reported text stays with the report until that is closed, even if the author
+edits or deletes the message.`,
 		Annotations: map[string]string{takesText: "CONV NUMBER"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			m, err := parseMessage(list)
@@ -211,14 +209,19 @@ type reportJSON struct {
 	Message any    `json:"message"`
 
 	EditedSince bool `json:"edited_since,omitempty"` // the message was edited after the report
+	// ReportedText is the text that was reported, if the message has changed since.
+	ReportedText string `json:"reported_text,omitempty"`
 }
 
 func reportsCommand(a *app.App) *cobra.Command {
 	return &cobra.Command{
 		Args: noArgs,
-		Long: `List open reports, oldest first, with their IDs and the current text of each
-message. Removing a message or dismissing a report closes all reports on that
-message.`,
+		Long: `List open reports, oldest first, with their IDs and the text of each message. If a
+message has changed, the reported text is shown too. Removing a message or
+dismissing a report closes all reports on that message.
+
+Reports about your own messages are visible only to other administrators, and to
+operators with parleyd reports.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runSingle(cmd.Context(), a,
 				listReports(a.Complete("parley reports remove ID removes a message, parley reports dismiss ID leaves it")))
@@ -288,6 +291,10 @@ func listReports(how string) cluster.Job {
 
 const editedSinceReport = "It was edited after this report, and the reported text is erased."
 
+func reportedText(r replica.Report) string {
+	return "It has changed since. The reported text was: " + safe.Line(r.ReportedText, len(r.ReportedText)+1)
+}
+
 func isEditedSinceReport(r replica.Report) bool {
 	return r.Message.Edited > r.ID && !r.Message.Unsent()
 }
@@ -311,6 +318,8 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	}
 	text += fmt.Sprintf(message, e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
 	switch {
+	case one.ReportedText != "":
+		text += "\n  " + reportedText(one)
 	case isEditedSinceReport(one):
 		text += "\n  " + editedSinceReport
 	case !s.StdoutIsTerminal():
@@ -319,7 +328,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 		text += "\n  It was last edited before this report."
 	}
 	r.Add(reportJSON{1, "report", one.ID, one.By, render.TimeJSON(one.Date), one.Reason, render.EventObject(&e),
-		isEditedSinceReport(one)}, text)
+		isEditedSinceReport(one), one.ReportedText}, text)
 }
 
 // planResolveReport plans either the removal of a reported message or the dismissal of its reports.
@@ -339,6 +348,8 @@ func planResolveReport(id uint64, remove bool) cluster.Planner {
 			p, err := planRemoveEvent(s, &e, name)
 			if err != nil {
 				problem.From(err).Hint = fmt.Sprintf("parley reports dismiss %d closes the report", id)
+			} else if page.Reports[i].ReportedText != "" {
+				p.Warning = slices.Insert(p.Warning, 1, reportedText(page.Reports[i]))
 			} else if isEditedSinceReport(page.Reports[i]) {
 				p.Warning = slices.Insert(p.Warning, 1, editedSinceReport)
 			}

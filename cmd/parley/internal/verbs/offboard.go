@@ -53,6 +53,7 @@ func offboardCommand(a *app.App) *cobra.Command {
 
 // offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
+	access     departure.Cluster
 	belongings *chat.Belongings
 	cmd        chat.Offboard
 	botHooks   departure.BotHooks
@@ -80,12 +81,15 @@ func lookUpOffboarding(
 	if err != nil {
 		return nil, problem.Usage("%v", err)
 	}
+	access, err := s.Access(ctx)
+	if err != nil {
+		return nil, err
+	}
 	cmd.To = to
+	cmd = access.PlanOffboarding(b, cmd)
 	namesake, err := checkHandover(ctx, s, cmd)
-	ofBots := departure.FindBotHooks(ctx, b, func(ctx context.Context, bot string) *chat.Belongings {
-		return lookUpBelongings(ctx, s, bot)
-	})
-	return &offboarding{b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
+	ofBots := departure.FindBotHooks(ctx, b, s.Belongings)
+	return &offboarding{access, b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
 }
 
 func (f *offboarding) object() belongingsJSON {
@@ -95,7 +99,7 @@ func (f *offboarding) object() belongingsJSON {
 // lines returns the plan's lines followed by the related notes.
 func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
 	if s.Painter().People {
-		plan = append(plan, departure.HoldNotes(f.belongings, f.cmd)...)
+		plan = slices.Concat(plan, departure.HoldNotes(f.belongings, f.cmd), departure.SuccessorNotes(f.belongings, f.cmd))
 	}
 	return append(safeLines(append(plan, f.botHooks.Notes(f.cmd.Name, parleyCommandLine)...)), f.nameWarning...)
 }
@@ -158,21 +162,26 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 	before := f.belongings
 	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, cmd, problem.Details{Name: cmd.Name})
-		if err == nil && endInvites {
-			err = revokeInvites(ctx, s, f.reentry.Invites)
-		}
+		watch := f.access.Watch(ctx, cmd.Name)
+		reply, err := s.Decide(ctx, f.access.Offboarding(cmd), problem.Details{Name: cmd.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
+		stopped, failed := watch.Offboarded(ctx, cmd)
+		if failed == nil && endInvites {
+			failed = revokeInvites(ctx, s, f.reentry.Invites)
+		}
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
 		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, s.Reword(safe.Text(cmd.Name)+" is offboarded."))
-		notes := append(f.botHooks.Notes(cmd.Name, parleyCommandLine), dismissFromWarningRoom(ctx, s, cmd.Name)...)
+		notes := dismissFromWarningRoom(ctx, s, cmd.Name)
+		if cmd.KeepTokens {
+			notes = append(notes, f.botHooks.Notes(cmd.Name, parleyCommandLine)...)
+		}
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))
 		}
-		r.Notes = safeLines(append(departure.ToDo(before, lookUpBelongings(ctx, s, cmd.Name), cmd, parleyCommandLine), notes...))
-		return r, nil
+		r.Notes = safeLines(append(departure.ToDo(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
+		return withStopped(s, r, stopped, failed), nil
 	}
 }
 
@@ -220,19 +229,13 @@ func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string
 	return nil
 }
 
-// lookUpBelongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow or too old.
-// Use the result only for notes, never to decide a change.
-func lookUpBelongings(ctx context.Context, s *cluster.Session, name string) *chat.Belongings {
-	ctx, cancel := s.Briefly(ctx)
-	defer cancel()
-	reply, _ := s.Link.Ask(ctx, replica.ListBelongings{Name: name}, false)
-	return reply.Belongings
-}
-
 // consequences describes what a change to an account, such as demoting or deleting it, will do to what it owns. Call it
 // before the change.
 func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
-	b := lookUpBelongings(ctx, s, name)
+	return consequencesFor(ctx, s, s.Belongings(ctx, name), change)
+}
+
+func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.Change) []string {
 	notes := departure.Consequences(b, change, parleyCommandLine)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
 		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)

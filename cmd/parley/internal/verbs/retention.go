@@ -32,6 +32,7 @@ type retentionJSON struct {
 
 func retentionCommand(a *app.App) *cobra.Command {
 	var given cluster.Consent
+	var allRooms bool
 	cmd := &cobra.Command{
 		Args: cobra.MatchAll(args(cobra.MaximumNArgs(2)), rejectEmptyArgs),
 		Long: `Show how long messages and files are kept. Without ROOM, the command shows the
@@ -42,11 +43,12 @@ Administrators can set a number of days, or "off" to keep everything. Set a room
 to "cluster" to remove its override.
 
 If you shorten the period, the command shows how much will be erased immediately
-and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
+and asks for confirmation. In a script, pass --yes, and also --all-rooms if you
+omit ROOM. Erasure cannot be undone.`,
 		// This makes -1 an invalid retention period instead of an unknown flag.
 		Annotations: map[string]string{takesText: "ROOM"},
 		RunE: func(cmd *cobra.Command, list []string) error {
-			planner, err := planRetention(list, given)
+			planner, err := planRetention(list, given, allRooms)
 			if err != nil {
 				return err
 			}
@@ -54,6 +56,7 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 		},
 	}
 	cmd.Flags().BoolVar(&given.Yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVar(&allRooms, "all-rooms", false, "with --yes, confirm that the period is for the whole cluster")
 	return cmd
 }
 
@@ -61,10 +64,11 @@ and asks for confirmation. In a script, pass --yes. Erasure cannot be undone.`,
 // to the cluster.
 func handleRetentionLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	words, given := cutConsent(c.Rest)
+	words, allRooms := cutFlag(words, "--all-rooms")
 	if len(words) > 2 {
 		return d.Invalid(c.Line, `usage: \retention [#ROOM] [DAYS|off|cluster]`)
 	}
-	planner, err := planRetention(words, given)
+	planner, err := planRetention(words, given, allRooms)
 	if err != nil {
 		return d.Refuse(err)
 	}
@@ -72,7 +76,7 @@ func handleRetentionLine(d *linemode.Dialogue, c linemode.Call) []linemode.Actio
 }
 
 // planRetention parses [ROOM] [VALUE]. A room needs its # only if its name could be mistaken for a value.
-func planRetention(words []string, given cluster.Consent) (cluster.Planner, error) {
+func planRetention(words []string, given cluster.Consent, allRooms bool) (cluster.Planner, error) {
 	var room string
 	if len(words) > 0 && !looksLikeRetention(words[0]) {
 		room = format.NormalRoom(format.Room(words[0]))
@@ -97,6 +101,9 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(),
 			Hint: "parley retention --help"}
 	}
+	if err := checkRetentionScope(room, strings.Join(words, " "), given, allRooms); err != nil {
+		return nil, err
+	}
 	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
 		p, object, err := previewErasure(ctx, s, replica.PreviewErasure{
 			Kind: replica.PreviewRetention, Name: room, Seconds: seconds, DateMs: time.Now().UnixMilli(), Pins: true,
@@ -109,6 +116,19 @@ func planRetention(words []string, given cluster.Consent) (cluster.Planner, erro
 			Object:   object,
 			Question: "Set this retention?", Do: setRetention(p, seconds, rules.RetentionSec)}, err
 	}, nil
+}
+
+// checkRetentionScope keeps a script whose room variable is empty from erasing the whole cluster's history.
+func checkRetentionScope(room, period string, given cluster.Consent, allRooms bool) error {
+	switch {
+	case room != "" && allRooms:
+		return problem.Usage("--all-rooms cannot be combined with a room")
+	case room == "" && given.Yes && !allRooms && !strings.EqualFold(period, "off"):
+		return &problem.Error{Exit: exit.Usage,
+			Text: "without a room, this would erase old messages in the whole cluster: nothing was changed",
+			Hint: "name a room, or add --all-rooms"}
+	}
+	return nil
 }
 
 // withPeriodHint explains the valid periods if job finds no room, because a word such as "forever" is read as a room.

@@ -8,6 +8,7 @@ import (
 
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
@@ -45,6 +46,25 @@ func planAbandoning(room string, words []string) cluster.Planner {
 			p.Warning = abandonmentWarning(c, leaver)
 		}
 		return p, nil
+	}
+}
+
+// planLeavingAll returns the planner for "room leave-all". Clients can't see who invited the user, so it warns about
+// every private room that has a history and no other member, unless the user has posted there.
+func planLeavingAll(onlyArchived bool, leave cluster.Job) cluster.Planner {
+	return func(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
+		p := cluster.Plan{Question: "This may leave these rooms too. Continue?", Do: leave}
+		list, err := s.Conversations(ctx)
+		for _, c := range list {
+			isAlone := c.Private && c.Members == 1 && !c.Group
+			if !isAlone || c.Last <= 1 || (onlyArchived && !c.Archived) {
+				continue
+			}
+			if _, err := s.LastOf(ctx, c.FullName(), 0, "of yours", (*event.Event).Own); err != nil {
+				p.Warning = append(p.Warning, abandonmentWarning(c, s.Profile.Device.Account)...)
+			}
+		}
+		return p, err
 	}
 }
 

@@ -78,14 +78,18 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 func addFactorCommand(a *app.App) *cobra.Command {
 	return reauthCommand(a, 0, `Add an authenticator app, or replace your current app. The command prints a
 setup key, asks for the first code from the app, and then prints ten new
-recovery codes. After that, you need a code to sign in. To add a passkey, use the
-web app.`, addAuthenticatorApp)
+recovery codes. After that, you need a code to sign in. If this turns 2FA on,
+your other devices are signed out. To add a passkey, use the web app.`, addAuthenticatorApp)
 }
 
 func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthenticator, _ []string) (r cluster.JobResult, _ error) {
 	// Try the command without an authenticator key first. It must fail with BadProof, and any other error is then
 	// reported before the user scans a key.
 	if err := addFactor(ctx, s, p, cluster.Proof{}); !problem.HasCode(err, string(chat.BadProof)) {
+		return r, err
+	}
+	before, err := queryFactors(ctx, s)
+	if err != nil {
 		return r, err
 	}
 	proof, err := askCode(ctx, s, s.NewApp(ctx, s.Profile.Device.Account))
@@ -97,9 +101,14 @@ func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthentic
 		return r, err
 	}
 	r = recoveryResult(s, proof.Enrolment.Recovery)
-	r.Notes = []string{
-		s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out"),
+	if len(before.List) > 0 {
+		r.Notes = []string{
+			s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out"),
+		}
+		return r, nil
 	}
+	s.EndPasswordOnlyDevices(ctx)
+	r.Notes = []string{"Authenticator app added. Your other devices are signed out, and need a code to sign in again."}
 	return r, nil
 }
 
@@ -189,20 +198,20 @@ func (p *reauthenticator) administer(
 }
 
 func resetFactorsCommand(a *app.App) *cobra.Command {
-	var hold holdOption
-	return hold.addTo(reauthUserCommand(a, overview.ResetFactorsHelp, func(p *reauthenticator, name string) cluster.Job {
-		return hold.wrap(name, resetFactors(p, name))
-	}))
+	var v revocation
+	return v.addTo(reauthUserCommand(a, overview.ResetFactorsHelp, func(p *reauthenticator, name string) cluster.Job {
+		return v.job(name, func(keep chat.Keep) cluster.Job { return resetFactors(p, name, keep) })
+	}), true)
 }
 
-func resetFactors(p *reauthenticator, name string) cluster.Job {
+func resetFactors(p *reauthenticator, name string, keep chat.Keep) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := p.administer(ctx, s, chat.ResetFactors{Name: name}, name, "factors reset", overview.FactorsReset)
 		if problem.HasCode(err, string(chat.Yourself)) {
 			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
 		}
 		if err == nil {
-			_, err = s.Decide(ctx, chat.EndDevices{Name: name, All: true}, problem.Details{Name: name})
+			_, err = s.Decide(ctx, chat.EndDevices{Name: name, All: true, Keep: keep}, problem.Details{Name: name})
 		}
 		return r, err
 	}
@@ -210,12 +219,24 @@ func resetFactors(p *reauthenticator, name string) cluster.Job {
 
 const unlinkHelp = `Unlink NAME from their SSO identity and sign them out everywhere. To choose a
 password or link another SSO identity, they need a link from
-parley user reset NAME.`
+parley user reset NAME. Their scheduled messages are held for review, and their
+webhooks and bots are paused.`
 
 func unlinkCommand(a *app.App) *cobra.Command { return reauthUserCommand(a, unlinkHelp, unlink) }
 
 func unlink(p *reauthenticator, name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		return p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "is linked to no company account")
+		c, err := s.Access(ctx)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		watch := c.Watch(ctx, name)
+		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "is linked to no company account")
+		if err != nil {
+			return r, err
+		}
+		// Only the cluster knows whether there was a link, so an older one gets no follow-up commands.
+		stopped, err := watch.Revoked(ctx, chat.KeepCreated|chat.KeepAddress)
+		return withStopped(s, r, stopped, err), nil
 	}
 }

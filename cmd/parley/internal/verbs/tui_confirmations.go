@@ -71,6 +71,9 @@ var tuiConfirmations = map[string]func(typedCall) string{
 	},
 	"hook": func(c typedCall) string {
 		endsURL := slices.Contains(c.words, "revoke") || slices.Contains(c.words, "--new-url")
+		if c.word(0) == "resume" {
+			return "Anyone who knows the webhook's old URL can post again. Continue?"
+		}
 		return askIf(endsURL, "The webhook's current URL will stop working permanently. Continue?")
 	},
 	"bot": func(c typedCall) string {
@@ -106,7 +109,8 @@ func withConfirmations(list linemode.Verbs) linemode.Verbs {
 
 // confirmationFor returns the planner that confirms a command, or nil if the command needs no confirmation.
 func confirmationFor(call linemode.Call, open string) cluster.Planner {
-	words, _ := cutHoldFlag(call.Rest)
+	words, _ := cutKeepFlags(call.Rest)
+	words, _ = cutFlag(words, "--yes")
 	c := typedCall{room: open, words: words}
 	// Room verbs also accept a room without its # as their first argument.
 	arguments, isRoomVerb := map[string]int{"remove": 1, "role": 2, "archive": 0, "leave": 0, "share": 0}[call.Verb]

@@ -135,8 +135,6 @@ var notes = []plaintext.Wording{
 		Terminal: "Run parley reports remove ID to remove a reported message, or parley reports dismiss ID to keep it."},
 	{Released: "\\reports remove ID removes a message, \\reports dismiss ID leaves it",
 		Terminal: "type \\reports remove ID to remove a reported message, or \\reports dismiss ID to keep it"},
-	{Released: "scheduled messages will still be sent. If someone else had access, hold them for review: %s",
-		Terminal: "Scheduled messages will still be sent. If the account was compromised, hold them for review: {1}"},
 	{Released: "nothing new for this device; parley unread --show '%s' prints the %d unread",
 		Terminal: "No new messages on this device. To see {2|unread message|unread messages}, run parley unread --show '{1}'."},
 	{Released: "you are a guest: you see only the rooms that you were added to, and the people in them",

@@ -1,0 +1,70 @@
+package verbs
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/departure"
+	"parley/cmd/parley/internal/app"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// A webhook is paused when the user who knows its URL loses access to their account or to its private room.
+
+func resumeHookCommand(a *app.App) *cobra.Command {
+	cmd := hookJob(resumeHook).command(a, 1, 2)
+	cmd.Long = `Resume a webhook that was paused when its owner lost access. Anyone who knows the
+URL can post again, so we recommend parley hook take instead, which replaces the
+URL.`
+	return cmd
+}
+
+func resumeHook(room chat.Where, which string) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+		h, err := lookUpHook(ctx, s, room, which)
+		if err != nil {
+			return r, err
+		}
+		reply, err := s.Decide(ctx, chat.ResumeProgram{ID: h.ID}, problem.Details{Room: room.Name})
+		resumed := hookObject(h, "resumed")
+		resumed.Pos = uint64(reply.Pos.Index)
+		return cluster.Decided(reply, resumed,
+			safe.Text(fmt.Sprintf("Resumed the webhook %s in %s with its old URL.", h.Name, h.RoomName))), err
+	}
+}
+
+// hooksOfLeaver returns the webhooks that a room change will pause: those of a member who leaves a private room. Call
+// it before the change, because a user who has left can no longer list them.
+func hooksOfLeaver(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) (stopped departure.Stopped) {
+	if c.Op != chat.LeaveRoom && c.Op != chat.RemoveMember {
+		return stopped
+	}
+	leaver := c.User
+	if c.Op == chat.LeaveRoom {
+		leaver = s.Profile.Device.Account
+	}
+	brief, cancel := s.Briefly(ctx)
+	defer cancel()
+	all, _ := queryHooks(brief, s, c.Room) // fails if the user has no webhooks to manage
+	var theirs []chat.Hook
+	for _, h := range all {
+		if format.SameName(h.Maker, leaver) {
+			theirs = append(theirs, h)
+		}
+	}
+	if len(theirs) == 0 {
+		return stopped
+	}
+	room, err := s.Summary(ctx, theirs[0].RoomName)
+	if err == nil && !room.Private {
+		return stopped
+	}
+	access, _ := s.Access(ctx) // if no server responds, the change fails too
+	return access.LeavingRoom(theirs)
+}

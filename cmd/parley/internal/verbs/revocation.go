@@ -1,0 +1,130 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/departure"
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/safe"
+	"parley/core/chat"
+)
+
+// A command that revokes access to an account also stops what an intruder may have created with it. This file wraps
+// such commands so that they pass on the user's opt-outs and list what has stopped. revocation_review.go asks users
+// about their own account.
+
+// revocation holds the opt-outs of one command that revokes access.
+type revocation struct {
+	flags        departure.KeepFlags
+	setsPassword bool // the command also removes passkeys
+}
+
+// revoker returns the job that revokes access. keep is the value for the command's Keep field.
+type revoker func(keep chat.Keep) cluster.Job
+
+// addTo adds the flags and their help to cmd. withEmail is false if the command can't keep an email address.
+func (v *revocation) addTo(cmd *cobra.Command, withEmail bool) *cobra.Command {
+	v.flags.Add(cmd.Flags(), withEmail)
+	cmd.Long += "\n\n" + departure.RevocationHelp
+	return cmd
+}
+
+// cutKeepFlags removes the flags from a line-mode command and returns the other words.
+func cutKeepFlags(line string) ([]string, *revocation) {
+	v := &revocation{}
+	words := strings.Fields(line)
+	words, v.flags.Created = cutFlag(words, "--"+departure.KeepCreatedFlag)
+	words, v.flags.Email = cutFlag(words, "--"+departure.KeepEmailFlag)
+	words, v.flags.Hold = cutFlag(words, "--"+departure.HoldFlag)
+	return words, v
+}
+
+// job returns the job that revokes access to the named account, or to the user's own if name is empty.
+func (v *revocation) job(name string, revoke revoker) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		account := cmp.Or(name, s.Profile.Device.Account)
+		c, err := s.Access(ctx)
+		if err != nil {
+			return cluster.JobResult{}, err
+		}
+		keep := v.flags.Keep()
+		watch := c.Watch(ctx, account)
+		r, err := revoke(c.Keep(keep))(ctx, s)
+		switch {
+		case isOutcomeUnknown(err):
+			return cluster.JobResult{Failed: err, Notes: unconfirmedNotes(c, watch.Before, account, keep)}, nil
+		case err != nil:
+			return r, err
+		case r.Failed != nil:
+			r.Notes = append(r.Notes, unconfirmedNotes(c, watch.Before, account, keep)...)
+			return r, nil
+		}
+		stopped, err := watch.Revoked(ctx, keep)
+		if err != nil {
+			r.Notes = append(r.Notes, "access is revoked, but scheduled messages or an email address may remain. "+
+				"To retry: "+signOutCommand(name))
+		}
+		return withStopped(s, r, stopped, err), nil
+	}
+}
+
+func signOutCommand(name string) string {
+	if name == "" {
+		return "parley device end others"
+	}
+	return "parley user logout " + name
+}
+
+// unconfirmedNotes says what will happen if a revocation whose outcome is unknown takes effect.
+func unconfirmedNotes(c departure.Cluster, b *chat.Belongings, name string, keep chat.Keep) []string {
+	created := departure.Created(b)
+	switch {
+	case keep&chat.KeepCreated != 0, c.Level < chat.Safeguards:
+		return nil
+	case c.Level < chat.SafeDefaults:
+		return []string{"nothing is held yet. Once this change is confirmed, run: parley later hold " + safe.Text(name)}
+	case len(created) == 0:
+		return nil
+	}
+	return safeLines([]string{"once this change is confirmed, it also stops " + strings.Join(created, ", ")})
+}
+
+// withStopped adds what has stopped to a result. err is the error of a follow-up command.
+func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.Stopped, err error) cluster.JobResult {
+	r.Failed = cmp.Or(r.Failed, err)
+	if stopped.IsZero() {
+		return r
+	}
+	if len(r.Lines) > 0 {
+		r.Lines[0].Object = stoppedJSON{r.Lines[0].Object, stopped}
+	}
+	notes := safeLines(stopped.Notes())
+	if s.Settings.Quiet && !s.Settings.JSON { // a team's alerts must never stop silently
+		fmt.Fprintln(s.Stderr, "parley: "+strings.Join(notes, "\nparley: "))
+	} else {
+		r.Notes = append(r.Notes, notes...)
+	}
+	return r
+}
+
+// stoppedJSON is a command's JSON object with the additional field "stopped".
+type stoppedJSON struct {
+	object  any
+	stopped departure.Stopped
+}
+
+func (j stoppedJSON) MarshalJSON() ([]byte, error) {
+	object, err := json.Marshal(j.object)
+	if err != nil {
+		return nil, err
+	}
+	stopped, err := json.Marshal(j.stopped)
+	return slices.Concat(object[:len(object)-1], []byte(`,"stopped":`), stopped, []byte("}")), err
+}
