@@ -35,11 +35,16 @@ func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, er
 
 // ResetPassword sets an account's password as an operator. The server computes the hash.
 func ResetPassword(ctx context.Context, dir, name, password string) error {
+	return ResetPasswordWith(ctx, dir, chat.ResetPassword{Name: name}, password)
+}
+
+// ResetPasswordWith is like ResetPassword, but takes the whole command, which can keep what the account has created.
+func ResetPasswordWith(ctx context.Context, dir string, cmd chat.ResetPassword, password string) error {
 	// Reject a password that a sign-in request couldn't carry.
 	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadPassword, err)
 	}
-	_, err := operate(ctx, dir, chat.ResetPassword{Name: name}, password)
+	_, err := operate(ctx, dir, cmd, password)
 	return err
 }
 
@@ -118,7 +123,7 @@ func (s *Server) completeCommand(cmd chat.Command, password string) (chat.Comman
 		case tooShort(c, &wire.Secrets{NewPassword: password}, s.minPassword()):
 			return nil, fmt.Errorf("it needs at least %d characters", s.minPassword())
 		}
-		return chat.SetPassword{Name: c.Name, Hash: s.cfg.Argon.hash(password)}, nil
+		return chat.SetPassword{Name: c.Name, Hash: s.cfg.Argon.hash(password), Keep: c.Keep}, nil
 	}
 	return cmd, nil
 }

@@ -51,7 +51,7 @@ func TestOperatorManagesBots(t *testing.T) {
 	o.sees("bot set echo legacy-api on", cli.ExitOK, "echo: legacy-api is on")
 	o.sees("bot list --json", cli.ExitOK, `"settings":{"repeat_window_sec":120,"legacy_api":true}`)
 	o.sees("bot revoke echo", cli.ExitOK, "echo has no token")
-	o.sees("bot revoke echo --hold-scheduled", cli.ExitOK, "echo has no pending scheduled messages")
+	o.sees("bot revoke echo --hold-scheduled", cli.ExitOK, "echo has no token")
 	o.sees("bot list", cli.ExitOK, "echo member offline no 0")
 	logsIn(second, replica.BadPassword)
 }

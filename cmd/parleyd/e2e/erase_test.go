@@ -91,7 +91,9 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("retention 30", cli.ExitUsage, "add --yes")
 	o.sees("set retention 30", cli.ExitUsage, "parleyd retention DAYS")
 	o.sees("retention --json", cli.ExitOK, `{"retention_sec":0,"rooms":[],"v":1}`)
-	o.sees("retention 30 --yes", cli.ExitOK, "Nothing is that old yet")
+	o.sees("retention 30 --yes", cli.ExitUsage, "add --all-rooms")
+	o.sees("retention ops 30 --yes --all-rooms", cli.ExitUsage, "cannot be combined")
+	o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "Nothing is that old yet")
 	o.sees("retention 60", cli.ExitOK, "the cluster erases messages and files after 60 days")
 	o.sees("retention ops off", cli.ExitOK, "#ops keeps everything")
 	o.sees("retention ops cluster", cli.ExitUsage, "erased after 60 days")
@@ -130,8 +132,13 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	}
 	firstEve := fmt.Sprint("eve:", whoami.Identity.UID)
 	o.sees("user delete eve --yes", cli.ExitOK, "eve is deleted")
-	signUp(t, "eve", c.Addresses()).Say(t, chat.General, "a namesake")
-	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "what it wrote is erased")
+	namesake := signUp(t, "eve", c.Addresses())
+	namesake.Say(t, chat.General, "a namesake")
+	o.sees("user delete eve --erase --confirm eve", cli.ExitUsage, "To erase the deleted one, pass --deleted")
+	if whoami, err = namesake.Query(t.Context(), replica.Whoami{}); err != nil {
+		t.Fatal(err)
+	}
+	o.sees(fmt.Sprint("user delete eve --erase --confirm eve:", whoami.Identity.UID), cli.ExitOK, "what it wrote is erased")
 	ada.finds(chat.General, "a namesake", false)
 	// a repeated command spares the first eve
 	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "erased already")
@@ -166,7 +173,7 @@ func TestErasingWaitsForUpgrade(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
 	o := operator{t: t, dir: c.Dir(0)}
 	signUp(t, "eve", c.Addresses())
-	for _, command := range []string{"retention 30 --yes", "room delete ops --confirm ops",
+	for _, command := range []string{"retention 30 --yes --all-rooms", "room delete ops --confirm ops",
 		"user delete eve --erase --confirm eve", "set take-back always"} {
 		o.sees(command, cli.ExitNo, "parleyd upgrade")
 	}

@@ -13,18 +13,18 @@ import (
 
 const openSignUp = "anyone who can reach https://chat.example.com can sign up"
 
-// At a terminal, init warns about a public address with open registration. Scripts see no new output.
+// At a terminal, init warns if open registration was chosen for a public address. Scripts see no warning.
 func TestInitWarnsAboutOpenRegistration(t *testing.T) {
 	tier.Slow(t)
 	for flags, warns := range map[string]bool{
 		"--domain chat.example.com":                                                  true,
 		"--domain chat.example.com --name n1 --peers n1=127.0.0.1:1":                 true,
 		"--web-url https://chat.example.com --web 127.0.0.1:1 --web-proxy 127.0.0.1": true,
-		"--domain chat.example.com --team":                                           false,
+		"--domain chat.example.com --registration invite":                                           false,
 		"":                                                                           false,
 	} {
 		args := func() []string {
-			return append(strings.Fields("init "+flags), "--data", filepath.Join(t.TempDir(), "n1"))
+			return append(strings.Fields("init --registration open "+flags), "--data", filepath.Join(t.TempDir(), "n1"))
 		}
 		if got := stderrAtTerminal(t, args()); strings.Contains(got, openSignUp) != warns {
 			t.Errorf("init %s: want a warning: %t, got\n%s", flags, warns, got)
@@ -35,12 +35,12 @@ func TestInitWarnsAboutOpenRegistration(t *testing.T) {
 	}
 }
 
-// The server logs open registration once, and status warns until registration is restricted. Its exit code stays 0.
+// The server logs deliberately open registration once, and status warns until registration is restricted. Its exit code stays 0.
 func TestServerWarnsAboutOpenRegistration(t *testing.T) {
 	tier.Slow(t)
 	dir := filepath.Join(t.TempDir(), "n1")
 	addresses := realnettest.FreeAddresses(t, 2)
-	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", addresses[0]))
+	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", addresses[0], "--registration", "open"))
 	server := proctest.Start(t, parleyd("serve", "--data", dir, "--ballast", "0", "--metrics", "off",
 		"--web", addresses[1], "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example.com"))
 	status := []string{"status", "--data", dir}

@@ -37,8 +37,8 @@ func TestOperatorOffboards(t *testing.T) {
 	}
 	o.sees("bot list", cli.ExitOK, "digest member offline yes 0 0 lea")
 	o.sees("user suspend lea", cli.ExitOK, "there is no administrator but lea")
-	o.sees("user suspend lea", cli.ExitOK, "stop while lea is suspended: alerts in #ops")
-	o.sees("user role lea member", cli.ExitOK, "writing with them: digest")
+	o.sees("user suspend lea", cli.ExitOK, "paused the webhook alerts in #ops")
+	o.sees("user role lea member", cli.ExitOK, "paused the bot digest")
 	o.sees("user delete lea", cli.ExitUsage, "end for good with the account: alerts in #ops")
 	o.sees("user offboard lea --yes", cli.ExitUsage, "--end-hooks")
 	o.sees("user offboard lea --to digest --yes", cli.ExitNo, "cannot take over")

@@ -79,9 +79,9 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 		ada.does(chat.Send{To: room, Body: "a text"})
 	}
 	s.o.sees("retention contracts off --yes", cli.ExitOK, "")
-	s.o.sees("retention 90 --yes", cli.ExitOK, "")
+	s.o.sees("retention 90 --yes --all-rooms", cli.ExitOK, "")
 	s.o.sees("backup create "+file, cli.ExitOK, "")
-	s.o.sees("retention 30 --yes", cli.ExitOK, "")
+	s.o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "")
 	for _, c := range []struct{ room, says, has string }{
 		{"plans", "follows the cluster's present retention (30 days)", "30 days"},
 		{"contracts", "from the backup (off), instead of the cluster's (30 days)", "keeps everything"},

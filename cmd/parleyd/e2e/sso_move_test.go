@@ -9,7 +9,7 @@ import (
 	"parley/internal/tier"
 )
 
-// Another issuer, or none, says that passwords work again. A provider that has moved keeps accounts and requirement.
+// Only turning SSO off lets passwords work again. A provider that has moved keeps accounts and requirement.
 func TestProviderMoves(t *testing.T) {
 	tier.Slow(t)
 	c := startCompany(t, 1)
@@ -24,14 +24,14 @@ func TestProviderMoves(t *testing.T) {
 	c.provider.Add("ada", nil)
 
 	o.sees("sso off", cli.ExitUsage, "sets company-sign-in to optional")
-	o.sees(c.setCommand(), cli.ExitUsage, "sets company-sign-in to optional")
+	o.sees(c.setCommand(), cli.ExitUsage, "SSO stays required")
 	o.sees(c.setCommand()+"--moved-from "+former+"/", cli.ExitUsage, "the issuer until now is")
 	o.sees(c.setCommand()+"--moved-from "+former, cli.ExitOK, "Moved 1 link")
 	o.sees("sso set --moved-from "+former, cli.ExitOK, "moved already")
 	o.sees("set company-sign-in", cli.ExitOK, "required")
 
 	o.sees("invite --uses 50", cli.ExitOK, "parley://")
-	o.sees("user offboard ada --dry-run", cli.ExitOK, "ada may know 1 open invite")
+	o.sees("user offboard ada --dry-run", cli.ExitOK, "will be revoked, with 50 uses left")
 	o.sees("user offboard ada --yes --end-invites --refuse-address bob@example.com", cli.ExitOK, "is offboarded")
 	o.sees("user offboard ada --dry-run --json", cli.ExitOK, `"other_invites":[]`)
 	c.provider.Add("bob", nil)

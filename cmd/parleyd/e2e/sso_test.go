@@ -369,6 +369,7 @@ func TestSSOCommands(t *testing.T) {
 	if !c.isSignedOut(bob) {
 		t.Error("bob is still signed in")
 	}
+	o.sees("sso off --yes", cli.ExitOK, "each link works once")
 	o.sees("sso off --yes", cli.ExitOK, "--reset-links")
 	ada.Say(t, "bob", "still signed in")
 	ofAda, _, _ := strings.Cut(c.on(0, "sso", "off", "--reset-links"), "\n")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
@@ -23,6 +24,7 @@ type botFlags struct {
 	io   cli.Stdio
 	data string
 	json bool
+	keep departure.KeepFlags
 }
 
 // BotCommand returns the parleyd bot command.
@@ -61,8 +63,14 @@ require feature level 7 (see parleyd upgrade).`,
 	})
 	token := add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.token)
 	revoke := add("revoke NAME", "deploybot", "Revoke a bot's token and sign the bot out everywhere", f.revoke)
-	addHoldFlag(token, io, &f.data)
-	addHoldFlag(revoke, io, &f.data)
+	for _, cmd := range []*cobra.Command{token, revoke} {
+		cmd.Long = cmd.Short + ".\n\n" + departure.RevocationHelp
+		f.keep.Add(cmd.Flags(), false)
+	}
+	resume := add("resume NAME", "deploybot", "Let a paused bot use its token again", f.resume)
+	resume.Long = `Let a paused bot use its token again. A bot is paused when the access of the person who received its
+token is revoked. That person may still know the token, so we recommend parleyd bot token instead.
+This requires feature level 13.`
 	return bot
 }
 
@@ -73,11 +81,45 @@ func (f *botFlags) create(ctx context.Context, name string) error {
 
 func (f *botFlags) token(ctx context.Context, name string) error {
 	token, hash := trust.NewToken()
-	return f.submit(ctx, chat.SetBotToken{Name: name, Hash: hash}, name, token, "")
+	return f.replaceToken(ctx, chat.SetBotToken{Name: name, Hash: hash}, token, "")
 }
 
 func (f *botFlags) revoke(ctx context.Context, name string) error {
-	return f.submit(ctx, chat.SetBotToken{Name: name}, name, "", name+" has no token, and is logged out everywhere")
+	return f.replaceToken(ctx, chat.SetBotToken{Name: name}, "", name+" has no token, and is logged out everywhere")
+}
+
+// replaceToken is like submit, and also names what has stopped with the old token.
+func (f *botFlags) replaceToken(ctx context.Context, cmd chat.SetBotToken, token, done string) error {
+	change := beginAccessChange(ctx, f.data, cmd.Name)
+	cmd.Keep = change.Keep(f.keep.Keep())
+	did, err := cli.OperateFor(ctx, f.data, cmd)
+	if err != nil {
+		return explainBotError(err, did, cmd.Name)
+	}
+	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	defer printStopped(f.io, stopped)
+	return cmp.Or(err, f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done))
+}
+
+func (f *botFlags) resume(ctx context.Context, name string) error {
+	bot, err := findAccount(ctx, f.data, name)
+	switch {
+	case err != nil:
+		return err
+	case bot.UID == 0:
+		return explainBotError(nil, chat.Result{Code: chat.NoSuchUser}, name)
+	case !bot.Bot:
+		return explainBotError(nil, chat.Result{Code: chat.NotBot}, name)
+	case !bot.HasToken:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has no token", bot.Name), "to issue one, run parleyd bot token "+bot.Name)
+	}
+	change := beginAccessChange(ctx, f.data, bot.Name)
+	if err := cli.Operate(ctx, f.data, chat.ResumeProgram{ID: bot.UID}); err != nil {
+		return err
+	}
+	stillStopped := change.watch.Changed(ctx)
+	defer printStopped(f.io, stillStopped)
+	return f.print(botResult{1, bot.Name, bot.UID, "", stillStopped}, bot.Name+" is not paused")
 }
 
 func (f *botFlags) set(cmd *cobra.Command, args []string) error {
@@ -101,30 +143,43 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 // submit sends cmd to the cluster. It then prints the bot's new token, or the message done if there is no token.
 func (f *botFlags) submit(ctx context.Context, cmd chat.Command, name, token, done string) error {
 	did, err := cli.OperateFor(ctx, f.data, cmd)
+	if err != nil {
+		return explainBotError(err, did, name)
+	}
+	return f.print(botResult{V: 1, Name: name, UID: did.UID, Token: token}, done)
+}
+
+// botResult is the JSON output of a command that changes a bot.
+type botResult struct {
+	V       int               `json:"v"`
+	Name    string            `json:"name"`
+	UID     chat.UID          `json:"uid"`
+	Token   string            `json:"token,omitempty"`
+	Stopped departure.Stopped `json:"stopped,omitzero"`
+}
+
+func (f *botFlags) print(r botResult, done string) (err error) {
 	switch {
-	case err != nil:
-		return explainBotError(err, did.Code, name)
 	case f.json:
-		return json.NewEncoder(f.io.Out).Encode(struct {
-			V     int      `json:"v"`
-			Name  string   `json:"name"`
-			UID   chat.UID `json:"uid"`
-			Token string   `json:"token,omitempty"`
-		}{1, name, did.UID, token})
-	case token == "":
+		return json.NewEncoder(f.io.Out).Encode(r)
+	case r.Token == "":
 		_, err = cli.Println(f.io.Out, done)
 		return err
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, overview.TokenNote(name)))
-	_, err = fmt.Fprintln(f.io.Out, token)
+	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, overview.TokenNote(r.Name)))
+	_, err = fmt.Fprintln(f.io.Out, r.Token)
 	return err
 }
 
-func explainBotError(err error, code chat.Code, name string) error {
-	switch code {
+func explainBotError(err error, did chat.Result, name string) error {
+	if did.Code == chat.NameTaken && did.Label == chat.DeletedNameLabel {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s belonged to a deleted account and is reserved", name),
+			"choose another name, or run parleyd user release "+name)
+	}
+	switch did.Code {
 	case chat.BadName:
 		return cli.Usage(
-			"%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley or system", name,
+			"%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley, system, channel, here or everyone", name,
 		)
 	case chat.NameTaken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name),
@@ -164,7 +219,7 @@ func botTable(bots []chat.Account, details bool) string {
 		token := "no"
 		holder := ""
 		if a.HasToken {
-			token = "yes"
+			token = cli.Either(a.Paused == 0, "yes", "paused")
 			holder = cmp.Or(a.TokenHolder, "not known")
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",

@@ -103,12 +103,18 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 			f.warnOfReusedName(p.Name, account.Recreated)
 		}
 	}
+	change := beginAccessChange(ctx, f.data, p.Name)
 	if !f.deleted {
-		f.printNotes(f.consequenceNotes(ctx, p.Name, departure.Erasure))
+		f.printNotes(f.consequenceNotes(ctx, change, departure.Erasure))
+	}
+	hasNamesake, err := f.hasDeletedNamesake(ctx, p)
+	if err != nil {
+		return err
 	}
 	confirmation := p.Name
-	// Require the ID too, because a script that ran twice would otherwise erase an earlier account with the same name.
-	if f.deleted {
+	// Require the ID too if the name alone could mean another account. A script that ran twice would otherwise erase an
+	// earlier account, and a request from a former user would erase the new one.
+	if f.deleted || hasNamesake {
 		confirmation = fmt.Sprintf("%s:%d", p.Name, p.UID)
 	}
 	isName := func(typed string) bool { return strings.EqualFold(typed, confirmation) }
@@ -119,7 +125,27 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		return err
 	}
 	printPurgeNote(f.io, f.data)
-	return f.printState(nil, p.Name, "is deleted, and what it wrote is erased")
+	const state = "is deleted, and what it wrote is erased"
+	if p.Deleted {
+		return f.printChange(p.Name, state, departure.Stopped{})
+	}
+	return f.finishDeletion(ctx, change, p.Name, state)
+}
+
+// hasDeletedNamesake reports whether p is a current account that shares its name with a deleted one that has not been
+// erased. If so, it says how to select the deleted one.
+func (f *userFlags) hasDeletedNamesake(ctx context.Context, p chat.Preview) (bool, error) {
+	if p.Deleted {
+		return false, nil
+	}
+	_, err := previewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: p.Name, Deleted: true})
+	if cli.RefusalOf(err) == chat.NoSuchUser {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	f.printNotes([]string{"this selects the current account " + p.Name + ". To erase the deleted one, pass --deleted"})
+	return true, nil
 }
 
 // confirmName prints warning and requires the operator to repeat the name, either at a prompt or with --confirm

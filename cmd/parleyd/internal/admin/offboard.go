@@ -29,14 +29,20 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := f.checkHandover(ctx, cmd); err != nil {
 		return err
 	}
-	ofBots := departure.FindBotHooks(ctx, before, f.tryReadBelongings)
-	notes := ofBots.Notes(cmd.Name, f.commandHint)
+	change, err := f.beginOffboarding(ctx, before.Name)
+	if err != nil {
+		return err
+	}
+	cmd = change.PlanOffboarding(before, cmd)
+	ofBots := departure.FindBotHooks(ctx, before, change.Belongings)
+	notes := append(ofBots.Notes(cmd.Name, f.commandHint), departure.SuccessorNotes(before, cmd)...)
 	back := f.remainingAccess(ctx, before)
 	listed := departure.Describe(before, cmd, ofBots, back)
 	backNotes := back.Notes(cmd.Name, f.offboardOptions.EndInvites, f.commandHint)
 	if f.offboardOptions.DryRun {
 		defer f.printNotes(backNotes)
-		return f.printDeparture(listed, listed.Held, strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n"))
+		text := strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n")
+		return f.printDeparture(listed, listed.Held, departure.Stopped{}, text)
 	}
 	plan := departure.Plan(before, cmd, func(outcome string) string { return cli.Reword(f.io.Err, outcome) })
 	_, _ = cli.PrintLines(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
@@ -54,10 +60,33 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := confirmYes(ctx, f.io, f.offboardOptions.Yes, "offboarding", "Offboarding"); err != nil {
 		return err
 	}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	err = f.submitOffboarding(ctx, change, before, cmd, listed)
+	if err == nil && f.offboardOptions.EndInvites {
+		return f.revokeInvites(ctx, back.Invites)
+	}
+	return err
+}
+
+// beginOffboarding is like beginAccessChange. It fails without the feature level, which decides the webhooks' fate.
+func (f *userFlags) beginOffboarding(ctx context.Context, name string) (accessChange, error) {
+	change := beginAccessChange(ctx, f.data, name)
+	if change.Level == 0 {
+		return change, cli.Fail(cli.ExitNo, errors.New("the server did not report its feature level: nothing was changed"),
+			"try again, or check the server with parleyd status")
+	}
+	provider, _, err := readProvider(ctx, f.data)
+	change.HasSSO = provider.Issuer != ""
+	return change, err
+}
+
+func (f *userFlags) submitOffboarding(
+	ctx context.Context, change accessChange, before *chat.Belongings, cmd chat.Offboard, listed departure.Listed,
+) error {
+	submitted := change.Offboarding(cmd)
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(submitted)); err != nil {
 		return err
 	}
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, err := cli.OperateFor(ctx, f.data, submitted)
 	if did.Code == chat.BadHandover {
 		return badHandover(cmd.To)
 	} else if err != nil {
@@ -65,14 +94,13 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	}
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
-	err = f.printDeparture(listed, did.Discarded, cmd.Name+" is offboarded")
-	f.printNotes(append(departure.ToDo(before, after, cmd, f.commandHint), notes...))
+	stopped, err := change.watch.Offboarded(ctx, cmd)
+	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, cmd.Name+" is offboarded"))
+	f.printNotes(departure.ToDo(before, after, cmd, f.commandHint))
+	printStopped(f.io, stopped)
 	f.printNotes(f.warningRoomNotes(ctx, before))
 	if did.Discarded > 0 {
-		fmt.Fprintln(cli.Remarks(f.io), "parleyd:", departure.HeldNote(did.Discarded))
-	}
-	if f.offboardOptions.EndInvites {
-		return cmp.Or(f.revokeInvites(ctx, back.Invites), err)
+		fmt.Fprintln(f.io.Err, "parleyd:", departure.HeldNote(did.Discarded))
 	}
 	return err
 }
@@ -116,10 +144,10 @@ func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []
 	return []string{departure.InWarningRoom(b.Name)}
 }
 
-func (f *userFlags) printDeparture(listed departure.Listed, held uint64, text string) error {
+func (f *userFlags) printDeparture(listed departure.Listed, held uint64, stopped departure.Stopped, text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
-			"held": held, "belongings": listed})
+		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
+			"held": held, "belongings": listed}, stopped))
 	}
 	_, err := cli.PrintLines(f.io.Out, text)
 	return err
@@ -159,8 +187,8 @@ func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belo
 
 // consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
 // if the query fails, as it does on an older server, because the change must not depend on it.
-func (f *userFlags) consequenceNotes(ctx context.Context, name string, change departure.Change) []string {
-	b := f.tryReadBelongings(ctx, name)
+func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change departure.Change) []string {
+	b := c.watch.Before
 	if b == nil {
 		return nil
 	}
@@ -169,24 +197,6 @@ func (f *userFlags) consequenceNotes(ctx context.Context, name string, change de
 		return append(notes, f.warningRoomNotes(ctx, b)...)
 	}
 	return append(notes, f.remainingAccess(ctx, b).Notes(b.Name, false, f.commandHint)...)
-}
-
-// tryReadBelongings returns what an account owns, or nil if the query fails or times out.
-func (f *userFlags) tryReadBelongings(ctx context.Context, name string) *chat.Belongings {
-	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
-	defer stop()
-	b, _ := f.readBelongings(ctx, name)
-	return b
-}
-
-// applyChange submits cmd, then prints the account's new state and the effects on what it owns.
-func (f *userFlags) applyChange(ctx context.Context, cmd chat.Command, change departure.Change, name, state string) error {
-	notes := f.consequenceNotes(ctx, name, change)
-	err := f.printState(cli.Operate(ctx, f.data, cmd), name, state)
-	if err == nil {
-		f.printNotes(notes)
-	}
-	return err
 }
 
 func (f *userFlags) commandHint(words string) string {

@@ -20,7 +20,7 @@ import (
 
 type retentionFlags struct {
 	data, record, imported string
-	yes, json              bool
+	yes, allRooms, json    bool
 }
 
 // RetentionCommand returns the parleyd retention command.
@@ -35,7 +35,8 @@ direct messages, groups, and rooms that don't have their own. Pass cluster to ma
 cluster's period again.
 
 Before setting or shortening a period, the command shows how much will be erased and asks for
-confirmation. In a script, pass --yes.
+confirmation. In a script, pass --yes. For the cluster's period, also pass --all-rooms, so that a
+missing ROOM can't erase the history of every room.
 
 By default, the age of an imported message is counted from the time of the import. Pass --imported
 by-date to use the original dates instead. This choice applies to all retention periods and to
@@ -52,6 +53,8 @@ retry. It requires feature level 7.`,
 				return cli.Usage("--imported holds for all retentions, so give it in a command of its own")
 			case cmd.Flags().Changed("imported"):
 				return f.setImportAging(cmd.Context(), io)
+			case len(args) == 2 && f.allRooms:
+				return cli.Usage("--all-rooms cannot be combined with a room")
 			case len(args) == 2:
 				return f.change(cmd.Context(), io, args[0], args[1])
 			case len(args) == 1 && isRetentionValue(args[0]):
@@ -68,6 +71,7 @@ retry. It requires feature level 7.`,
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVar(&f.allRooms, "all-rooms", false, "with --yes: confirm that the period is for the whole cluster")
 	cmd.Flags().StringVar(&f.imported, "imported", "",
 		"`HOW` to count the age of imported messages: by-date or from-import")
 	cli.JSONFlag(cmd.Flags(), &f.json)
@@ -155,6 +159,11 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 	seconds, err := overview.ParseRetention(value, room != "")
 	if err != nil {
 		return cli.Fail(cli.ExitUsage, err, "nothing was changed. For examples, run parleyd retention --help")
+	}
+	erasesEverywhere := room == "" && !strings.EqualFold(value, setup.Off)
+	if erasesEverywhere && f.yes && !f.allRooms {
+		return cli.Fail(cli.ExitUsage, errors.New("no room was named, so this period would apply to the whole cluster"),
+			"nothing was changed. Name a room, or add --all-rooms")
 	}
 	p, clusterSec, err := f.preview(ctx, room, seconds)
 	if err != nil {

@@ -51,7 +51,13 @@ func (f *roomFlags) newArchive(io cli.Stdio) *cobra.Command {
 }
 
 func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
-	return f.newManage(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
+	cmd := f.newManage(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
+	cmd.Long += `
+
+From feature level 13, this also recovers a private room that its last member has left. NAME joins
+it as its owner and can read its whole history. Write the room as parleyd room list shows it, such
+as contracts:12.`
+	return cmd
 }
 
 func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cobra.Command {
@@ -110,6 +116,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	if err != nil {
 		return err
 	}
+	isEmptied := room.Private && room.Members == 0
 	cmd := chat.ManageRoom{Room: room.ID, Owner: owner}
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
@@ -121,10 +128,16 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	case did.Code == chat.NotMember:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name),
 			"choose a member, or have a member invite "+owner)
+	case did.Code == chat.NoSuchRoom && isEmptied && owner != "":
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has no members, and recovering it requires feature level 13", room.Name),
+			"once all servers run this version, run parleyd upgrade")
 	case did.Code == chat.NoSuchRoom:
 		return fmt.Errorf("%s is archived", room.Name)
 	case err != nil:
 		return err
+	}
+	if isEmptied && owner != "" {
+		defer fmt.Fprintf(io.Err, "%s can now read the whole history of %s.\n", owner, room.Name)
 	}
 	_, err = fmt.Fprintln(io.Out, cli.Either(owner == "", room.Name+" is archived", owner+" is an owner of "+room.Name))
 	return err

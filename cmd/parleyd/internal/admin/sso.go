@@ -52,8 +52,8 @@ provider, and also exits with 1 if Parley would not detect the removal.`,
 	test.Flags().BoolVar(&removal, "removal", false, "also check that Parley detects the removal of a test user")
 	off := &cobra.Command{
 		Use: "off --data DIR", Short: "Turn off SSO", Args: cli.NoArgs,
-		Long: `Turn off SSO. The command first lists the users who have no other authentication method and offers a
-password reset link for each. Nobody is signed out.
+		Long: `Turn off SSO. The command first lists the users who have no other authentication method, and then
+prints a password reset link for each. Nobody is signed out.
 
 If you configure the same issuer again later, accounts remain linked unless they have set a password
 in the meantime.`,
@@ -61,7 +61,7 @@ in the meantime.`,
 	}
 	off.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	off.Flags().BoolVar(&f.resetLinks, "reset-links", false,
-		"print a password reset link for each user who has no other way to sign in")
+		"print new reset links even if SSO is already off")
 	cli.DataFlag(sso.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(sso.Flags(), &f.json)
 	sso.AddCommand(newSSOSet(f), test, off)
@@ -150,7 +150,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		}
 		if err := f.confirmLockOut(
 			ctx, p, lockedOut,
-			"to continue and print a password reset link for each user, run parleyd sso off --yes --reset-links",
+			"to continue and print a password reset link for each user, run parleyd sso off --yes",
 		); err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 {
 		return err
 	}
-	if !f.resetLinks && (f.yes || !f.askYesNo(ctx, "Print a reset link for each person who has no way in?")) {
+	if p.Issuer == "" && !f.resetLinks { // new links would replace those that were already handed out
 		cli.Note(f.io.Err, "for those who have no way in: "+cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
 		return nil
 	}

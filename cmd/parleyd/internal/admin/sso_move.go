@@ -2,12 +2,15 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 )
 
@@ -35,7 +38,7 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 		cli.Printf(f.io.Err,
 			"Another issuer knows none of the linked accounts. If it is the same provider at a new address, "+
 				"with the same subjects, add --moved-from %s\n", shell.Word(old.Issuer))
-		if err := f.warnOfPasswords(ctx); err != nil {
+		if err := f.checkRequirement(ctx); err != nil {
 			return err
 		}
 	}
@@ -66,17 +69,37 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 	return nil
 }
 
-// warnOfPasswords warns, if SSO is currently required, that the coming change makes it optional and so re-enables
-// passwords.
+// checkRequirement explains how users get back in if SSO is required and the issuer is replaced. Below feature level
+// chat.SafeDefaults it fails, because the cluster would accept passwords again.
+func (f *ssoFlags) checkRequirement(ctx context.Context) error {
+	if required, err := f.isRequired(ctx); !required {
+		return err
+	}
+	if status.AskOwn(ctx, f.data).GetLevel() < uint32(chat.SafeDefaults) {
+		return cli.Fail(cli.ExitNo,
+			errors.New("below feature level 13, a new issuer would let users sign in with passwords: nothing was changed"),
+			"run parleyd upgrade first. To accept passwords instead, run parleyd set company-sign-in optional")
+	}
+	fmt.Fprintf(f.io.Err, "SSO stays required, so passwords and passkeys still don't sign users in.\n"+
+		"If an administrator is locked out: %s\n", cli.DirOf(f.data).Command("parleyd user rescue NAME"))
+	return nil
+}
+
+// warnOfPasswords warns, if SSO is currently required, that turning it off re-enables passwords.
 func (f *ssoFlags) warnOfPasswords(ctx context.Context) error {
-	settings, err := cli.ReadSettings(ctx, f.data)
-	if slices.ContainsFunc(settings, func(s chat.Setting) bool {
-		return s.Name == "company-sign-in" && s.Value == "required"
-	}) {
+	required, err := f.isRequired(ctx)
+	if required {
 		cli.Printf(f.io.Err,
 			"warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\n"+
 				"Once an administrator is linked anew: %s\n",
 			cli.DirOf(f.data).Command("parleyd set company-sign-in required"))
 	}
 	return err
+}
+
+func (f *ssoFlags) isRequired(ctx context.Context) (bool, error) {
+	settings, err := cli.ReadSettings(ctx, f.data)
+	return slices.ContainsFunc(settings, func(s chat.Setting) bool {
+		return s.Name == "company-sign-in" && s.Value == "required"
+	}), err
 }

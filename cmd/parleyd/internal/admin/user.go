@@ -16,13 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/departure"
-	"parley/cmd/internal/invites"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	lin "parley/linearizability"
-	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/trust"
 )
@@ -38,6 +35,8 @@ type userFlags struct {
 	confirmed       string
 
 	offboardOptions departure.Options
+	keep            departure.KeepFlags
+	rooms           []string // --rooms of parleyd user role; nil if it was not passed
 }
 
 // historyKinds maps subcommands to the operation kinds that --record writes for the linearizability checker.
@@ -93,7 +92,7 @@ require level 7 (see parleyd upgrade).`,
 	rescue.Long = rescueHelp
 	cli.JSONFlag(rescue.Flags(), &f.json)
 	rescue.Flags().Var(&f.rescueLifetime, "expires", "how long the link is valid, up to 1d")
-	add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
+	unlink := add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
 	add("remove-email NAME", "ada", "Remove a user's email address and cancel the links sent to it",
 		func(ctx context.Context, args []string) error {
 			return f.printState(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "has no email address")
@@ -108,38 +107,45 @@ require level 7 (see parleyd upgrade).`,
 	factors.Long = overview.ResetFactorsHelp
 	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
 	for _, cmd := range []*cobra.Command{passwd, logout, factors} {
-		addHoldFlag(cmd, io, &f.data)
+		cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + departure.RevocationHelp
+		f.keep.Add(cmd.Flags(), cmd != passwd)
 	}
 	role := add("role NAME admin|member|guest",
 		"ada admin", "Make a user an administrator, a member or a guest", f.role)
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)
-	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins",
-		func(ctx context.Context, args []string) error {
-			return f.applyChange(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0],
-				"is suspended, and logged out everywhere")
-		})
-	add("resume NAME", "eve", "Allow a suspended user to sign in again", func(
-		ctx context.Context, args []string,
-	) error {
-		return f.printState(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
-	})
+	role.Long = role.Short + ".\n\n" + departure.GuestHelp
+	role.Flags().StringSliceVar(&f.rooms, "rooms", nil, departure.RoomsUsage)
+	suspend := add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins", f.suspend)
+	suspend.Long = `Sign a user out everywhere and block new sign-ins. Their webhooks and the bots whose tokens they
+received are paused until you run parleyd user resume. The shared invites that they could know are
+revoked, and the command shows how to replace each of them.`
+	resume := add("resume NAME", "eve", "Allow a suspended user to sign in again", f.resume)
 	offboard := add("offboard NAME", "", "Suspend a departing user and transfer or revoke what they own", f.offboard)
 	offboard.Long = departure.Help
 	offboard.Example = "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
 	f.offboardOptions.AddFlags(offboard.Flags(), "transfer rooms and webhooks to `NAME`")
 	cli.JSONFlag(offboard.Flags(), &f.json)
 	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
+	release := add("release NAME", "lea", "Allow a deleted account's name to be used again", f.release)
+	release.Long = `Allow a deleted account's name to be used again. Unless registration is open, the name is reserved
+so that no one else receives messages meant for that account. This requires feature level 13.`
 	del := add("delete NAME", "eve", "Delete an account and optionally erase its messages", f.delete)
-	del.Long = `Delete an account and free its name. The account's messages are kept by default.
+	del.Long = `Delete an account. Its messages are kept by default. Its webhooks are paused, and the bot tokens that
+it received and the shared invites that it could know are revoked. Unless registration is open, its
+name stays reserved until you run parleyd user release.
 
 Pass --erase to also erase its messages, reactions and files, even if the account has already been
 deleted. Erasure cannot be undone, so you are asked to retype the name. In a script, pass the name
-with --confirm; --yes is not enough.`
+with --confirm; --yes is not enough. If both a current and a deleted account have had the name,
+you must confirm with NAME:ID.`
 	del.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	del.Flags().BoolVar(&f.erases, "erase", false, "also erase the account's messages, reactions and files")
 	del.Flags().StringVar(&f.confirmed, "confirm", "", "with --erase: "+confirmUsage)
 	del.Flags().BoolVar(&f.deleted, "deleted", false,
 		"with --erase: select the most recently deleted, unerased account called NAME, even if the name has been reused")
+	for _, cmd := range []*cobra.Command{unlink, passwd, factors, role, suspend, resume, release, del} {
+		cli.JSONFlag(cmd.Flags(), &f.json)
+	}
 	return user
 }
 
@@ -157,6 +163,15 @@ func (f *userFlags) printState(err error, name, state string) error {
 		_, err = fmt.Fprintln(f.io.Out, name, cli.Reword(f.io.Out, state))
 	}
 	return err
+}
+
+// printChange prints an account's new state, and what has been paused, held or revoked with its access.
+func (f *userFlags) printChange(name, state string, stopped departure.Stopped) error {
+	defer printStopped(f.io, stopped)
+	if f.json {
+		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "name": name}, stopped))
+	}
+	return f.printState(nil, name, state)
 }
 
 func (f *userFlags) list(ctx context.Context, _ []string) error {
@@ -184,11 +199,15 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	return t.Flush()
 }
 
-// find looks up an account by name. The result has UID 0 if there is no such account.
 func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error) {
-	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
+	return findAccount(ctx, f.data, name)
+}
+
+// findAccount looks up an account by name. The result has UID 0 if there is no such account.
+func findAccount(ctx context.Context, data, name string) (chat.Account, error) {
+	for a, err := range realnet.ReadAccounts(ctx, data, strings.ToValidUTF8(name, "?")) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
-			return chat.Account{}, cli.ExplainCallError(ctx, f.data, err)
+			return chat.Account{}, cli.ExplainCallError(ctx, data, err)
 		}
 		return a, nil // the list starts at name, so only its first entry can match
 	}
@@ -204,29 +223,24 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	before, _ := readInvites(ctx, f.data) // optional: used only for a note
-	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error {
-		return realnet.ResetPassword(ctx, f.data, args[0], password)
-	})
-	if err == nil && account.Admin {
-		f.warnOfInvites(ctx, account.Name, before)
+	change := beginAccessChange(ctx, f.data, account.Name)
+	reset := chat.ResetPassword{Name: args[0], Keep: change.Keep(f.keep.Keep())}
+	if err := cli.AskServer(ctx, f.data, func(ctx context.Context) error {
+		return realnet.ResetPasswordWith(ctx, f.data, reset, password)
+	}); err != nil {
+		return err
 	}
-	if err == nil && account.Email != "" {
-		fmt.Fprintf(f.io.Err, "parleyd: also removed the address %s, in case someone else added it\n", account.Email)
+	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	if account.Admin {
+		defer f.warnOfInvites(ctx, account.Name)
 	}
-	return f.printState(err, args[0], "has the new password, and is logged out everywhere")
+	return cmp.Or(err, f.printChange(args[0], "has the new password, and is logged out everywhere", stopped))
 }
 
-// warnOfInvites lists the invites that were revoked when their creator's password was reset. It also warns about any
-// that remain valid, as they do below feature level 7.
-func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []chat.OpenInvite) {
-	open, err := readInvites(ctx, f.data)
-	if err != nil { // the password has been set regardless
-		return
-	}
-	for _, text := range invites.EndedWithPassword(name, before, open) {
-		fmt.Fprintln(f.io.Err, "parleyd:", text)
-	}
+// warnOfInvites warns about invites that remain valid after their creator's password was reset, as they do below
+// feature level 7.
+func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
+	open, _ := readInvites(ctx, f.data) // the password has been set regardless
 	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
 		fmt.Fprintf(f.io.Err,
 			"parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
@@ -234,63 +248,38 @@ func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []cha
 	}
 }
 
-func (f *userFlags) role(ctx context.Context, args []string) error {
-	if !overview.IsRole(args[1]) {
-		return cli.Usage("it is parleyd user role NAME admin|member|guest --data DIR")
-	}
-	if args[1] == "admin" {
-		if err := f.confirmReusedName(ctx, args[0]); err != nil {
-			return err
-		}
-	}
-	set := chat.SetRole{Name: args[0], Admin: args[1] == "admin", Guest: args[1] == "guest"}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
+func (f *userFlags) suspend(ctx context.Context, args []string) error {
+	change := beginAccessChange(ctx, f.data, args[0])
+	notes := f.consequenceNotes(ctx, change, departure.Suspension)
+	if err := cli.Operate(ctx, f.data, chat.Suspend{Name: args[0]}); err != nil {
 		return err
 	}
-	if set.Admin {
-		return f.promoteToAdmin(ctx, set)
-	}
-	err := f.applyChange(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
-	if err == nil && set.Guest {
-		cli.Note(f.io.Err, overview.GuestNote(args[0]))
-	}
-	return err
+	defer f.printNotes(notes)
+	stopped, err := change.watch.Departed(ctx)
+	return cmp.Or(err, f.printChange(args[0], "is suspended, and logged out everywhere", stopped))
 }
 
-// promoteToAdmin makes a user an administrator. Below feature level Upkeep, the cluster doesn't resend open warnings to
-// a new administrator, so the operator is asked to pass them on.
-func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error {
-	if err := f.printState(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
+// resume ends a suspension, and names whatever stays paused for another reason.
+func (f *userFlags) resume(ctx context.Context, args []string) error {
+	change := beginAccessChange(ctx, f.data, args[0])
+	if err := cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}); err != nil {
 		return err
 	}
-	own := status.AskOwn(ctx, f.data)
-	if open := len(own.GetToldWarnings()); open > 0 && own.GetLevel() < uint32(chat.Upkeep) {
-		fmt.Fprintf(f.io.Err,
-			"parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
-			overview.Count(open, "open warning"), set.Name, f.commandHint("status"))
-	}
-	return nil
+	return f.printChange(args[0], "can log in", change.watch.Changed(ctx))
 }
 
-// confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for
-// confirmation.
-func (f *userFlags) confirmReusedName(ctx context.Context, name string) error {
-	meant, err := f.find(ctx, name)
-	if err != nil || meant.Recreated == 0 || meant.Admin {
+func (f *userFlags) release(ctx context.Context, args []string) error {
+	name := strings.ToValidUTF8(args[0], "?")
+	switch did, err := cli.OperateFor(ctx, f.data, chat.ReleaseName{Name: name}); {
+	case did.Code == chat.NameTaken:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s belongs to an existing account", name),
+			"only the name of a deleted account can be released")
+	case did.Code == chat.NoSuchUser:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no deleted account had the name %.40q", name), "check the spelling")
+	case err != nil:
 		return err
 	}
-	f.warnOfReusedName(meant.Name, meant.Recreated)
-	if _, typed := cli.TerminalOf(f.io); !typed || !cli.OnScreen(f.io) {
-		return nil
-	}
-	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
-	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || (answer != "y" && answer != "yes") {
-		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
-	}
-	if present, err := f.find(ctx, name); present.UID != meant.UID {
-		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
-	}
-	return nil
+	return f.printChange(name, "can be used as the name of a new account", departure.Stopped{})
 }
 
 func (f *userFlags) warnOfReusedName(name string, deletedMs int64) {
@@ -306,8 +295,12 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 		return cli.Usage("--confirm and --deleted need --erase: nothing was changed")
 	}
 	account, err := f.find(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	change := beginAccessChange(ctx, f.data, args[0])
 	if account.UID != 0 {
-		f.printNotes(f.consequenceNotes(ctx, args[0], departure.Deletion))
+		f.printNotes(f.consequenceNotes(ctx, change, departure.Deletion))
 	}
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
@@ -315,7 +308,21 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.printState(cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}), args[0], "is deleted")
+	if err := cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}); err != nil {
+		return err
+	}
+	return f.finishDeletion(ctx, change, args[0], "is deleted")
+}
+
+// finishDeletion reports the deletion of an account, and says if its name stays reserved.
+func (f *userFlags) finishDeletion(ctx context.Context, change accessChange, name, state string) error {
+	stopped, err := change.watch.Departed(ctx)
+	err = cmp.Or(err, f.printChange(name, state, stopped))
+	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
+	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value != "open" }) {
+		f.printNotes([]string{overview.NameReserved(name, f.commandHint)})
+	}
+	return err
 }
 
 func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {

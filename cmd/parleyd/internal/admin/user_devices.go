@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
@@ -54,18 +55,32 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 		}
 		cmd.Device = d.ID
 	}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
-		return err
-	}
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, stopped, err := f.endDevices(ctx, cmd)
+	defer printStopped(f.io, stopped)
 	switch {
 	case err != nil:
 		return err
 	case f.json:
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded})
+		return json.NewEncoder(f.io.Out).Encode(
+			withStopped(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded}, stopped))
 	}
 	_, err = cli.Println(f.io.Out, overview.Ended(did.Discarded))
 	return err
+}
+
+// endDevices submits a forced sign-out, and returns what has stopped with it.
+func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.Stopped, error) {
+	change := beginAccessChange(ctx, f.data, cmd.Name)
+	cmd.Keep = change.Keep(f.keep.Keep())
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+		return chat.Result{}, departure.Stopped{}, err
+	}
+	did, err := cli.OperateFor(ctx, f.data, cmd)
+	if err != nil {
+		return did, departure.Stopped{}, err
+	}
+	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	return did, stopped, err
 }
 
 func (f *userFlags) reset(ctx context.Context, args []string) error {

@@ -6,7 +6,6 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/linearizability/transcribe"
 )
 
 // resetFactors resets a user's 2FA. It signs out the devices last, so that a session opened with a lost phone in the
@@ -15,9 +14,10 @@ func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
 	if err := cli.Operate(ctx, f.data, chat.ResetFactors{Name: args[0]}); err != nil {
 		return err
 	}
-	end := chat.EndDevices{Name: args[0], All: true}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(end)); err != nil {
+	_, stopped, err := f.endDevices(ctx, chat.EndDevices{Name: args[0], All: true})
+	if err != nil {
+		printStopped(f.io, stopped)
 		return err
 	}
-	return f.printState(cli.Operate(ctx, f.data, end), args[0], overview.FactorsReset)
+	return f.printChange(args[0], overview.FactorsReset, stopped)
 }

@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
 
+	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
@@ -93,7 +95,18 @@ func linkFormatter(ctx context.Context, data, fallback string) (func(name string
 }
 
 func (f *userFlags) unlink(ctx context.Context, args []string) error {
-	return f.printState(cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}), args[0],
-		"is linked to no company account. To link one or choose a password: "+
-			cli.DirOf(f.data).Command("parleyd user reset "+args[0]))
+	account, err := f.find(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	change := beginAccessChange(ctx, f.data, args[0])
+	if err := cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}); err != nil {
+		return err
+	}
+	var stopped departure.Stopped
+	if account.Linked { // otherwise no access was revoked
+		stopped, err = change.watch.Revoked(ctx, 0)
+	}
+	state := "is linked to no company account. To link one or choose a password: " + f.commandHint("user reset "+args[0])
+	return cmp.Or(err, f.printChange(args[0], state, stopped))
 }

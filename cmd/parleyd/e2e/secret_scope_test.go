@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/mailtest"
+	"parley/internal/oidctest"
+	"parley/internal/tier"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// After a switch of relay, a server that has the previous relay's password doesn't even connect to the new relay.
+func TestSMTPPasswordStaysWithItsRelay(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	login := mailtest.Options{User: "parley", Password: smtpPassword}
+	previous := mailtest.Start(t, login)
+	next := mailtest.Start(t, login)
+	m := startMailTeam(t, 2, next.Next)
+	o := m.operator(t, 0)
+	o.sees(strings.Join(previous.SetArgs(), " ")+withLogin, cli.ExitOK, "")
+	m.operator(t, 1).sees("mail set --password-file -", cli.ExitOK, "")
+
+	o.sees(strings.Join(next.SetArgs(), " ")+withLogin, cli.ExitOK, "Other servers send no email until")
+	m.AwaitText(1, "saved for a different service")
+	before := next.Connections.Load()
+	o.sees("mail test user@example.test", cli.ExitNo, "n2: the SMTP password is not sent to "+next.Address)
+	if got := next.Connections.Load() - before; got != 1 {
+		t.Errorf("%d servers connected to the new relay, want only n1", got)
+	}
+	m.operator(t, 1).sees("mail set --password-file -", cli.ExitOK, "")
+	o.sees("mail test user@example.test", cli.ExitOK, "n2: the relay accepted")
+}
+
+// After a switch of issuer, a server withholds the previous issuer's client secret, also after a restart.
+func TestClientSecretStaysWithItsIssuer(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := startCompany(t, 2)
+	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
+	c.operator(1).sees("sso set --client-secret-file -", cli.ExitOK, "")
+
+	c.provider = oidctest.Start()
+	t.Cleanup(c.provider.Close)
+	c.fail(oidctest.TokenPath, func(w http.ResponseWriter, _ *http.Request) { // accepts any client secret
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusBadRequest)
+		_, _ = w.Write([]byte(`{"error": "invalid_grant"}`))
+	})
+	operator{t: t, dir: c.Dirs[0], stdin: "another secret"}.sees(c.setCommand()+"--yes", cli.ExitOK, "")
+	c.Kill(1)
+	c.start(1)
+	c.awaitWarning(1, "does not send its client secret to "+c.provider.Issuer)
+	before := c.provider.Requests(oidctest.TokenPath)
+	reply, _ := realnet.AskProvider(patient(t), c.Dirs[1], &wire.ProviderRequest{Renew: "a refresh token"})
+	if c.provider.Requests(oidctest.TokenPath) != before || !strings.Contains(reply.GetProblem(), "different service") {
+		t.Errorf("n2 contacted the new issuer, or did not say why not: %q", reply.GetProblem())
+	}
+}

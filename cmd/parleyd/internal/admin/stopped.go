@@ -1,0 +1,54 @@
+package admin
+
+import (
+	"context"
+	"strings"
+
+	"parley/cmd/internal/departure"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/realnet"
+)
+
+// Revoking access also pauses, holds or revokes what the account has created. This file connects package departure,
+// which finds out what has stopped, to the server in a data directory.
+
+// accessChange is a change to an account's access that is about to be submitted.
+type accessChange struct {
+	departure.Cluster
+	watch *departure.Watch
+}
+
+// beginAccessChange records what an account owns. A failed query doesn't prevent the change, which may be urgent.
+func beginAccessChange(ctx context.Context, data, name string) accessChange {
+	c := departure.Cluster{
+		Level: uint8(status.AskOwn(ctx, data).GetLevel()),
+		Belongings: func(ctx context.Context, name string) *chat.Belongings {
+			ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
+			defer stop()
+			b, _ := realnet.ReadBelongings(ctx, data, strings.ToValidUTF8(name, "?"))
+			return b
+		},
+		Submit: func(ctx context.Context, cmd chat.Command) (chat.Result, error) {
+			return cli.OperateFor(ctx, data, cmd)
+		},
+		Command: func(words string) string { return cli.DirOf(data).Command("parleyd " + words) },
+	}
+	return accessChange{c, c.Watch(ctx, name)}
+}
+
+// printStopped names what has stopped, with the commands that restore it.
+func printStopped(io cli.Stdio, stopped departure.Stopped) {
+	for _, line := range stopped.Notes() {
+		cli.Note(io.Err, line)
+	}
+}
+
+// withStopped adds what has stopped to a JSON object, unless nothing has.
+func withStopped(object map[string]any, stopped departure.Stopped) map[string]any {
+	if !stopped.IsZero() {
+		object["stopped"] = stopped
+	}
+	return object
+}

@@ -1,0 +1,117 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/departure"
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/linearizability/transcribe"
+)
+
+func (f *userFlags) role(ctx context.Context, args []string) error {
+	set := chat.SetRole{Name: args[0], Admin: args[1] == "admin", Guest: args[1] == "guest"}
+	switch {
+	case !overview.IsRole(args[1]):
+		return cli.Usage("it is parleyd user role NAME admin|member|guest --data DIR")
+	case f.rooms != nil && !set.Guest:
+		return cli.Usage("--rooms is only for the role guest")
+	case set.Admin:
+		return f.promoteToAdmin(ctx, set)
+	}
+	account, err := f.find(ctx, set.Name)
+	if err != nil {
+		return err
+	}
+	becomesGuest := set.Guest && !account.Guest
+	if f.rooms != nil && !becomesGuest {
+		f.printNotes([]string{account.Name + " is already a guest, so --rooms changes nothing"})
+	}
+	change := beginAccessChange(ctx, f.data, set.Name)
+	if becomesGuest {
+		kept, err := f.roomsToKeep(ctx, change.watch.Before)
+		if err != nil {
+			return err
+		}
+		set.Rooms = change.Rooms(kept)
+	}
+	notes := f.consequenceNotes(ctx, change, departure.Demotion)
+	if err := f.submitRole(ctx, set); err != nil {
+		return err
+	}
+	if !becomesGuest {
+		defer f.printNotes(notes)
+		return f.printChange(set.Name, "has the role "+args[1], change.watch.Changed(ctx))
+	}
+	defer f.printNotes(slices.Concat(notes, change.StillInRooms(set.Name)))
+	stopped, err := change.watch.Departed(ctx)
+	return cmp.Or(err, f.printChange(set.Name, "has the role guest", stopped))
+}
+
+// roomsToKeep returns the rooms in which a new guest stays. Without --rooms, it asks if there is a terminal.
+func (f *userFlags) roomsToKeep(ctx context.Context, b *chat.Belongings) ([]string, error) {
+	plan := departure.GuestPlan(b)
+	if _, typed := cli.TerminalOf(f.io); f.rooms != nil || !typed || plan == nil {
+		return departure.RoomList(f.rooms), nil
+	}
+	fmt.Fprintln(f.io.Err, strings.Join(plan, "\n"))
+	answer, err := cli.PromptLine(ctx, f.io, departure.RoomsPrompt, false)
+	return departure.RoomList([]string{answer}), err
+}
+
+func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) error {
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
+		return err
+	}
+	did, err := cli.OperateFor(ctx, f.data, set)
+	if did.Code == chat.NoSuchRoom {
+		return cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q: nothing was changed", did.Label), listRoomsRemedy)
+	}
+	return err
+}
+
+// promoteToAdmin makes a user an administrator. Below feature level Upkeep, the cluster doesn't resend open warnings to
+// a new administrator, so the operator is asked to pass them on.
+func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error {
+	if err := f.confirmReusedName(ctx, set.Name); err != nil {
+		return err
+	}
+	if err := f.submitRole(ctx, set); err != nil {
+		return err
+	}
+	own := status.AskOwn(ctx, f.data)
+	if open := len(own.GetToldWarnings()); open > 0 && own.GetLevel() < uint32(chat.Upkeep) {
+		defer fmt.Fprintf(f.io.Err,
+			"parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
+			overview.Count(open, "open warning"), set.Name, f.commandHint("status"))
+	}
+	return f.printChange(set.Name, "has the role admin", departure.Stopped{})
+}
+
+// confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for
+// confirmation.
+func (f *userFlags) confirmReusedName(ctx context.Context, name string) error {
+	meant, err := f.find(ctx, name)
+	if err != nil || meant.Recreated == 0 || meant.Admin {
+		return err
+	}
+	f.warnOfReusedName(meant.Name, meant.Recreated)
+	if _, typed := cli.TerminalOf(f.io); !typed || !cli.OnScreen(f.io) {
+		return nil
+	}
+	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
+	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || (answer != "y" && answer != "yes") {
+		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
+	}
+	if present, err := f.find(ctx, name); present.UID != meant.UID {
+		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
+	}
+	return nil
+}
