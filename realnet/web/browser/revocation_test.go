@@ -89,7 +89,11 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
 	bob := open(t, c.url).signUp("bob")
-	url := c.addHook(c.named("lea", "Lea Brandt"), true, "bob")
+	lea := c.named("lea", "Lea Brandt")
+	c.person(chat.Signup{Name: "cy"})
+	url := c.addHook(lea, true, "bob", "cy")
+	// The room has another owner, so bob manages only the webhook.
+	lea.do(chat.ChangeRoom{Op: chat.SetRoomRole, Room: chat.Where{Name: "#ops"}, User: "cy", Owner: true})
 
 	ada.clicks("Administration", "Lea Brandt", "Offboard")
 	ada.until("all('[name=to]')[0].value === 'bob'")

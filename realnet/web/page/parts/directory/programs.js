@@ -47,7 +47,7 @@ const PAUSES = [
   '',
   'its owner’s password, device or token was revoked',
   'its owner is suspended',
-  'its owner has left or lost access',
+  'someone who knows its secret has left or lost access',
 ];
 
 /**

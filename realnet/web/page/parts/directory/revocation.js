@@ -39,7 +39,8 @@ async function addressAtRisk(b, isOwn) {
     const reply = isOwn && state.hello.policy.mail && (await askNow({ showEmail: {} }).catch(() => undefined));
     return reply && !state.me.linked ? reply.email.address : '';
   }
-  return isOwn && b.devices.some((d) => d.current && d.id === b.addressDevice) ? '' : b.address;
+  const device = Array.from(atob(b.addressDevice ?? ''), (c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+  return isOwn && device === state.device ? '' : b.address;
 }
 
 /**
