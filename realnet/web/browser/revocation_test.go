@@ -93,7 +93,7 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	c.person(chat.Signup{Name: "cy"})
 	url := c.addHook(lea, true, "bob", "cy")
 	// The room has another owner, so bob manages only the webhook.
-	lea.do(chat.ChangeRoom{Op: chat.SetRoomRole, Room: chat.Where{Name: "#ops"}, User: "cy", Owner: true})
+	lea.do(chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{Name: "#ops"}, User: "cy", Owner: true})
 
 	ada.clicks("Administration", "Lea Brandt", "Offboard")
 	ada.until("all('[name=to]')[0].value === 'bob'")
