@@ -82,6 +82,8 @@ type ImportedState struct {
 	Topic    string
 	Archived bool
 	Members  []ImportedMember
+
+	SharedHistory bool // members of this private room can read messages from before they joined
 }
 
 // ImportedMember is a member of an imported room.
@@ -149,6 +151,7 @@ func (s *State) importedState(c *imported) ImportedState {
 	if r := s.roomByID(c.id); r != nil {
 		state.Topic = r.topic
 		state.Archived = r.archived
+		state.SharedHistory = r.sharesHistory
 		for _, m := range r.members {
 			state.Members = append(state.Members, ImportedMember{m.account.uid, m.owner, m.by != 0})
 		}

@@ -93,6 +93,12 @@ type Conversation struct {
 		Name   String       `json:"name"`
 		Topic  String       `json:"topic"`
 		Owners List[String] `json:"owners"`
+
+		SharedHistory Flag `json:"shared_history"`
+		FirstReadable List[Object[struct {
+			User String `json:"user"`
+			TS   String `json:"ts"`
+		}]] `json:"first_readable"`
 	}] `json:"parley"`
 }
 

@@ -21,6 +21,7 @@ type conversationIndex struct {
 	*Conversation
 	id, folder string
 
+	seqs    []uint64   // by position; a placeholder root has its first reply's number
 	authors []chat.UID // by position
 	ts      []int64    // by position; message dates until timestamps adjusts them
 	replies map[int][]int
@@ -59,13 +60,12 @@ func (w *writer) spoolMessages(o *conversationIndex) error {
 	}
 	buffer := bufio.NewWriter(w.spool)
 	enc := gob.NewEncoder(buffer)
-	var seqs []uint64            // by position; a placeholder root has its first reply's number
 	standIns := map[uint64]int{} // Target of the placeholder for each missing root
 	put := func(s *spooled, seq uint64) (target int, _ error) {
-		seqs = append(seqs, seq)
+		o.seqs = append(o.seqs, seq)
 		o.authors = append(o.authors, s.Author)
 		o.ts = append(o.ts, s.Date)
-		return len(seqs), enc.Encode(s)
+		return len(o.seqs), enc.Encode(s)
 	}
 	for m, err := range w.Messages(o.Conversation) {
 		if err = cmp.Or(err, w.ctx.Err()); err != nil {
@@ -76,7 +76,7 @@ func (w *writer) spoolMessages(o *conversationIndex) error {
 			m.Author = o.Members[0]
 		}
 		s := spooled{Message: m.scrubIfDeleted(), Target: standIns[m.ReplyTo]}
-		if behind, _ := slices.BinarySearch(seqs, m.ReplyTo+1); behind > 0 && seqs[behind-1] == m.ReplyTo {
+		if behind, _ := slices.BinarySearch(o.seqs, m.ReplyTo+1); behind > 0 && o.seqs[behind-1] == m.ReplyTo {
 			s.Target = behind
 		}
 		if m.Placement != chat.InConversation && s.Target == 0 {
@@ -86,7 +86,7 @@ func (w *writer) spoolMessages(o *conversationIndex) error {
 			standIns[m.ReplyTo] = s.Target
 		}
 		if m.Placement != chat.InConversation {
-			o.replies[s.Target-1] = append(o.replies[s.Target-1], len(seqs))
+			o.replies[s.Target-1] = append(o.replies[s.Target-1], len(o.seqs))
 		} else if s.Target != 0 {
 			o.quoted[s.Target-1] = ""
 		}
@@ -327,7 +327,26 @@ func (w *writer) channelRecord(o *conversationIndex) channelRecord {
 	}
 	if o.Type.isRoom() {
 		r.Topic.Value, _ = w.names.mrkdwn(o.Topic, Member)
-		r.Extra = &RoomExtra{Name: o.Name, Topic: o.Topic, Owners: owners}
+		r.Extra = &RoomExtra{Name: o.Name, Topic: o.Topic, Owners: owners, SharedHistory: o.SharedHistory,
+			FirstReadable: w.readers(o)}
 	}
 	return r
+}
+
+// readers converts each member's first readable sequence number to a ts, because an import renumbers the messages.
+func (w *writer) readers(o *conversationIndex) (list []Reader) {
+	for _, uid := range o.Members {
+		first, isKnown := o.FirstReadable[uid]
+		if !isKnown {
+			continue
+		}
+		ts := int64(1)
+		if i, _ := slices.BinarySearch(o.seqs, first); i < len(o.ts) {
+			ts = o.ts[i]
+		} else if i > 0 {
+			ts = o.ts[i-1] + 1
+		}
+		list = append(list, Reader{w.names.user(uid), formatTS(ts)})
+	}
+	return list
 }

@@ -33,6 +33,17 @@ type RoomExtra struct {
 	Name   string   `json:"name"`
 	Topic  string   `json:"topic,omitempty"` // original text, not converted to mrkdwn
 	Owners []string `json:"owners,omitempty"`
+
+	// SharedHistory means that all members of this private room can read its whole history. Otherwise, FirstReadable
+	// says what they can read. An importer gives the history to an owner who isn't listed, but to no other member.
+	SharedHistory bool     `json:"shared_history,omitempty"`
+	FirstReadable []Reader `json:"first_readable,omitempty"`
+}
+
+// Reader is a member of a private room who can read the messages from TS on.
+type Reader struct {
+	User string `json:"user"`
+	TS   string `json:"ts"` // later than all messages if the member can read none of them
 }
 
 // MessageExtra extends a message record. It is omitted when empty.

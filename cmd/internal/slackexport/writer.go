@@ -55,6 +55,11 @@ type Conversation struct {
 	Name, Topic     string // rooms only; Name is like "#ops"
 	Archived        bool
 	Members, Owners []chat.UID
+
+	// SharedHistory means that all members of a private room can read its whole history. Otherwise, FirstReadable has
+	// the first sequence number that each member can read, as far as that is known.
+	SharedHistory bool
+	FirstReadable map[chat.UID]uint64
 }
 
 // Type is a conversation's visibility, which determines its list file.

@@ -310,3 +310,17 @@ func TestEmojiKeepTheirNames(t *testing.T) {
 		}
 	}
 }
+
+// A private room's record gives each member's first readable message as a ts.
+func TestFirstReadableMessages(t *testing.T) {
+	room := ops[0]
+	room.Type = PrivateRoom
+	for first, ts := range map[uint64]string{1: "1700049600.000000", 6: "1700049601.000000", 7: "1700049601.001000"} {
+		room.FirstReadable = map[chat.UID]uint64{bob: first}
+		got, _ := write(t, sourceOf([]Conversation{room},
+			Message{Seq: 5, Author: ada, Date: noon, Text: "a"}, Message{Seq: 6, Author: ada, Date: noon + 1000, Text: "b"}))
+		if want := `"first_readable":[{"user":"U_2","ts":"` + ts + `"}]`; !strings.Contains(got["groups.json"], want) {
+			t.Errorf("from message %d: no %s in %s", first, want, got["groups.json"])
+		}
+	}
+}

@@ -76,8 +76,8 @@ const (
 // result back. It can be interrupted at any point, and the next call resumes from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: importing}
-	return r.runSteps(x, r.checkDownloadToken, r.confirmWarnings, r.recordImport, r.createAccounts, r.syncAccess,
-		r.importMessagesWithRetry, r.finishAll, r.enableAutoJoin,
+	return r.runSteps(x, r.checkDownloadToken, r.checkHistoryLimits, r.confirmWarnings, r.recordImport, r.createAccounts,
+		r.syncAccess, r.importMessagesWithRetry, r.addLateMembers, r.finishAll, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji, r.verifyImport)
 }
 
@@ -85,8 +85,8 @@ func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, er
 // succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: planning}
-	return r.runSteps(x, r.checkDownloadToken, r.confirmWarnings, r.createAccounts, r.syncAccess,
-		r.importMessagesWithRetry, r.enableAutoJoin,
+	return r.runSteps(x, r.checkDownloadToken, r.checkHistoryLimits, r.confirmWarnings, r.createAccounts, r.syncAccess,
+		r.importMessagesWithRetry, r.addLateMembers, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji)
 }
 
@@ -185,7 +185,11 @@ func (r *importRun) operate(cmd chat.Command) (chat.Result, error) {
 func (r *importRun) confirmWarnings() error {
 	var lines []string
 	for _, t := range r.targets {
-		if warning := r.staleAccessWarning(t); warning != "" {
+		exposed, err := r.planLateMembers(t)
+		if err != nil {
+			return err
+		}
+		if warning := cmp.Or(r.staleAccessWarning(t), exposed); warning != "" {
 			lines = append(lines, warning)
 			r.report.addAdaptation("readers", "%s", warning)
 		}
@@ -415,7 +419,7 @@ func (r *importRun) finishConversation(t *target) error {
 			cmd.Topic, _ = r.topicOf(t)
 			cmd.Owners = r.ownersOf(t)
 		}
-		did, err := r.operate(cmd)
+		did, err := r.operate(r.withHistoryLimits(t, cmd))
 		// Every message was erased in the conversation that this one replaces.
 		if did.Code == chat.Empty {
 			return nil

@@ -21,7 +21,7 @@ func accountName(p *person) string {
 	if name == "" && p.isBotOrLabel() {
 		return "bot"
 	}
-	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) {
+	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) || chat.IsMentionWord(name) {
 		return name + "-slack" // the name is reserved
 	}
 	return name

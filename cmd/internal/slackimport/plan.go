@@ -68,6 +68,10 @@ type target struct {
 	replaces []*target      // see includesReplacedAccount
 	withheld map[int64]bool // by ts; see findWithheld
 
+	// joinsLast lists the new members who must not read the messages that this run adds (see planLateMembers), and
+	// postponed those of them whom syncMembers would have added.
+	joinsLast, postponed []*person
+
 	isIncremental  bool                        // messages are sent as steps of a chat.UpdateImport
 	lastComparison *compareProgress            // nil before the first comparison
 	roots          map[uint64]chat.ImportBasis // by ordinal
@@ -204,6 +208,9 @@ func (p *plan) assignFreeNames() takenNames {
 	for _, g := range p.site.UserGroups {
 		taken.take(g.Name)
 	}
+	for _, name := range p.site.HeldNames {
+		taken.take(name)
+	}
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
@@ -211,7 +218,7 @@ func (p *plan) assignFreeNames() takenNames {
 			// Leave this to the second round, or mentions of the user would resolve to the group.
 		case !who.role.Lives(): // deleted accounts don't need unique names
 			who.name = accountName(who)
-		case chat.ValidName(who.slackName):
+		case chat.ValidName(who.slackName) && !chat.IsMentionWord(who.slackName):
 			wasFree := taken.take(who.slackName)
 			if wasFree {
 				who.name = who.slackName

@@ -266,6 +266,9 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 			r.report.addAdaptation("access", "%s: %s stays out, because another export of the same age says so",
 				t.name, who.name)
 			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
+		case slices.Contains(t.joinsLast, who):
+			t.postponed = append(t.postponed, who)
+			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
 		case !r.adjustRoom(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in Slack"):
 			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
 		}
