@@ -67,7 +67,7 @@ const (
 
 func (c *apiCall) listConversations() (object, error) { return c.listConversationsOf(0) }
 
-// userConversations lists the bot's conversations, or those of another user that the bot can see.
+// userConversations lists the bot's conversations, or those that it shares with another user.
 func (c *apiCall) userConversations() (object, error) {
 	p, err := c.findAccount(cmp.Or(c.args["user"], c.userID(c.bot)))
 	if err != nil {

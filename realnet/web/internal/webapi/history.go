@@ -50,6 +50,9 @@ func (c *apiCall) readHistory(in apiChannel, q replica.History) (*replica.Thread
 }
 
 func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
+	if !in.Member { // the cluster would respond with an empty page
+		return chat.Message{}, errNotMember
+	}
 	t, err := c.readHistory(in, replica.History{After: seq - 1, Limit: 1})
 	if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != seq {
 		return chat.Message{}, cmp.Or(err, errNoMessage)

@@ -111,6 +111,9 @@ func (v botView) findChannel(text string) (apiChannel, error) {
 	if chat.IsRoom(name) {
 		return v.findConversation(chat.Where{Name: name})
 	}
+	if chat.IsMentionWord(name) { // @channel is a mention, even if an old account has that name
+		return apiChannel{}, errNoChannel
+	}
 	var people []uint64
 	for one := range strings.SplitSeq(name, ",") {
 		uid, _ := v.state.Lookup(one)
@@ -165,13 +168,13 @@ func (v botView) conversationWith(people []uint64) (apiChannel, error) {
 		First: 1}, otherMembers: people}, nil
 }
 
-// isMember reports whether a user belongs to a conversation that the bot can see.
+// isMember reports whether a user belongs to a conversation of which the bot is a member too.
 func (v botView) isMember(uid chat.UID, in apiChannel) bool {
 	if in.ID == 0 {
 		return uid == v.bot || uid == in.Partner || slices.Contains(in.otherMembers, uint64(uid))
 	}
 	sum, _ := v.state.Find(uid, in.where())
-	return sum.Member
+	return in.Member && sum.Member
 }
 
 // nameOf returns the name for an account or room number, such as "ada" or "#ops", or "" if it is unknown.

@@ -29,6 +29,9 @@ type timeline struct {
 
 func (c *apiCall) timeline(in apiChannel) (timeline, error) {
 	t := timeline{c: c, in: in}
+	if !in.Member {
+		return t, errNotMember
+	}
 	err := c.withView(func(v botView) { t.unorderedRuns, t.newestDate = v.state.OutOfOrder(in.ID) })
 	return t, err
 }
