@@ -123,6 +123,29 @@ func TestReportAndRemoveThroughTheClient(t *testing.T) {
 	m.wantActions("root dismissreport", "root removemessage", " setrole")
 }
 
+// A report about the only administrator keeps its text, is hidden from that administrator, and reaches the operator.
+func TestOperatorHandlesAReportAboutTheAdministrator(t *testing.T) {
+	m := startModerated(t)
+	withAda := chat.Where{Name: "ada"}
+	m.root.must(chat.Send{To: "ada", Body: "a typo"})
+	m.root.must(chat.Edit{In: withAda, Seq: 1, Body: "a threat"})
+	m.ada.must(chat.ReportMessage{In: chat.Where{Name: "root"}, Seq: 1})
+	m.root.must(chat.Unsend{In: withAda, Seq: 1})
+	if list := m.root.ask(replica.ListReports{}).Reports; list.Open != 0 || len(list.Reports) != 0 {
+		t.Errorf("the administrator sees %+v", list)
+	}
+	m.refused(m.root, chat.DismissReport{In: withAda, Seq: 1}, chat.NoSuchReport)
+
+	reports, err := realnet.ReadReports(m.ctx, m.Dir(0))
+	if err != nil || len(reports) != 1 || reports[0].ReportedText != "a threat" || !reports[0].Message.Unsent() {
+		t.Fatalf("the operator sees %+v, %v", reports, err)
+	}
+	m.operate(chat.DismissReport{In: chat.Where{ID: reports[0].Message.Conversation}, Seq: 1})
+	if reports, err = realnet.ReadReports(m.ctx, m.Dir(0)); err != nil || len(reports) != 0 {
+		t.Errorf("after the dismissal the operator sees %+v, %v", reports, err)
+	}
+}
+
 // A preview gives the id of a room. After its deletion devices are told to ask, and a message that waited
 // arrives as an ErasedEvent.
 func TestDeleteRoomThroughTheClient(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 
 // This file salvages a corrupt store. It collects the rows and log entries that are still readable, writes the
 // consistent rows to a snapshot, builds a temporary store from that snapshot, and applies the rest of the log to it.
+// If lost rows may have restricted access, it finally rebuilds that store without the doubtful access.
 
 // ReadDamaged is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
 // can, and passes look a description of what is missing.
@@ -66,9 +67,61 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 			missing = append(missing, fmt.Sprintf("entries %d to %d of the log, or some of them",
 				LogEnd(w.Found).Index+1, end))
 		}
-		return errors.Join(look(w, missing), w.Store.Close())
+		gaps := chat.Gaps{Tables: left.Incomplete, Rows: left.Rows, Applied: uint64(at.Index)}
+		closed, err := w.failClosed(ctx, made, gaps)
+		if err == nil {
+			err = look(w, append(missing, closed...))
+		}
+		return errors.Join(err, w.Store.Close())
 	}
 	return nil
+}
+
+// failClosed replaces the store with one under scratch in which lost rows give nobody access, and describes the changes.
+func (w *Whole) failClosed(ctx context.Context, scratch string, gaps chat.Gaps) (changes []string, _ error) {
+	if !slices.ContainsFunc(gaps.Tables, func(t *row.Table) bool { return t.Hot }) {
+		return nil, nil
+	}
+	at, rows, err := w.allRows()
+	if err != nil {
+		return nil, err
+	}
+	rows, lost, err := replica.FailClosed(rows, at, gaps)
+	if err != nil || len(lost) == 0 {
+		return nil, err
+	}
+	snap, load, done, err := writeSnapshot(filepath.Join(scratch, "snapshot-closed"), at, rows)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	next, err := rebuildStore(ctx, w.Home, filepath.Join(scratch, "store-closed"), Origin{Snapshot: snap, Load: load}, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range lost {
+		changes = append(changes, l.String())
+	}
+	old := w.Store
+	w.Store = next.Store
+	w.Found.Seq = next.Found.Seq
+	w.Found.Digest = next.Found.Digest
+	w.Found.Hot = nil
+	return changes, old.Close()
+}
+
+// allRows reads the whole store into memory, and returns the log position of its rows.
+func (w *Whole) allRows() (at raft.Mark, rows []row.Row, _ error) {
+	spool, err := w.Store.Export()
+	if err != nil {
+		return at, nil, err
+	}
+	snap := spool.Snapshot()
+	err = replica.ReadSnapshot(snap, spool.Load, replica.Catalogue(), func(r row.Row) error {
+		rows = append(rows, r)
+		return nil
+	})
+	return snap.Mark, rows, errors.Join(err, spool.Close())
 }
 
 // salvagedPosition returns the log position that the salvaged rows reflect. If the stored position is lost, known is

@@ -41,7 +41,7 @@
 // Salvage builds a valid state from what remains of a corrupt store. It may use the rows of every feature, and no
 // command depends on it.
 //
-//	salvage.go salvage_accounts.go salvage_rooms.go salvage_activities.go
+//	salvage.go salvage_accounts.go salvage_rooms.go salvage_activities.go salvage_access.go
 //
 // Settings are the options and limits that administrators and operators configure. Changing a setting may update the
 // feature that it controls.

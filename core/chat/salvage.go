@@ -49,11 +49,13 @@ func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
 // Lost describes data that could not be recovered from a corrupt store, although surviving rows refer to it.
 type Lost struct {
 	What         LostKind
-	Account      string         // for LostAccount and LostFeed
+	Account      string         // the affected account; for LostHookPause, the webhook's room and name
 	Conversation ConversationID // the affected conversation
 	Members      [2]string      // the members' names, or the room's name in the first element
 	Seq          uint64
 	Date         int64 // date of the preceding message; 0 if unknown
+
+	Restriction string // for LostRestriction: what may be lost
 }
 
 // LostKind is the kind of data that was lost.
@@ -68,6 +70,14 @@ const (
 	LostMessage                      // the text is replaced by a placeholder
 	LostRoom                         // name and topic are lost, and the room becomes private
 	LostRetention                    // room exemptions may be lost, so the cluster's retention is turned off
+
+	// FailClosed reports the remaining kinds.
+
+	LostRestriction  // a row that restricts an account may be lost, so it is suspended
+	LostBotPause     // a bot's pause may be lost, so it is paused
+	LostHookPause    // the same for a webhook
+	LostRegistration // the registration setting may be lost, so sign-ups need an invite
+	LostBackupKey    // the backup encryption key may be lost, so backups stop
 )
 
 func (l Lost) String() string {
@@ -84,6 +94,17 @@ func (l Lost) String() string {
 			l.Conversation, l.Members[0], l.Members[1])
 	case LostRetention:
 		return "perhaps the retention of some rooms: the cluster's own is turned off, so check them before you set it again"
+	case LostRestriction:
+		return fmt.Sprintf("the account %[1]s may have lost %[2]s, so it is suspended. Check it, then run parleyd user resume %[1]s",
+			l.Account, l.Restriction)
+	case LostBotPause:
+		return fmt.Sprintf("the bot %[1]s may have been paused, so it is paused now. To resume it, run parleyd bot resume %[1]s", l.Account)
+	case LostHookPause:
+		return "a webhook may have been paused, so it is paused now. To resume it, run parley hook resume " + l.Account
+	case LostRegistration:
+		return "the registration setting may be lost, so sign-ups need an invite. To open them, run parleyd set registration open"
+	case LostBackupKey:
+		return "the backup encryption key may be lost, so no backups are made until you run parleyd set backup-recipient KEY, or set it to off"
 	case LostRoom:
 		return fmt.Sprintf("the name and topic of a room, now private and called %s", l.Members[0])
 	}

@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -10,7 +13,8 @@ import (
 )
 
 // This file salvages what it can from a corrupt store. Sound rebuilds a consistent set of rows from those that are
-// still intact, and Behind rebuilds the log that follows them.
+// still intact, and Behind rebuilds the log that follows them. Once that log is applied, FailClosed shuts out whoever may
+// have gained access through a lost row.
 
 // Sound turns the intact rows of a corrupt store into a consistent set that can be loaded, in Catalogue order, and
 // lists what was lost. applied is the log index that the rows correspond to. Missing messages up to that index are
@@ -39,6 +43,55 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 	}
 	sound, lost := chat.Sound(left)
 	return append(sound, sessions...), lost
+}
+
+// FailClosed applies chat.State.FailClosed to all rows of a salvaged store at a log position, and returns the resulting
+// rows in Catalogue order.
+func FailClosed(rows []row.Row, at raft.Mark, gaps chat.Gaps) ([]row.Row, []chat.Lost, error) {
+	var chatRows, sessionRows []row.Row
+	for _, r := range rows {
+		if slices.Contains(session.Tables(), r.Table) {
+			sessionRows = append(sessionRows, r)
+		} else if r.Table.Hot {
+			chatRows = append(chatRows, r)
+		}
+	}
+	state := chat.New(chat.Settings{})
+	sessions := session.NewTable()
+	if err := errors.Join(state.Load(chatRows), sessions.Load(sessionRows)); err != nil {
+		return nil, nil, fmt.Errorf("load the salvaged rows: %w", err)
+	}
+	var out chat.Outcome
+	lost := state.FailClosed(chat.Stamp{Index: uint64(at.Index), Time: int64(at.Time), Level: state.Level()}, gaps, &out)
+	for _, dev := range out.Closed {
+		sessions.Close(session.DeviceID(dev), int64(at.Time))
+	}
+	return withEffects(rows, sessions.Flush(state.Flush(out.Effects))), lost, nil
+}
+
+// withEffects carries out effects on rows that are in Catalogue order. It modifies its argument.
+func withEffects(rows []row.Row, effects []row.Effect) []row.Row {
+	order := Catalogue()
+	compare := func(a, b row.Row) int {
+		if a.Table != b.Table {
+			return cmp.Compare(slices.Index(order, a.Table), slices.Index(order, b.Table))
+		}
+		return row.CompareKeys(a.Table, a.Key(), b.Key())
+	}
+	// A stable sort puts the last effect on each key first, followed by the earlier effects and the old row.
+	all := slices.Clone(effects)
+	slices.Reverse(all)
+	for _, r := range rows {
+		all = append(all, row.Effect{Op: row.Put, Row: r})
+	}
+	slices.SortStableFunc(all, func(a, b row.Effect) int { return compare(a.Row, b.Row) })
+	rows = rows[:0]
+	for _, e := range slices.CompactFunc(all, func(a, b row.Effect) bool { return compare(a.Row, b.Row) == 0 }) {
+		if e.Op != row.Delete {
+			rows = append(rows, e.Row)
+		}
+	}
+	return rows
 }
 
 // Behind returns the log entries after from, with their hash chain recomputed to continue from that mark. Each missing

@@ -26,6 +26,8 @@ type Remains struct {
 	// Known is true if the Raft state was salvaged. Otherwise Recover is invalid and the log position is unknown.
 	Known  bool
 	Damage []string // descriptions of unreadable pages and checksum mismatches
+	// Incomplete lists the tables that may have lost rows.
+	Incomplete []*row.Table
 }
 
 // ReadRemains salvages the intact data from the files in dir without changing them. It fails if the store is in use.
@@ -73,7 +75,9 @@ func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	l.pageCount = max(l.pageCount, uint32(size/int64(l.pageSize)))
 	r := rowSalvager{pageOverlay: l, tables: slices.Concat(localTables, tables), rowsByKey: map[string]row.Row{}}
 	r.scanPages()
-	return r.buildRemains(tables), nil
+	left := r.buildRemains(tables)
+	left.Incomplete = r.incompleteTables(left, tables)
+	return left, nil
 }
 
 // defaultPageSize is the page size of every store that this package creates.

@@ -79,7 +79,7 @@ func damagedLastCopy(t *testing.T, stored bool) {
 		want = fmt.Sprintf("entry %d of the log", entries[16])
 	}
 	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) ||
-		!strings.Contains(stderr, "a second factor") {
+		strings.Contains(stderr, "is suspended") {
 		t.Errorf("the list of what is missing: %v\n%s\nsaid was:\n%s", err, list, stderr)
 	}
 	if after := contents(t, s.Dirs[0]); !maps.Equal(before, after) {

@@ -1,0 +1,130 @@
+package chat
+
+import (
+	"slices"
+
+	"parley/core/row"
+)
+
+// Many restrictions are stored as a row whose absence means "unrestricted": a guest's role, a second factor, a
+// suspension, a pause, the backup encryption key. Salvage cannot tell a lost row from one that never existed, so it
+// fails closed. If a table may have lost rows, whoever has no row in it is shut out until an operator has checked.
+
+// UnconfirmedRecipient is the value of the backup-recipient setting after a salvage that may have lost the key. It is
+// not a valid key, so servers make no backups until an operator sets a key or turns encryption off.
+const UnconfirmedRecipient = "unconfirmed"
+
+// Gaps describes which rows a corrupt store may have lost.
+type Gaps struct {
+	Tables  []*row.Table // the tables that may be incomplete
+	Rows    []row.Row    // the rows that survived
+	Applied uint64       // the log index that Rows correspond to
+}
+
+// restriction is a table whose lost rows would give accounts more access.
+type restriction struct {
+	table *row.Table
+	what  string // completes the phrase "may have lost"
+	// isPerAccount means that the table's key is an account, so a surviving row settles that account.
+	isPerAccount bool
+	mayApply     func(*State, *account) bool
+}
+
+func restrictions() []restriction {
+	return []restriction{
+		{settingTable, "a suspension", false, func(*State, *account) bool { return true }},
+		{profileTable, "the guest role", true, func(_ *State, a *account) bool { return !a.admin }},
+		{factorTable, "its 2FA", true, func(_ *State, a *account) bool { return a.hasPassword() && !a.hasFactors() }},
+		{teamSettingTable, "a requirement to use 2FA or SSO", false, func(_ *State, a *account) bool { return a.hasPassword() }},
+		{providerLinkTable, "its SSO link", true, func(_ *State, a *account) bool { return a.hash == noPassword }},
+		{providerTable, "its SSO provider", false, func(s *State, a *account) bool {
+			isRequired := s.settings.RequireProvider && !a.program && !a.isGuest()
+			return !s.provider.isOn() && (isRequired || len(s.links.of(a)) > 0)
+		}},
+		{programTable, "the bot role", true, func(_ *State, a *account) bool {
+			_, hasToken := TokenOf(a.hash)
+			return hasToken && !a.program
+		}},
+	}
+}
+
+func (a *account) hasPassword() bool { return !a.program && a.hash != "" && a.hash != noPassword }
+
+// FailClosed takes away the access that a salvaged state may grant only because rows were lost, and lists what it did.
+// It must run after the rest of the log has been applied, because it would make those commands fail. Like Apply, it
+// appends to out.
+func (s *State) FailClosed(at Stamp, gaps Gaps, out *Outcome) (lost []Lost) {
+	x := execution{at: at, out: out}
+	if s.level >= SafeDefaults && gaps.has(pausedProgramTable) {
+		lost = s.pauseUnconfirmed(x)
+	}
+	if s.level >= Administrators {
+		lost = append(lost, s.suspendUnconfirmed(x, gaps)...)
+	}
+	if s.level >= Administrators && gaps.has(settingTable) && !s.holdsNames() && !s.settings.OpenAuth {
+		s.settings.InviteOnly = true
+		s.change(settingRow(inviteOnlyName, 1))
+		lost = append(lost, Lost{What: LostRegistration})
+	}
+	if s.level >= Upkeep && gaps.has(backupRecipientText.table) && s.backupRecipient == "" {
+		backupRecipientText.set(s, at, UnconfirmedRecipient)
+		lost = append(lost, Lost{What: LostBackupKey})
+	}
+	return lost
+}
+
+func (g Gaps) has(t *row.Table) bool { return slices.Contains(g.Tables, t) }
+
+// accountsIn returns the accounts that have a surviving row in a table whose key is an account.
+func (g Gaps) accountsIn(t *row.Table) map[UID]bool {
+	accounts := map[UID]bool{}
+	for _, r := range g.Rows {
+		if r.Table == t {
+			accounts[UID(r.Values[0].Int)] = true
+		}
+	}
+	return accounts
+}
+
+func (s *State) suspendUnconfirmed(x execution, gaps Gaps) (lost []Lost) {
+	doubts := map[UID]string{}
+	for _, r := range restrictions() {
+		if !gaps.has(r.table) {
+			continue
+		}
+		var settled map[UID]bool
+		if r.isPerAccount {
+			settled = gaps.accountsIn(r.table)
+		}
+		for _, a := range s.byKey {
+			if uint64(a.uid) > gaps.Applied || settled[a.uid] || !r.mayApply(s, a) {
+				continue
+			}
+			if doubts[a.uid] != "" {
+				doubts[a.uid] += ", "
+			}
+			doubts[a.uid] += r.what
+		}
+	}
+	for _, a := range s.byKey {
+		if doubts[a.uid] != "" && !a.suspended {
+			Suspend{Name: a.name}.apply(s, x)
+			lost = append(lost, Lost{What: LostRestriction, Account: a.name, Restriction: doubts[a.uid]})
+		}
+	}
+	return lost
+}
+
+func (s *State) pauseUnconfirmed(x execution) (lost []Lost) {
+	for _, p := range s.programs.all {
+		switch {
+		case !p.hasToken() || s.pauseOf(p.account.uid) != 0:
+		case p.isHook():
+			lost = append(lost, Lost{What: LostHookPause, Account: s.hookArguments(p)})
+		default:
+			lost = append(lost, Lost{What: LostBotPause, Account: p.account.name})
+		}
+	}
+	s.pauseWhere(x, PausedByRevocation, (*program).hasToken)
+	return lost
+}
