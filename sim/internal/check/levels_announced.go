@@ -154,7 +154,7 @@ func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at r
 	for _, id := range members.IDs() {
 		if readyAt := k.w.Servers()[id-1].ReadyToRaiseAt; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
 			k.fail(ofLevels, "n%d raised the feature level automatically as entry %d, before n%d had run the new version "+
-				"for the whole waiting period and taken a backup", s.ID, at, id)
+				"for the whole waiting period and then taken a backup", s.ID, at, id)
 		}
 	}
 	k.attempts[upgradeRequestKey()] = attempts{}

@@ -28,7 +28,7 @@ type versionHistory struct {
 	runsNewest  bool
 	newestSince time.Duration // when the server last changed to the newest version, including leaps of the clock
 	backups     uint64        // attempts by all incarnations
-	hasBackup   bool          // this incarnation has taken the backup, or has found that backups are off
+	hasBackup   bool          // this incarnation has taken a backup that began after the waiting period
 }
 
 // leaveUpgradeToServers makes one in four upgrades automatic, and extends the fault phase by two waiting periods.
@@ -83,15 +83,16 @@ func lifeNumbered(n int) (life replica.Life) {
 
 // noteReadiness tells the checkers if the server may agree to a raise in its current step.
 func (s *Server) noteReadiness() {
-	v := &s.versions
-	if !v.hasBackup {
-		return
-	}
-	wait := time.Duration(s.w.release.automatic.For)
-	slack := wait*timing.MaxDriftPpm/1_000_000 + time.Millisecond // dates are in milliseconds
-	if s.w.now+s.w.totalClockLeaps-v.newestSince >= wait-slack {
+	if s.versions.hasBackup {
 		s.ReadyToRaiseAt = s.w.now
 	}
+}
+
+// hasWaited reports whether the server has really run the newest version for the whole waiting period.
+func (s *Server) hasWaited() bool {
+	wait := time.Duration(s.w.release.automatic.For)
+	slack := wait*timing.MaxDriftPpm/1_000_000 + time.Duration(s.Life)*time.Millisecond // each start rounds the date
+	return s.w.now+s.w.totalClockLeaps-s.versions.newestSince >= wait-slack
 }
 
 // takeBackup responds to the note BackupWanted. If the plan has failing backups, up to two attempts fail on each server.
@@ -104,9 +105,10 @@ func (s *Server) takeBackup(out *replica.Output) {
 	v.backups++
 	r := w.Roll("backup", uint64(s.ID)<<32|v.backups)
 	fails := w.release.automatic.Arg&withFailingBackups != 0 && v.backups <= 2 && r.UpTo(2) == 0
+	isTimely := s.hasWaited()
 	s.later(r.Between(time.Millisecond, 1500*time.Millisecond), "backup", func() {
 		w.MarkIf(fails, backupBeforeRaiseFailed, s.Name)
-		v.hasBackup = !fails
+		v.hasBackup = isTimely && !fails
 		s.take(replica.BackedUp{Failed: fails})
 	})
 }
