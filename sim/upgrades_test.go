@@ -76,10 +76,13 @@ func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 func TestLevelRisesAutomatically(t *testing.T) {
 	t.Parallel()
 	met := map[Mark]int{}
-	for level := chat.Rooms; level < chat.NewestLevel; level++ {
+	for seed := range 2 * (chat.NewestLevel - chat.Rooms) {
+		level := chat.Rooms + seed/2
+		arg := 3 + seed%2*4 // failing backups delay the raise so much that they can hide a short wait
 		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"seed": %d, "chaos": "9s", "faults": [
-			{"kind": "old-release", "arg": %[1]d}, {"kind": "upgrade", "at": "1500ms"},
-			{"kind": "automatic-upgrade", "for": "4s", "arg": 7}], "ops": [{"client": 1, "op": "send"}]}`, level)))
+			{"kind": "old-release", "arg": %d}, {"kind": "upgrade", "at": "1500ms"},
+			{"kind": "automatic-upgrade", "for": "4s", "arg": %d}], "ops": [{"client": 1, "op": "send"}]}`,
+			seed, level, arg)))
 		if err != nil {
 			t.Fatal(err)
 		}
