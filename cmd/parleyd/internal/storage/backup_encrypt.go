@@ -26,6 +26,10 @@ func parseRecipients(value string) (*backupcrypt.Recipients, error) {
 	if value == "" || value == setup.Off {
 		return nil, nil
 	}
+	if value == chat.UnconfirmedRecipient {
+		return nil, fmt.Errorf("the encryption key may have been lost when this cluster's data was salvaged: "+
+			"run parleyd set %s KEY, or set it to off for unencrypted backups", backupcrypt.Setting)
+	}
 	r, err := backupcrypt.ParseRecipients(value)
 	if err != nil {
 		return nil, fmt.Errorf("the setting %s: %w", backupcrypt.Setting, err)

@@ -11,11 +11,6 @@ import (
 	"parley/realnet/progress"
 )
 
-// undetectedLossWarning is printed after the list of missing data. Nothing refers to the rows that it mentions, so
-// their loss can't be detected.
-const undetectedLossWarning = "A guest's role, a second factor, company sign-in or backup-recipient can be lost without being listed.\n" +
-	"In the new cluster, check them with parleyd user list, parleyd sso and parleyd set.\n"
-
 // missingListPath returns the path of the file that lists what is missing from a backup of a corrupt server.
 func missingListPath(file string) string { return file + ".missing.txt" }
 
@@ -45,8 +40,7 @@ func (c *creation) report(std cli.Stdio, file string) error {
 		fmt.Fprintln(std.Err, "nothing is known to be missing")
 		return nil
 	}
-	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") +
-		"\n\n" + undetectedLossWarning
+	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") + "\n"
 	fmt.Fprint(std.Err, text)
 	if file == "-" {
 		return nil

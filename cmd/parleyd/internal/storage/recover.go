@@ -330,9 +330,6 @@ func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*r
 		for _, what := range missing {
 			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
 		}
-		if len(missing) > 0 {
-			r.report.WriteString(undetectedLossWarning)
-		}
 		return take(w)
 	})
 }
