@@ -13,6 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/tier"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -130,7 +131,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"RemoveMessage": {chat.NoSuchRoom, chat.NoSuchMessage, chat.NotAllowed, chat.Unsent},
 	"ReportMessage": {chat.NoSuchMessage, chat.Yourself, chat.Unsent, chat.BadText, chat.TooLarge},
 	"DismissReport": {chat.NotAdmin, chat.NoSuchReport},
-	"DeleteRoom":    {chat.NotAdmin, chat.NoSuchRoom, chat.NotConfirmed},
+	"DeleteRoom":    {chat.NotAdmin, chat.NoSuchRoom, chat.NotConfirmed, chat.NotAllowed},
 	"EraseUser":     {chat.NotAdmin, chat.NoSuchUser, chat.Yourself},
 	"SetRetention":  {chat.NotAdmin, chat.NoSuchRoom, chat.BadRetention},
 	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
@@ -144,13 +145,18 @@ var wantedRefusals = map[string][]chat.Code{
 	"NoteRefusal":   {chat.NoSuchHook, chat.BadText},
 	"NoteDelivery":  {chat.NotBot, chat.BadText},
 	"FinishRestore": {chat.Suspended},
-	"Post":          {chat.NoSuchHook, chat.Suspended, chat.NoSuchRoom, chat.Empty},
+	"Post":          {chat.NoSuchHook, chat.Suspended, chat.Paused, chat.NoSuchRoom, chat.Empty},
+	"ResumeProgram": {chat.NoSuchHook, chat.NotAdmin},
+	"ReleaseName":   {chat.NotAdmin, chat.NameTaken, chat.NoSuchUser},
+	"SetRole":       {chat.NoSuchRoom},
 	"ImportAccount": {chat.BadImport, chat.BadName, chat.NameTaken, chat.NoSuchUser},
 	"BeginImport":   {chat.BadName},
 	"ImportMessage": {chat.NoSuchRoom, chat.NotAllowed, chat.NotMember, chat.NoSuchMessage},
 	"AdjustImport":  {chat.NoSuchRoom},
 	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
 	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
+
+	"FinishLimitedImport": {chat.BadImport},
 
 	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken,
 		chat.TooLarge, chat.BadText,
@@ -171,7 +177,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"AnswerEmailOffer": {chat.NoSuchConfirmation},
 
 	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
-	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof},
+	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof, chat.Paused},
 	"UseReset": {chat.CodeNeeded},
 	"SignIn": {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted,
 		chat.NoSuchReset, chat.CodeNeeded},
@@ -210,7 +216,8 @@ func unmet(met map[string]int) []string {
 		coverage.ReminderHidesTarget, coverage.StatusEnded} {
 		wanted = append(wanted, string(mark))
 	}
-	for _, mark := range slices.Concat(coverage.SignInMarks(), coverage.UserGroupMarks(), coverage.AudienceMarks()) {
+	for _, mark := range slices.Concat(coverage.SignInMarks(), coverage.UserGroupMarks(), coverage.AudienceMarks(),
+		coverage.SafeDefaultMarks(), check.RevocationMarks()) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

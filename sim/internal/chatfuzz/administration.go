@@ -28,7 +28,7 @@ func (c *fuzzer) endDevices(name string) {
 	whose := pick(c, name, c.anyName(), c.anyName())
 	c.login(whose, true)
 	c.commit()
-	cmd := chat.EndDevices{Name: pick(c, whose, whose, ""), All: c.oneIn(3)}
+	cmd := chat.EndDevices{Name: pick(c, whose, whose, ""), All: c.oneIn(3), Keep: c.anyKeep()}
 	if a := c.account(whose); a != nil && len(a.Devices) > 0 {
 		cmd.Device = pick(c, a.Devices...).ID
 	}

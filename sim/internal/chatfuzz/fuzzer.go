@@ -167,6 +167,7 @@ func (c *fuzzer) allRulesMoves() []func(name string) {
 		c.arrangeSidebar,
 		c.useScheduling, c.useScheduling, c.useScheduling,
 		c.useHook, c.useBot, c.offboardUser, c.cleanUpReaders,
+		c.stealAccount, c.stealAccount, c.reuseName, c.reportAdministrator, c.readAsOutsideBot, c.reclaimRoom,
 		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
 	}
 }

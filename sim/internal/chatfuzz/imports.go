@@ -109,5 +109,13 @@ func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
 	if asRoom {
 		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
 	}
-	c.commitAsOperator(cmd)
+	if c.model.Level() < chat.SafeDefaults || !asRoom || !c.oneIn(2) {
+		c.commitAsOperator(cmd)
+		return
+	}
+	limited := chat.FinishLimitedImport{Finish: cmd}
+	for range len(cmd.Members) - pick(c, 0, 0, 0, 0, 0, 1) {
+		limited.First = append(limited.First, uint64(1+c.upTo(int(v.Last())+1)))
+	}
+	c.commitAsOperator(limited)
 }

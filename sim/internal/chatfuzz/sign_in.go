@@ -72,7 +72,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	}
 	c.setProvider()
 	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useTwice, c.useTwice, c.addFactor, c.addFactor,
-		c.removeFactor, c.guessCodes,
+		c.removeFactor, c.guessCodes, c.revokePasskey,
 		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
 		c.letTimePass, c.raceProof,
 		c.returnAfterLeaving, c.moveProvider, c.rejectAllTokens, c.endNewestSession, c.resetWithFactor,
@@ -371,6 +371,25 @@ func (c *signInFuzzer) tryResetCode(name string, code chat.InviteHash) {
 		}
 		c.run(o)
 	}
+}
+
+// revokePasskey changes the password of an account that has just got a passkey, and then tries that passkey.
+func (c *signInFuzzer) revokePasskey(name string) {
+	d := c.device(name)
+	if d == nil {
+		return
+	}
+	c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
+	c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), true, c.pos())})
+	passkey := c.proof(name, chat.ByPasskey)
+	if c.oneIn(2) {
+		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next()), Keep: c.anyKeep()})
+	} else {
+		c.signInWith(name, c.proof(name, chat.ByRecoveryCode))
+		c.do(name, chat.Passwd{CloseOthers: true, Keep: c.anyKeep()})
+		c.commit()
+	}
+	c.signInWith(name, passkey)
 }
 
 func (c *signInFuzzer) changeAccount(name string) {

@@ -22,9 +22,10 @@ func (s *swarm) conversationTopics() []topic {
 	}
 	return []topic{
 		{ // rooms
-			moves:   append(s.roomMoves(), s.byUser(s.manageRoom, s.manageRoom, s.manageRoom, s.clean)...),
-			stories: []func(string){s.restrictWriting, s.useAutoJoin, s.addGuest, s.reachLimits, s.cleanUpReaders},
-			reads:   conversation,
+			moves: append(s.roomMoves(), s.byUser(s.manageRoom, s.manageRoom, s.manageRoom, s.clean)...),
+			stories: []func(string){s.restrictWriting, s.useAutoJoin, s.addGuest, s.reachLimits, s.cleanUpReaders,
+				s.reclaimRoom},
+			reads: conversation,
 		},
 		{ // room names
 			moves: []func(){s.renameRoom, s.renameRoom, s.renameRoom, s.claimRoomName, s.archiveOrReopen},
@@ -39,7 +40,7 @@ func (s *swarm) conversationTopics() []topic {
 		{ // moderation and erasure
 			moves: slices.Concat(s.byUser(s.erasureMove, s.erasureMove, s.eraseUser), []func(){s.report, s.resolveReport, s.resolveReport, s.replyInThread},
 				s.onSubject(job.write, job.revise, job.react, job.setRetention)),
-			stories: []func(string){s.moderate},
+			stories: []func(string){s.moderate, s.reportAdministrator},
 			reads: func() []replica.Query {
 				return append(conversation(), replica.ListReports{}, s.erasureQuery(s.room))
 			},
@@ -119,7 +120,12 @@ func (s *swarm) administrationTopics() []topic {
 				func() { s.postTwice(s.recentToken()) },
 				func() { s.configureBot(s.person, s.jobs.bot()) }),
 			prepare: s.onSubject(job.addPrograms)[0],
-			stories: []func(string){s.useHook, s.useBot},
+			stories: []func(string){s.useHook, s.useBot, s.readAsOutsideBot},
+			reads:   s.adminQueries,
+		},
+		{ // the end of an account's access
+			moves:   s.byUser(s.stealAccount, s.stealAccount, s.resumePaused, s.reuseName),
+			prepare: s.byUser(s.stealAccount)[0],
 			reads:   s.adminQueries,
 		},
 		{ // imports
@@ -142,7 +148,7 @@ func (s *swarm) signInTopics() []topic {
 		{ // 2FA, device approvals and reset links
 			moves: s.bySignedInUser(c.tryAnyMethod, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.removeFactor,
 				c.guessCodes, c.grant, c.grant, c.rescue, c.resetWithFactor, c.resetByEmail, c.changeAccount,
-				c.changeSetting, c.raceProof),
+				c.changeSetting, c.raceProof, c.revokePasskey),
 			reads: reads, restore: s.relaxSignIn,
 		},
 		{ // SSO

@@ -41,6 +41,7 @@ type Account struct {
 	deletedOn      int64  // date of deletion
 	// namesakeDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
 	namesakeDeletedOn int64
+	nameReleased      bool // an administrator has allowed a new account to take this deleted account's name
 
 	feed
 	directConversations []*Conversation // direct conversations, sorted by ID
@@ -157,10 +158,9 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 		return refusal(chat.NoSuchInvite)
 	case d != nil:
 		return refusal(chat.DeviceInUse)
-	case !isName(c.Name):
-		return refusal(chat.BadName)
-	case m.isTaken(c.Name):
-		return refusal(chat.NameTaken)
+	}
+	if r := m.refuseNewName(c.Name); r.Code != chat.OK {
+		return r
 	}
 	if r := m.refuseSignIn(e, &Account{guest: versioned[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
 		return refusal(cmp.Or(when(r.Code == chat.LinkNeeded, chat.CompanySignIn), r.Code))
@@ -208,6 +208,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 	if c.CloseOthers {
 		m.closeDevices(d.Account, d, chat.DeviceClosed)
 	}
+	m.revokePassword(d.Account, c.Keep)
 	return chat.Result{}
 }
 
@@ -273,6 +274,7 @@ func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 	}
 	m.observer.Met(coverage.DeletedByOperator)
 	m.at.Date = c.Date
+	m.endSharedInvites(a)
 	r := m.deleteAccount(a)
 	r.UID = a.UID
 	return r
@@ -283,6 +285,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.closeDevices(a, nil, chat.AccountDeleted)
 	m.setToken(a.program, chat.InviteHash{})
 	m.endHooks(func(p *Program) bool { return p.Maker() == a && a.Suspended })
+	m.depart(a)
 	m.leaveUserGroups(a)
 	a.until = m.at.Index
 	a.deletedOn = m.at.Date
@@ -351,6 +354,8 @@ type invite struct {
 	guest   bool
 	expires int64             // cluster time
 	uses    versioned[uint64] // remaining uses; 0 once revoked
+	// personal is set if the invite is known to be meant for one person, so that nobody else has its code.
+	personal bool
 
 	// awaitsFounder is set on the invite that a new cluster starts with, until that invite has created an account.
 	awaitsFounder versioned[bool]
@@ -422,7 +427,8 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
 		return refusal(chat.TooManyInvites)
 	default:
-		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs}
+		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs,
+			personal: m.revokes() && c.Uses == 1}
 		v.uses.set(m.at.Index, c.Uses)
 		m.invites = append(m.invites, v)
 	}

@@ -65,7 +65,9 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	}
 	m.observer.Met(coverage.ResetLinkUsed)
 	m.markIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
-	if !m.hasEmailedReset(a, e.Evidence.Invite) {
+	if m.hasEmailedReset(a, e.Evidence.Invite) {
+		m.recordAddressDevice(a)
+	} else {
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	}
@@ -122,6 +124,7 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 	}
 	if c.All || len(m.want.closed) > 0 {
 		a.endGrants()
+		m.revoke(a, c.Keep)
 	}
 	return r
 }
@@ -144,7 +147,11 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 	v := when(c.Room != 0, m.findRoom(chat.Where{ID: c.Room}, Now))
 	user := m.Named(c.Owner, Now)
 	appoints := c.Owner != ""
+	mayReclaim := v != nil && appoints && m.mayReclaim(v)
 	switch {
+	case mayReclaim && len(v.Members) == 0:
+		return m.reclaimRoom(v, user)
+	case mayReclaim && v.ownedBy(user, Now):
 	case v == nil || v.IsGroup() || (appoints && v.archived.now()):
 		return refusal(chat.NoSuchRoom)
 	case appoints && user == nil:
@@ -159,6 +166,28 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 	default:
 		m.archive(v)
 	}
+	return chat.Result{}
+}
+
+// mayReclaim reports whether an operator may give the room an owner after its last member has left.
+func (m *Model) mayReclaim(v *Conversation) bool {
+	isOrdinary := !v.IsGroup() && !v.Importing(Now) && v.key.now() != warningRoom
+	return m.at.Level >= chat.SafeDefaults && v.Private && isOrdinary
+}
+
+// reclaimRoom makes a user the owner of an emptied private room, with all its history. owner may be nil.
+func (m *Model) reclaimRoom(v *Conversation, owner *Account) chat.Result {
+	if owner == nil {
+		return refusal(chat.NoSuchUser)
+	}
+	m.observer.Met(coverage.EmptyRoomReclaimed)
+	if notice, _ := m.unarchive(v); notice != "" {
+		v.configuredAt = m.at.Index
+	}
+	m.addMember(v, owner, nil)
+	member := v.Member(owner, Now)
+	member.owner.set(m.at.Index, true)
+	member.readsFrom = 1
 	return chat.Result{}
 }
 
@@ -208,7 +237,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 			Devices: len(m.signedInDevices(a, pos)), Recreated: a.namesakeDeletedOn,
 			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos),
 			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
-			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos)})
+			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos), Paused: a.program.pausedAt(pos)})
 		m.showSignIn(&want[len(want)-1], a, pos)
 		m.showBot(&want[len(want)-1], a.program, pos)
 		for _, f := range m.files {

@@ -199,6 +199,9 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 	if v == nil || (!v.readableBy(a, pos) && !v.ManagedBy(a, pos)) {
 		return response{code: chat.NoSuchRoom}
 	}
+	if v.readableBy(a, pos) && !v.showsMessagesTo(a, pos) {
+		return response{code: chat.NotMember}
+	}
 	want := m.conversationListing(a, []*Conversation{v}, 1, pos)
 	want.listing.OldNames = v.OldNames(pos)
 	list := filter(v.memberships, func(member *Membership) bool { return member.has(pos) })
@@ -218,7 +221,7 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	if q.Conversation == 0 && !isRoomName(q.With) && (!isGroupName(q.With) || m.level.at(pos) < chat.Teams) {
 		return m.directHistory(a, q, pos, lost)
 	}
-	v, code := m.Find(a, chat.Where{Name: q.With, ID: q.Conversation}, pos)
+	v, code := m.findToRead(a, chat.Where{Name: q.With, ID: q.Conversation}, pos)
 	switch {
 	case code != chat.OK && code != chat.NoSuchMessage && q.Conversation == 0:
 		return response{code: code}
@@ -383,12 +386,13 @@ func (m *Model) searchScope(
 	// The index may have recorded imported direct conversations as rooms.
 	list := append(filter(a.directConversations, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
-	if a.guest.at(pos) { // guests search only their own conversations
-		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
+	onlyOwn := a.guest.at(pos) || a.IsProgram()
+	if onlyOwn {
+		readable := func(v *Conversation) bool { return v.showsMessagesTo(a, pos) }
 		list = append(filter(a.directConversations, readable), filter(m.rooms, readable)...)
 	}
 	if q.In != "" {
-		v, code := m.Find(a, parseWhere(q.In), pos)
+		v, code := m.findToRead(a, parseWhere(q.In), pos)
 		if code != chat.OK {
 			// A direct conversation with no messages yet is not an error.
 			return false, nil, when(code != chat.NoSuchMessage, code)
@@ -402,7 +406,7 @@ func (m *Model) searchScope(
 		}
 		spans = append(spans, chat.Span{Conversation: v.ID, First: from})
 	}
-	return q.In == "" && !a.guest.at(pos), spans, chat.OK
+	return q.In == "" && !onlyOwn, spans, chat.OK
 }
 
 // searchExclusions returns the authors and conversations that a search excludes, and whether all their names resolve.
@@ -416,7 +420,7 @@ func (m *Model) searchExclusions(
 		known = known && meant != nil
 	}
 	for _, name := range when(q.NotIn != "", strings.Split(q.NotIn, "\n")) {
-		v, code := m.Find(a, parseWhere(name), pos)
+		v, code := m.findToRead(a, parseWhere(name), pos)
 		if code == chat.OK {
 			places = append(places, v.ID)
 		}
@@ -440,7 +444,7 @@ func (m *Model) visibleSearchHits(
 		switch msg := at.text(v, said); {
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
 			m.observer.Met(coverage.GuestSearched)
-		case !v.readableBy(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
+		case !v.showsMessagesTo(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
 		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since,
 			q.Until != 0 && msg.Date >= q.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):

@@ -60,8 +60,8 @@ func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outco
 	cmd := Carried(c)
 	d := &Device{Account: p.Account}
 	switch {
-	case p.Room == nil && p.Account.Suspended, p.Room != nil && p.Maker().Suspended:
-		return refusal(chat.Suspended)
+	case m.refuseStopped(p) != chat.OK:
+		return refusal(m.refuseStopped(p))
 	case p.Room != nil || !allowedInPost(cmd, m.at.Level):
 		return refusal(chat.NotAllowed)
 	}
@@ -98,6 +98,9 @@ func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 			want = chat.NoSuchHook
 		case p.Account.suspended.at(pos):
 			want = chat.Suspended
+		case p.pausedAt(pos) != 0:
+			m.observer.Met(coverage.PausedReadRefused)
+			want = chat.Paused
 		case isQuery[replica.FindAttachments](c):
 			s.checkAttachments(p.Account, c, r)
 			return

@@ -38,7 +38,7 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 	q := c.Query.(replica.FindAttachments)
 	pos := uint64(r.Pos.Index)
 	var want chat.Result
-	v, code := m.Find(bot, chat.Where{ID: q.Conversation}, pos)
+	v, code := m.findToRead(bot, chat.Where{ID: q.Conversation}, pos)
 	if code == chat.OK && v.FirstFor(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {
 		msg := v.messageAt(q.Seq)
 		known := msg.layout.at(pos)

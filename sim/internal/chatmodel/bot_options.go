@@ -46,7 +46,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
 	switch {
-	case p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)):
+	case p == nil || !m.managesHook(by, p, Now):
 		return refusal(chat.NoSuchHook)
 	case by.Guest():
 		return refusal(chat.NotAllowed)

@@ -24,6 +24,7 @@ type Program struct {
 	maker    versioned[*Account]
 	date     int64
 	token    versioned[chat.InviteHash] // zero if it has no token
+	paused   versioned[chat.Pause]
 	lastDate versioned[int64]
 	options  versioned[chat.BotOptions]
 	refusal  versioned[chat.BotRefusal]
@@ -142,6 +143,7 @@ func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 		return
 	}
 	p.token.set(m.at.Index, hash)
+	p.paused.set(m.at.Index, 0)
 	if p.hasToken(Now) {
 		m.tokens = append(m.tokens, hash)
 	}
@@ -196,7 +198,7 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 
 func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
-	if p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)) {
+	if p == nil || !m.managesHook(by, p, Now) {
 		return refusal(chat.NoSuchHook)
 	}
 	m.observer.Met(coverage.HookRevoked)
@@ -208,17 +210,18 @@ func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response {
 	v := m.findRoom(q.Room, pos)
 	admin := a.admin.at(pos)
+	shown := filter(m.Hooks(pos), func(p *Program) bool { return (v == nil || p.Room == v) && m.managesHook(a, p, pos) })
 	switch all := q.Room == (chat.Where{}); {
 	case all && !admin:
 		return response{code: chat.NotAdmin}
 	case all:
 	case !v.isRoom(pos) || (!admin && !v.readableBy(a, pos)):
 		return response{code: chat.NoSuchRoom}
-	case !admin && !v.ownedBy(a, pos):
+	case !admin && !v.ownedBy(a, pos) && len(shown) == 0:
 		return response{code: chat.NotAllowed}
 	}
 	list := &replica.HookList{}
-	for _, p := range filter(m.Hooks(pos), func(p *Program) bool { return v == nil || p.Room == v }) {
+	for _, p := range shown {
 		m.observer.Met(coverage.HookListed)
 		hook := p.hook(pos)
 		hook.LegacyMentions = m.botOptions(p, pos).LegacyMentions
@@ -232,19 +235,15 @@ func (p *Program) hook(pos uint64) chat.Hook {
 	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
 		Maker: maker.shownName(pos),
 		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos),
-		RoomArchived: !p.Room.Active(pos)}
+		RoomArchived: !p.Room.Active(pos), Paused: p.pausedAt(pos)}
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
-	switch bearer, holder := m.Named(c.Name, Now), m.Holder(c.Hash, Now); {
-	case !isName(c.Name):
-		return refusal(chat.BadName)
-	case holder != nil && holder.Account == bearer:
+	if bearer, holder := m.Named(c.Name, Now), m.Holder(c.Hash, Now); holder != nil && holder.Account == bearer {
 		return chat.Result{UID: bearer.UID}
-	case m.isTaken(c.Name):
-		return refusal(chat.NameTaken)
-	case !m.isFreeToken(c.Hash):
-		return refusal(chat.BadToken)
+	}
+	if r := cmp.Or(m.refuseNewName(c.Name), refusal(when(!m.isFreeToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
+		return r
 	}
 	a := m.addAccount(c.Name)
 	m.setTokenHolder(m.registerProgram(a, c.Hash))
@@ -269,23 +268,26 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 			m.expectHoldNotice(responsibleFor(a), a, coverage.BotHoldAnnounced)
 		}
 		m.resetPassword(a)
+		m.revoke(a, c.Keep)
 		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
 	}
 	return r
 }
 
 // setPassword sets a password on behalf of an administrator or operator. It rejects bots, which use tokens.
-func (m *Model) setPassword(by *Account, name string) chat.Result {
+func (m *Model) setPassword(by *Account, name string, keep chat.Keep) chat.Result {
 	if a := m.Named(name, Now); a != nil && a != by && a.IsProgram() {
 		return refusal(chat.IsBot)
 	} else if a != by && m.Subject(a) != "" {
 		return refusal(chat.CompanySignIn)
 	}
-	return m.manageUser(by, name, m.resetPassword)
+	return m.manageUser(by, name, func(a *Account) {
+		m.resetPassword(a)
+		m.revokePassword(a, keep)
+	})
 }
 
-// storePost applies a post, once per idempotency key. A webhook's posts depend on its maker, who must not be suspended
-// and has one daily limit for all their webhooks.
+// storePost applies a post, once per idempotency key. A webhook's maker has one daily limit for all their webhooks.
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.want.checker = ofPrograms
 	m.at.Date = c.Date
@@ -302,14 +304,12 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	case c.Command != "":
 		return m.runBotCommand(e, p, c, outcome)
 	}
-	answerable := p.Account
 	spent := &p.Account.dailyUsage
 	if p.Room != nil {
-		answerable = p.Maker()
 		spent = &p.Maker().hookUsage
 	}
-	r := refusal(chat.Suspended)
-	if !answerable.Suspended {
+	r := refusal(m.refuseStopped(p))
+	if r.Code == chat.OK {
 		r = m.chargeDailyLimit(spent, int64(len(c.Body))+messageCost, c, func() chat.Result { return m.sendPost(e, p, c) })
 	}
 	m.markIf(r.Code != chat.OK, coverage.PostRefusedInLog)

@@ -28,7 +28,7 @@ func (m *Model) summariesDifference(s *chat.State, a *Account) *difference {
 		if v.readableBy(a, Now) {
 			want = m.summary(v, a, Now)
 		}
-		if got, _ := s.Find(a.UID, chat.Where{ID: v.ID}); got != want {
+		if got, _ := s.Describe(a.UID, chat.Where{ID: v.ID}); got != want {
 			return differ(got, want, m.summaryText)
 		}
 	}

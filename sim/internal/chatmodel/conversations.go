@@ -211,6 +211,22 @@ func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 	return needsNoMembership || v.Member(a, pos) != nil
 }
 
+// showsMessagesTo reports whether an account may query the conversation's messages and members. A bot can find a public
+// room, but must join it to read it.
+func (v *Conversation) showsMessagesTo(a *Account, pos uint64) bool {
+	return v.readableBy(a, pos) && (!a.IsProgram() || v.Member(a, pos) != nil)
+}
+
+// findToRead is like Find, for a query of the conversation's messages.
+func (m *Model) findToRead(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
+	v, code := m.Find(reader, w, pos)
+	if code == chat.OK && !v.showsMessagesTo(reader, pos) {
+		m.observer.Met(coverage.RoomHiddenFromBot)
+		return nil, chat.NotMember
+	}
+	return v, code
+}
+
 // FirstFor returns the first sequence number that an account may read at a log position. A private room hides messages
 // from before the member last joined, unless its history is shared.
 func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {

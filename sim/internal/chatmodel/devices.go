@@ -60,10 +60,11 @@ func (m *Model) Device(id chat.DeviceID) *Device {
 }
 
 // MayRead reports whether the device is open and not fenced at a log position. If it represents a bot's token, the
-// token must be valid and the bot not suspended. d may be nil.
+// token must be valid and the bot neither suspended nor paused. d may be nil.
 func (d *Device) MayRead(pos uint64) bool {
 	if d != nil && d.token != (chat.InviteHash{}) {
-		return d.Account.program.token.at(pos) == d.token && !d.Account.suspended.at(pos)
+		p := d.Account.program
+		return p.token.at(pos) == d.token && !d.Account.suspended.at(pos) && p.pausedAt(pos) == 0
 	}
 	return d != nil && d.has(pos) && !d.fenced.at(pos)
 }
@@ -89,6 +90,8 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 	case a.Suspended:
 		m.observer.Met(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
+	case a.program.pausedAt(Now) != 0:
+		return refusal(chat.Paused)
 	}
 	return m.signInWithProof(e, d, a, c)
 }

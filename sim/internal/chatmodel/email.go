@@ -25,6 +25,7 @@ type mail struct {
 // mailbox is an account's email state.
 type mailbox struct {
 	status          versioned[chat.Email]
+	confirmedBy     versioned[chat.DeviceID]
 	confirm, reset  *Letter // the newest email of each kind, or nil
 	invitation      chat.InviteHash
 	offer           versioned[emailOffer]
@@ -183,6 +184,7 @@ func (m *Model) confirmAddress(a *Account, address string) {
 	}
 	hasUnsubscribed := old.Address != "" && old.Off
 	a.mail.status.set(m.at.Index, chat.Email{Address: address, Off: hasUnsubscribed, Version: m.at.Index})
+	m.recordAddressDevice(a)
 	m.cancelEmailedLinks(a)
 }
 

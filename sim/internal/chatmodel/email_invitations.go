@@ -33,6 +33,9 @@ func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, li
 		v := &invitation{Letter: l, by: by, life: life}
 		v.delivery.set(m.at.Index, chat.DeliveryQueued)
 		m.mail.invitations = append(m.mail.invitations, v)
+		if a == nil {
+			m.openInvite(link.Hash).personal = true
+		}
 	}
 }
 

@@ -112,13 +112,19 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 }
 
 // dropErasedAlertsAndReports ends the pending notifications and moderation reports about messages that are now erased.
-// It also closes the reports that the given account has filed.
+// It also closes the reports that the given account has filed, except that those about the caller only lose their
+// reasons.
 func (m *Model) dropErasedAlertsAndReports(by *Account) {
 	m.want.changesErasure = true
+	survives := func(r *report) bool { return m.at.Level >= chat.SafeDefaults && r.isAbout(m.want.caller) }
+	for _, r := range filter(m.openReports(Now), func(r *report) bool { return r.by == by && survives(r) }) {
+		r.reason.set(m.at.Index, "")
+	}
 	for _, a := range m.accounts {
 		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
 	}
-	m.markIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.message, Now) }), coverage.ReportErased)
+	isErased := func(r *report) bool { return (r.by == by && !survives(r)) || m.IsErased(r.message, Now) }
+	m.markIf(m.closeReports(isErased), coverage.ReportErased)
 }
 
 // validateRoomDeletion returns the error for deleting a room. v may be nil or already deleted.
@@ -129,13 +135,16 @@ func validateRoomDeletion(v *Conversation, pos uint64) chat.Code {
 	return when(v.key.at(pos) == general && v.Active(pos), chat.NotAllowed)
 }
 
-func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
+func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 	v := m.Conversation(c.Room)
+	own := first(m.openReports(Now), func(r *report) bool { return r.message.Conversation == c.Room && r.isAbout(by) })
 	switch code := validateRoomDeletion(v, Now); {
 	case code != chat.OK:
 		return refusal(code)
 	case lower(c.Name) != v.key.now():
 		return refusal(chat.NotConfirmed)
+	case own != nil && m.at.Level >= chat.SafeDefaults:
+		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	case v.Deleted(Now):
 		return chat.Result{Conversation: v.ID}
 	}
@@ -165,6 +174,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	case a == by:
 		return refusal(chat.Yourself)
 	case a.Lives():
+		m.endSharedInvites(a)
 		r = m.deleteAccount(a)
 	}
 	r.UID = a.UID
@@ -310,6 +320,8 @@ func writtenRows(got *chat.Outcome, tables ...string) (rows []row.Row) {
 type ErasedText struct {
 	Text string
 	Gone uint64 // index from which no row may contain the text; Now if unknown
+	// Reported is set while an open report keeps the text.
+	Reported bool
 }
 
 // ErasedTexts returns all erased texts except notices, whose texts are not unique. Nothing is erased below level Teams.
@@ -319,7 +331,9 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 			versions := msg.versions()
 			for i, e := range versions {
 				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.Erased(Now)) {
-					list = append(list, ErasedText{e.Body, min(m.overwrittenAt(versions[i+1:]), cmp.Or(msg.sweptAt, Now))})
+					gone := min(m.overwrittenAt(versions[i+1:]), cmp.Or(msg.sweptAt, Now))
+					kept := m.keptUntil(e.Body)
+					list = append(list, ErasedText{Text: e.Body, Gone: max(gone, kept), Reported: kept == Now})
 				}
 			}
 		}

@@ -19,7 +19,7 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 	for _, v := range m.conversations {
 		if v.Deleted(pos) && !v.Deleted(after) {
 			want.Rooms = append(want.Rooms, v.ID)
-		} else if v.Erased(pos) > v.Erased(after) && v.readableBy(a, pos) {
+		} else if v.Erased(pos) > v.Erased(after) && v.showsMessagesTo(a, pos) {
 			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.Erased(pos)})
 		}
 	}
@@ -169,9 +169,19 @@ func isBetween(least, p, most chat.Preview) bool {
 	return p == least
 }
 
-func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportList, pos uint64) *difference {
+func (s *Server) checkOperatorReports(q replica.ReportsForOperator, r *replica.Reply) {
+	pos := uint64(r.Pos.Index)
+	if diff := s.reportsDifference(nil, replica.ListReports(q), cmp.Or(r.Reports, &replica.ReportList{}), pos); diff != nil {
+		s.model.mismatch(ofAnswers, s.name+" gave an operator reports that differ from the chat model", diff,
+			"query", s.model.queryText(nil, q, pos))
+	}
+}
+
+// reportsDifference compares a page of reports. by is nil for an operator.
+func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *replica.ReportList, pos uint64) *difference {
 	m := s.model
-	open := s.model.openReports(pos)
+	open := filter(m.openReports(pos), func(r *report) bool { return !r.isAbout(by) })
+	m.markIf(len(open) < len(m.openReports(pos)), coverage.ReportHiddenFromSubject)
 	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
 	next := uint64(0)
 	m.markIf(len(page) > 0, coverage.ReportListed)
@@ -192,8 +202,10 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 			v := m.Conversation(r.message.Conversation)
 			hit := replica.Hit{Message: readMoment{pos, at.asked}.text(v, r.message), In: v.nameForAll(pos),
 				Author: m.authorName(r.message.Author, pos)}
-			want = append(want,
-				replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date, Reason: r.reason})
+			reported := when(r.text != hit.Message.Body, r.text)
+			m.markIf(reported != "", coverage.ReportedTextShown)
+			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date,
+				Reason: r.reason.at(pos), ReportedText: reported})
 		}
 		return listsDifferBy(same, got.Reports, want, fields)
 	})

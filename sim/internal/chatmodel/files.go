@@ -375,11 +375,12 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 		return m.canSee(a, f.Owner, pos)
 	case m.IsErased(f.Message, pos):
 		return false
-	case a.admin.at(pos) && m.reportedMessage(f.Message.Conversation, f.Message.Seq, pos) != nil:
+	case a.admin.at(pos) && f.Message.Author != a.UID &&
+		m.reportedMessage(f.Message.Conversation, f.Message.Seq, pos) != nil:
 		return true
 	}
 	v := m.Conversation(f.Message.Conversation)
-	return v.readableBy(a, pos) && f.Message.Seq >= v.FirstFor(a, pos)
+	return v.showsMessagesTo(a, pos) && f.Message.Seq >= v.FirstFor(a, pos)
 }
 
 // checkFiles checks that a message that a server sends lists the attachments that it has at that moment.

@@ -21,11 +21,8 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	if r.Code != chat.OK {
 		return r
 	}
-	for i, first := range c.First {
-		v.sharedHistory.set(m.at.Index, false)
-		if member := v.Member(m.Account(c.Finish.Members[i]), Now); member != nil {
-			member.readsFrom = first
-		}
+	if len(c.First) > 0 {
+		m.limitHistory(v, c.Finish.Members, c.First)
 	}
 	if holder := m.Imported(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
 		v.restoredOrigin = c.Origin
@@ -36,18 +33,44 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	return r
 }
 
+func (m *Model) finishLimitedImport(c chat.FinishLimitedImport) chat.Result {
+	v := m.Conversation(c.Finish.Conversation)
+	if v == nil || !v.Importing(Now) {
+		return m.finishImport(c.Finish)
+	}
+	if c.Finish.Name == "" || !v.canLimitHistory(c.Finish.Members, c.First) {
+		return refusal(chat.BadImport)
+	}
+	r := m.finishImport(c.Finish)
+	if r.Code == chat.OK {
+		m.limitHistory(v, c.Finish.Members, c.First)
+	}
+	return r
+}
+
+func (v *Conversation) canLimitHistory(members []chat.UID, first []uint64) bool {
+	isOutside := func(seq uint64) bool { return seq == 0 || seq > v.Last()+1 }
+	return v.Private && len(first) == len(members) && !slices.ContainsFunc(first, isOutside)
+}
+
+// limitHistory lets each member of an imported room read it from their own first message.
+func (m *Model) limitHistory(v *Conversation, members []chat.UID, first []uint64) {
+	v.sharedHistory.set(m.at.Index, false)
+	for i, uid := range members {
+		if member := v.Member(m.Account(uid), Now); member != nil {
+			member.readsFrom = first[i]
+		}
+	}
+}
+
 func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	former := m.Conversation(c.Former)
 	members := c.Finish.Members
-	firstFits := func() bool {
-		return v.Private && len(c.First) == len(members) && slices.Min(c.First) != 0 &&
-			slices.Max(c.First) <= v.Last()+1
-	}
 	switch {
 	case former == nil || !former.Deleted(Now) || former.ID > v.ID:
 		return chat.NoSuchRoom
 	case c.Finish.Name == "", slices.Max(append([]uint64{c.Origin.Messages}, c.Origin.Late...)) > v.Last(),
-		c.First != nil && !firstFits():
+		c.First != nil && !v.canLimitHistory(members, c.First):
 		return chat.BadImport
 	case former.Private && !v.Private:
 		return chat.NotAllowed

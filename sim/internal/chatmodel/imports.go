@@ -105,6 +105,10 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 		r := m.finishRestore(c)
 		r.Conversation = c.Finish.Conversation
 		return r
+	case chat.FinishLimitedImport:
+		r := m.finishLimitedImport(c)
+		r.Conversation = c.Finish.Conversation
+		return r
 	case chat.FinishImport:
 		r := m.finishImport(c)
 		m.markIf(r.Code == chat.NameTaken, coverage.ImportNameTaken)
@@ -134,8 +138,8 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
 		a = m.registerProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
-	case m.isTaken(c.Name):
-		return refusal(chat.NameTaken)
+	case m.refuseImportedName(c.Name).Code != chat.OK:
+		return m.refuseImportedName(c.Name)
 	default:
 		a = m.addImported(c)
 	}

@@ -120,7 +120,7 @@ func isPerConversation(kind replica.ListKind) bool {
 }
 
 func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint64) chat.Code {
-	_, code := m.Find(a, q.In, pos)
+	_, code := m.findToRead(a, q.In, pos)
 	// A direct conversation with no messages yet has an empty list.
 	return when(isPerConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
@@ -204,7 +204,7 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, a
 	for _, x := range page {
 		v := m.Conversation(x.Conversation)
 		switch msg := at.text(v, x.Message); {
-		case !v.readableBy(a, at.pos), msg.Seq < v.FirstFor(a, at.pos):
+		case !v.showsMessagesTo(a, at.pos), msg.Seq < v.FirstFor(a, at.pos):
 		case kind != replica.FollowedThreads && msg.Body == "":
 		case kind == replica.FollowedThreads &&
 			(v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):

@@ -49,23 +49,24 @@ type Model struct {
 	// hasLegacyTokens is set if an administrator obtained a bot's token below feature level Upkeep.
 	hasLegacyTokens bool
 	// commandLevel is the feature level of the last command from a device. No later command can have a lower level.
-	commandLevel uint8
-	operatorSeq  uint64
-	warnings     []chat.Warn      // unresolved warnings, oldest first
-	retention    versioned[int64] // cluster-wide retention, in seconds
-	calendar     versioned[dateAnchor]
-	reports      []*report // including closed reports
-	actions      []chat.Action
-	programs     []*Program // bots, webhooks and imported integrations, sorted by UID
-	tokens       []chat.InviteHash
-	sourceLinks  []*sourceLink
-	updates      []*importUpdate
-	provider     chat.Provider
-	issuer       versioned[string]
-	hasRules     versioned[bool] // the provider admits only some domains or groups
-	userGroups   []*UserGroup
-	sweepStart   uint64 // index of the entry that started the running text sweep, or 0
-	sweepAgain   bool   // another sweep must follow the running one
+	commandLevel  uint8
+	operatorSeq   uint64
+	warnings      []chat.Warn      // unresolved warnings, oldest first
+	retention     versioned[int64] // cluster-wide retention, in seconds
+	calendar      versioned[dateAnchor]
+	reports       []*report // including closed reports
+	reportedTexts []reportedText
+	actions       []chat.Action
+	programs      []*Program // bots, webhooks and imported integrations, sorted by UID
+	tokens        []chat.InviteHash
+	sourceLinks   []*sourceLink
+	updates       []*importUpdate
+	provider      chat.Provider
+	issuer        versioned[string]
+	hasRules      versioned[bool] // the provider admits only some domains or groups
+	userGroups    []*UserGroup
+	sweepStart    uint64 // index of the entry that started the running text sweep, or 0
+	sweepAgain    bool   // another sweep must follow the running one
 
 	entries []*entry // entries[i] has index i+1; nil if it has no command
 
@@ -175,6 +176,9 @@ type outcome struct {
 	action  string
 	checker string // overrides the checker name for a wrong outcome
 	silent  bool   // the entry's message is not announced to anyone
+
+	removedByProvider  []*Account
+	closedByRevocation []chat.DeviceID
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.
@@ -184,7 +188,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		invite: e.Evidence.Invite}
 	m.at = e.Stamp
 	m.evidence = &e.Evidence
-	*w = outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
+	*w = outcome{entry: given, events: w.events[:0], endings: w.endings[:0], closed: w.closed[:0], lapsed: w.lapsed[:0],
+		files: w.files[:0]}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
@@ -253,7 +258,7 @@ func requiresAdministrator(cmd chat.Command) bool {
 		chat.CleanRooms, chat.CreateReset,
 		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken,
 		chat.Offboard, chat.Unlink, chat.ResetFactors,
-		chat.SetBotOption, chat.MailInvite, chat.ResendInvite:
+		chat.SetBotOption, chat.MailInvite, chat.ResendInvite, chat.ReleaseName:
 		return true
 	}
 	return false
@@ -291,7 +296,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.EraseUser:
 		return m.eraseUser(by, c)
 	case chat.DeleteRoom:
-		return m.deleteRoom(c)
+		return m.deleteRoom(by, c)
 	case chat.SetRetention:
 		return m.setRetention(c)
 	case chat.ExpireMessages:
@@ -393,26 +398,19 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.endInvites(func(v *invite) bool { return v.hash == c.Hash })
 		m.revokePersonalInvite(c.Hash)
 	case chat.SetRole:
-		if c.Admin && c.Guest {
-			return refusal(chat.NotAllowed)
-		}
-		return m.manageUser(by, c.Name, func(a *Account) {
-			m.setRole(a, c.Admin, c.Guest)
-			if !c.Admin {
-				m.dismissFromWarningRooms()
-			}
-		})
+		return m.changeRole(by, c)
 	case chat.Suspend:
-		return m.manageUser(by, c.Name, m.suspend)
+		return m.manageUser(by, c.Name, m.suspendUser)
 	case chat.Resume:
-		return m.manageUser(by, c.Name, func(a *Account) {
-			a.Suspended = false
-			a.bannedEmails = nil
-		})
+		return m.manageUser(by, c.Name, m.resumeUser)
 	case chat.ResetPassword:
-		return m.setPassword(by, c.Name)
+		return m.setPassword(by, c.Name, c.Keep)
 	case chat.SetPassword:
-		return m.setPassword(by, c.Name)
+		return m.setPassword(by, c.Name, c.Keep)
+	case chat.ResumeProgram:
+		return m.resumeProgram(by, c)
+	case chat.ReleaseName:
+		return m.releaseName(c)
 	case chat.CreateHook:
 		return m.createHook(by, c)
 	case chat.RevokeHook:
@@ -436,7 +434,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Post:
 		return m.storePost(e, c, got)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
-		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport, chat.FinishRestore:
+		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport, chat.FinishRestore,
+		chat.FinishLimitedImport:
 		return m.importCommand(e, c, got)
 	case chat.RecordExport:
 		m.want.action = "exported "
@@ -469,6 +468,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.raiseFeatureLevel(c.Level)
 		if before < chat.Continuity {
 			m.dismissFromWarningRooms()
+		}
+		if before < chat.SafeDefaults && m.revokes() {
+			m.pauseOrphans()
 		}
 	case chat.Heard:
 		m.applyAcks(c)

@@ -3,6 +3,7 @@ package chatmodel
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/core/chat"
@@ -17,7 +18,34 @@ type report struct {
 	message *Message
 	by      *Account
 	date    int64
-	reason  string
+	reason  versioned[string]
+	text    string // the message's text when it was reported; empty below feature level SafeDefaults
+}
+
+// isAbout reports whether the account wrote the reported message. a may be nil.
+func (r *report) isAbout(a *Account) bool { return a != nil && r.message.Author == a.UID }
+
+// reportedText is a text that the leader attached to a ReportMessage, whether or not that created a report.
+type reportedText struct {
+	text  string
+	entry uint64
+}
+
+// keptUntil returns the index from which no report needs a text, which is Now while one of them is open.
+func (m *Model) keptUntil(text string) (until uint64) {
+	for _, t := range m.reportedTexts {
+		until = max(until, when(t.text == text, t.entry))
+	}
+	for _, r := range m.reports {
+		until = max(until, when(r.text == text, cmp.Or(r.until, Now)))
+	}
+	return until
+}
+
+// mayResolveReports reports whether an account may close the reports on a message. by is nil for an operator.
+func (m *Model) mayResolveReports(by *Account, msg *Message) bool {
+	isSubject := by != nil && by.UID == msg.Author && m.at.Level >= chat.SafeDefaults
+	return by == nil || (by.Admin() && !isSubject)
 }
 
 func (m *Model) openReports(pos uint64) []*report {
@@ -38,13 +66,14 @@ func (m *Model) reportedMessage(id chat.ConversationID, seq, pos uint64) *Messag
 		&report{}).message
 }
 
-// reportedIn returns a reported message if by is an administrator, who may name by ID a conversation that they can't
-// read.
+// reportedIn returns a reported message if by may resolve its reports. Such a caller may name by ID a conversation that
+// they can't read. by is nil for an operator.
 func (m *Model) reportedIn(by *Account, in chat.Where, seq uint64) *Message {
 	if v, code := m.Find(by, in, Now); code == chat.OK {
 		in.ID = v.ID
 	}
-	return when(by.Admin(), m.reportedMessage(in.ID, seq, Now))
+	msg := m.reportedMessage(in.ID, seq, Now)
+	return when(msg != nil && m.mayResolveReports(by, msg), msg)
 }
 
 // closeReports closes the matching open reports, and reports whether there were any.
@@ -103,7 +132,9 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 		return refusal(code)
 	}
 	m.observer.Met(coverage.MessageRemoved)
-	m.closeReports(func(r *report) bool { return r.message == msg })
+	if m.at.Level < chat.SafeDefaults || m.mayResolveReports(by, msg) {
+		m.closeReports(func(r *report) bool { return r.message == msg })
+	}
 	m.want.action = when(by.Admin(), "removed "+m.auditName(msg))
 	// The two members are notified as if the author had deleted the message.
 	if m.Conversation(msg.Conversation).IsDirect() {
@@ -114,6 +145,8 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 
 func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.Result {
 	const longestReason = 500
+	text := e.Evidence.Text
+	m.reportedTexts = append(m.reportedTexts, reportedText{text, m.at.Index})
 	msg, code := m.readableMessage(by, c.In, c.Seq)
 	if code == chat.OK {
 		code = cmp.Or(requireMessageText(e, msg), when(msg.Author == by.UID, chat.Yourself),
@@ -123,21 +156,35 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	switch own := filter(m.openReports(Now), func(r *report) bool { return r.by == by }); {
 	case code != chat.OK:
 		return refusal(code)
-	case first(own, func(r *report) bool { return r.message == msg }) != nil:
+	case first(own, func(r *report) bool { return r.message == msg && (text == "" || r.text == text) }) != nil:
 	case len(own) >= m.sizes.OwnReports:
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("own-reports=", m.sizes.OwnReports)}
 	case count(m.reports, func(r *report) bool { return r.has(Now) }) >= m.sizes.Reports:
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("reports=", m.sizes.Reports)}
 	default:
 		m.observer.Met(coverage.MessageReported)
-		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).getsWarnings) != nil {
+		m.checkReportedText(msg, text)
+		moderator := first(m.accounts, func(a *Account) bool { return a.getsWarnings() && m.mayResolveReports(a, msg) })
+		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && moderator != nil {
 			m.postWarning(
 				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
 			)
 		}
-		m.reports = append(m.reports, &report{span{since: m.at.Index}, msg, by, m.at.Date, c.Reason})
+		r := &report{span: span{since: m.at.Index}, message: msg, by: by, date: m.at.Date, text: text}
+		r.reason.set(m.at.Index, c.Reason)
+		m.reports = append(m.reports, r)
 	}
 	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
+}
+
+// checkReportedText checks that a new report keeps a text that its message has had. An edit may have overtaken the
+// leader's read.
+func (m *Model) checkReportedText(msg *Message, text string) {
+	isGenuine := slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == text })
+	if m.at.Level >= chat.SafeDefaults && (text == "" || !isGenuine) {
+		m.mismatch(ofErasure, "a report does not keep the text of its message",
+			textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("%q", msg.At(Now).Body)), "entry", m.entryText(m.at.Index))
+	}
 }
 
 func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
@@ -180,7 +227,8 @@ func (m *Model) isAudited(cmd chat.Command) (must, may bool) {
 		chat.LinkProvider, chat.Unlink,
 		chat.AddEmoji, chat.RemoveEmoji,
 		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.SetHookOption, chat.HoldScheduled,
-		chat.ChangeUserGroup, chat.SetMailRelay, chat.RemoveEmail, chat.MailInvite, chat.ResendInvite:
+		chat.ChangeUserGroup, chat.SetMailRelay, chat.RemoveEmail, chat.MailInvite, chat.ResendInvite,
+		chat.ResumeProgram, chat.ReleaseName:
 		return m.want.action != "", m.want.action != ""
 	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite,
 		chat.RevokeInvite, chat.CreateReset,

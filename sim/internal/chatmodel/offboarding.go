@@ -30,11 +30,21 @@ func (m *Model) setTokenHolder(bot *Program) {
 	switch by := m.want.caller; {
 	case m.at.Level < chat.Upkeep:
 		m.hasLegacyTokens = m.hasLegacyTokens || by != nil
-	case by != nil && by.IsProgram():
+	case m.revokes() && by.descendsFrom(bot):
+	case by != nil && by.IsProgram() && !m.revokes():
 		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
 	default:
 		bot.maker.set(m.at.Index, cmp.Or(by, bot.Account))
 	}
+}
+
+// descendsFrom reports whether the account is a bot whose token was issued by the given bot, directly or through other
+// bots. a may be nil.
+func (a *Account) descendsFrom(bot *Program) bool {
+	if a == nil || !a.IsProgram() || a.program.Maker() == a {
+		return false
+	}
+	return a.program.Maker() == bot.Account || a.program.Maker().descendsFrom(bot)
 }
 
 // KnowsHolders reports whether servers know the holder of every token issued to an administrator, now and in future.
@@ -71,6 +81,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		m.setRole(a, false, a.Guest())
 		m.suspend(a)
 	}
+	m.endSharedInvites(a)
 	for _, v := range filter(m.rooms, func(v *Conversation) bool { return v.Active(Now) && v.ownedBy(a, Now) }) {
 		switch {
 		case first(m.owners(v, Now), func(other *Account) bool { return other != a }) != nil:
@@ -84,15 +95,14 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	for _, p := range m.tokensHeldBy(a, Now) {
 		switch bot := p.Room == nil; {
 		case bot && c.KeepTokens:
+			m.endSuspensionPause(p)
 		case bot:
 			m.observer.Met(coverage.LeaversTokenRevoked)
-			m.setToken(p, chat.InviteHash{})
-			m.resetPassword(p.Account)
+			m.revokeLeaversBot(p)
 		case c.EndHooks:
 			m.setToken(p, chat.InviteHash{})
-		case to != nil:
-			m.observer.Met(coverage.HookHandedOver)
-			p.maker.set(m.at.Index, to)
+		default:
+			m.handOverHook(p, to, c.KeepHooks)
 		}
 	}
 	if c.Refuse != "" {
@@ -118,11 +128,29 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	return r
 }
 
+// handOverHook gives a leaver's webhook to their successor, who may be nil. The leaver knows its URL, so it is paused
+// unless keep is set. No simulation run pauses more than the 20 webhooks that a successor is told about.
+func (m *Model) handOverHook(p *Program, to *Account, keep bool) {
+	if to != nil {
+		m.observer.Met(coverage.HookHandedOver)
+		p.maker.set(m.at.Index, to)
+	}
+	if keep {
+		m.endSuspensionPause(p)
+		return
+	}
+	m.pause(p, chat.PausedByDeparture)
+	if to != nil && m.revokes() {
+		command := when(p.Room.readableBy(to, Now), p.Account.Name+" --new-url")
+		m.expectNoticeAbout([]*Account{to}, p.Account, "the webhook "+p.Account.Name, command)
+	}
+}
+
 func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
 	renews := c.Hash != chat.InviteHash{}
 	switch {
-	case p == nil || (!by.Admin() && !p.Room.ownedBy(by, Now)):
+	case p == nil || !m.managesHook(by, p, Now):
 		return refusal(chat.NoSuchHook)
 	case by.Guest(), renews && p.Room.Private && p.Room.Member(by, Now) == nil:
 		return refusal(chat.NotAllowed)
@@ -134,6 +162,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 		m.setToken(p, c.Hash)
 	}
 	p.maker.set(m.at.Index, by)
+	p.paused.set(m.at.Index, 0)
 	m.want.action = when(!p.Room.ownedBy(by, Now), "took over the webhook "+p.Account.Name)
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
@@ -147,7 +176,7 @@ func (m *Model) suspendedRecipients(v *Conversation) string {
 }
 
 // belongings returns the expected response to ListBelongings. It omits everything that depends on the time of the
-// response: invites, reset links, and all device fields except the ID.
+// response: invites, reset links, and all device fields except the ID. It also omits the suggested successor.
 func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) response {
 	bearers := filter(m.accountsEverNamed(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)
@@ -183,7 +212,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 	for _, p := range m.tokensHeldBy(a, pos) {
 		if p.Room == nil {
 			b.Bots = append(b.Bots, p.Account.Name)
-		} else if admin || p.Room.ownedBy(a, pos) {
+			b.PausedBots = append(b.PausedBots, when(p.pausedAt(pos) != 0, []string{p.Account.Name})...)
+		} else if m.managesHook(by, p, pos) {
 			b.Hooks = append(b.Hooks, p.hook(pos))
 		}
 	}
@@ -194,7 +224,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
 	b.Reports = count(m.reports, func(r *report) bool {
-		return admin && r.has(pos) && (r.by == a || r.message.Author == a.UID)
+		return admin && r.has(pos) && !r.isAbout(by) && (r.by == a || r.message.Author == a.UID)
 	})
 	b.UserGroups = m.userGroupsOf(a, by, pos)
 	for _, g := range when(admin, m.UserGroups(pos)) {
@@ -211,12 +241,36 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 			b.BotItems = append(b.BotItems, chat.BotItems{Bot: p.Account.Name, Items: uint64(n)})
 		}
 	}
+	m.addRevocable(b, a, by, pos)
 	return response{belongings: b}
+}
+
+// addRevocable adds what a revocation or a change of role would affect, as by sees it.
+func (m *Model) addRevocable(b *chat.Belongings, a, by *Account, pos uint64) {
+	for _, it := range m.itemsOf(a, pos) {
+		t := it.At(pos)
+		b.Scheduled += when[uint64](t.Due != 0 && it.Kind != chat.StatusEnd, 1)
+		b.HeldItems += when[uint64](t.State == chat.Held && t.label == "review", 1)
+	}
+	b.Passkeys = len(a.factorsAt(pos).Passkeys)
+	b.Address = a.ownAddress(pos)
+	b.AddressDevice = a.addressDevice(pos)
+	for _, v := range filter(m.rooms, func(v *Conversation) bool {
+		return v.Active(pos) && !v.IsGroup() && v.Member(a, pos) != nil
+	}) {
+		if !v.privateAt(pos) || v.Member(by, pos) != nil {
+			b.MemberOf = append(b.MemberOf, v.name.at(pos))
+		} else {
+			b.OtherRooms++
+		}
+	}
 }
 
 func belongingsDifference(got, want *chat.Belongings) *difference {
 	is := *got
 	is.Invites = nil
+	is.SharedInvites = nil
+	is.Successor = ""
 	is.ResetLinks = 0
 	is.Devices = nil
 	for _, d := range got.Devices {

@@ -36,6 +36,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	case s.checkFileQuery(c, r):
 	case isQuery[replica.PreviewForOperator](c):
 		s.checkPreview(nil, c.Query.(replica.PreviewForOperator).PreviewErasure, c, r)
+	case isQuery[replica.ReportsForOperator](c):
+		s.checkOperatorReports(c.Query.(replica.ReportsForOperator), r)
 	case c.Device != session.DeviceID{}:
 		s.checkQuery(s.model.devices[chat.DeviceID(c.Device)], c, r)
 		s.checkFilesIn(r)
@@ -256,7 +258,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 	case r.Erased != nil:
 		return m.erasedDifference(d.Account, c.Query.(replica.ListErased), r.Erased, uint64(r.Pos.Index))
 	case r.Reports != nil:
-		return s.reportsDifference(c.Query.(replica.ListReports), r.Reports, uint64(r.Pos.Index))
+		return s.reportsDifference(d.Account, c.Query.(replica.ListReports), r.Reports, uint64(r.Pos.Index))
 	case r.Actions != nil:
 		return m.actionsDifference(c.Query.(replica.ListActions), r.Actions, uint64(r.Pos.Index))
 	case r.Notify != nil:
@@ -343,7 +345,7 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 		case !sameActivity(got[i].Activity, want.Activity):
 			return knownDifference(got[i], want, m.messageText(&got[i]), m.messageText(&want))
 		case want.Activity == nil || want.Activity.Changed <= uint64(r.Pos.Index):
-		case !d.MayRead(pos) || !v.readableBy(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
+		case !d.MayRead(pos) || !v.showsMessagesTo(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
 			return textDifference(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
 		default:
 			m.observer.Met(coverage.ActivityOvertook)

@@ -260,6 +260,12 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	}
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
 	othersMustKnow := v.Private && v.Active(Now) && third != nil
+	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsProgram()
+	if botJoins && m.at.Level >= chat.SafeDefaults && third != nil {
+		m.observer.Met(coverage.BotJoinAnnounced)
+		notice = "joined the room"
+		othersMustKnow = true
+	}
 	if notice != "" && m.at.Level >= chat.Teams && othersMustKnow {
 		m.postMembershipNotice(v, by, notice)
 		r.Date = m.at.Date
@@ -269,7 +275,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	return r
 }
 
-// postMembershipNotice posts a membership notice in a private room. The notice alone doesn't make the room unread for anyone.
+// postMembershipNotice posts a notice about a new or former member. The notice alone doesn't make the room unread for anyone.
 func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) {
 	m.observer.Met(coverage.MembersAnnounced)
 	for _, member := range v.Members {
@@ -321,6 +327,11 @@ func (m *Model) endMembership(member *Membership) {
 	member.until = m.at.Index
 	v.Members = filter(v.Members, others)
 	a.rooms = filter(a.rooms, others)
+	for _, p := range when(v.Private, m.tokensHeldBy(a, Now)) {
+		if p.Room == v {
+			m.pause(p, chat.PausedByDeparture)
+		}
+	}
 	if v.Creator == a && m.at.Level < chat.Teams {
 		v.Creator = nil
 		m.hasLegacyRooms = true

@@ -24,6 +24,11 @@ type dueNotice struct {
 	// placeholder.
 	about   *Item
 	phrases []string // what the line must contain
+	entry   uint64   // the entry that made the notice due
+}
+
+func (d *dueNotice) matches(line string) bool {
+	return !slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) })
 }
 
 // missNotice is the last notice that a bot's or webhook's post missed someone. It suppresses duplicates.
@@ -34,7 +39,7 @@ type missNotice struct {
 
 func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
 	for _, a := range when(m.at.Level >= chat.Safeguards, to) {
-		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says})
+		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says, m.at.Index})
 		m.scheduler.hadNotices = true
 	}
 }
@@ -42,10 +47,18 @@ func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
 // UsesScheduler reports whether the leader has ever had a scheduled item or a notice to process.
 func (m *Model) UsesScheduler() bool { return len(m.scheduler.items) > 0 || m.scheduler.hadNotices }
 
-// takeNotices removes and returns the lines that the account's next notice must contain.
-func (m *Model) takeNotices(a *Account) []*dueNotice {
+// takeNotices removes and returns the lines that the account's next notice must contain. They come in log order,
+// but those of one entry may come in any order, so it takes the order from the notice's actual lines.
+func (m *Model) takeNotices(a *Account, lines []string) []*dueNotice {
 	own := filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a })
-	own = own[:min(len(own), linesInNotice)]
+	n := min(len(own), linesInNotice)
+	for i, line := range lines[max(len(lines)-n, 0):] {
+		fits := func(d *dueNotice) bool { return d.entry == own[i].entry && d.matches(line) }
+		if j := i + slices.IndexFunc(own[i:], fits); j > i {
+			own[i], own[j] = own[j], own[i]
+		}
+	}
+	own = own[:n]
 	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return !slices.Contains(own, d) })
 	return own
 }
@@ -54,7 +67,7 @@ func (m *Model) takeNotices(a *Account) []*dueNotice {
 func (m *Model) checkNoticeLines(debts []*dueNotice, lines []string) {
 	for i, d := range debts {
 		line := lines[max(len(lines)-len(debts)+i, 0)]
-		if slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) }) {
+		if !d.matches(line) {
 			m.mismatch(ofLater, "a notice does not report what happened to an unattended scheduled item",
 				textDifference(fmt.Sprintf("%q", line), fmt.Sprintf("a line with %q", d.phrases)),
 				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about))

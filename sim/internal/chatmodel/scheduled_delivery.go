@@ -163,11 +163,17 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	if code != chat.OK {
 		return refusal(code)
 	}
-	held := m.holdItems(a, coverage.ItemHeldForReview)
+	held := m.holdForReview(a, coverage.ItemHeldForReview)
 	m.want.action = when(held > 0 && a != by, "held the scheduled messages of "+a.Name)
-	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != by })
-	m.expectHoldNotice(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
 	return chat.Result{UID: a.UID, Discarded: held}
+}
+
+// holdForReview is like holdItems. If the account is a bot, its holder is told, unless they are the caller.
+func (m *Model) holdForReview(a *Account, why plan.Mark) uint64 {
+	held := m.holdItems(a, why)
+	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != m.want.caller })
+	m.expectHoldNotice(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
+	return held
 }
 
 // expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
@@ -199,8 +205,8 @@ func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	return held
 }
 
-// checkAuthorMaySend rejects sending on behalf of an account that is suspended, was removed at the identity provider, or has
-// lost its token.
+// checkAuthorMaySend rejects sending on behalf of an account that is suspended, was removed at the identity provider, has
+// lost its token or is paused.
 func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 	switch {
 	case a.Suspended:
@@ -209,6 +215,8 @@ func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 		return chat.Result{Code: chat.Suspended, Label: "provider"}
 	case a.IsProgram() && !a.HasToken(Now):
 		return chat.Result{Code: chat.Suspended, Label: "token"}
+	case a.program.pausedAt(Now) != 0:
+		return chat.Result{Code: chat.Suspended, Label: "paused"}
 	}
 	return chat.Result{}
 }
@@ -369,15 +377,19 @@ func (m *Model) ownerOf(msg *Message) *Account {
 // notifyAuthor sends an account its pending notice. It uses core's wording, after checking that it contains everything
 // required.
 func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
+	if a != nil && m.isLabel(a.UID) {
+		m.announcePause(a.program, got)
+		return
+	}
+	text := cmp.Or(got.Message, &chat.Message{}).Body
+	lines := strings.Split(text, "\n")
 	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.pendingNotice != "" })
-	debts := m.takeNotices(a)
+	debts := m.takeNotices(a, lines)
 	if len(untold)+len(debts) == 0 {
 		return
 	}
 	m.want.onlyDebts = len(untold) == 0
 	m.observer.Met(coverage.WriterTold)
-	text := cmp.Or(got.Message, &chat.Message{}).Body
-	lines := strings.Split(text, "\n")
 	m.checkNoticeLines(debts, lines)
 	for i, it := range untold {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)

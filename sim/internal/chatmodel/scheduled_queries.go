@@ -124,7 +124,7 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 				gone = when(next.value.Body != t.value.Body && next.value.Version != t.value.Version, next.since)
 			}
 			if gone != 0 && t.value.Body != "" && !slices.Contains(it.sentTexts, t.value.Body) {
-				list = append(list, ErasedText{t.value.Body, gone})
+				list = append(list, ErasedText{Text: t.value.Body, Gone: gone})
 			}
 		}
 	}

@@ -443,7 +443,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	case present.Edited == 0:
 	case present.Edited <= e.Index || present.Body == "":
 		m.observer.Met(coverage.EditShown)
-	case !v.readableBy(a, pos):
+	case !v.showsMessagesTo(a, pos):
 		m.observer.Met(coverage.EditHiddenAfterLeaving)
 		return withheld
 	case said.Seq < v.FirstFor(a, pos):

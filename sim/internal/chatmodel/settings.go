@@ -271,9 +271,12 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		if c.Op == chat.SetTopic || c.Topic != "" {
 			return int64(len(c.Topic)) + messageCost
 		}
-		if v := m.findRoom(c.Room, Now); c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
+		v := m.findRoom(c.Room, Now)
+		if c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
 			return 2 * messageCost
 		}
+		botJoins := c.Op == chat.JoinRoom && v.readableBy(by, Now) && !v.showsMessagesTo(by, Now)
+		return when[int64](botJoins && m.Level() >= chat.SafeDefaults, messageCost)
 	}
 	if text == "" {
 		return 0

@@ -15,7 +15,7 @@ func (m *Model) Ways(a *Account) []chat.Way {
 	own := a.Factors()
 	ways := append(when(own.App.ID != 0, []chat.Way{chat.ByCode}),
 		when(len(own.Passkeys) > 0, []chat.Way{chat.ByPasskey})...)
-	return append(ways, when(len(own.Recovery) > 0, []chat.Way{chat.ByRecoveryCode})...)
+	return append(ways, when(len(own.Recovery) > 0 || len(ways) == 0, []chat.Way{chat.ByRecoveryCode})...)
 }
 
 // AccountFor returns the account that a device's command authenticates as, or nil.

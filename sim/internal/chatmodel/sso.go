@@ -89,7 +89,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	for _, a := range when(!sameClient, m.accounts) {
 		m.dropToken(a, false)
 	}
-	if p.Issuer != was.Issuer {
+	if p.Issuer != was.Issuer && (p.Issuer == "" || !m.revokes()) {
 		m.settings.setText(m.at.Index, "company-sign-in", "optional")
 	}
 	p.Version = m.at.Index
@@ -214,7 +214,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 
 func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	name := wish
-	for n := 2; m.isTaken(name); n++ {
+	for n := 2; m.refuseName(name, m.lastBearer(name)).Code != chat.OK; n++ {
 		name = fmt.Sprint(wish, n)
 	}
 	m.observer.Met(coverage.JoinedByProvider)
@@ -250,6 +250,7 @@ func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 		return m.notAdmitted(p.Claims)
 	}
 	m.linkAccount(a, p.Claims.Subject)
+	m.signOutOthers(a, "the link to SSO")
 	m.recordSignIn(e, d)
 	m.want.action = "linked the account"
 	return chat.Result{}
@@ -267,6 +268,7 @@ func (m *Model) unlink(a *Account) {
 	m.setCredential(a, false)
 	m.endAllDevices(a, ender)
 	m.removeEmail(a)
+	m.revoke(a, 0)
 	m.want.action = "unlinked " + a.Name
 }
 

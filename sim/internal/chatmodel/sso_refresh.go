@@ -93,6 +93,7 @@ func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
 	next := &refreshToken{signIn: when(keepsSpares, m.effectiveProof(a, p))}
 	m.confirmLink(a, p.Claims, next)
 	m.recordRulePassed(a, 0)
+	m.endSuspensionPauses(a)
 	for _, t := range m.tokensOf(a) {
 		t.failingSince = 0
 		t.refusedSince = 0
@@ -191,11 +192,18 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 	return r
 }
 
-func (m *Model) markRemoved(a *Account) {
+func (m *Model) markRejected(a *Account) {
 	m.dropToken(a, true)
 	a.endGrants()
 	m.endInvitesOf(a)
 	m.revokeResetLinks(a, true)
+}
+
+func (m *Model) markRemoved(a *Account) {
+	m.markRejected(a)
+	m.endSharedInvites(a)
+	m.depart(a)
+	m.want.removedByProvider = append(m.want.removedByProvider, a)
 }
 
 func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result {

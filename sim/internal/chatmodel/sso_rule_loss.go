@@ -83,7 +83,8 @@ func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 }
 
 func (m *Model) markUnexplained(a *Account) {
-	m.markRemoved(a)
+	m.markRejected(a)
+	m.pauseAllHeldBy(a, chat.PausedBySuspension)
 	if m.Level() >= chat.Everyday {
 		m.setRuleState(a, unexplained)
 	}

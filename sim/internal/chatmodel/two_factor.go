@@ -31,6 +31,7 @@ type Factor struct {
 	Counter uint64
 
 	added, used int64
+	lastDevice  chat.DeviceID // the last device to add or use a passkey, from feature level SafeDefaults on
 }
 
 // RecoveryCodes splits the concatenated recovery codes of an enrolment.
@@ -136,9 +137,12 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 }
 
 func (m *Model) spendFactor(a *Account, p chat.Proof) {
+	if !a.hasFactors(Now) {
+		m.signOutOthers(a, "the set-up of two-factor authentication")
+	}
 	f := a.Factors()
 	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey,
-		Counter: p.Counter, added: m.at.Date}
+		Counter: p.Counter, added: m.at.Date, lastDevice: when(m.revokes(), m.want.device)}
 	m.markIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
 	f.failures = 0
 	f.lockedUntil = 0
@@ -152,6 +156,7 @@ func (m *Model) spendFactor(a *Account, p chat.Proof) {
 		key := &f.Passkeys[f.passkey(p.Version)]
 		key.Counter = max(key.Counter, p.Counter)
 		key.used = m.at.Date
+		key.lastDevice = added.lastDevice
 		f.challenged = m.at.Index
 	case added.Seed != "":
 		f.App = added

@@ -42,6 +42,12 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 		result = l.outcome.Result
 		call.Dev = lin.Operator
 		call.Dseq = seq
+	case chat.FinishLimitedImport:
+		// To the linearizability checker, this is the same as restoring a room.
+		call = describe.Call(chat.FinishRestore{Finish: c.Finish, First: c.First})
+		result = l.outcome.Result
+		call.Dev = lin.Operator
+		call.Dseq = seq
 	case chat.SetRoomOption:
 		call.Kind = describe.Call(c).Kind
 		call.Room = uint64(l.outcome.Result.Conversation)
@@ -54,7 +60,7 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	default:
 		return
 	}
-	k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, e.Index, result})
+	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: e.Index, Result: result})
 }
 
 // checkSettingsAfterCommand verifies that a Set command has changed its setting, and that settings changed earlier keep
@@ -86,6 +92,8 @@ type OperatorCommand struct {
 	Call   lin.Event
 	At     raft.Index
 	Result chat.Result // set only where the linearizability checker needs it
+	// BeyondJudge marks an element that is no command, but says that Ledger.FirstBeyondJudge is At.
+	BeyondJudge bool
 }
 
 // TakeOperatorCommands returns the commands recorded since the last call. No simulated client waits for them, so the

@@ -198,7 +198,7 @@ const minSearchedLength = 4
 // match, or returns "". It doesn't search a copy that was set aside for a repair, which may keep such texts.
 func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
-		return t.Gone > upTo || k.erasure.textCounts[t.Text] != 1 || len(t.Text) < minSearchedLength
+		return t.Gone > upTo || t.Reported || k.erasure.textCounts[t.Text] != 1 || len(t.Text) < minSearchedLength
 	})
 	erased := map[string]bool{}
 	for _, t := range texts {

@@ -55,9 +55,13 @@ func (k *Checks) checkImportCommand(a Applied) {
 			call := describe.Call(c)
 			call.Dev = lin.Operator
 			call.Dseq = importDseqBase + index
-			k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+			k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 		}
 	case chat.FinishRestore:
+		if v := m.Conversation(c.Finish.Conversation); v.Importing(index - 1) {
+			k.checkEqualsExport(v)
+		}
+	case chat.FinishLimitedImport:
 		if v := m.Conversation(c.Finish.Conversation); v.Importing(index - 1) {
 			k.checkEqualsExport(v)
 		}
@@ -94,7 +98,7 @@ func (k *Checks) recordImportUpdateStep(a Applied, c chat.ImportMessage) {
 		call.Kind = lin.AdminImportEdit
 	}
 	if msg.Index == index || msg.At(index).Edited == index {
-		k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+		k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 	}
 }
 

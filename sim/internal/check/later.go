@@ -312,14 +312,14 @@ func (k *Checks) noteDelivery(a Applied) {
 	case chat.TellWriter:
 		call.Kind = lin.RoomTell
 		call.Conv = []uint64{uint64(c.Account)}
-		if k.Ledger.Model.ToldOnlyDebts() {
+		if k.Ledger.Model.ToldOnlyDebts() || k.Level() >= chat.SafeDefaults {
 			call.Name = k.Ledger.Model.Account(c.Account).Name
 		}
 	default:
 		return
 	}
 	k.operatorEvents = append(k.operatorEvents,
-		OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
+		OperatorCommand{Call: call, At: a.Entry.Index, Result: chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
 // checkDueItems verifies that a healthy leader makes progress on the scheduled messages and reminders that are due

@@ -20,9 +20,11 @@ type Ledger struct {
 	outcome chat.Outcome // buffer for the outcome of the current entry
 	Devices map[session.DeviceID]*Device
 	// All lists every device, in the order of their first commands in the log.
-	All                     []*Device
-	Settings                map[string]string // only the settings that have been changed
-	Executed                []Executed        // in log order
+	All      []*Device
+	Settings map[string]string // only the settings that have been changed
+	Executed []Executed        // in log order
+	// FirstBeyondJudge is the first entry whose effect the linearizability checker cannot model, or 0.
+	FirstBeyondJudge        raft.Index
 	deviceReplacements      []Replacement
 	passwords               map[chat.UID][]Password
 	appliedOperatorCommands []operatorRecord
@@ -137,6 +139,9 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		l.recordExecuted(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
+	if l.FirstBeyondJudge == e.Index {
+		k.operatorEvents = append(k.operatorEvents, OperatorCommand{At: e.Index, BeyondJudge: true})
+	}
 	for _, id := range l.outcome.Closed {
 		l.Devices[session.DeviceID(id)].Closed = e.Index
 	}
@@ -209,9 +214,9 @@ func (l *Ledger) recordDecision(d *Device, req *replica.Request, at raft.Index) 
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}
-	if _, reset := req.Command.(chat.UseReset); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin &&
-		len(l.outcome.Closed) > 0 {
-		l.deviceReplacements = append(l.deviceReplacements, Replacement{New: d.ID, Old: session.DeviceID(l.outcome.Closed[0])})
+	_, reset := req.Command.(chat.UseReset)
+	if closed := l.closedDirectly(); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin && len(closed) > 0 {
+		l.deviceReplacements = append(l.deviceReplacements, Replacement{New: d.ID, Old: session.DeviceID(closed[0])})
 	}
 }
 

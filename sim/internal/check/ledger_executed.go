@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/chatmodel"
 )
 
 // Executed is a command from the log that has run, with the result that core produced.
@@ -19,18 +20,18 @@ type Executed struct {
 	Command chat.Command // unwrapped from chat.ByOperator
 	Result  chat.Result
 	Closed  []chat.DeviceID
+	// AlsoClosed holds the devices that a revocation rule has closed, such as those of a paused bot. Closed omits them.
+	AlsoClosed []chat.DeviceID
 
 	// Replaces is true for a sign-in that evicted another of the account's devices under the login policy "multi".
 	Replaces bool
 	Claims   bool // a sign-in that signed out all other devices of its account
-	// BeyondJudge is true if the linearizability checker cannot model the command's effect on rooms.
-	BeyondJudge bool
 }
 
 // recordExecuted records the command that has just run.
 func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
-		Closed: slices.Clone(l.outcome.Closed)}
+		Closed: l.closedDirectly(), AlsoClosed: l.Model.ClosedByRevocation()}
 	if by, ok := e.Command.(chat.ByOperator); ok {
 		e.Command = by.Command
 	}
@@ -39,8 +40,80 @@ func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 		e.Claims = signIn && len(l.Open(e.Result.UID)) == len(e.Closed)+1
 		e.Replaces = !e.Claims && l.Chat.Settings().MultiLogin
 	}
-	e.BeyondJudge = e.Result.Code == chat.OK && l.isBeyondJudge(e.Command)
+	if l.FirstBeyondJudge == 0 && ((e.Result.Code == chat.OK && l.isBeyondJudge(e.Command)) || l.followsSafeDefaults(&e)) {
+		l.FirstBeyondJudge = at
+	}
 	l.Executed = append(l.Executed, e)
+}
+
+// closedDirectly returns the devices that the last command has closed, except through a revocation rule.
+func (l *Ledger) closedDirectly() []chat.DeviceID {
+	return slices.DeleteFunc(slices.Clone(l.outcome.Closed), func(id chat.DeviceID) bool {
+		return slices.Contains(l.Model.ClosedByRevocation(), id)
+	})
+}
+
+// followsSafeDefaults reports whether a command's outcome differs from what it was below feature level SafeDefaults, in
+// a way that a history would show. The linearizability checker has only the earlier rules.
+func (l *Ledger) followsSafeDefaults(e *Executed) bool {
+	m := l.Model
+	at := uint64(e.At)
+	switch {
+	case m.Level() < chat.SafeDefaults:
+		return false
+	case l.leavesReportOpen(e):
+		return true
+	case e.Result.Code != chat.OK:
+		return e.Result.Label == chat.DeletedNameLabel && e.DSeq != 0
+	}
+	cmd := e.Command
+	if post, ok := cmd.(chat.Post); ok {
+		if p := m.Holder(post.Hash, at); p != nil && p.Room != nil {
+			return p.Maker().Suspended
+		}
+		cmd = chatmodel.Carried(post)
+	}
+	switch c := cmd.(type) {
+	case chat.TellWriter:
+		// The checker accepts no notices in rooms, and none for users in a history without scheduled items.
+		return l.outcome.Message != nil && (l.outcome.Message.Notice || len(m.EverItems()) == 0)
+	case chat.DismissReport:
+		return e.DSeq == 0
+	case chat.ChangeRoom:
+		return c.Op == chat.JoinRoom && l.outcome.Message != nil
+	case chat.SetRole:
+		return c.Guest && slices.ContainsFunc(m.Conversations(), func(v *chatmodel.Conversation) bool {
+			a := m.Account(e.Result.UID)
+			return v.Name != chat.WarningRoom && v.Member(a, at-1) != nil && v.Member(a, at) == nil
+		})
+	case chat.ManageRoom:
+		return c.Owner != "" && !m.Conversation(c.Room).Active(at-1)
+	case chat.CreateBot, chat.SetBotToken:
+		caller := m.Device(chat.DeviceID(e.Device))
+		return caller != nil && caller.Account.IsProgram()
+	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser, chat.Refreshed, chat.RefreshFailed:
+		return slices.ContainsFunc(m.Accounts(), func(bot *chatmodel.Account) bool {
+			return bot.Lives() && bot.HasToken(at-1) && !bot.HasToken(at)
+		})
+	}
+	return false
+}
+
+// leavesReportOpen reports whether a command may have closed a report below feature level SafeDefaults, but has not.
+func (l *Ledger) leavesReportOpen(e *Executed) bool {
+	caller := l.Model.Device(chat.DeviceID(e.Device))
+	return caller != nil && slices.ContainsFunc(l.Model.Reported(), func(msg *chatmodel.Message) bool {
+		isOwn := msg.Author == caller.Account.UID
+		switch c := e.Command.(type) {
+		case chat.DismissReport:
+			return isOwn && c.Seq == msg.Seq
+		case chat.RemoveMessage:
+			return c.Seq == msg.Seq && (isOwn || e.Result.Conversation == msg.Conversation)
+		case chat.DeleteRoom, chat.EraseUser:
+			return isOwn
+		}
+		return false
+	})
 }
 
 // isBeyondJudge reports whether the linearizability checker cannot model a command. Either it has no rule for the

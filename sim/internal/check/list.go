@@ -50,6 +50,7 @@ var checkers = [...]func() Checker{
 	availabilityChecker,
 	laterChecker,
 	emailChecker,
+	revocationChecker,
 }
 
 // Evaluations counts how often each checker has evaluated a rule. A checker with a count of zero cannot have found

@@ -61,7 +61,7 @@ func (k *Checks) recordBotActivity(a Applied) {
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
 	case chat.SetBotToken:
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
-	case chat.Offboard:
+	case chat.Offboard, chat.DeleteAccount, chat.DeleteUser, chat.EraseUser, chat.Refreshed, chat.RefreshFailed:
 		for _, bot := range l.Model.Accounts() {
 			if at := uint64(a.Entry.Index); bot.Lives() && bot.HasToken(at-1) && !bot.HasToken(at) {
 				l.passwords[bot.UID] = append(l.passwords[bot.UID], Password{"", a.Entry.Index})
@@ -86,8 +86,8 @@ func (k *Checks) recordBotActivity(a Applied) {
 			c.To = ""
 		}
 		k.operatorEvents = append(k.operatorEvents,
-			OperatorCommand{transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}),
-				a.Entry.Index, result})
+			OperatorCommand{Call: transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, To: c.To, Body: c.Body}),
+				At: a.Entry.Index, Result: result})
 	}
 }
 
@@ -205,7 +205,7 @@ func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 	}
 	c.Key = k.storedKey(c, at)
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
-	k.operatorEvents = append(k.operatorEvents, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
+	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 }
 
 // wrongBotCommandAnswer describes the rule that the response to a bot's command violates, or returns "". Such a command

@@ -160,6 +160,9 @@ func (s *signInCheck) applied(a Applied) {
 		p := &proofs.Proof{}
 		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
 			p = s.k.presentedProofs[proofKey{commandOf(&req), way}]
+			if way == chat.ByFreshProof { // the leader also requires this of an account with 2FA that sends its password
+				p = &proofs.Proof{Way: way}
+			}
 		}
 		s.require(p != nil, "a command succeeded with a credential that nobody presented")
 		if p != nil {

@@ -246,7 +246,7 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 func (s *signInCheck) recordDevicesSignedOut(uid chat.UID, out *chat.Outcome, removed bool) {
 	c := s.credentialsOf(uid)
 	l := &s.k.Ledger
-	all := len(out.Closed) == len(l.Open(uid))
+	all := !slices.ContainsFunc(l.Open(uid), func(d *Device) bool { return !slices.Contains(out.Closed, chat.DeviceID(d.ID)) })
 	if removed {
 		s.require(all, "a user who was removed at the SSO provider still has a signed-in device")
 		c.permits[chat.ByApproval] = timedAuthorization{}

@@ -17,7 +17,7 @@ func Marks() []plan.Mark {
 		feedMarks, fileMarks, crashAndClockMarks, logMarks,
 		memberMarks, faultPointMarks, networkMarks, notificationMarks, integrationMarks, readMarks, roomMarks, sessionMarks,
 		snapshotMarks, SignInMarks(),
-		UserGroupMarks(), scheduledMarks)
+		UserGroupMarks(), scheduledMarks, SafeDefaultMarks())
 }
 
 // IsRare reports whether a sweep of ten thousand seeds may miss a mark.

@@ -159,7 +159,12 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 		if !bot.Lives() || token == (chat.InviteHash{}) || v.IsDirect() {
 			continue
 		}
-		if v.Member(bot, chatmodel.Now) == nil {
+		switch {
+		case v.Member(bot, chatmodel.Now) != nil:
+		case c.World.Checks.Level() >= chat.SafeDefaults && r.UpTo(8) != 0:
+			// The notice that a bot has joined would end the part of the history that can be checked.
+			c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: bot.Name})
+		default:
 			c.Post(r, replica.Post{Hash: token, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}, true)
 		}
 		for i := range 3 {

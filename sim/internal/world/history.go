@@ -20,6 +20,7 @@ type recorder struct {
 	procs  uint64
 	subs   uint64
 	closed bool
+	cut    historyCut
 
 	abandoned []abandoned
 	voids     []sentVoid
@@ -171,6 +172,7 @@ func (r *recorder) burnt(o *operation, code string, at uint64) {
 
 // end closes the history. Its lines are counted from the meta line on.
 func (r *recorder) end() {
+	r.dropAfterCut()
 	r.add(lin.Event{E: lin.End, Lines: uint64(r.written+len(r.h.Events)) + 1})
 }
 
@@ -218,6 +220,11 @@ func (r *recorder) entries(k *check.Checks) {
 		}
 		for _, d := range k.LeasesEnded[e.Index] {
 			put(session.DeviceID(d), lin.Event{Op: lin.OpExpire})
+		}
+		if executed := k.Ledger.ExecutedAt(e.Index); executed != nil {
+			for _, d := range executed.AlsoClosed {
+				put(session.DeviceID(d), lin.Event{Op: lin.OpLogout})
+			}
 		}
 	}
 }
@@ -278,16 +285,6 @@ func (r *recorder) resolveVoids(l *check.Ledger) {
 	for _, v := range r.voids {
 		if was := l.Devices[v.dev].Decided(v.dseq); !v.answered && was != nil && was.Code == chat.OK && was.Fingerprint == void {
 			r.answer(v.op, &replica.Reply{Pos: replica.Pos{Index: was.At}})
-		}
-	}
-}
-
-// operated records commands of operators that have taken effect.
-func (r *recorder) operated(list []check.OperatorCommand) {
-	for _, c := range list {
-		if !r.closed {
-			r.procs++
-			r.answer(r.begin(r.procs, c.Call), &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: c.At}, Result: c.Result})
 		}
 	}
 }

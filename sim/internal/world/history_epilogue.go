@@ -173,9 +173,11 @@ func (w *World) endRecording() {
 	r.addFromLog(k)
 	h.whole = r.history(k)
 	h.certifiable = h.whole
-	if i := slices.IndexFunc(k.Ledger.Executed, func(e check.Executed) bool { return e.BeyondJudge }); i >= 0 {
-		end := uint64(k.Ledger.Executed[i].At)
+	if end := uint64(k.Ledger.FirstBeyondJudge); end != 0 {
 		h.certifiable = r.before(end, h.whole)
+		if k.LevelAt(raft.Index(end)) >= chat.SafeDefaults { // Porcupine's model lacks those rules too
+			h.whole = h.certifiable
+		}
 		for _, c := range r.calls[:h.calls] {
 			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
 		}
@@ -195,7 +197,7 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 	}
 	for _, c := range k.OperatorCommands() {
 		// A webhook's post names its room only in the result.
-		if !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
+		if !c.BeyondJudge && !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
 			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}

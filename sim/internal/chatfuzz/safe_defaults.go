@@ -1,0 +1,111 @@
+package chatfuzz
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file has the stories about names, reports, bots' reads and emptied rooms at feature level SafeDefaults.
+
+// reuseName deletes an account while registration needs an invite. A user, a bot and an import then ask for its name
+// or a reserved word, before and after the name is released.
+func (c *fuzzer) reuseName(by string) {
+	name := fmt.Sprint("n", c.next())
+	c.commitAsOperator(chat.CreateBot{Name: name, Hash: chatmodel.HashOf(c.next())})
+	a := c.account(name)
+	if a == nil || c.model.Level() < chat.Upkeep {
+		return
+	}
+	registration := c.model.Setting("registration")
+	invite := chat.CreateInvite{Hash: chatmodel.HashOf(c.next()), Uses: 2, LifeNs: hour}
+	c.commitAsOperator(invite)
+	c.commitAsOperator(chat.Set{Name: "registration", Value: "invite"})
+	c.commitAsOperator(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())})
+	for range 2 {
+		wish := c.varyCase(pick(c, name, name, name, "channel", "here"))
+		switch c.upTo(3) {
+		case 0:
+			c.administer(by, chat.CreateBot{Name: wish, Hash: chatmodel.HashOf(c.next())})
+		case 1:
+			c.commitAsOperator(chat.ImportAccount{Source: c.source(), Name: wish, Role: chat.AsMember})
+		default:
+			c.signup(wish, invite.Hash)
+		}
+		if c.model.Level() >= chat.SafeDefaults {
+			c.administer(by, chat.ReleaseName{Name: pick(c, name, name, name, c.anyName(), "nobody")})
+		}
+		c.commit()
+	}
+	c.commitAsOperator(chat.Set{Name: "registration", Value: registration})
+}
+
+// reportAdministrator has a user report an administrator, who tries to see the report and to get rid of it.
+func (c *fuzzer) reportAdministrator(string) {
+	admin := c.administrator()
+	reporter := c.names[1]
+	v := c.newRoom(admin, c.oneIn(2), reporter)
+	if v == nil || !c.fuzzesErasure() {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	report := chat.ReportMessage{In: in, Seq: c.sendTexts(admin, v.Name, 1), Reason: "rude"}
+	for range 2 {
+		c.do(reporter, report)
+		c.commit()
+		c.do(admin, pick[chat.Command](c, c.edit(in, report.Seq), c.edit(in, report.Seq), chat.Unsend{In: in, Seq: report.Seq},
+			chat.RemoveMessage{In: in, Seq: report.Seq}))
+		c.do(admin, pick[chat.Command](c, chat.DismissReport{In: in, Seq: report.Seq}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
+		c.commit()
+	}
+	if a := c.account(reporter); a != nil && c.oneIn(4) {
+		c.do(admin, chat.EraseUser{Name: a.Name, UID: a.UID})
+		c.commit()
+	}
+	c.ask(admin, replica.ListReports{}, replica.ListBelongings{Name: admin})
+	c.order(Order{Query: replica.ReportsForOperator{}})
+	c.commit()
+	if c.model.Level() >= chat.SafeDefaults {
+		c.commitAsOperator(chat.DismissReport{In: in, Seq: report.Seq})
+	}
+}
+
+// readAsOutsideBot has a bot read a public room before it joins, as a member and after it has left.
+func (c *fuzzer) readAsOutsideBot(name string) {
+	bot := fmt.Sprint("bot", c.next())
+	c.commitAsOperator(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
+	c.login(bot, true)
+	v := c.newRoom(name, false)
+	if v == nil {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	for _, op := range []chat.RoomOp{chat.JoinRoom, chat.LeaveRoom} {
+		c.do(bot, chat.ChangeRoom{Op: op, Room: in})
+		c.do(name, chat.Send{To: v.Name, Body: c.text() + " @" + bot})
+		c.ask(bot, replica.History{With: v.Name}, c.search(pick(c, "", v.Name)))
+		c.commit()
+	}
+	c.readAll(bot, in)
+}
+
+// reclaimRoom has an operator give a private room an owner after its last member has left.
+func (c *fuzzer) reclaimRoom(name string) {
+	v := c.newRoom(name, true)
+	if v == nil {
+		return
+	}
+	in := chat.Where{ID: v.ID}
+	c.do(name, chat.Send{To: v.Name, Body: c.text()}, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
+	if c.oneIn(3) {
+		c.do(name, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: v.Name}})
+	}
+	c.commit()
+	owner := c.anyName()
+	for range 2 {
+		c.commitAsOperator(chat.ManageRoom{Room: v.ID, Owner: owner})
+	}
+	c.readAll(owner, in)
+}

@@ -1,0 +1,155 @@
+package chatmodel
+
+import (
+	"cmp"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// This file models paused bots and webhooks, and the notices that name the command to resume them.
+
+// pausedAt returns why a bot or webhook is paused at a log position, or 0. p may be nil.
+func (p *Program) pausedAt(pos uint64) chat.Pause {
+	if p == nil {
+		return 0
+	}
+	return p.paused.at(pos)
+}
+
+// Paused returns the bots and webhooks that are paused.
+func (m *Model) Paused() []*Program {
+	return filter(m.programs, func(p *Program) bool { return p.pausedAt(Now) != 0 })
+}
+
+func (m *Model) pauseAllHeldBy(a *Account, cause chat.Pause) {
+	for _, p := range m.tokensHeldBy(a, Now) {
+		m.pause(p, cause)
+	}
+}
+
+// pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
+// caused, so any other cause replaces that one.
+func (m *Model) pause(p *Program, cause chat.Pause) {
+	was := p.pausedAt(Now)
+	changes := was == 0 || (was == chat.PausedBySuspension && cause != was)
+	if !m.revokes() || !changes {
+		return
+	}
+	p.paused.set(m.at.Index, cause)
+	a := p.Account
+	switch {
+	case was != 0:
+	case p.Room != nil:
+		m.observer.Met(coverage.HookPaused)
+		m.expectNoticeAbout([]*Account{a}, a, "is paused, because ", "`parley hook resume ", a.Name+" --new-url`")
+	default:
+		m.observer.Met(coverage.BotPaused)
+		m.expectNoticeAbout(m.administrators(Now), a, "`parley bot resume "+a.Name+"`", "`parley bot token "+a.Name+"`")
+	}
+	for _, d := range a.Devices {
+		m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
+		m.closeDevice(d, chat.DeviceClosed)
+	}
+	m.endInvitesOf(a)
+	m.revokeResetLinks(a, false)
+	m.pauseAllHeldBy(a, cause)
+}
+
+// endSuspensionPauses resumes what was paused only because an account was suspended, unless that account is a bot that
+// is still stopped.
+func (m *Model) endSuspensionPauses(a *Account) {
+	if a.Suspended || a.program.pausedAt(Now) != 0 {
+		return
+	}
+	for _, p := range m.tokensHeldBy(a, Now) {
+		m.endSuspensionPause(p)
+	}
+}
+
+func (m *Model) endSuspensionPause(p *Program) {
+	if p.pausedAt(Now) == chat.PausedBySuspension {
+		m.endPause(p)
+	}
+}
+
+func (m *Model) endPause(p *Program) {
+	m.observer.Met(coverage.PauseEnded)
+	p.paused.set(m.at.Index, 0)
+	m.endSuspensionPauses(p.Account)
+}
+
+// resumeProgram applies a ResumeProgram. by is nil for an operator.
+func (m *Model) resumeProgram(by *Account, c chat.ResumeProgram) chat.Result {
+	p := first(m.programs, func(p *Program) bool { return p.Account.UID == c.ID && p.hasToken(Now) })
+	switch {
+	case by != nil && by.IsProgram():
+		return refusal(chat.NotAllowed)
+	case p == nil:
+		return refusal(chat.NoSuchHook)
+	case by == nil:
+	case p.Room == nil && !by.Admin():
+		return refusal(chat.NotAdmin)
+	case p.Room != nil && !m.managesHook(by, p, Now):
+		return refusal(chat.NoSuchHook)
+	case by.Guest():
+		return refusal(chat.NotAllowed)
+	}
+	if p.pausedAt(Now) != 0 {
+		m.endPause(p)
+		m.want.action = "resumed the "
+	}
+	return chat.Result{UID: c.ID}
+}
+
+// managesHook reports whether an account may list, change and revoke a webhook.
+func (m *Model) managesHook(a *Account, p *Program, pos uint64) bool {
+	holds := m.level.at(pos) >= chat.SafeDefaults && p.maker.at(pos) == a && p.Room.readableBy(a, pos)
+	return holds || a.admin.at(pos) || p.Room.ownedBy(a, pos)
+}
+
+// refuseStopped returns the error for a post by a bot or webhook that is suspended or paused, or chat.OK.
+func (m *Model) refuseStopped(p *Program) chat.Code {
+	makerIsSuspended := p.Room != nil && p.Maker().Suspended && !m.revokes()
+	return cmp.Or(when(p.Account.Suspended || makerIsSuspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
+}
+
+// pauseOrphans runs at the upgrade to feature level SafeDefaults. It pauses the tokens of holders who left earlier.
+func (m *Model) pauseOrphans() {
+	for _, p := range m.programs {
+		holder := p.Maker()
+		if !p.hasToken(Now) || holder == nil || holder == p.Account {
+			continue
+		}
+		isOutside := p.Room != nil && !p.Room.readableBy(holder, Now)
+		link := holder.ssoIdentity.now()
+		switch {
+		case !holder.Lives(), isOutside, link.removed && link.ruleStatus.state == "":
+			m.pause(p, chat.PausedByDeparture)
+		case holder.Suspended && p.Room != nil:
+			// The room needs no notice, because the webhook's posts were already refused.
+			p.paused.set(m.at.Index, cmp.Or(p.pausedAt(Now), chat.PausedBySuspension))
+		case holder.Suspended, link.removed:
+			m.pause(p, chat.PausedBySuspension)
+		}
+	}
+}
+
+// expectNoticeAbout requires a notice about an account, bot or webhook. A webhook's own notices go to its room.
+func (m *Model) expectNoticeAbout(to []*Account, about *Account, says ...string) {
+	m.expectNotice(to, &Item{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: about}, says...)
+}
+
+// announcePause posts a webhook's pending notices in its room. It uses core's wording, after checking it.
+func (m *Model) announcePause(p *Program, got *chat.Outcome) {
+	text := cmp.Or(got.Message, &chat.Message{}).Body
+	isWanted := p.hasToken(Now) && p.Room.Active(Now)
+	due := m.takeNotices(p.Account, strings.Split(text, "\n"))
+	m.want.onlyDebts = len(due) > 0
+	if len(due) > 0 && isWanted {
+		m.observer.Met(coverage.PauseAnnounced)
+		m.checkNoticeLines(due, strings.Split(text, "\n"))
+		m.postNotice(p.Room, p.Account, text)
+	}
+}

@@ -1,0 +1,213 @@
+package chatmodel
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// This file models what else ends with an account's access, from feature level SafeDefaults on. pauses.go models the
+// paused bots and webhooks. The "revocation" checker verifies the purpose of these rules without relying on them.
+
+// revokes reports whether the revocation rules apply. They depend on the cluster's level and not on the entry's,
+// because an entry that was proposed before the upgrade can commit after it.
+func (m *Model) revokes() bool { return m.Level() >= chat.SafeDefaults }
+
+// revoke stops whatever a thief could have created with the account's password, token or devices.
+func (m *Model) revoke(a *Account, keep chat.Keep) {
+	if !m.revokes() {
+		return
+	}
+	if keep&chat.KeepCreated == 0 {
+		m.holdForReview(a, coverage.ItemHeldByRevocation)
+		m.pauseAllHeldBy(a, chat.PausedByRevocation)
+		m.endInvitesOf(a)
+		m.revokeResetLinks(a, false)
+	}
+	if keep&chat.KeepAddress == 0 {
+		m.revokeAddress(a)
+	}
+}
+
+// revokePassword is revoke for a new password. It also removes the passkeys, which sign in without the password, except
+// those that the calling device was the last to use.
+func (m *Model) revokePassword(a *Account, keep chat.Keep) {
+	m.revoke(a, keep)
+	f := a.Factors()
+	had := len(f.Passkeys)
+	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })
+	if m.revokes() && keep&chat.KeepCreated == 0 && len(f.Passkeys) < had {
+		m.observer.Met(coverage.PasskeyRevoked)
+		a.factors.set(m.at.Index, &f)
+		m.expectNoticeAbout([]*Account{a}, a, "The password change removed these passkeys")
+	}
+}
+
+func (m *Model) isCallingDevice(id chat.DeviceID) bool {
+	return id != chat.DeviceID{} && id == m.want.device
+}
+
+// revokeAddress removes the account's address, unless it comes from SSO or the calling device confirmed it.
+func (m *Model) revokeAddress(a *Account) {
+	m.cancelEmailedLinks(a)
+	if a.ownAddress(Now) != "" && !m.isCallingDevice(a.addressDevice(Now)) {
+		m.observer.Met(coverage.AddressRevoked)
+		m.notifyOldAddress(a)
+		m.removeEmail(a)
+	}
+}
+
+// ownAddress returns the account's confirmed address, unless it comes from SSO.
+func (a *Account) ownAddress(pos uint64) string {
+	return when(!a.Email(pos).FromSSO, a.Email(pos).Address)
+}
+
+// addressDevice returns the device that confirmed the account's address, or zero if that is unknown.
+func (a *Account) addressDevice(pos uint64) chat.DeviceID {
+	return when(a.ownAddress(pos) != "", a.mail.confirmedBy.at(pos))
+}
+
+// recordAddressDevice attributes the account's address to the device that sent the entry.
+func (m *Model) recordAddressDevice(a *Account) {
+	a.mail.confirmedBy.set(m.at.Index, when(m.revokes(), m.want.device))
+}
+
+// depart stops the bots and webhooks of an account that is deleted, or that the SSO provider has removed.
+func (m *Model) depart(a *Account) {
+	if !m.revokes() {
+		return
+	}
+	var bots []*Program
+	for _, p := range m.tokensHeldBy(a, Now) {
+		if p.Room != nil {
+			m.pause(p, chat.PausedByDeparture)
+			continue
+		}
+		bots = append(bots, p)
+		m.observer.Met(coverage.LeaversTokenRevoked)
+		m.revokeLeaversBot(p)
+		m.holdItems(p.Account, coverage.LeaversItemHeld)
+	}
+	if len(bots) > 0 {
+		others := filter(m.administrators(Now), func(admin *Account) bool { return admin != a })
+		m.expectNoticeAbout(others, bots[0].Account, bots[0].Account.Name, "parley bot token ")
+	}
+}
+
+// revokeLeaversBot revokes the token of a bot whose holder has left.
+func (m *Model) revokeLeaversBot(bot *Program) {
+	m.setToken(bot, chat.InviteHash{})
+	m.resetPassword(bot.Account)
+	m.pauseAllHeldBy(bot.Account, chat.PausedByDeparture)
+}
+
+// couldKnow reports whether an invite's code may have been passed around among users with the account's role.
+func (a *Account) couldKnow(v *invite, pos uint64) bool {
+	return !v.personal && !a.IsProgram() && (v.guest || !a.guest.at(pos))
+}
+
+// endSharedInvites revokes the invites with which an account's user could sign up again.
+func (m *Model) endSharedInvites(a *Account) {
+	m.endInvites(func(v *invite) bool {
+		ends := m.revokes() && a.couldKnow(v, m.at.Index-1)
+		m.markIf(ends && v.open(Now, m.at.Time), coverage.SharedInviteEnded)
+		return ends
+	})
+}
+
+func (m *Model) suspendUser(a *Account) {
+	wasActive := !a.Suspended
+	m.suspend(a)
+	m.endSharedInvites(a)
+	if wasActive {
+		m.pauseAllHeldBy(a, chat.PausedBySuspension)
+	}
+}
+
+func (m *Model) resumeUser(a *Account) {
+	a.Suspended = false
+	a.bannedEmails = nil
+	m.endSuspensionPauses(a)
+}
+
+// changeRole applies a SetRole. by is nil for an operator.
+func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
+	if c.Admin && c.Guest {
+		return refusal(chat.NotAllowed)
+	}
+	r := m.manageUser(by, c.Name, func(*Account) {})
+	if r.Code != chat.OK {
+		return r
+	}
+	var kept []*Conversation
+	for _, name := range when(c.Guest && c.Rooms != "", strings.Split(c.Rooms, ",")) {
+		v := m.findRoom(chat.Where{Name: name}, Now)
+		if v == nil {
+			return chat.Result{Code: chat.NoSuchRoom, Label: name}
+		}
+		kept = append(kept, v)
+	}
+	a := m.Account(r.UID)
+	wasGuest := a.Guest()
+	for _, p := range when(a.Admin() && !c.Admin, m.tokensHeldBy(a, Now)) {
+		if p.Account.Admin() {
+			m.pause(p, chat.PausedByDeparture)
+		}
+	}
+	m.setRole(a, c.Admin, c.Guest)
+	if !c.Admin {
+		m.dismissFromWarningRooms()
+	}
+	if c.Guest && !wasGuest && m.revokes() {
+		m.restrictToRooms(a, kept)
+	}
+	return r
+}
+
+// restrictToRooms takes from a member who becomes a guest everything but their group DMs and the given rooms.
+func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
+	for _, member := range a.rooms {
+		if !member.In.IsGroup() && !slices.Contains(kept, member.In) {
+			m.observer.Met(coverage.GuestLeftRoom)
+			m.removeMember(member, true)
+		}
+	}
+	m.endSharedInvites(a)
+	m.pauseAllHeldBy(a, chat.PausedByDeparture)
+}
+
+// signOutOthers runs when an account gets a stronger authentication method, which its other devices have never passed.
+func (m *Model) signOutOthers(a *Account, by string) {
+	for _, d := range when(m.revokes(), a.Devices) {
+		if d.ID != m.want.device {
+			m.observer.Met(coverage.WeakerDeviceSignedOut)
+			m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
+			m.endDevice(d, by)
+		}
+	}
+}
+
+// ClosedByRevocation returns the devices that the last entry closed because it paused their bot, or because their
+// account got a stronger authentication method.
+func (m *Model) ClosedByRevocation() []chat.DeviceID { return m.want.closedByRevocation }
+
+// RemovedByProvider returns the accounts that the last entry found to be removed at the SSO provider.
+func (m *Model) RemovedByProvider() []*Account { return m.want.removedByProvider }
+
+// HasSSOLink reports whether the account is linked to an identity at any SSO provider at a log position.
+func (a *Account) HasSSOLink(pos uint64) bool { return a.ssoIdentity.at(pos).issuer != "" }
+
+// IsFirstSSOSignIn reports whether the last entry linked the account to an SSO identity.
+func (m *Model) IsFirstSSOSignIn(a *Account) bool {
+	return m.isLinked(a, Now) && !m.isLinked(a, m.at.Index-1)
+}
+
+// TokenAt returns the hash of a bot's or webhook's token at a log position, or zero.
+func (a *Account) TokenAt(pos uint64) chat.InviteHash {
+	if !a.IsProgram() {
+		return chat.InviteHash{}
+	}
+	return a.program.token.at(pos)
+}
