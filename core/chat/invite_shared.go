@@ -1,8 +1,6 @@
 package chat
 
 import (
-	"encoding/binary"
-
 	"parley/core/row"
 )
 
@@ -13,12 +11,12 @@ import (
 
 // singleInvite identifies an open invite that was created for one person.
 type singleInvite struct {
-	expires int64
-	prefix  uint64 // the first 63 bits of the invite's hash
+	expires     int64
+	fingerprint uint64 // 63 bits that depend on the whole hash
 }
 
 func (v *invite) asSingle() singleInvite {
-	return singleInvite{v.expires, binary.BigEndian.Uint64(v.hash[:]) >> 1}
+	return singleInvite{v.expires, Fingerprint(v.hash[:]) >> 1}
 }
 
 // mayKnow reports whether a user may know an invite that someone else created. Guests are not given the invites for
@@ -51,10 +49,10 @@ func (s *State) sharedInvites(a *account, now int64) (list []OpenInvite) {
 
 func (v *singleInvite) columns(c *columns) {
 	numberColumn(c, "expires", &v.expires)
-	numberColumn(c, "prefix", &v.prefix)
+	numberColumn(c, "fingerprint", &v.fingerprint)
 }
 
-func (v singleInvite) key() rowKey  { return rowKey{uint64(v.expires), v.prefix} }
+func (v singleInvite) key() rowKey  { return rowKey{uint64(v.expires), v.fingerprint} }
 func (v singleInvite) row() row.Row { return rowOf(singleInviteTable, &v) }
 
 var singleInviteTable = &row.Table{
@@ -64,4 +62,4 @@ var singleInviteTable = &row.Table{
 // A row without its invite is harmless, so it is accepted.
 var singleInviteState = unownedRowSetTable(singleInviteTable, SafeDefaults,
 	func(s *State) *rowSet[singleInvite] { return &s.singleInvites },
-	validatingDecoder(func(_ *State, v singleInvite) bool { return v.expires > 0 && v.prefix <= maxKey }))
+	validatingDecoder(func(_ *State, v singleInvite) bool { return v.expires > 0 && v.fingerprint <= maxKey }))
