@@ -176,7 +176,7 @@ func TestRevokingABotsToken(t *testing.T) {
 	p.want(p.person("robot", token[1:]), login, "E_BAD_PASSWORD")
 	robot := p.person("robot", token)
 	p.want(robot, login, "")
-	p.want(robot, chat.ChangeRoom{Op: chat.JoinRoom, Room: alertsRoom}, "")
+	p.want(p.ada, chat.ChangeRoom{Op: chat.InviteMember, Room: alertsRoom, User: "robot"}, "")
 	posts(1, "")
 	posts(1, "")
 	if r, err := robot.Query(p.ctx, replica.Whoami{}); err != nil || !r.Identity.Bot || len(p.posted()) != 1 {

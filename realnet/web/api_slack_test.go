@@ -25,7 +25,7 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 	b.ok("users.profile.get", "user", ada).has("profile.real_name_normalized", "ada")
 	b.paged("ops|", "channels.*.name", "users.conversations")
 	room.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#board"}, Private: true})
-	b.paged("general|ops|", "channels.*.name", "users.conversations",
+	b.paged("ops|", "channels.*.name", "users.conversations",
 		"user", ada, "types", "public_channel,private_channel")
 	b.fails("bot_not_found", "bots.info", "bot", ada)
 	b.fails("team_not_found", "team.info", "team", "T1")
@@ -214,6 +214,7 @@ func counting(from, to int) (text string) {
 func TestAPIHistoryGoesByDates(t *testing.T) {
 	room, b := botInOps(t, 1)
 	mixedRoom(t, room)
+	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: "#old"}, User: "echo"})
 	const (
 		texts  = "messages.*.text"
 		method = "conversations.history"

@@ -49,12 +49,12 @@ func (b apiBot) at(c *realnettest.Cluster, server int) apiBot {
 
 func (b apiBot) keyed(key string) apiBot { return apiBot{b.with("Idempotency-Key", key), b.token} }
 
-// botInOps is a cluster in which the bot echo has joined ada's room #ops.
+// botInOps is a cluster in which ada has added the bot echo to her room #ops.
 func botInOps(t *testing.T, servers int) (*hookedRoom, apiBot) {
 	t.Parallel()
 	room := hookRoom(t, start(t, Config{}, realnettest.Options{Size: servers, NoSearch: true}))
 	b := newAPIBot(t, room.c, "echo")
-	b.ok("conversations.join", "channel", "ops").has("channel.is_member", "true")
+	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "echo"})
 	return room, b
 }
 
@@ -193,6 +193,7 @@ func TestAPIFindsATSByItsDate(t *testing.T) {
 	}
 	operateOn(t, room.c, chat.FinishImport{Conversation: id, Name: "#old", Members: []chat.UID{bob},
 		Owners: []chat.UID{bob}})
+	b.ok("conversations.join", "channel", "old").has("channel.is_member", "true")
 	for ts, text := range map[string]string{"10.000002": "10000|", "20.123456": "20123|", "40.007000": "40007|"} {
 		b.ok("conversations.replies", "channel", "old", "ts", ts).has("messages.*.text", text)
 		b.ok("conversations.history",
@@ -201,7 +202,6 @@ func TestAPIFindsATSByItsDate(t *testing.T) {
 	for _, ts := range []string{"9.000000", "20.124000", "30.500000", "30.501000", "30.502000", "50.000000"} {
 		b.fails("message_not_found", "chat.getPermalink", "channel", "old", "message_ts", ts)
 	}
-	b.ok("conversations.join", "channel", "old")
 	b.ok("chat.postMessage", "channel", "old", "text", "hi", "thread_ts", "20.123456").has("message.thread_ts",
 		"0000000020.000002")
 }
@@ -314,7 +314,7 @@ func TestAPIRights(t *testing.T) {
 	room.has("#ops", "#"+secret.get("channel"))
 
 	insider.fails("not_in_channel", "chat.postMessage", "channel", "ops", "text", "x")
-	operateOn(t, room.c, chat.SetRole{Name: "insider", Guest: true})
+	operateOn(t, room.c, chat.SetRole{Name: "insider", Guest: true, Rooms: "#board"})
 	insider.fails("channel_not_found", "conversations.history", "channel", "ops")
 	insider.fails("user_not_found", "users.info", "user", b.ok("auth.test").get("user_id"))
 	insider.paged("ada|insider|", "members.*.name", "users.list")
