@@ -150,7 +150,7 @@ func (m mailTeam) exchangeEveryKind(t *testing.T) {
 
 	m.post(page+"/api/forgot", `{"name":"ada"}`, http.Header{"Origin": {page}, "Content-Type": {"application/json"}})
 	m.follow(m.receive(address, "Reset your password"), chat.UseReset{Name: "ada"})
-	o.sees("user passwd ada", cli.ExitOK, "also removed the address "+address)
+	o.sees("user passwd ada", cli.ExitOK, "removed the email address "+address)
 	m.receive(address, "changed or removed")
 	o.sees("user remove-email ada", cli.ExitOK, "has no email address")
 	m.awaitEmptyQueue()

@@ -2,14 +2,19 @@ package e2e
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
+	"parley/internal/durable"
 	"parley/internal/mailtest"
 	"parley/internal/oidctest"
 	"parley/internal/tier"
 	"parley/realnet"
+	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
 
@@ -60,4 +65,47 @@ func TestClientSecretStaysWithItsIssuer(t *testing.T) {
 	if c.provider.Requests(oidctest.TokenPath) != before || !strings.Contains(reply.GetProblem(), "different service") {
 		t.Errorf("n2 contacted the new issuer, or did not say why not: %q", reply.GetProblem())
 	}
+}
+
+// A server's own --mail-password-file reaches a new relay only once it has been updated or confirmed for that relay.
+func TestExternalSMTPPasswordStaysWithItsRelay(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "password")
+	save := func(password string) {
+		t.Helper()
+		if err := durable.Replace(file, durable.Bytes([]byte(password))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	relayWith := func(password string) (*mailtest.Relay, string) {
+		relay := mailtest.Start(t, mailtest.Options{User: "parley", Password: password})
+		return relay, strings.Join(relay.SetArgs(), " ") + " --user parley"
+	}
+	const test = "mail test user@example.test"
+	save("first")
+	s := found(t, 1)
+	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--ballast", "0", "--mail-password-file", file))
+	realnettest.Until(t, "the web app, at the newest level", func() bool {
+		own := status.AskOwn(t.Context(), s.Dirs[0])
+		return own.GetLevel() == uint32(chat.NewestLevel) && own.GetPage() != ""
+	})
+	o := operator{t: t, dir: s.Dirs[0], stdin: "second"}
+	_, set := relayWith("first")
+	o.sees(set, cli.ExitOK, "")
+	o.sees(test, cli.ExitOK, "accepted")
+
+	relay, set := relayWith("second")
+	o.sees(set, cli.ExitNo, "saved for a different service")
+	if got := relay.Connections.Load(); got != 0 {
+		t.Errorf("the server connected to the new relay %d times", got)
+	}
+	save("second")
+	o.sees(set, cli.ExitOK, "")
+	o.sees(test, cli.ExitOK, "accepted")
+
+	_, set = relayWith("second")
+	o.sees(set, cli.ExitNo, "confirm it there")
+	o.sees(set+" --password-file -", cli.ExitOK, "once its --mail-password-file contains it")
+	o.sees(test, cli.ExitOK, "accepted")
 }

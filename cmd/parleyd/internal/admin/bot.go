@@ -178,9 +178,9 @@ func explainBotError(err error, did chat.Result, name string) error {
 	}
 	switch did.Code {
 	case chat.BadName:
-		return cli.Usage(
-			"%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley, system, channel, here or everyone", name,
-		)
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("%.40q cannot be a bot's name", name),
+			"use 1 to 32 ASCII letters, digits, '.', '_' or '-', starting with a letter or digit. "+
+				"The names parley, system, channel, here and everyone are reserved")
 	case chat.NameTaken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name),
 			"choose another name. To replace an existing bot's token, run parleyd bot token "+name)

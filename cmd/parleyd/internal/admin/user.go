@@ -110,6 +110,7 @@ require level 7 (see parleyd upgrade).`,
 		cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + departure.RevocationHelp
 		f.keep.Add(cmd.Flags(), cmd != passwd)
 	}
+	passwd.Long += "\n\n" + departure.PasskeyHelp
 	role := add("role NAME admin|member|guest",
 		"ada admin", "Make a user an administrator, a member or a guest", f.role)
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)

@@ -95,7 +95,7 @@ func (d ServerDir) frozenRemedy() string {
 // second group captures a following "on" or "there", which shows that the command is meant for another server.
 var dataCommand = regexp.MustCompile(`(?:` + AsService +
 	`)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user (?:release [\w.-]+|[a-z][a-z-]*)|sso (?:set|test|off)|bot (?:list|token [\w.-]+)|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
-	`reports(?: dismiss)?|recover clean|verify|condemn|confirm-restore|backup create (?:\\'|'[^']*'|,\S|[^\s,])+)(?: (?:--[a-z-]+|[A-Z_]+\b|n\d+\b))*)( on | there\b)?`)
+	`reports(?: dismiss)?|verify|condemn|confirm-restore|backup create (?:\\'|'[^']*'|,\S|[^\s,])+)(?: (?:--[a-z-]+|[A-Z_]+\b|n\d+\b))*)( on | there\b)?`)
 
 // otherTarget matches the flags that make it unnecessary to add --data to a command.
 var otherTarget = regexp.MustCompile(` --(data|server|help)\b`)

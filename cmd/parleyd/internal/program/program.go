@@ -145,7 +145,8 @@ func addDataDirLookup(root *cobra.Command) {
 		"log inspect":     cli.FindServer,
 		"verify":          cli.FindServer,
 	}
-	const onAnyServer = "bot confirm-restore domain export files import invite lead mail members retention room set sso upgrade user"
+	const onAnyServer = "bot confirm-restore domain export files import invite lead mail members reports retention room " +
+		"set sso upgrade user"
 	for name := range strings.FieldsSeq(onAnyServer) {
 		finders[name] = cli.FindCluster
 	}

@@ -6,8 +6,6 @@ import "parley/cmd/internal/plaintext"
 var peopleWordings = []plaintext.Wording{
 	{Released: "no account has that name", Terminal: "no account with that name exists"},
 	{Released: "no bot has that name", Terminal: "no bot with that name exists"},
-	{Released: "%.40q cannot be a bot's name: that is 1 to 32 ASCII letters, digits, '.', '_' or '-', begins with a letter or digit, and is not parley or system",
-		Terminal: "invalid bot name {1}. Use 1 to 32 ASCII letters, digits, '.', '_' or '-', starting with a letter or digit. The names parley and system are reserved"},
 	{Released: "%s is a person, and has no token", Terminal: "{1} is a person, and only bots have tokens"},
 	{Released: "a bot has a token, and no password", Terminal: "bots use a token instead of a password"},
 	{Released: "%s has no token, and is logged out everywhere",

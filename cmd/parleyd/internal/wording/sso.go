@@ -31,8 +31,6 @@ var ssoWordings = []plaintext.Wording{
 	{Released: "Another issuer knows none of the linked accounts. If it is the same provider at a new address, with the same subjects, add --moved-from %s\n",
 		Terminal: "Changing the issuer unlinks all accounts. If the same provider has moved and kept its subject IDs, pass --moved-from {1}\n"},
 	{Released: "Go on?", Terminal: "Continue?"},
-	{Released: "Print a reset link for each person who has no way in?",
-		Terminal: "Print a reset link for each user who can no longer sign in?"},
 	{Released: "for those who have no way in: %s",
 		Terminal: "To create reset links for users who can no longer sign in: {1}"},
 	{Released: "The provider has signed these people out, so they get no link: %s\nFor one who has not left, run afterwards: %s\n",
