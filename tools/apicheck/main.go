@@ -1,16 +1,17 @@
-// Apicheck prints the incompatible API changes between two versions of a module:
+// Apicheck prints the incompatible changes of the Go names that a manual shows, between two versions of a module:
 //
-//	apicheck OLD-DIR NEW-DIR
+//	apicheck OLD-DIR NEW-DIR <MANUAL
 //
-// It differs from apidiff in two ways. It skips commands and internal packages, because they cannot be imported. And
-// when a type has moved to another package and left an alias behind, it compares the type's fields and methods with
-// those of the original.
+// MANUAL is the Markdown text of the old version's user docs. Unlike apidiff, apicheck skips commands and internal
+// packages, because they cannot be imported. When a type has moved to another package and left an alias behind, it
+// compares the type's fields and methods with those of the original.
 package main
 
 import (
 	"errors"
 	"fmt"
 	"go/types"
+	"io"
 	"log"
 	"os"
 	"slices"
@@ -23,20 +24,24 @@ import (
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) != 3 {
-		log.Fatal("usage: apicheck OLD-DIR NEW-DIR")
+		log.Fatal("usage: apicheck OLD-DIR NEW-DIR <MANUAL")
 	}
-	changes, err := incompatible(os.Args[1], os.Args[2])
+	manual, err := io.ReadAll(os.Stdin)
+	if err != nil {
+		log.Fatal(err)
+	}
+	changes, err := incompatible(os.Args[1], os.Args[2], string(manual))
 	if err != nil {
 		log.Fatal(err)
 	}
 	for _, change := range changes {
-		fmt.Println("-", change)
+		fmt.Println(change)
 	}
 }
 
-// incompatible returns apidiff's messages, sorted.
-func incompatible(oldDir, newDir string) ([]string, error) {
-	before, err := load(oldDir)
+// incompatible returns apidiff's messages about the names that the manual shows, sorted.
+func incompatible(oldDir, newDir, manual string) ([]string, error) {
+	before, err := load(oldDir, "GOFLAGS=-buildvcs=false") // as internal/proctest builds it, so Go compiles it once
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", oldDir, err)
 	}
@@ -44,20 +49,22 @@ func incompatible(oldDir, newDir string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", newDir, err)
 	}
+	shown := findShown(before, manual)
 	changes := undoMoves(before, after)
 	for _, c := range apidiff.ModuleChanges(before, after).Changes {
 		if !c.Compatible {
 			changes = append(changes, c.Message)
 		}
 	}
+	changes = slices.DeleteFunc(changes, func(message string) bool { return !shown.covers(message) })
 	slices.Sort(changes)
 	return slices.Compact(changes), nil
 }
 
 // load returns the importable packages of a module. They are loaded together, so each type is the same object in all of
 // them.
-func load(dir string) (*apidiff.Module, error) {
-	list, err := packages.Load(&packages.Config{Dir: dir,
+func load(dir string, env ...string) (*apidiff.Module, error) {
+	list, err := packages.Load(&packages.Config{Dir: dir, Env: append(os.Environ(), env...),
 		Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
 	if err != nil {
 		return nil, err

@@ -68,6 +68,33 @@ func write(t *testing.T, module map[string]string) string {
 	return dir
 }
 
+// wholeManual shows every name of the released module.
+const wholeManual = "`net.Key` `net.Config` `net.Client` `net.New` `net.Store` `net.Command` `net.Send` `net.Late` " +
+	"`net.Lost` `record.Of` `String` `Keys` `Window` `Do` `Close` `Load`"
+
+// A change is reported only if the manual shows the name.
+func TestOnlyShownNames(t *testing.T) {
+	before := write(t, released)
+	after := write(t, map[string]string{"net": `package net
+		type Config struct{}
+		type Client struct{}
+		func New(Config) *Client { return nil }`})
+	for manual, want := range map[string][]string{
+		"net.Late is not code, and `Late` has no package": nil,
+		"```sh\nnet.Late\n```":                            nil,
+		"`net.Late`":                                      {"./net.Late: removed"},
+		"## Package net\n`Late`":                          {"./net.Late: removed"},
+		"`record`":                                        {"package m/record: removed"},
+		"`c.Close()` of an unknown type":                  nil,
+		"```go\nc := net.New(cfg)\nc.Close()\n```":        {"./net.(*Client).Close: removed"},
+		"`net.New` takes `Config.Window`":                 {"./net.Config.Window: removed"},
+	} {
+		if got, err := incompatible(before, after, manual); err != nil || !slices.Equal(got, want) {
+			t.Errorf("with the manual %q: got %q and %v, want %q", manual, got, err, want)
+		}
+	}
+}
+
 // Moving types behind aliases is no change. Each break that is planted in the moved version is reported.
 func TestPlantedBreaks(t *testing.T) {
 	before := write(t, released)
@@ -100,7 +127,7 @@ func TestPlantedBreaks(t *testing.T) {
 			if c.dir != "" {
 				after[c.dir] = strings.Replace(after[c.dir], c.from, c.to, 1)
 			}
-			got, err := incompatible(before, write(t, after))
+			got, err := incompatible(before, write(t, after), wholeManual)
 			if err != nil {
 				t.Fatal(err)
 			}
