@@ -2,7 +2,6 @@ package proctest
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	_ "embed"
 	"fmt"
@@ -18,8 +17,8 @@ import (
 	"parley/internal/tier"
 )
 
-// Release is a released version, which has two compatibility guarantees: programs written against it keep working, and
-// data stored by it opens intact.
+// Release is a released version. The data of every release must open intact. Programs that follow the manual of the
+// latest release must keep working, so only that release is ever built.
 type Release struct {
 	Name   string
 	Commit string
@@ -57,8 +56,16 @@ func Latest() Release {
 	return all[len(all)-1]
 }
 
-// Source returns a directory that contains the release's source tree. .ci/promises uses the same directory, so Go
-// compiles it only once.
+// NightlyUnlessLatest restricts the slow tests of older releases' data to the nightly tier, so that the per-change
+// checks don't grow with each release. The test needs a subtest named after each release, and tier.Again.
+func (r Release) NightlyUnlessLatest(t testing.TB) {
+	t.Helper()
+	if r != Latest() {
+		tier.NightlyCase(t, r.Name)
+	}
+}
+
+// Source returns a directory that contains the source tree of the latest release.
 func (r Release) Source(t testing.TB) string {
 	t.Helper()
 	return r.cached(t, "source", func(dir string) {
@@ -69,33 +76,9 @@ func (r Release) Source(t testing.TB) string {
 	})
 }
 
-// Data returns a temporary directory with a copy of the data that the release stored.
-func (r Release) Data(t testing.TB) string {
-	t.Helper()
-	packed, err := os.ReadFile(filepath.Join(moduleRoot(t), "realnet/released/testdata", r.Commit, "data.tar.gz"))
-	check(t, err)
-	archive, err := gzip.NewReader(bytes.NewReader(packed))
-	check(t, err)
-	dir := t.TempDir()
-	Untar(t, archive, dir)
-	return dir
-}
-
-// NightlyUnlessNewest restricts tests that run an older release's programs to the nightly tier, so that the per-change
-// checks don't grow with each release. A test that covers several releases needs a subtest named after each one, and
-// tier.Again. Commands and Programs call this method.
-func (r Release) NightlyUnlessNewest(t testing.TB) {
-	t.Helper()
-	all := Releases(0)
-	if _, isTest := t.(*testing.T); isTest && r != all[len(all)-1] {
-		tier.NightlyCase(t, r.Name)
-	}
-}
-
 // Commands returns a directory with the release's parley, parleyd, parleysim and parleybench.
 func (r Release) Commands(t testing.TB) string {
 	t.Helper()
-	r.NightlyUnlessNewest(t)
 	return r.cached(t, "commands-"+toolchain, func(dir string) {
 		build(t, r.Source(t), dir, "./cmd/parley", "./cmd/parleyd", "./cmd/parleysim", "./cmd/parleybench")
 	})
@@ -105,7 +88,6 @@ func (r Release) Commands(t testing.TB) string {
 // with the programs.
 func (r Release) Programs(t testing.TB, sources fs.FS) string {
 	t.Helper()
-	r.NightlyUnlessNewest(t)
 	sum := sha256.New()
 	check(t, fs.WalkDir(sources, ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(name) != ".go" {
@@ -140,6 +122,9 @@ func build(t testing.TB, module, into string, packages ...string) {
 // directory appears atomically. If two processes fill it concurrently, both use the first result.
 func (r Release) cached(t testing.TB, name string, fill func(dir string)) string {
 	t.Helper()
+	if r != Latest() {
+		t.Fatalf("%s is older than the latest release, so tests don't build it: use its archives", r.Name)
+	}
 	cache, err := os.UserCacheDir()
 	check(t, err)
 	dir := filepath.Join(cache, "parley-releases", r.Commit, name)

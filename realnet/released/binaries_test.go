@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"parley/internal/mailtest"
@@ -110,7 +111,8 @@ type servers struct {
 	company     *storedProvider
 	page        string // of n1, by the name that passkeys and the provider know
 
-	relay *mailtest.Relay // the SMTP relay of stored servers, since 0.7
+	relay       *mailtest.Relay // the SMTP relay of stored servers, since 0.7
+	defersEmail atomic.Bool     // the relay responds as it did when the data was stored
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {
@@ -162,7 +164,11 @@ func (s *servers) servePage(version binaries, flags ...string) string {
 
 // person has a new, empty directory.
 func (s *servers) person(version binaries, name string) person {
-	return person{t: s.t, version: version, home: filepath.Join(s.t.TempDir(), name), servers: s.Addresses}
+	return s.personIn(filepath.Join(s.t.TempDir(), name), version)
+}
+
+func (s *servers) personIn(home string, version binaries) person {
+	return person{t: s.t, version: version, home: home, servers: s.Addresses}
 }
 
 // checkLogs fails the test if a server has logged an error. One that finds its data wrong fetches that of the others,
@@ -245,4 +251,15 @@ func (s *servers) leader(version binaries) (name string) {
 		return name != ""
 	})
 	return name
+}
+
+// passwordFile has a password, and a new one for parley passwd.
+func passwordFile(t *testing.T) string {
+	return newFile(t, "password", "correct horse\nbattery staple\n")
+}
+
+func newFile(t *testing.T, name, content string) (path string) {
+	path = filepath.Join(t.TempDir(), name)
+	check(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
 }

@@ -1,12 +1,11 @@
 package released
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
-	"parley/core/chat"
-	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -15,79 +14,58 @@ import (
 // It must exit with 0, unless it ends with another code, as in " => 77". It may write the file OUTPUT.
 type reading string
 
-// readings run on the data of the release since, and of all later ones. A new command goes under
-// the name of the next release, and is compared once that is released.
-var readings = []struct {
-	since            string
-	stopped, running []reading // the state of the servers
-}{
-	{since: "0.1", stopped: []reading{
-		"ada outbox", // any other command of ada would send what waits there, so the administrator below is ada2
-		"bob outbox", "bob version", "bob check: history.jsonl", "bob check: pw => 65",
-		"parleyd version", "parleyd verify: --data n1", "parleyd log inspect: --data n2 --limit 0",
-		"parleyd backup verify: backup.parley", "parleyd backup create: OUTPUT --data n2",
-	}, running: []reading{
-		"parleyd status: --data n1", "parleyd status: --server SERVERS", "bob status",
-		"bob whoami", "dan whoami => 77", "bob list", "bob list: c", "bob list: --after ada --limit 2",
-		"bob history: ada --limit 100", "bob history: nobody => 67", "bob history => 64",
-	}},
-	{since: "0.2", running: []reading{
-		"bob audit", "cleo block", "cleo unread", "cleo search: typo",
-		"bob history: #ops --limit 100", "bob history: #ops --before 9 --limit 3", "bob history: #secret",
-		"bob room list", "bob room list: --mine", "bob room topic: ops",
-		"bob room members: ops", "bob room members: general", "bob room members: nowhere => 67",
-		"parleyd members: --data n1", "parleyd set: --data n1", "parleyd set: max-body --data n1",
-		"parleyd user list: --data n1", "parleyd status: --only --data n1",
-	}},
-	{since: "0.3", stopped: []reading{
-		"parleyd health: --data n1 => 1",
-	}, running: []reading{
-		"bob history: #ops --thread 11", "bob history: ada,cleo", "bob history: #legacy", "gil history: #client",
-		"gil history: #ops => 67", "bob pins: #ops", "cleo threads", "cleo threads: --all", "cleo mentions",
-		"bob files: #ops", "bob download: #ops 14 graph.png --output OUTPUT", "bob export: OUTPUT",
-		"bob people", "gil people", "cleo me", "bob device list",
-		"cleo notifications", "cleo notifications: #ops", "cleo quiet", "cleo previews",
-		membersWithGuest, "gil room list", "ada2 room list", "ada2 room list: --all",
-		"bob room info: ops", "bob room info: secret", "gil room info: client",
-		"ada2 actions: --limit 0", "ada2 reports", "bob reports => 77", "ada2 retention", "ada2 settings",
-		"ada2 user list", "ada2 user devices: bob", "ada2 bot list", "ada2 hook list", "ada2 invite list",
-		"parleyd health: --data n1", "parleyd domain: --data n1 => 1", "parleyd retention: --data n1",
-		"parleyd files: --data n1", "parleyd files bucket: --data n1", "parleyd backup schedule: --data n1",
-		"parleyd bot list: --data n1", "parleyd invite list: --data n1", "parleyd room list: --data n1",
-		"parleyd user devices: ada --data n1",
-		"parleyd import slack: slack.zip --match match.txt --dry-run --data n1",
-	}},
-	{since: "0.4", stopped: []reading{
-		"hal outbox", "parleyd backup verify: backup.age --identity backup.key",
-	}, running: []reading{
-		"hal factor list", "kim factor list", "bob room info: news", "bob room members: builds",
-		"bob room list: --archived", "ada2 user offboard: bob --dry-run",
-		"parleyd user offboard: ada --dry-run --data n1", "parleyd sso: --data n1", "parleyd backup delete: --data n1",
-		"parleyd import slack: slack-later.zip --match match.txt --verify --data n1",
-	}},
-	{since: "0.5", running: []reading{
-		"cleo search: --forgiving is:thread deplo", "cleo search: --forgiving has:file bro",
-		"bob history: #alerts", "cleo history: #board", "bob history: #design", "ada2 history: #parley",
-		"ada2 user offboard: bob --to cleo --end-invites --refuse-address bob@example.com --dry-run",
-		"parleyd found check: --keep SERVERS",
-	}},
-	{since: "0.6", stopped: []reading{
-		"parleyd backup list: --data n1", "parleyd backup cat: nothing --data n1 => 1",
-		"parleyd recover clean: --data n1",
-		"wim outbox", "bob check: history-later.jsonl",
-	}, running: []reading{
-		"ugo later", "ugo history: ugo", "ugo history: #duty", "ugo mentions", "ugo emoji list",
-		"ugo usergroup list", "ugo usergroup show: oncall",
-	}},
-	{since: "0.7", running: []reading{
-		"tom later", "tom history: tom", "tom hook list: pings", "ava email", "ben email", "cyd email", "dot email",
-	}},
+// stoppedReadings run before the servers start.
+var stoppedReadings = []reading{
+	"ada outbox", // any other command of ada would send what waits there, so the administrator below is ada2
+	"bob outbox", "bob version", "bob check: history.jsonl", "bob check: pw => 65",
+	"parleyd version", "parleyd verify: --data n1", "parleyd log inspect: --data n2 --limit 0",
+	"parleyd backup verify: backup.parley", "parleyd backup create: OUTPUT --data n2",
+	"parleyd health: --data n1 => 1",
+	"hal outbox", "parleyd backup verify: backup.age --identity backup.key",
+	"parleyd backup list: --data n1", "parleyd backup cat: nothing --data n1 => 1",
+	"parleyd recover clean: --data n1",
+	"wim outbox", "bob check: history-later.jsonl",
 }
 
-// receiving runs last with every release, because it changes what waits for a device.
-var receiving = []reading{"cleo read: --peek", "cleo watch => 130"}
-
-const membersWithGuest reading = "gil room members: client"
+var runningReadings = []reading{
+	"parleyd status: --data n1", "parleyd status: --server SERVERS", "bob status",
+	"bob whoami", "dan whoami => 77", "bob list", "bob list: c", "bob list: --after ada --limit 2",
+	"bob history: ada --limit 100", "bob history: nobody => 67", "bob history => 64",
+	"bob audit", "cleo block", "cleo unread", "cleo search: typo",
+	"bob history: #ops --limit 100", "bob history: #ops --before 9 --limit 3", "bob history: #secret",
+	"bob room list", "bob room list: --mine", "bob room topic: ops",
+	"bob room members: ops", "bob room members: general", "bob room members: nowhere => 67",
+	"parleyd members: --data n1", "parleyd set: --data n1", "parleyd set: max-body --data n1",
+	"parleyd user list: --data n1", "parleyd status: --only --data n1",
+	"bob history: #ops --thread 11", "bob history: ada,cleo", "bob history: #legacy", "gil history: #client",
+	"gil history: #ops => 67", "bob pins: #ops", "cleo threads", "cleo threads: --all", "cleo mentions",
+	"bob files: #ops", "bob download: #ops 14 graph.png --output OUTPUT", "bob export: OUTPUT",
+	"bob people", "gil people", "cleo me", "bob device list",
+	"cleo notifications", "cleo notifications: #ops", "cleo quiet", "cleo previews",
+	"gil room members: client", "gil room list", "ada2 room list", "ada2 room list: --all",
+	"bob room info: ops", "bob room info: secret", "gil room info: client",
+	"ada2 actions: --limit 0", "ada2 reports", "bob reports => 77", "ada2 retention", "ada2 settings",
+	"ada2 user list", "ada2 user devices: bob", "ada2 bot list", "ada2 hook list", "ada2 invite list",
+	"parleyd health: --data n1", "parleyd domain: --data n1 => 1", "parleyd retention: --data n1",
+	"parleyd files: --data n1", "parleyd files bucket: --data n1", "parleyd backup schedule: --data n1",
+	"parleyd bot list: --data n1", "parleyd invite list: --data n1", "parleyd room list: --data n1",
+	"parleyd user devices: ada --data n1",
+	"parleyd import slack: slack.zip --match match.txt --dry-run --data n1",
+	"hal factor list", "kim factor list", "bob room info: news", "bob room members: builds",
+	"bob room list: --archived", "ada2 user offboard: bob --dry-run",
+	"parleyd user offboard: ada --dry-run --data n1", "parleyd sso: --data n1", "parleyd backup delete: --data n1",
+	"parleyd import slack: slack-later.zip --match match.txt --verify --data n1",
+	"cleo search: --forgiving is:thread deplo", "cleo search: --forgiving has:file bro",
+	"bob history: #alerts", "cleo history: #board", "bob history: #design", "ada2 history: #parley",
+	"ada2 user offboard: bob --to cleo --end-invites --refuse-address bob@example.com --dry-run",
+	"parleyd found check: --keep SERVERS",
+	"ugo later", "ugo history: ugo", "ugo history: #duty", "ugo mentions", "ugo emoji list",
+	"ugo usergroup list", "ugo usergroup show: oncall",
+	"tom later", "tom history: tom", "tom hook list: pings", "ava email", "ben email", "cyd email", "dot email",
+	"ada2 invite list: --emailed", "ada2 email failures",
+	// These are last, because they change what waits for a device.
+	"cleo read: --peek", "cleo watch => 130",
+}
 
 // notCompared has the commands that are neither among the readings nor in the story: by the reason, and then by the
 // command above them.
@@ -106,29 +84,6 @@ var notCompared = map[string]map[string]string{
 		"parley completion":  "bash fish powershell zsh",
 		"parleyd completion": "bash fish powershell zsh",
 	},
-}
-
-// readingsOf returns those that run on a release's data.
-func readingsOf(r release) (stopped, running []reading) {
-	for _, earlier := range proctest.Releases(chat.FirstLevel) {
-		for _, group := range readings {
-			if group.since == earlier.Name {
-				stopped = append(stopped, group.stopped...)
-				running = append(running, group.running...)
-			}
-		}
-		if earlier.Name == r.Name {
-			break
-		}
-	}
-	return stopped, append(running, receiving...)
-}
-
-func allReadings() (list []reading) {
-	for _, group := range readings {
-		list = slices.Concat(list, group.stopped, group.running)
-	}
-	return append(list, receiving...)
 }
 
 // split returns the parts of "WHO COMMAND: ARGUMENTS => OUTCOME".
@@ -151,6 +106,12 @@ func (r reading) command() string {
 	return "parley " + command
 }
 
+// name identifies the reading in a difference, as in "parley room members (bob: ops)".
+func (r reading) name() string {
+	who, _, arguments, _ := r.split()
+	return fmt.Sprintf("%s (%s)", r.command(), strings.TrimSuffix(fmt.Sprintf("%s: %.50s", who, arguments), ": "))
+}
+
 // commandsOf returns the commands of some readings, each once.
 func commandsOf(list []reading) (commands []string) {
 	for _, r := range list {
@@ -163,27 +124,20 @@ func commandsOf(list []reading) (commands []string) {
 // commandsBelow reads the help, which each program makes from its table of commands.
 func (b binaries) commandsBelow(t *testing.T, parents ...string) (commands []string) {
 	for _, parent := range parents {
-		words := strings.Fields(parent + " --help")
-		for _, name := range parseHelp(proctest.Output(t, b.command(t, words[0], words[1:]...))).commands {
+		for _, name := range b.help(t, parent).commands {
 			commands = append(commands, parent+" "+name)
 		}
 	}
 	return commands
 }
 
-// has reports whether this version has a command, such as "parley room members".
-func (b binaries) has(t *testing.T, command string) bool {
-	last := strings.LastIndex(command, " ")
-	return last < 0 || (b.has(t, command[:last]) && slices.Contains(b.commandsBelow(t, command[:last]), command))
-}
-
-// Each command of today's programs is compared with the releases, as a reading or in the story, or has a reason why it
-// is not. A command that is only in the story must succeed there once.
+// Each command of the latest release is compared, as a reading or in the story, or has a reason why it is not. A command
+// that is only in the story must succeed there once.
 func TestEveryCommandIsCompared(t *testing.T) {
 	tier.Slow(t)
-	t.Parallel()
-	succeeding := slices.DeleteFunc(comparedLines(chapter.steps), func(r reading) bool { return !r.expects(0) })
-	listed := storyCommands(slices.Concat(allReadings(), succeeding))
+	old := latest(t).commands(t)
+	succeeding := slices.DeleteFunc(comparedLines(), func(r reading) bool { return !r.expects(0) })
+	listed := storyCommands(slices.Concat(stoppedReadings, runningReadings, succeeding))
 	for reason, parents := range notCompared {
 		for parent, names := range parents {
 			for name := range strings.FieldsSeq(names) {
@@ -196,7 +150,7 @@ func TestEveryCommandIsCompared(t *testing.T) {
 	}
 	var commands []string
 	for next := []string{"parley", "parleyd"}; len(next) > 0; {
-		next = today.commandsBelow(t, next...)
+		next = old.commandsBelow(t, next...)
 		commands = append(commands, next...)
 	}
 	for _, command := range without(commands, listed) {

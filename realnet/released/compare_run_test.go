@@ -9,13 +9,22 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
-	"parley/core/chat"
 	"parley/internal/proctest"
+	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
+
+// On the latest release's data, each command that only reads gives a script what the release's manual promises.
+// compare_commands_test.go lists the commands.
+func TestReleasedReadingCommands(t *testing.T) {
+	tier.Slow(t)
+	r := latest(t)
+	was := r.cachedOutputs(t, "readings", func() []output { return r.read(t, "released", r.commands(t)) })
+	reportBreaks(t, r.manual(t).compareOutputs(was, r.read(t, "today", today)))
+	t.Logf("compared %d outputs", len(was))
+}
 
 // reader runs readings with the client and the servers of one version, on its own copy of a release's data.
 type reader struct {
@@ -29,50 +38,41 @@ type reader struct {
 	position [2]any // the term and the index at which settle last found the servers idle
 }
 
-// read returns the masked outputs of a version for readings. The subtest frees the stored servers' ports when it ends.
-func (r release) read(t *testing.T, name string, version binaries, stopped, running []reading) []output {
+// read returns the outputs of a version for the readings. The subtest frees the stored servers' ports when it ends.
+func (r release) read(t *testing.T, name string, version binaries) []output {
 	rd := reader{release: r, version: version}
 	finished := false
 	t.Run(name, func(t *testing.T) {
 		rd.t = t
 		rd.dir = r.unpack(t)
-		rd.readAll(stopped)
+		rd.readAll(stoppedReadings)
 		rd.startServers()
-		rd.readAll(running)
+		rd.readAll(runningReadings)
 		finished = true
 	})
 	if !finished {
 		t.Fatalf("nothing is compared, because the subtest %s has not run to its end", name)
 	}
-	return masked(rd.outputs, masks)
+	return rd.outputs
 }
 
 func (rd *reader) readAll(list []reading) {
 	for _, r := range list {
+		var result proctest.Result
 		if r.command() == "parley watch" {
-			rd.keep(r, true, rd.watch(r))
-			continue
+			result = rd.watch(r)
+		} else if result = rd.run(r, "--json"); lacksJSON(result) {
+			result = rd.run(r)
 		}
-		withJSON := rd.run(r, "--json")
-		if !lacksJSON(withJSON) {
-			rd.keep(r, true, withJSON)
+		if rd.version != today && !rd.expects(r, result.Code) { // both versions would agree on a mistyped reading
+			rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
 		}
-		rd.keep(r, false, rd.run(r))
+		rd.outputs = append(rd.outputs, output{Name: r.name(), Code: result.Code, Text: result.Stdout})
 	}
 }
 
 func lacksJSON(result proctest.Result) bool {
 	return strings.Contains(result.Stderr, "unknown flag: --json")
-}
-
-// keep also checks the exit code, because two versions would agree on a mistyped reading.
-func (rd *reader) keep(r reading, asJSON bool, result proctest.Result) {
-	if !rd.expects(r, result.Code) {
-		rd.t.Errorf("%s: exit code %d\n%s%s", r, result.Code, result.Stdout, result.Stderr)
-	}
-	text := strings.ReplaceAll(result.Stdout, rd.dir, "DIR")
-	rd.outputs = append(rd.outputs,
-		output{reading: r, asJSON: asJSON, code: result.Code, text: text, stderr: result.Stderr})
 }
 
 // expects also accounts for a warning in the archive, which makes parleyd status exit with 1.
@@ -182,23 +182,17 @@ func (rd *reader) startServers() {
 	for _, dir := range rd.servers.Dirs[1:] {          // so that settle need not wait until they find their old backups
 		check(rd.t, os.RemoveAll(filepath.Join(dir, "backups")))
 	}
-	rd.servers.start(0, rd.version, rd.serveFlags(filepath.Join(rd.dir, "new-backups"))...)
-	rd.servers.start(1, rd.version, rd.serveFlags("off")...)
+	rd.servers.start(0, rd.version, serveFlags(filepath.Join(rd.dir, "new-backups"))...)
+	rd.servers.start(1, rd.version, serveFlags("off")...)
 	rd.servers.level(rd.version, 2)
-	rd.servers.start(2, rd.version, rd.serveFlags("off")...)
+	rd.servers.start(2, rd.version, serveFlags("off")...)
 	rd.servers.awaitEndOfDoubts(rd.version)
 	rd.settle()
 }
 
-// serveFlags make the servers independent of the date, of how long the test takes, and of which ports are free.
-func (rd *reader) serveFlags(backups string) []string {
-	switch {
-	case rd.release.Level >= chat.Teams: // the data has the ports
-		return []string{"--backups", backups, "--purge-after", "1s", "--file-grace", "1s"}
-	case rd.release.Level >= chat.Rooms || rd.version == today:
-		return []string{"--web", "off", "--metrics", "off"}
-	}
-	return nil
+// serveFlags make the servers independent of the date and of how long the test takes.
+func serveFlags(backups string) []string {
+	return []string{"--backups", backups, "--purge-after", "1s", "--file-grace", "1s"}
 }
 
 // backgroundWork is what parleyd status --json says while a server catches up, purges, sends email or makes its
@@ -217,7 +211,7 @@ func (rd *reader) settle() {
 		}
 		status := objectsOf(rd.t, result.Stdout)[0]
 		if status["leader"] != "n1" {
-			rd.replaceLeader(status["leader"])
+			rd.runOnce("parleyd lead: n1 --data n1") // the next status shows whether it has worked
 			return false
 		}
 		rd.position = [2]any{status["term"], status["index"]}
@@ -231,22 +225,6 @@ func (rd *reader) isComplete(status map[string]any) bool {
 	if slices.ContainsFunc(members, func(m any) bool { return m.(map[string]any)["durable"] != status["index"] }) {
 		return false
 	}
-	if rd.release.Level < chat.Teams {
-		return true
-	}
-	looksForOldBackups := rd.version == today || rd.release.Level >= chat.Upkeep
 	foundOldBackups := members[0].(map[string]any)["leftover_backups"] != nil
-	return status["web_push"] != nil && (foundOldBackups || !looksForOldBackups)
-}
-
-// replaceLeader tries to make n1 the leader again, after an election on a busy machine.
-func (rd *reader) replaceLeader(leader any) {
-	if rd.version.has(rd.t, "parleyd lead") {
-		rd.runOnce("parleyd lead: n1 --data n1") // the next status shows whether it has worked
-		return
-	}
-	i := slices.IndexFunc(rd.servers.Dirs, func(dir string) bool { return filepath.Base(dir) == leader })
-	rd.servers.Stop(i, syscall.SIGKILL)
-	rd.servers.leader(rd.version)
-	rd.servers.start(i, rd.version, rd.serveFlags("off")...)
+	return status["web_push"] != nil && foundOldBackups
 }

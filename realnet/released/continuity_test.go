@@ -76,7 +76,7 @@ func TestReleasedRefreshTokensAreRenewed(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s.company.slowToUma.Store(true)
 		s.startAll(today)
 		s.level(today, 3)
@@ -122,7 +122,7 @@ func TestReleasedFoundersGoOn(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		var dirs, addresses []string
 		for n := 7; n <= 9; n++ {
 			dirs = append(dirs, filepath.Join(dir, "founders", fmt.Sprint("f", n)))
@@ -149,7 +149,7 @@ func TestReleasedFoundersTokenRestores(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		dirs := []string{filepath.Join(t.TempDir(), "n1"), filepath.Join(t.TempDir(), "n2")}
 		s := newServers(t, dirs, []string{r.address(5), r.address(6)})
 		for i, data := range s.Dirs {
@@ -170,7 +170,7 @@ func TestReleasedPlans(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		dir := r.unpack(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		plan := func(name string) string { return "--plan=" + filepath.Join(dir, "plans", name+".json") }
 		names := []string{"played", "seed", "load"}
 		if r.Level >= chat.Everyday {
@@ -179,6 +179,9 @@ func TestReleasedPlans(t *testing.T) {
 		if r.Level >= chat.Safeguards {
 			names = append(names, "email", "follower-dies", "full-disks", "leader-dies", "thin-link")
 		}
+		if r.Level >= chat.Oversight {
+			names = append(names, "daily-limit", "held-changes", "random-seed")
+		}
 		for _, name := range names {
 			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "nothing found")
 		}
@@ -186,19 +189,4 @@ func TestReleasedPlans(t *testing.T) {
 		proctest.Output(t, today.command(t, "parleysim", "replay", plan("played"), "--log", log))
 		contains(t, textOf(t, log), `send "Lunch at one?" to "u1": done`)
 	})
-}
-
-// continuityScript has people, an administrator and an operator do what came with 0.5.
-func continuityScript(s *script) []answer {
-	s.do("ada signup ada --label desk", "lea signup lea --label desk", "parleyd user role ada admin",
-		"ada room create ops", "lea room join ops", "lea send #ops the deployment has failed",
-		"ada send #ops --thread 2 looking",
-		"lea send #ops @adaña is not ada", "ada mentions",
-		"ada bot create echo", "ada bot set echo repeat-window 2m", "lea bot set echo backlog 5m",
-		"ada bot set nobody backlog 5m",
-		"parleyd bot set echo edit-events on", "ada bot list", "ada settings unconfirmed-max 20d")
-	s.keep("ada search", proctest.Result{Stdout: s.who("ada").search("--forgiving", "deploy", "is:thread")})
-	s.do("ada search --forgiving deploy has:file", "ada search deploy",
-		"ada user offboard lea --end-invites --refuse-address lea@example.com --yes", "ada user list")
-	return s.withoutUsageErrors()
 }

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -26,8 +25,6 @@ func (r release) unpack(t *testing.T) string {
 	return r.Data(t)
 }
 
-var turnsByPort sync.Map
-
 // address is that of the release's stored port+n.
 func (r release) address(n int) string { return fmt.Sprint("127.0.0.1:", r.port+n) }
 
@@ -37,17 +34,7 @@ func (r release) takePorts(t *testing.T) {
 	for _, name := range []string{"parley", "parleyd"} { // so that the other test does not wait for a build
 		today.command(t, name)
 	}
-	// The tests of this process take turns without a time limit. The port keeps out those of other processes.
-	turn, _ := turnsByPort.LoadOrStore(r.port, new(sync.Mutex))
-	turn.(*sync.Mutex).Lock()
-	t.Cleanup(turn.(*sync.Mutex).Unlock)
-	realnettest.Until(t, "another test that uses "+r.address(0), func() bool {
-		lock, err := net.Listen("tcp", r.address(0))
-		if err == nil {
-			t.Cleanup(func() { lock.Close() })
-		}
-		return err == nil
-	})
+	proctest.HoldPort(t, r.port)
 }
 
 // storedServers are those in dir, not yet started. It takes the release's ports.
@@ -74,7 +61,7 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 		s.page = fmt.Sprint("http://localhost:", r.port+11)
 	}
 	if r.Level >= chat.Safeguards {
-		s.relay = r.startStoredRelay(t, dir)
+		s.relay = r.startStoredRelay(t, dir, &s.defersEmail)
 	}
 	return s
 }
@@ -90,10 +77,10 @@ func TestReleasedServersAndPeople(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.NightlyUnlessNewest(t)
+		r.NightlyUnlessLatest(t)
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		for _, n := range r.servers { // in a copy, so that the servers meet their files as the kill left them
 			today.operate(t, "verify", "--data", filepath.Join(r.unpack(t), fmt.Sprint("n", n)))
 		}
@@ -277,8 +264,8 @@ func TestReleasedBackup(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.NightlyUnlessNewest(t)
-		r.promised(t, dataOpens)
+		r.NightlyUnlessLatest(t)
+		r.promisedData(t)
 		whole := func(what, out string, mayHaveNotices bool) {
 			t.Helper()
 			for _, want := range r.backupRows {

@@ -1,8 +1,8 @@
-// Package released tests backward compatibility: programs written against a released version must keep working, and
-// data stored by that version must open intact. The testdata directory contains such data and programs for each
-// released commit.
+// Package released tests backward compatibility. The data of every release must open intact, and programs that follow
+// the latest release's manual must keep working. docs/internals/checks.md describes how both are checked.
 //
-// The plain tier opens every release's data in the test process. The other tiers run the current binaries on that data
-// and alongside the released binaries, which package proctest builds. The slow tier covers the newest release, and the
-// nightly tier covers all releases. Exported names are checked separately by .ci/promises.
+// The testdata directory has the archives of each released commit, and the recorded logs of each feature level. The
+// plain tier opens them in the test process. The slow tier runs today's binaries on the latest release's data, and
+// compares them with that release's binaries, which package proctest builds. The nightly tier adds the data of the older
+// releases, which are never built.
 package released

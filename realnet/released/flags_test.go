@@ -8,51 +8,51 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
-// Every command and flag that the help of a release shows is still there, and each flag has its short
-// form and its default.
+// Every command and flag in the latest release's manual still exists, and each flag has its short form and its default.
 func TestReleasedCommandsAndFlags(t *testing.T) {
 	tier.Slow(t)
-	tier.Again(t, "promises")
-	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, programsWork)
-		commands := 0
-		flags := 0
-		var compare func(name string, path ...string)
-		compare = func(name string, path ...string) {
-			if len(path) > 3 {
-				t.Fatalf("%s %s is no command: is the help read rightly?", name, strings.Join(path, " "))
-			}
-			helpOf := func(b binaries) help {
-				r := proctest.Run(t, b.command(t, name, append(slices.Clip(path), "--help")...))
-				return parseHelp(r.Stdout + r.Stderr)
-			}
-			was := helpOf(old)
-			is := helpOf(today)
-			commands = commands + 1
-			flags = flags + len(was.flags)
-			for _, loss := range is.lacks(was) {
-				t.Errorf("%s %s: %s", name, strings.Join(path, " "), loss)
-			}
-			for _, command := range was.commands {
-				if slices.Contains(is.commands, command) {
-					compare(name, append(slices.Clip(path), command)...)
-				}
+	r := latest(t)
+	old := r.commands(t)
+	m := r.manual(t)
+	var differences []string
+	flags := 0
+	for queue := []string{"parley", "parleyd", "parleysim", "parleybench"}; len(queue) > 0; queue = queue[1:] {
+		was := old.help(t, queue[0]).shownIn(m)
+		is := today.help(t, queue[0])
+		flags += len(was.flags)
+		for _, loss := range is.lacks(was) {
+			differences = append(differences, queue[0]+": "+loss)
+		}
+		for _, command := range was.commands {
+			if slices.Contains(is.commands, command) {
+				queue = append(queue, queue[0]+" "+command)
 			}
 		}
-		for _, name := range []string{"parley", "parleyd", "parleysim", "parleybench"} {
-			compare(name)
-		}
-		if commands != r.commandCount || flags != r.flagCount {
-			t.Errorf("%d commands with %d flags were compared, want %d with %d",
-				commands, flags, r.commandCount, r.flagCount)
-		}
-	})
+	}
+	if flags < 1000 {
+		t.Errorf("only %d flags were compared: check that parseHelp understands the release's help", flags)
+	}
+	reportBreaks(t, differences)
+}
+
+// help returns the help of a command such as "parley room members".
+func (b binaries) help(t *testing.T, command string) help {
+	words := strings.Fields(command + " --help")
+	result := proctest.Run(t, b.command(t, words[0], words[1:]...))
+	return parseHelp(result.Stdout + result.Stderr)
+}
+
+// shownIn removes the commands and flags that the manual doesn't show.
+func (h help) shownIn(m manual) help {
+	isHidden := func(name string) bool { return !m.shows(name) }
+	h.commands = slices.DeleteFunc(h.commands, isHidden)
+	h.topics = slices.DeleteFunc(h.topics, isHidden)
+	maps.DeleteFunc(h.flags, func(name string, _ option) bool { return isHidden(name) })
+	return h
 }
 
 // help is what a script relies on in the help of one command.

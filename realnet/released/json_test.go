@@ -23,8 +23,8 @@ func objectsOf(t testing.TB, text string) (list []map[string]any) {
 }
 
 // sameObjects demands as many JSON objects as want has. Each has the fields of its counterpart with their values, and
-// may have more.
-func sameObjects(t testing.TB, got, want string) {
+// may have more. The fields named in varying must only keep their types.
+func sameObjects(t testing.TB, got, want string, varying ...string) {
 	t.Helper()
 	objects := objectsOf(t, got)
 	wanted := objectsOf(t, want)
@@ -32,7 +32,7 @@ func sameObjects(t testing.TB, got, want string) {
 		t.Fatalf("%d objects, want %d:\n%s\nwant\n%s", len(objects), len(wanted), got, want)
 	}
 	for i := range wanted {
-		for _, d := range differences("", objects[i], wanted[i]) {
+		for _, d := range differences("", objects[i], wanted[i], varying...) {
 			t.Errorf("object %d: %s", i+1, d)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // A new release begins with an empty levels.txt, and this test prints its lines.
 func TestReleasedLevelsAreClosed(t *testing.T) {
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
-		r.promised(t, programsWork, dataOpens)
+		r.promisedData(t)
 		was := linesOf(t, "testdata", r.Commit, "levels.txt")
 		is := describeLevels(r.Level)
 		if added := without(is, was); len(added) > 0 {
@@ -102,18 +102,18 @@ func setEachField(v reflect.Value, name string, visit func(name string, field re
 	visit(name, v)
 }
 
-// Each field of a release's wire protocol keeps its name, number and type. Package wire holds its golden
+// Each field of the latest release's wire protocol keeps its name, number and type. Package wire holds its golden
 // file to the .proto.
 func TestReleasedWireFields(t *testing.T) {
 	tier.Slow(t)
-	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		const golden = "realnet/wire/testdata/fields.golden"
-		was := linesOf(t, r.Source(t), golden)
-		r.promised(t, programsWork)
-		if lost := without(was, linesOf(t, "../..", golden)); len(lost) > 0 {
-			t.Errorf("these fields have changed or are gone:\n%s", strings.Join(lost, "\n"))
-		}
-	})
+	r := latest(t)
+	const golden = "realnet/wire/testdata/fields.golden"
+	was := linesOf(t, r.Source(t), golden)
+	var differences []string
+	for _, field := range without(was, linesOf(t, "../..", golden)) {
+		differences = append(differences, "the wire protocol has no "+field)
+	}
+	reportBreaks(t, differences)
 }
 
 func linesOf(t *testing.T, path ...string) []string {

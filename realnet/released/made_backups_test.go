@@ -22,47 +22,56 @@ import (
 func TestReleasedBackupDatedAhead(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
-		old, s, ada := startReleased(t, r)
-		folder := t.TempDir()
-		s.Stop(0, syscall.SIGTERM)
-		s.serve(old, "--backups", folder)
-		remembered := func(name string) string {
-			value, _ := objectsOf(t, textOf(t, s.Dirs[0], "serve.json"))[0][name].(string)
-			return value
-		}
-		backupAfter := func(previous string) string {
-			realnettest.Until(t, "the next backup", func() bool {
-				last := remembered("last-backup")
-				return last != previous && strings.Contains(s.Log(0), last)
-			})
-			return remembered("last-backup")
-		}
-
-		// The release replaces a backup that is gone. On a slow machine it may do that too late, so the lead doubles.
-		var ahead string
-		var date time.Time
-		later := backupAfter("")
-		for lead := 4 * time.Second; ahead == "" || remembered("backups-ahead") != ahead; lead *= 2 {
-			if lead > realnettest.Patience {
-				t.Fatalf("the release remembers %q as dated ahead, want %s", remembered("backups-ahead"), ahead)
-			}
-			ada.parley("send", "#general", "only the later backup has this")
-			date = time.Now().Add(lead).UTC().Truncate(time.Second)
-			ahead = redateBackup(t, folder, later, date)
-			later = backupAfter(later)
-		}
-		s.Stop(0, syscall.SIGKILL)
-		realnettest.Until(t, "the date of "+ahead, func() bool { return time.Now().After(date.Add(time.Second)) })
-
+		s := r.made(t, "backup-dated-ahead", 26300, createBackupDatedAhead)
+		ahead := s.remembered("backups-ahead")
+		later := s.remembered("last-backup")
 		s.serve(today, "--backup-every", "1s", "--backup-keep", "1000")
-		backupAfter(later)
+		s.backupAfter(later)
 		for _, name := range []string{ahead, later} {
-			contains(t, today.operate(t, "backup", "verify", filepath.Join(folder, name)), "verified")
+			contains(t, today.operate(t, "backup", "verify", s.path("backups", name)), "verified")
 		}
-		if got := remembered("backups-ahead"); got != ahead {
+		if got := s.remembered("backups-ahead"); got != ahead {
 			t.Errorf("today's server remembers %q as dated ahead, want %s", got, ahead)
 		}
 	})
+}
+
+func createBackupDatedAhead(t *testing.T, s site, old binaries) {
+	ada := s.serveWithAda(old)
+	s.Stop(0, syscall.SIGTERM)
+	check(t, os.Mkdir(s.path("backups"), 0o700))
+	s.serve(old, "--backups", s.path("backups"))
+
+	// The release replaces a backup that is gone. On a slow machine it may do that too late, so the lead doubles.
+	var ahead string
+	var date time.Time
+	later := s.backupAfter("")
+	for lead := 4 * time.Second; ahead == "" || s.remembered("backups-ahead") != ahead; lead *= 2 {
+		if lead > realnettest.Patience {
+			t.Fatalf("the release remembers %q as dated ahead, want %s", s.remembered("backups-ahead"), ahead)
+		}
+		ada.parley("send", "#general", "only the later backup has this")
+		date = time.Now().Add(lead).UTC().Truncate(time.Second)
+		ahead = redateBackup(t, s.path("backups"), later, date)
+		later = s.backupAfter(later)
+	}
+	s.Stop(0, syscall.SIGKILL)
+	realnettest.Until(t, "the date of "+ahead, func() bool { return time.Now().After(date.Add(time.Second)) })
+}
+
+// remembered returns a value from the server's serve.json.
+func (s site) remembered(name string) string {
+	value, _ := objectsOf(s.t, textOf(s.t, s.Dirs[0], "serve.json"))[0][name].(string)
+	return value
+}
+
+// backupAfter waits for a scheduled backup other than previous, and returns its name.
+func (s site) backupAfter(previous string) string {
+	realnettest.Until(s.t, "the next backup", func() bool {
+		last := s.remembered("last-backup")
+		return last != previous && strings.Contains(s.Log(0), last)
+	})
+	return s.remembered("last-backup")
 }
 
 // redateBackup replaces a scheduled backup without files by the one that a clock at date would have made, and returns

@@ -17,63 +17,36 @@ import (
 	"parley/realnet/realnettest"
 )
 
+const wholeBallast = 8 << 20
+
 // A release has given up a part of its ballast, to erase on a full disk. Today's server keeps that room for erasing,
 // and makes the ballast whole when the disk has space again. The release's input log, which records the released part,
 // replays.
 func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
-		const whole = 8 << 20
-		old := r.commands(t)
-		r.promised(t, dataOpens)
-		disk := proctest.SmallDisk(t, "64m")
-		logs := t.TempDir()
-		s := newServers(t, []string{filepath.Join(disk, "n1")}, realnettest.FreeAddresses(t, 1))
-		s.expectedError = "the disk is full"
-		old.operate(t, "init", "--auth", "open", "--name", "n1", "--data", s.Dirs[0], "--peers", "n1="+s.Addresses[0])
-		ballast := func() int64 {
-			info, err := os.Stat(filepath.Join(s.Dirs[0], "ballast"))
-			if err != nil {
-				return 0
-			}
-			return info.Size()
-		}
-		awaitSpace := func(version binaries, want string) {
-			realnettest.Until(t, "status to call the disk "+want, func() bool {
-				status := proctest.Run(t, version.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0]))
-				return strings.Contains(status.Stdout, `"space":"`+want+`"`)
-			})
-		}
-		ada := s.serve(old, "--ballast", "8MiB", "--diary", logs).person(old, "ada")
-		ada.parley("signup", "ada")
-		for _, room := range []string{"first", "second", "kept"} {
-			ada.parley("room", "create", room)
-			ada.parley("send", "#"+room, "before the disk was full")
-		}
-		realnettest.Until(t, "the ballast", func() bool { return ballast() == whole })
-		filler := fillDiskUpTo(t, disk, 512<<10) // with nothing left, the server would restart, and delete its ballast
-		awaitSpace(old, "full")
-		old.operate(t, "room", "delete", "first", "--confirm", "first", "--data", s.Dirs[0])
-		realnettest.Until(t, "the release of some ballast", func() bool { return ballast() < whole })
-		s.Stop(0, syscall.SIGTERM)
-		left := ballast()
-		if released := replayReleasedBallast(t, awaitFile(t, logs, "*.diary")); left == 0 || released != whole-left {
+		s := r.made(t, "ballast", 26310, createReleasedBallast)
+		disk := s.useSmallDisk()
+		r.ExtractMade(t, "ballast", disk)
+		left := s.ballast()
+		released := replayReleasedBallast(t, awaitFile(t, s.dir, "logs", "*.diary"))
+		if left == 0 || released != wholeBallast-left {
 			t.Fatalf("%d of %d bytes of ballast are left, and the input log says that %d are released",
-				left, whole, released)
+				left, wholeBallast, released)
 		}
 
-		check(t, os.Remove(filler))
-		fillDiskUpTo(t, disk, whole-left) // the server has freed a little by stopping
+		filler := fillDiskUpTo(t, disk, wholeBallast-left)
 		s.start(0, today, "--ballast", "8MiB")
-		awaitSpace(today, "full")
-		if got := ballast(); got != left {
+		s.awaitSpace(today, "full")
+		if got := s.ballast(); got != left {
 			t.Errorf("today's start has changed the ballast from %d to %d bytes", left, got)
 		}
-		today.operate(t, "room", "delete", "second", "--confirm", "second", "--data", s.Dirs[0])
+		s.operate(today, "room", "delete", "second", "--confirm", "second")
 
 		check(t, os.Remove(filler))
-		realnettest.Until(t, "the whole ballast", func() bool { return ballast() == whole })
-		awaitSpace(today, "ok")
+		realnettest.Until(t, "the whole ballast", func() bool { return s.ballast() == wholeBallast })
+		s.awaitSpace(today, "ok")
+		ada := s.user(today, "ada")
 		ada.parley("send", "#kept", "there is room again")
 		sameObjects(t, ada.parley("history", "#kept", "--json"),
 			`{"t":"notice"} {"body":"before the disk was full"} {"body":"there is room again"}`)
@@ -81,6 +54,49 @@ func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 		if !strings.Contains(rooms, "kept") || strings.Contains(rooms, "first") || strings.Contains(rooms, "second") {
 			t.Errorf("want #kept without the deleted rooms in\n%s", rooms)
 		}
+	})
+}
+
+func createReleasedBallast(t *testing.T, s site, old binaries) {
+	disk := s.useSmallDisk()
+	s.create(old, "--auth", "open")
+	check(t, os.Mkdir(s.path("logs"), 0o700))
+	s.serve(old, "--ballast", "8MiB", "--diary", s.path("logs"))
+	ada := s.user(old, "ada")
+	ada.parley("signup", "ada")
+	for _, room := range []string{"first", "second", "kept"} {
+		ada.parley("room", "create", room)
+		ada.parley("send", "#"+room, "before the disk was full")
+	}
+	realnettest.Until(t, "the ballast", func() bool { return s.ballast() == wholeBallast })
+	fillDiskUpTo(t, disk, 512<<10) // with nothing left, the server would restart, and delete its ballast
+	s.awaitSpace(old, "full")
+	s.operate(old, "room", "delete", "first", "--confirm", "first")
+	realnettest.Until(t, "the release of some ballast", func() bool { return s.ballast() < wholeBallast })
+	s.Stop(0, syscall.SIGTERM)
+	check(t, os.CopyFS(s.path("server"), os.DirFS(s.Dirs[0])))
+}
+
+// useSmallDisk moves the server's directory to a new disk, and returns its mount point.
+func (s site) useSmallDisk() string {
+	disk := proctest.SmallDisk(s.t, "64m")
+	s.Dirs[0] = filepath.Join(disk, "server")
+	s.expectedError = "the disk is full"
+	return disk
+}
+
+func (s site) ballast() int64 {
+	info, err := os.Stat(filepath.Join(s.Dirs[0], "ballast"))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+func (s site) awaitSpace(version binaries, want string) {
+	realnettest.Until(s.t, "status to call the disk "+want, func() bool {
+		status := proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--json", "--data", s.Dirs[0]))
+		return strings.Contains(status.Stdout, `"space":"`+want+`"`)
 	})
 }
 

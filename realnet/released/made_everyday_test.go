@@ -9,103 +9,97 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
-
-// serveWithAda starts a new cluster of one server, and signs up ada and bob.
-func serveWithAda(t *testing.T, version binaries) (*servers, person) {
-	s := found(t, version, 1, "init", "--auth", "open", "--send-rate", "0").serve(version)
-	s.person(version, "bob").parley("signup", "bob")
-	ada := s.person(version, "ada")
-	ada.parley("signup", "ada")
-	return s, ada
-}
-
-// rowCounts returns the summary of a new backup, which counts the rows in each table.
-func (s *servers) rowCounts(version binaries) string {
-	return version.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.Dirs[0])
-}
 
 // A release restores a backup in place and confirms the restore. Today's server honours that confirmation by sending
 // an item from the backup, and can delete the old store that the release kept.
 func TestReleasedConfirmedRestore(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, dataOpens)
-		s, ada := serveWithAda(t, old)
-		due := time.Now().Add(time.Minute)
-		ada.parley("send", "bob", "--at", due.Format(time.RFC3339), "from the backup")
-		backup := filepath.Join(t.TempDir(), "backup")
-		old.operate(t, "backup", "create", backup, "--data", s.Dirs[0])
-		s.Stop(0, syscall.SIGTERM)
-		old.operate(t, "recover", "--from", backup, "--data", s.Dirs[0])
-		s.serve(old)
-		old.operate(t, "confirm-restore", "--yes", "--data", s.Dirs[0])
-		contains(t, s.rowCounts(old), " scheduled 1,", " scheduled_restore 1,")
-		s.Stop(0, syscall.SIGTERM)
-
+		s := r.made(t, "confirmed-restore", 26320, createConfirmedRestore)
 		s.serve(today)
 		kept := awaitFile(t, s.Dirs[0], "before-*")
-		contains(t, today.operate(t, "recover", "clean", "--data", s.Dirs[0]), filepath.Base(kept))
-		today.operate(t, "recover", "clean", "--yes", "--data", s.Dirs[0])
+		contains(t, s.operate(today, "recover", "clean"), filepath.Base(kept))
+		s.operate(today, "recover", "clean", "--yes")
 		if left, _ := filepath.Glob(kept); len(left) > 0 {
 			t.Errorf("recover clean left %q", left)
 		}
-		<-time.After(time.Until(due)) // no test can set the clock of another process
-		sameObjects(t, ada.awaitText("from the backup", "history", "bob", "--json"), `{"seq":1}`)
+		sameObjects(t, s.user(today, "ada").awaitText("from the backup", "history", "bob", "--json"), `{"seq":1}`)
 	})
 }
 
+func createConfirmedRestore(t *testing.T, s site, old binaries) {
+	ada := s.serveWithAda(old)
+	due := time.Now().Add(time.Minute)
+	ada.parley("send", "bob", "--at", due.Format(time.RFC3339), "from the backup")
+	backup := filepath.Join(t.TempDir(), "backup")
+	s.operate(old, "backup", "create", backup)
+	s.Stop(0, syscall.SIGTERM)
+	s.operate(old, "recover", "--from", backup)
+	s.serve(old)
+	s.operate(old, "confirm-restore", "--yes")
+	s.Stop(0, syscall.SIGTERM)
+	contains(t, s.rowCounts(old), " scheduled 1,", " scheduled_restore 1,")
+	<-time.After(time.Until(due)) // no test can set the clock of another process
+}
+
+const lateItems = 35
+
 // A release stops after sending items late, but before notifying their author. Today's server sends that notice and
-// repeats no message. The rate limit creates this state, because the notice waits while more items are due.
+// repeats no message.
 func TestReleasedLateItemsWithoutNotice(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
-		const items = 35
-		old := r.commands(t)
-		r.promised(t, dataOpens)
-		s, ada := serveWithAda(t, old)
-		due := time.Now().Add(time.Minute)
+		s := r.made(t, "late-items", 26330, createLateItems)
 		want := ""
-		for i := range items {
-			ada.parley("send", "bob", "--at", due.Format(time.RFC3339), fmt.Sprint("item ", i))
+		for i := range lateItems {
 			want += fmt.Sprintf(`{"body":"item %d"}`, i)
 		}
-		first := objectsOf(t, ada.parley("later", "--json"))[0]["id"]
-		old.operate(t, "set", "send-rate", "1", "--data", s.Dirs[0])
-		s.Stop(0, syscall.SIGTERM)
-		<-time.After(time.Until(due) + time.Minute + time.Second) // an item counts as late after a minute
-		s.serve(old)
-		history := []string{"history", "bob", "--limit", "100", "--json"}
-		ada.awaitText("item 0", history...)
-		s.Stop(0, syscall.SIGTERM)
-		// the notice deletes the items that were sent
-		contains(t, s.rowCounts(old), fmt.Sprintf(" scheduled %d,", items))
-
 		s.serve(today)
-		sameObjects(t, ada.awaitText(fmt.Sprint("item ", items-1), history...), want)
-		contains(t, ada.awaitText("was sent late", "history", "ada"), fmt.Sprintf("Scheduled message %v to bob", first))
+		ada := s.user(today, "ada")
+		sameObjects(t, ada.awaitText(fmt.Sprint("item ", lateItems-1), "history", "bob", "--limit", "100", "--json"), want)
+		contains(t, ada.awaitText("was sent late", "history", "ada"),
+			fmt.Sprintf("Scheduled message %d to bob", saved[int](s, "first-item")))
 	})
 }
+
+// createLateItems uses the rate limit, because the notice waits while more items are due.
+func createLateItems(t *testing.T, s site, old binaries) {
+	ada := s.serveWithAda(old)
+	due := time.Now().Add(time.Minute)
+	for i := range lateItems {
+		ada.parley("send", "bob", "--at", due.Format(time.RFC3339), fmt.Sprint("item ", i))
+	}
+	s.save("first-item", objectsOf(t, ada.parley("later", "--json"))[0]["id"])
+	s.operate(old, "set", "send-rate", "1")
+	s.Stop(0, syscall.SIGTERM)
+	<-time.After(time.Until(due) + time.Minute + time.Second) // an item counts as late after a minute
+	s.serve(old)
+	ada.awaitText("item 0", "history", "bob", "--limit", "100")
+	s.Stop(0, syscall.SIGTERM)
+	contains(t, s.rowCounts(old), fmt.Sprintf(" scheduled %d,", lateItems)) // the notice deletes the sent items
+}
+
+// The archives "bot" of 0.4 and 0.5 contain a new server with the bot echo.
+const botPort = 26340
 
 // A bot from 0.4 gets legacy-api when a release upgrades its cluster, and keeps it through today's upgrade.
 func TestReleasedLegacyAPIFromAnUpgrade(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
-		earlier := named("0.4").commands(t)
-		r.promised(t, programsWork, dataOpens)
-		s := found(t, earlier, 1, "init").serve(earlier)
-		earlier.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
-		for i, version := range []binaries{r.commands(t), today} {
-			s.Stop(0, syscall.SIGTERM)
-			s.serve(version)
-			version.operate(t, "upgrade", "--data", s.Dirs[0])
-			version.operate(t, "bot", "create", fmt.Sprint("newer", i), "--data", s.Dirs[0])
-			echo, newer, _ := strings.Cut(version.operate(t, "bot", "list", "--json", "--data", s.Dirs[0]), "newer0")
-			if !strings.Contains(echo, `"legacy_api":true`) || strings.Contains(newer, `"legacy_api":true`) {
-				t.Errorf("want legacy-api only for echo:\n%snewer0%s", echo, newer)
-			}
+		s := r.made(t, "upgraded-bot", botPort, func(t *testing.T, s site, old binaries) {
+			named("0.4").ExtractMade(t, "bot", s.dir)
+			s.serve(old)
+			s.operate(old, "upgrade")
+			s.operate(old, "bot", "create", "newer")
+		})
+		s.serveUpgraded()
+		s.operate(today, "bot", "create", "newest")
+		echo, newer, _ := strings.Cut(s.operate(today, "bot", "list", "--json"), "newer")
+		if !strings.Contains(echo, `"legacy_api":true`) || strings.Contains(newer, `"legacy_api":true`) {
+			t.Errorf("want legacy-api only for echo:\n%snewer%s", echo, newer)
 		}
 	})
 }
@@ -113,15 +107,15 @@ func TestReleasedLegacyAPIFromAnUpgrade(t *testing.T) {
 // An upgrade from 0.5 stores the legacy settings for a bot, except those that --no-legacy turns off.
 func TestUpgradeStoresNoLegacy(t *testing.T) {
 	tier.Nightly(t, "promises")
-	old := named("0.5").commands(t)
-	s := found(t, old, 1, "init").serve(old)
-	old.operate(t, "bot", "create", "echo", "--data", s.Dirs[0])
-	s.Stop(0, syscall.SIGTERM)
+	t.Parallel()
+	proctest.HoldPort(t, botPort)
+	s := newSite(t, t.TempDir(), botPort)
+	named("0.5").ExtractMade(t, "bot", s.dir)
 	s.serve(today, "--no-legacy", "mentions")
-	today.operate(t, "upgrade", "--data", s.Dirs[0])
+	s.operate(today, "upgrade")
 	s.Stop(0, syscall.SIGTERM)
 	s.serve(today)
-	list := today.operate(t, "bot", "list", "--json", "--data", s.Dirs[0])
+	list := s.operate(today, "bot", "list", "--json")
 	if !strings.Contains(list, `"legacy_retries":true`) || strings.Contains(list, `"legacy_mentions":true`) {
 		t.Errorf("want legacy-retries without legacy-mentions:\n%s", list)
 	}

@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
-	"testing/fstest"
 
 	"parley/core/chat"
 	"parley/internal/proctest"
@@ -17,56 +17,26 @@ import (
 	"parley/sim/plan"
 )
 
-// shrinkCrowd prints a plan with moves. Only shrinking lists them, and it needs a failure, which a release's parleysim
-// does not find. So this program adds a check that fails at the third message of a conversation.
-const shrinkCrowd = `package main
-
-import (
-	"os"
-	"strings"
-
-	"parley/sim"
-)
-
-func thirdMessage(m sim.Moment) string {
-	for _, r := range m.Out.Replies {
-		if r.Result.Seq == 3 && r.Result.Date != 0 {
-			return "a conversation has three messages"
-		}
-	}
-	return ""
-}
-
-func main() {
-	p, err := sim.ReadPlan(strings.NewReader(os.Args[1]))
-	if err != nil {
-		panic(err)
-	}
-	check := sim.Check{Name: "third-message", Begin: func() sim.Watch { return sim.Watch{Stepped: thirdMessage} }}
-	small := sim.Shrink(sim.ShrinkOptions{Plan: p, Options: sim.Options{Checks: []sim.Check{check}}}).Now.Plan
-	os.Stdout.Write(small.Encode())
-}
-`
-
 // Today's parleysim runs a plan that a release has shrunk, and saves it with the same moves. Its crowd makes moves of
 // the list, and leaves out others. A plan does not fix what servers do, so the two versions need not commit the same
 // entries.
 func TestReleasedPlanWithMoves(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
-		shrink := filepath.Join(r.Programs(t, fstest.MapFS{"shrink/main.go": {Data: []byte(shrinkCrowd)}}), "shrink")
-		r.promised(t, dataOpens)
-		const crowd = `{"seed":1,"voters":1,"clients":1,"chaos":"1s","ops":[{"id":1,"client":0,"op":"crowd"}]}`
-		text := proctest.Output(t, exec.Command(shrink, crowd))
+		s := r.made(t, "plan-with-moves", 26370, func(t *testing.T, s site, _ binaries) {
+			const crowd = `{"seed":1,"voters":1,"clients":1,"chaos":"1s","ops":[{"id":1,"client":0,"op":"crowd"}]}`
+			s.save("plan", proctest.Output(t, exec.Command(r.program(t, "shrink"), crowd)))
+		})
+		text := saved[string](s, "plan")
 		var released plan.Plan
 		check(t, json.Unmarshal([]byte(text), &released))
 		if len(released.Moves) < 2 {
 			t.Fatalf("the release has listed too few moves:\n%s", text)
 		}
 
-		saved := filepath.Join(t.TempDir(), "saved.json")
-		listed := entriesOfPlan(t, []byte(text), "--save", saved)
-		sameObjects(t, textOf(t, saved), text)
+		again := s.path("again.json")
+		listed := entriesOfPlan(t, []byte(text), "--save", again)
+		sameObjects(t, textOf(t, again), text)
 		entriesWith := func(moves []plan.Move) int {
 			p := released
 			p.Moves = moves
@@ -92,4 +62,43 @@ func entriesOfPlan(t *testing.T, text []byte, flags ...string) int {
 	n, err := strconv.Atoi(count[1])
 	check(t, err)
 	return n
+}
+
+// Today's parleysim runs a release's plans with the target "follower", and resolves that target to a server. A Go
+// program prints the plans, because parleysim run --save replaces each target with the server that it hit. There are
+// several, because such a fault misses while there is no leader.
+func TestReleasedPlansWithFollowerTarget(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+		s := r.made(t, "plans-with-follower", 26380, func(t *testing.T, s site, _ binaries) {
+			s.save("plans", proctest.Output(t, exec.Command(r.program(t, "follower"))))
+		})
+		plans := json.NewDecoder(strings.NewReader(saved[string](s, "plans")))
+		hits := 0
+		for plans.More() {
+			var text json.RawMessage
+			check(t, plans.Decode(&text))
+			contains(t, string(text), `"on":"follower"`)
+			hits += followersHit(t, text)
+		}
+		if hits == 0 {
+			t.Error("no fault with that target hit a server")
+		}
+	})
+}
+
+// followersHit has today's parleysim run a plan, and counts the faults on "follower" that hit a server.
+func followersHit(t *testing.T, text []byte) (hits int) {
+	path := filepath.Join(t.TempDir(), "saved.json")
+	entriesOfPlan(t, text, "--save", path)
+	var released, pinned plan.Plan
+	check(t, json.Unmarshal(text, &released))
+	check(t, json.Unmarshal([]byte(textOf(t, path)), &pinned))
+	for _, hit := range pinned.Faults {
+		isItsSource := func(f plan.Fault) bool { return f.ID == hit.ID && f.On == "follower" }
+		if kind, _ := hit.On.Place(); kind == 'n' && slices.ContainsFunc(released.Faults, isItsSource) {
+			hits++
+		}
+	}
+	return hits
 }

@@ -24,9 +24,6 @@ type release struct {
 
 	scheduledFiles int    // in the scheduled backup
 	exported       string // what an import of its export prints
-
-	commandCount, flagCount int // in the help of its four programs
-	programs                []program
 }
 
 // inputLog says how many inputs a log has, and how many accounts there are at its end.
@@ -37,25 +34,23 @@ func named(name string) (r release) {
 	switch name {
 	case "0.1":
 		r = release{port: 26100, servers: []int{1, 2, 3}, accounts: 4, backupRows: []string{"account 5", "message 49"},
-			people: peopleOf01, commandCount: 61, flagCount: 515, programs: programsOf01}
+			people: peopleOf01}
 	case "0.2":
 		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4,
 			backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
-			logs:       []inputLog{{3363, 4}}, people: peopleOf02, commandCount: 107, flagCount: 1051,
-			programs: programsOf02}
+			logs:       []inputLog{{3363, 4}}, people: peopleOf02}
 	case "0.3":
 		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7,
 			backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
-			logs:       []inputLog{{12102, 7}}, people: peopleOf03, commandCount: 195, flagCount: 1972,
-			programs:       programsOf03,
+			logs:       []inputLog{{12102, 7}}, people: peopleOf03,
 			scheduledFiles: 5, exported: `{"read":43,"imported":43,"files":{"imported":4}}`}
 	case "0.4":
 		r = release{port: 26140, servers: []int{1, 2, 4}, accounts: 76,
 			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5",
 				"choice 3", "room_option 2",
 				"import_note 3", "shared_mention 1", "provider_link 1", "second_factor 2", "passkey 1"},
-			logs:   []inputLog{{4599, 10}, {4575, 76}},
-			people: peopleOf04, commandCount: 217, flagCount: 2248, programs: programsOf04,
+			logs:           []inputLog{{4599, 10}, {4575, 76}},
+			people:         peopleOf04,
 			scheduledFiles: 6, exported: `{"read":59,"imported":59,"files":{"imported":5}}`}
 	case "0.5":
 		r = release{port: 26160, servers: []int{1, 2, 4}, accounts: 80,
@@ -64,8 +59,8 @@ func named(name string) (r release) {
 				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1",
 				"refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3"},
-			logs:   []inputLog{{6711, 10}, {12506, 80}},
-			people: peopleOf05, commandCount: 225, flagCount: 2335, programs: programsOf05,
+			logs:           []inputLog{{6711, 10}, {12506, 80}},
+			people:         peopleOf05,
 			scheduledFiles: 8, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
 	case "0.6":
 		r = release{port: 26180, servers: []int{1, 2, 4}, accounts: 87,
@@ -76,7 +71,7 @@ func named(name string) (r release) {
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
 				"bot_option 3", "bot_delivery 1", "provider_standing 5", "scheduled 8", "user_group 1", "mentioned 5"},
 			logs:   []inputLog{{5892, 10}, {22896, 87}},
-			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
+			people: peopleOf06, warning: "yan, zoe",
 			scheduledFiles: 12, exported: `{"read":92,"imported":92,"files":{"imported":6},"user_groups":1,"emoji":2}`}
 	case "0.7":
 		r = release{port: 26200, servers: []int{1, 2, 4}, accounts: 98,
@@ -90,7 +85,7 @@ func named(name string) (r release) {
 				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
 				"mail_relay 1", "email 11"},
 			logs:   []inputLog{{2922, 10}, {23669, 98}},
-			people: peopleOf07, commandCount: 276, flagCount: 2955, programs: programsOf07, warning: "yan, zoe",
+			people: peopleOf07, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	case "0.8":
 		r = release{port: 26220, servers: []int{1, 2, 4}, accounts: 99,
@@ -124,19 +119,17 @@ func eachRelease(t *testing.T, level uint8, test func(*testing.T, release)) {
 	}
 }
 
-// What is promised to those who use a release.
-const (
-	programsWork = "programs written against it go on working"
-	dataOpens    = "data stored by it opens whole"
-)
+// latest makes t parallel, and returns the latest release.
+func latest(t *testing.T) release {
+	t.Parallel()
+	return named(proctest.Latest().Name)
+}
 
-// promised has a failing test name the promises that are broken.
-func (r release) promised(t *testing.T, promises ...string) {
+// promisedData makes a failing test name the promise that is broken.
+func (r release) promisedData(t *testing.T) {
 	t.Cleanup(func() {
-		for _, promise := range promises {
-			if t.Failed() {
-				t.Logf("BROKEN PROMISE of %s (%s): %s", r.Name, r.Commit, promise)
-			}
+		if t.Failed() {
+			t.Logf("BROKEN PROMISE of %s (%s): data stored by it opens whole", r.Name, r.Commit)
 		}
 	})
 }
@@ -151,6 +144,9 @@ func TestEachReleaseIsListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, dir := range dirs {
+		if dir.Name() == "logs" || dir.Name() == "programs" {
+			continue
+		}
 		if !slices.ContainsFunc(proctest.Releases(chat.FirstLevel), func(r proctest.Release) bool {
 			return r.Commit == dir.Name()
 		}) {

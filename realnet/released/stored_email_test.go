@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
+	"sync/atomic"
 	"testing"
 
 	"parley/core/chat"
@@ -16,12 +16,22 @@ import (
 )
 
 // startStoredRelay runs an SMTP relay with the address, certificate and password that the servers in dir know.
-func (r release) startStoredRelay(t *testing.T, dir string) *mailtest.Relay {
-	pair := filepath.Join(dir, "relay.pem")
+func (r release) startStoredRelay(t *testing.T, dir string, defers *atomic.Bool) *mailtest.Relay {
 	return mailtest.Start(t, mailtest.Options{
-		Address: r.address(14), Certificate: mailtest.Certificate{CAFile: pair, KeyFile: pair},
+		Address: r.address(14), Certificate: storedRelayCertificate(dir),
 		User: "chat", Password: lineOf(t, dir, "relay-password.txt"),
+		Respond: func(command, _ string) (int, string) {
+			if command == "DATA" && defers.Load() {
+				return 451, "4.3.0 try again later"
+			}
+			return 0, ""
+		},
 	})
+}
+
+func storedRelayCertificate(dir string) mailtest.Certificate {
+	pair := filepath.Join(dir, "relay.pem")
+	return mailtest.Certificate{CAFile: pair, KeyFile: pair}
 }
 
 // awaitEmail returns the first email that the relay has accepted for an address.
@@ -43,10 +53,10 @@ func TestReleasedEmail(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
-		r.NightlyUnlessNewest(t)
+		r.NightlyUnlessLatest(t)
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s.startAll(today)
 		s.level(today, 3)
 		storedEmailQueue(t, s, dir)
@@ -100,32 +110,10 @@ func TestReleasedEmailQueueAfterRestore(t *testing.T) {
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t) // the backup names the stored relay's address
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		restore := fmt.Sprintf("backup restore %s/backup.age --identity %[1]s/backup.key", dir)
 		s := found(t, today, 1, restore).serve(today)
 		contains(t, s.rowCounts(today), " mail_queue 4,", " missed_message 2,")
 		sameObjects(t, today.operate(t, "mail", "--json", "--data", s.Dirs[0]), `{"unconfirmed":true}`)
-	})
-}
-
-// A release configures a relay with implicit TLS and no password resets, and reads the password from a file.
-// Today's server sends email with that configuration.
-func TestReleasedImplicitTLSRelay(t *testing.T) {
-	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, dataOpens)
-		relay := mailtest.Start(t, mailtest.Options{ImplicitTLS: true, User: "chat", Password: "secret"})
-		password := newFile(t, "relay-password", "secret\n")
-		s := found(t, old, 1, "init").serve(old, "--mail-password-file", password)
-		old.operate(t, append(relay.SetArgs(), "--tls", "implicit", "--user", "chat", "--password-resets", "off",
-			"--data", s.Dirs[0])...)
-		s.Stop(0, syscall.SIGTERM)
-
-		s.serve(today, "--mail-password-file", password)
-		sameObjects(t, today.operate(t, "mail", "--json", "--data", s.Dirs[0]),
-			`{"tls":"implicit","password_resets":false}`)
-		today.operate(t, "invite", "--email", "iris@example.test", "--data", s.Dirs[0])
-		awaitEmail(t, relay, "iris@example.test")
 	})
 }

@@ -129,7 +129,7 @@ func TestReleasedHeldItems(t *testing.T) {
 	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		ugo := newServers(t, []string{filepath.Join(dir, "drill")}, []string{r.address(10)}).serve(today).person(today,
 			"ugo")
 		ugo.parley("login", "ugo", "--password-file", filepath.Join(dir, "pw"))
@@ -152,15 +152,4 @@ func (p person) scheduleSoon(to, text string) {
 	realnettest.Until(p.t, "a message to be scheduled", func() bool {
 		return p.try("send", to, "--at", time.Now().Add(3*time.Second).Format(time.RFC3339), text).Code == 0
 	})
-}
-
-// everydayScript uses the features that 0.6 added.
-func everydayScript(s *script) []answer {
-	image := newFile(s.t, "dot.png", string(storyFiles()["dot.png"].Data))
-	s.do("ada signup ada --label desk", "bob signup bob --label desk", "parleyd user role ada admin",
-		"ada send bob --at 2h --zone UTC hello", "ada remind 3h tea --zone UTC", "ada later", "bob later cancel 1",
-		"ada usergroup create oncall bob", "bob usergroup delete oncall", "bob usergroup list",
-		"ada send #general @oncall look", "bob mentions", "ada settings add-emoji admins", "bob emoji add dot "+image,
-		"ada emoji add dot "+image, "bob react #general 1 dot", "bob emoji list", "ada emoji remove dot")
-	return s.withoutUsageErrors()
 }

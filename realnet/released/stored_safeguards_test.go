@@ -18,10 +18,6 @@ func peopleOf07(t *testing.T, s *servers, dir string, who func(home string) pers
 	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 4, 16, 10, 0, 0, time.UTC))
 }
 
-// peopleOf08 checks the team of 0.7 as stored by 0.8.
-func peopleOf08(t *testing.T, s *servers, dir string, who func(home string) person) {
-	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 5, 18, 45, 0, 0, time.UTC))
-}
 
 // storedSafeguards checks what releases have stored since 0.7.
 func storedSafeguards(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
@@ -118,7 +114,7 @@ func TestReleasedPeerRemembersLaterStart(t *testing.T) {
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s.Dirs[1] = filepath.Join(dir, "n2-older")
 		s.expectedError = "stopped"
 		s.start(0, today)
@@ -136,7 +132,7 @@ func TestReleasedUnfinishedIndexes(t *testing.T) {
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s := newServers(t, []string{filepath.Join(dir, "upgraded")}, []string{r.address(15)}).serve(today)
 		ada := s.storedPerson(dir, "home-ada-upgraded")
 		bob := s.storedPerson(dir, "home-bob-upgraded")
@@ -162,7 +158,7 @@ func TestReleasedDNSCache(t *testing.T) {
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		newServers(t, []string{filepath.Join(dir, "named")}, []string{r.address(15)}).serve(today)
 	})
 }

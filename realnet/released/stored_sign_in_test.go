@@ -21,7 +21,9 @@ import (
 	"parley/internal/onetime"
 	"parley/internal/openid"
 	"parley/internal/passkeytest"
+	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/wire"
 )
 
 // The functions of this file sign in with what releases have stored since 0.4.
@@ -181,11 +183,11 @@ func (v *visitor) signsIn(name, call string) {
 	sameObjects(v.t, v.ask(session["device"], "whoami"), fmt.Sprintf(`{"identity":{"name":%q}}`, name))
 }
 
-// ask returns the reply to a query without arguments.
-func (v *visitor) ask(device any, query string) string {
-	frame := fmt.Sprintf(`{"calls":[{"id":1,%q:{}}]}`, query)
-	v.socket(fmt.Sprint(v.page, "/api/socket?device=", device), []step{{frame, "replies"}})
-	reply, err := json.Marshal(v.answers[len(v.answers)-1].objects[0]["replies"].([]any)[0])
-	check(v.t, err)
-	return string(reply)
+// proofFrom signs in at the provider that the server in dir uses.
+func proofFrom(t *testing.T, provider *oidctest.Provider, dir, name string) string {
+	proof := openid.NewProof()
+	reply, err := realnet.AskProvider(t.Context(), dir, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	check(t, err)
+	proof.Code = provider.Code(reply.GetAddress(), name)
+	return proof.JSON()
 }

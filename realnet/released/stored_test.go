@@ -21,7 +21,7 @@ import (
 // Each server's store opens, and today's rules make the same rows of its log as the release did.
 func TestReleasedStores(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		dir := r.unpack(t)
 		replayed := 0
 		b := readBackup(t, dir)
@@ -59,7 +59,7 @@ func readBackup(t *testing.T, dir string) *backup.Backup {
 // A backup verifies, and has all its rows.
 func TestReleasedBackupOpens(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		b := readBackup(t, r.unpack(t))
 		check(t, b.Verify(t.TempDir()))
 		var rows []string
@@ -75,7 +75,7 @@ func TestReleasedBackupOpens(t *testing.T) {
 // A history that was recorded with a release gets the same verdict.
 func TestReleasedHistory(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		dir := r.unpack(t)
 		names := []string{"history.jsonl"}
 		if r.Level >= chat.Everyday {
@@ -94,7 +94,7 @@ func TestReleasedHistory(t *testing.T) {
 // The input log of a server replays to its end, and every output is what it was. That of 0.1 is in package diary.
 func TestReleasedInputLog(t *testing.T) {
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		dir := r.unpack(t)
 		for i, want := range r.logs {
 			name := fmt.Sprintf("n1-%d.diary", i+1)

@@ -19,7 +19,7 @@ func TestReleasedTUIDrafts(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s.startAll(today)
 		s.level(today, 3)
 		bob := s.storedPerson(dir, "home-bob")
@@ -50,7 +50,7 @@ func TestReleasedTUIEditorAndKeys(t *testing.T) {
 	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
-		r.promised(t, dataOpens)
+		r.promisedData(t)
 		s.startAll(today)
 		s.level(today, 3)
 		tia := s.storedPerson(dir, "home-tia")

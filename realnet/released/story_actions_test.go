@@ -46,7 +46,7 @@ func (s *storyRun) act(line string) {
 		command, text, _ := strings.Cut(rest, " ~ ")
 		s.crash(reading(command), text)
 
-	case "install": // release|tested: selects the programs that later steps start
+	case "install": // release|tested: selects the parleyd that later steps start
 		s.version = s.installable[first]
 	case "start": // SERVER FLAGS
 		s.start("serve", first, others)
@@ -72,7 +72,7 @@ func (s *storyRun) act(line string) {
 		s.startProvider()
 	case "relay": // starts an SMTP relay at $RELAY, whose certificate is in the file $CA
 		s.relay = mailtest.Start(s.t, mailtest.Options{})
-		s.setAddress("RELAY", s.relay.Address)
+		s.variables["RELAY"] = s.relay.Address
 		s.variables["CA"] = s.relay.CAFile
 	case "receive": // NAME: sets a variable to the link in the next email
 		s.variables[first] = s.relay.Next(s.t).Link()
@@ -121,8 +121,7 @@ func (s *storyRun) serverNamed(name string) int {
 // start runs a server with "parleyd serve" or "parleyd found", and waits until it listens.
 func (s *storyRun) start(command, name, flags string) {
 	i := s.serverNamed(name)
-	line := fmt.Sprintf("parleyd %s: --data %s %s %s",
-		command, name, strings.Join(s.version.quietFlags(s.t), " "), flags)
+	line := fmt.Sprintf("parleyd %s: --data %s %s %s", command, name, quietFlags, flags)
 	cmd := s.command(reading(line), false)
 	cmd.Env = s.environment()
 	earlier := 0
@@ -144,13 +143,13 @@ func (s *storyRun) startBucket() {
 	check(s.t, store.CreateBucket("files"))
 	server := httptest.NewServer(gofakes3.New(store).Server())
 	s.t.Cleanup(server.Close)
-	s.setAddress("BUCKET", server.URL)
+	s.variables["BUCKET"] = server.URL
 }
 
 func (s *storyRun) startProvider() {
 	s.provider = oidctest.Start()
 	s.t.Cleanup(s.provider.Close)
-	s.setAddress("PROVIDER", s.provider.Issuer)
+	s.variables["PROVIDER"] = s.provider.Issuer
 	s.variables["CLIENT"] = oidctest.ClientID
 	s.variables["SECRET"] = oidctest.ClientSecret
 }

@@ -1,8 +1,7 @@
 package released
 
-// continuousBackupChapter takes a backup on demand, and restores a room to a point in time. Its key is fixed, because
-// the output contains the public key and a release's output is cached.
-var continuousBackupChapter = chapter{"continuous-backup", "0.8", storyOpening + `
+// continuousBackupChapter takes a backup on demand, and restores a room to a point in time.
+var continuousBackupChapter = chapter{"continuous-backup", storyOpening + `
 	! write backup.key AGE-SECRET-KEY-1G2JGE25XNU7DFW2Z4X847UPTRF2FREHUT4H8Z3AWPCJG89Y79NHS9NFJDW
 	parleyd set: backup-recipient age1l0sdcxfdr96y4rkdyl86h5rzp9m8p4z8gyr04khf77a5gv3yk3hqdcsrzf --data n1
 	parleyd set: backup-continuous on --data n1

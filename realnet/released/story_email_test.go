@@ -1,7 +1,7 @@
 package released
 
 // emailChapter covers the SMTP relay, users' addresses and emailed invites.
-var emailChapter = chapter{"email", "0.7", storyOpening + `
+var emailChapter = chapter{"email", storyOpening + `
 	! relay
 	parleyd mail: --data n1
 	parleyd mail test: ada@example.test --data n1 => 1
@@ -23,7 +23,6 @@ var emailChapter = chapter{"email", "0.7", storyOpening + `
 	parleyd mail test: ada@example.test --data n1
 	parleyd mail off: --data n1
 
-	since 0.8
 	parleyd mail set: --relay $RELAY --ca-file $CA --from chat@example.test --url http://localhost --data n1
 	ada invite: --email eve@example.test
 	ada invite resend: eve@example.test

@@ -1,7 +1,7 @@
 package released
 
 // everydayChapter has what is sent later, user groups and custom emoji.
-var everydayChapter = chapter{"everyday", "0.6", storyOpening + `
+var everydayChapter = chapter{"everyday", storyOpening + `
 	cy signup: cy --label desk
 	ada room create: ops
 	bob room join: ops
@@ -57,7 +57,6 @@ var everydayChapter = chapter{"everyday", "0.6", storyOpening + `
 	ada emoji remove: party
 	ada emoji remove: party => 67
 
-	since 0.7
 	ada send: bob --at 2h --zone UTC suspicious
 	! keep LATER ` + storyItem + `
 	bob later hold: ada => 77

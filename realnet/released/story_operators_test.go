@@ -2,7 +2,7 @@ package released
 
 // The chapters in which operators use parleyd.
 
-var operatorsChapter = chapter{"operators", "0.2", storyOpening + `
+var operatorsChapter = chapter{"operators", storyOpening + `
 	parleyd upgrade: --data n1
 	parleyd set: max-body 40 --data n1
 	ada send: bob this text has more bytes than the setting allows => 65
@@ -23,7 +23,6 @@ var operatorsChapter = chapter{"operators", "0.2", storyOpening + `
 	parleyd user delete: cleo --yes --data n1
 	ada list
 
-	since 0.3
 	parleyd invite list: --data n1
 	parleyd invite revoke: $INVITE --data n1
 	dan join: $INVITE --name dan => 77
@@ -52,30 +51,26 @@ var operatorsChapter = chapter{"operators", "0.2", storyOpening + `
 	parleyd room delete: plans --confirm plans --data n1
 	bob history: #plans => 67
 
-	since 0.4
 	parleyd room restore: nowhere --from before.backup --owner bob --yes --data n1 => 1
 	parleyd room restore: plans --from before.backup --owner bob --yes --data n1
 	bob history: #plans
-	since 0.5
 	parleyd room delete: plans --confirm plans --data n1
 	parleyd room restore: plans --from before.backup --with-members --yes --data n1
 	bob room members: plans
 
-	since 0.4
 	parleyd user rescue: bob --data n1
 	! keep LINK ` + storyLink + `
 	phone reset: $LINK --label phone
 	bob factor add
 	parleyd user reset-factors: bob --data n1
 	parleyd user offboard: bob --to ada --yes --data n1
-	since 0.3
 	parleyd user delete: bob --erase --confirm bob --data n1
 	parleyd user list: --data n1
 	ada actions
 `}
 
 // The bucket and the provider are the test's own. The server has no page, so it orders no certificate.
-var servicesChapter = chapter{"services", "0.3", `
+var servicesChapter = chapter{"services", `
 	parleyd init: --name n1 --peers n1=$N1 --data n1 --login-policy multi
 	! serve n1
 	parleyd domain renew: --data n1 => 1
@@ -91,7 +86,6 @@ var servicesChapter = chapter{"services", "0.3", `
 	parleyd files bucket: $BUCKET/files?region=test --data n1
 	parleyd files bucket: off --data n1
 
-	since 0.4
 	! provider
 	! write secret '$SECRET'
 	parleyd sso set: --issuer $PROVIDER --data n1 => 64
@@ -112,14 +106,12 @@ var servicesChapter = chapter{"services", "0.3", `
 	ada actions
 `}
 
-var backupsChapter = chapter{"backups", "0.1", `
+var backupsChapter = chapter{"backups", `
 	parleyd init: --name n1 --peers n1=$N1 --data n1 --send-rate 0 --login-policy multi
 	! serve n1
 	ada signup: ada --label desk
 	ada send: ada 'before the backup'
-	since 0.3
 	ada send: ada --file plan.txt
-	since 0.1
 	parleyd backup create: chat.backup --data n1
 	parleyd backup create: chat.backup --data n1 => 78
 	parleyd backup verify: chat.backup
@@ -135,7 +127,6 @@ var backupsChapter = chapter{"backups", "0.1", `
 	phone login: ada --label phone
 	phone history: ada
 
-	since 0.3
 	parleyd confirm-restore: --data n2
 	parleyd confirm-restore: --yes --data n2
 	! stop n2
@@ -154,7 +145,6 @@ var backupsChapter = chapter{"backups", "0.1", `
 	! await parleyd files: --json --data n3 ~ "files":\[\]
 	desk download: ada 2 --output saved.txt
 
-	since 0.5
 	// A pod with an empty volume joins the restored cluster.
 	parleyd found join: --data n4 => 78
 	! found n4 --founders $N3,$N4 --advertise $N4
@@ -164,7 +154,7 @@ var backupsChapter = chapter{"backups", "0.1", `
 	parleyd found join: --data n4 < token
 `}
 
-var clusterChapter = chapter{"cluster", "0.1", `
+var clusterChapter = chapter{"cluster", `
 	parleyd init: --name n1 --peers n1=$N1,n2=$N2,n3=$N3 --data n1
 	! keep TOKEN (\S+)
 	parleyd init: --name n2 --cluster nonsense --data n2 => 64
@@ -178,29 +168,23 @@ var clusterChapter = chapter{"cluster", "0.1", `
 	ada signup: ada --label desk
 	ada send: ada 'on three servers'
 
-	since 0.2
 	! await parleyd lead: n2 --data n1 ~ n2
 	parleyd lead: n1 --data n1
 	parleyd lead: n9 --data n1 => 1
 
-	since 0.1
 	parleyd condemn: --data n3 => 78
 	! stop n3
 	parleyd condemn: --data n3
 
-	since 0.2
 	parleyd members remove: n3 --data n1
 	parleyd members remove: n9 --data n1 => 1
 	parleyd invite server: --data n1
 	! keep TOKEN (\S+)
-	since 0.3
 	parleyd join: nonsense --no-serve --advertise $N4 --data n4 => 64
 	parleyd join: $TOKEN --no-serve --advertise $N4 --data n4
-	since 0.5
 	parleyd found check: --keep $N1,$N2,$N4 --stop $N3
 	parleyd found check: --keep $N1 --stop $N2 => 1
 
-	since 0.2
 	! kill n2
 	! kill n1
 	parleyd recover: --data n1

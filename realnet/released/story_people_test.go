@@ -14,7 +14,7 @@ const storyOpening = `
 // storyLink finds an invite, a reset link or the URL of a webhook.
 const storyLink = `(\w+://[^"\s]+)`
 
-var directChapter = chapter{"direct", "0.1", `
+var directChapter = chapter{"direct", `
 	parleyd init: --name n1 --peers n1=$N1 --data n1 --send-rate 0
 	parleyd init: --name n1 --peers n1=$N1 --data n1 => 78
 	! serve n1
@@ -66,7 +66,6 @@ var directChapter = chapter{"direct", "0.1", `
 	phone send: bob five => 67
 	phone list
 
-	since 0.2
 	bob signup: bob --label desk
 	phone send: bob once --id key
 	phone send: bob once --id key
@@ -84,7 +83,6 @@ var directChapter = chapter{"direct", "0.1", `
 	bob block
 	phone audit
 
-	since 0.4
 	// A message waits while its session ends.
 	! stop n1
 	! crash bob send: ada unanswered ~ unanswered
@@ -97,7 +95,7 @@ var directChapter = chapter{"direct", "0.1", `
 	bob history: ada --limit 1
 `}
 
-var roomsChapter = chapter{"rooms", "0.2", storyOpening + `
+var roomsChapter = chapter{"rooms", storyOpening + `
 	cleo signup: cleo --label desk
 	ada room create: ops deploys and alarms
 	bob room create: ops => 73
@@ -143,7 +141,6 @@ var roomsChapter = chapter{"rooms", "0.2", storyOpening + `
 	ada room list: --mine
 	! keep OPS #ops:(\d+)
 
-	since 0.3
 	ada room unarchive: ops:$OPS
 	ada room rename: ops launch
 	ada room rename: launch secret => 73
@@ -172,7 +169,6 @@ var roomsChapter = chapter{"rooms", "0.2", storyOpening + `
 	ada room delete: launch --confirm launch
 	ada room list: --all
 
-	since 0.4
 	ada room create: news
 	ada room owners-only: news on
 	ada room auto-join: news on
@@ -183,7 +179,7 @@ var roomsChapter = chapter{"rooms", "0.2", storyOpening + `
 	dan history: #news
 `}
 
-var messagesChapter = chapter{"messages", "0.3", storyOpening + `
+var messagesChapter = chapter{"messages", storyOpening + `
 	cleo signup: cleo --label desk
 	ada room create: ops
 	bob room join: ops
@@ -228,9 +224,7 @@ var messagesChapter = chapter{"messages", "0.3", storyOpening + `
 	bob pause: 1h
 	bob quiet: 22:00-07:00 UTC
 	bob notifications
-	since 0.4
 	bob quiet: sat,sun UTC
-	since 0.3
 	bob quiet: off
 	bob resume
 	bob unmute: ada,cleo
@@ -256,11 +250,9 @@ var messagesChapter = chapter{"messages", "0.3", storyOpening + `
 	bob history: #ops
 	ada actions
 
-	since 0.5
 	ada search: look has:file --forgiving
 	ada send: bob --file dot.png --remove-location
 
-	since 0.6
 	ada star: #ops
 	ada star: #nowhere => 67
 	ada stars
@@ -277,7 +269,7 @@ var messagesChapter = chapter{"messages", "0.3", storyOpening + `
 	ada only-unread
 `}
 
-var accountsChapter = chapter{"accounts", "0.2", storyOpening + `
+var accountsChapter = chapter{"accounts", storyOpening + `
 	parleyd set: registration invite --data n1
 	parleyd set: registration sometimes --data n1 => 64
 	parleyd set: registration --data n1
@@ -299,7 +291,6 @@ var accountsChapter = chapter{"accounts", "0.2", storyOpening + `
 	ada user role: nobody admin => 67
 	parleyd user list: --data n1
 
-	since 0.3
 	ada user role: bob member
 	ada invite: --guest
 	! keep INVITE ` + storyLink + `
@@ -346,7 +337,6 @@ var accountsChapter = chapter{"accounts", "0.2", storyOpening + `
 	gil delete-account: --erase --confirm gil
 	ada history: #builds
 
-	since 0.4
 	bob factor recovery-codes => 77
 	bob factor add
 	bob factor recovery-codes

@@ -15,7 +15,7 @@ const (
 	storyBlocks = `[{"type":"section","text":{"type":"mrkdwn","text":"3 of 40 jobs have *failed*"}}]`
 )
 
-var webhooksChapter = chapter{"webhooks", "0.3", storyOpeningWithBot + `
+var webhooksChapter = chapter{"webhooks", storyOpeningWithBot + `
 	bob hook create: ops alerts => 77
 	ada hook create: ops alerts
 	! keep HOOK ` + storyLink + `
@@ -43,11 +43,9 @@ var webhooksChapter = chapter{"webhooks", "0.3", storyOpeningWithBot + `
 	bob mentions
 	ada hook list: ops
 
-	since 0.7
 	bob hook set: ops alerts legacy-mentions on => 77
 	ada hook set: ops alerts legacy-mentions on
 
-	since 0.4
 	bob hook take: ops alerts => 77
 	ada room role: ops bob owner
 	bob hook take: ops alerts
@@ -59,7 +57,6 @@ var webhooksChapter = chapter{"webhooks", "0.3", storyOpeningWithBot + `
 	ada user suspend: bob
 	anybody POST: $HOOK {"text":"stopped"} => 403
 	ada user resume: bob
-	since 0.3
 	ada hook revoke: ops nothing => 67
 	ada hook revoke: ops alerts
 	anybody POST: $HOOK {"text":"revoked"} => 404
@@ -93,17 +90,15 @@ var webhooksChapter = chapter{"webhooks", "0.3", storyOpeningWithBot + `
 	anybody POST: http://$PAGE/hooks/$relay {"channel":"@ada","text":"from the relay"}
 	parleyd bot revoke: relay --data n1
 	anybody POST: http://$PAGE/hooks/$relay {"channel":"@ada","text":"revoked"} => 404
-	since 0.5
 	ada bot set: echo repeat-window 2m
 	ada bot set: echo repeat-window 2d => 64
 	parleyd bot set: relay backlog 1h --data n1
 	parleyd bot set: ada backlog 1h --data n1 => 1
-	since 0.3
 	ada bot list
 	parleyd bot list: --data n1
 `}
 
-var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
+var webAPIChapter = chapter{"api", storyOpeningWithBot + `
 	echo auth.test
 	! keep ECHO "user_id":"(\w+)"
 	anybody auth.test => not_authed
@@ -173,10 +168,7 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	echo conversations.replies: channel=ops&ts=1.000099 => thread_not_found
 	bob history: #ops
 
-	// An update, and a history that begins at oldest. A bot of 0.4 keeps their results with one setting.
-	today after 0.4
-	ada bot set: echo legacy-api on
-	since 0.4
+	// An update, and a history that begins at oldest.
 	echo chat.postMessage: {"channel":"ops","text":"Deploy","attachments":[{"text":"still running"}]}
 	! keep DEPLOY "ts":"(.+?)"
 	echo chat.update: {"channel":"ops","ts":"$DEPLOY","text":"Deploy is done"}
@@ -204,7 +196,6 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	echo GET: $DOWNLOAD
 	anybody GET: $DOWNLOAD => 403
 
-	since 0.5
 	echo files.info: file=$FILE
 	echo files.info: file=F0 => file_not_found
 	echo team.info
@@ -238,7 +229,6 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	echo conversations.leave: channel=$DIRECT => method_not_supported_for_channel_type
 	bob room list: --mine
 
-	since 0.6
 	anybody api.test: greeting=hello
 	echo api.test: error=mine => mine
 	echo conversations.join: channel=ops
@@ -272,12 +262,11 @@ var webAPIChapter = chapter{"api", "0.4", storyOpeningWithBot + `
 	anybody usergroups.list => not_authed
 	echo chat.scheduledMessages.list: channel=nowhere => invalid_channel
 
-	since 0.4
 	ada user suspend: echo
 	echo auth.test => account_inactive
 `}
 
-var socketChapter = chapter{"socket", "0.4", storyOpeningWithBot + `
+var socketChapter = chapter{"socket", storyOpeningWithBot + `
 	ada room invite: ops echo
 	ada hook create: ops alerts
 	! keep HOOK ` + storyLink + `
@@ -303,21 +292,18 @@ var socketChapter = chapter{"socket", "0.4", storyOpeningWithBot + `
 	bob send: #ops the first marker
 	echo Socket: the first marker
 
-	since 0.5
 	ada bot set: echo edit-events on
 	bob edit: #ops last the edited marker
 	echo Socket: message_changed
 	bob unsend: #ops last
 	echo Socket: message_deleted
 
-	since 0.6
 	ada bot set: echo events reaction_added => 64
 	ada bot set: echo events app_mention
 	ada bot set: echo retry-forever on
 	bob send: #ops '@echo the chosen marker'
 	echo Socket: the chosen marker
 
-	since 0.4
 	ada bot revoke: echo
 	echo Socket: disconnect
 `}

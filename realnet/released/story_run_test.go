@@ -8,9 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,72 +20,38 @@ import (
 
 var printsStory = flag.Bool("story", false, "log what each step of the story prints")
 
-// A transcript has the results of one version's compared steps: by the name of the run, and then by the step's number.
-type transcript map[string]map[int]proctest.Result
-
-// runsOf returns the runs for the comparison with a release. A write cannot be repeated, so each chapter has two: in a
-// pipe, and with --json.
-func runsOf(release string) (runs []*storyRun) {
-	for _, c := range story {
-		if steps := c.stepsOf(release); len(steps) > 0 {
-			runs = append(runs, &storyRun{chapter: c.name, steps: steps},
-				&storyRun{chapter: c.name, steps: steps, asJSON: true})
-		}
-	}
-	return runs
-}
-
-// tellStory runs the steps of a release with the programs of a version.
-func tellStory(t *testing.T, name, release string, version binaries) transcript {
-	runs := runsOf(release)
-	released := version
-	if release != nextRelease {
-		released = named(release).commands(t)
-	}
+// tellStory runs all chapters with a version of parley and a version of parleyd, and returns the steps' outputs.
+func tellStory(t *testing.T, name string, released, client, server binaries) (outputs []output) {
+	var runs []*storyRun
 	t.Run(name, func(t *testing.T) {
-		for _, run := range runs {
-			run.version = version
-			run.installable = map[string]binaries{"release": released, "tested": version}
-			t.Run(run.name(), run.all)
+		for _, c := range story {
+			run := &storyRun{chapter: c, client: client, version: server,
+				installable: map[string]binaries{"release": released, "tested": server},
+				isBaseline:  client == released && server == released}
+			runs = append(runs, run)
+			t.Run(c.name, run.all)
 		}
 	})
-	told := transcript{}
 	for _, run := range runs {
 		if !run.finished {
-			t.Fatalf("nothing is compared, because the subtest %s/%s has not run to its end", name, run.name())
+			t.Fatalf("nothing is compared, because the subtest %s/%s has not run to its end", name, run.chapter.name)
 		}
-		told[run.name()] = run.results
+		outputs = append(outputs, run.outputs...)
 	}
-	return told
+	return outputs
 }
 
-// outputs returns the masked outputs of the steps of a release.
-func (told transcript) outputs(release string) (list []output) {
-	for _, run := range runsOf(release) {
-		for _, step := range run.steps {
-			if result, compared := told[run.name()][step.number]; compared {
-				list = append(list,
-					output{reading: step.line, chapter: run.chapter, step: step.number, asJSON: run.asJSON,
-						code: result.Code, text: result.Stdout, stderr: result.Stderr})
-			}
-		}
-	}
-	return masked(list, storyMasks)
-}
-
-// storyRun is one chapter with the client and the servers of one version.
+// storyRun is one chapter on a new cluster.
 type storyRun struct {
-	version     binaries // that is installed now
+	chapter     chapter
+	client      binaries // has parley
+	version     binaries // has the parleyd that is installed now
 	installable map[string]binaries
-
-	chapter string
-	steps   []storyStep
-	asJSON  bool
+	isBaseline  bool // only the release's programs run, so each step must end as written
 
 	t         *testing.T
 	dir       string
 	variables map[string]string
-	addresses []string // pairs of an address and the name of its variable
 	servers   *servers
 	provider  *oidctest.Provider
 	relay     *mailtest.Relay
@@ -95,30 +59,21 @@ type storyRun struct {
 	header    http.Header     // for the next request
 	last      proctest.Result // of the last command or request
 
-	results  map[int]proctest.Result // of the compared steps
+	outputs  []output // of the compared steps
 	finished bool
-}
-
-func (s *storyRun) name() string {
-	if s.asJSON {
-		return s.chapter + "-json"
-	}
-	return s.chapter
 }
 
 func (s *storyRun) all(t *testing.T) {
 	t.Parallel()
 	s.prepare(t)
-	for _, step := range s.steps {
+	for _, step := range s.chapter.steps() {
 		switch {
-		case step.onlyToday && s.version != today:
 		case step.isAction():
-			s.act(strings.TrimPrefix(string(step.line), "! "))
-		case step.line.isRequest():
-			s.last = s.request(step.line)
-			s.record(step, s.asJSON) // it is the same in both runs
+			s.act(strings.TrimPrefix(string(step), "! "))
+		case step.isRequest():
+			s.record(step, s.request(step))
 		default:
-			s.record(step, s.run(step.line))
+			s.record(step, s.run(step))
 		}
 	}
 	s.finished = true
@@ -128,25 +83,19 @@ func (s *storyRun) prepare(t *testing.T) {
 	s.t = t
 	s.dir = t.TempDir()
 	s.header = http.Header{}
-	s.results = map[int]proctest.Result{}
 	midnight := time.Now().Add(48 * time.Hour).Truncate(24 * time.Hour)
 	s.variables = map[string]string{"anybody": "", "TOMORROW": fmt.Sprint(midnight.Unix())}
 	check(t, os.CopyFS(s.dir, storyFiles()))
 
 	addresses := realnettest.FreeAddresses(t, 5)
-	s.setAddress("PAGE", addresses[4])
+	s.variables["PAGE"] = addresses[4]
 	var dirs []string
 	for i, address := range addresses[:4] {
-		s.setAddress(fmt.Sprint("N", i+1), address)
+		s.variables[fmt.Sprint("N", i+1)] = address
 		dirs = append(dirs, filepath.Join(s.dir, fmt.Sprint("n", i+1)))
 	}
 	s.variables["SERVERS"] = addresses[0]
 	s.servers = newServers(t, dirs, addresses[:4])
-}
-
-func (s *storyRun) setAddress(variable, address string) {
-	s.variables[variable] = address
-	s.addresses = append(s.addresses, address, variable)
 }
 
 var storyVariable = regexp.MustCompile(`\$[A-Za-z]\w*`)
@@ -161,20 +110,18 @@ func (s *storyRun) expand(text string) string {
 	})
 }
 
-// record also checks the outcome, because two versions would agree on a mistyped step.
-func (s *storyRun) record(step storyStep, compare bool) {
-	if !step.line.endsAsWritten(s.last) {
-		s.t.Errorf("step %d, %s: code %d\n%s%s", step.number, step.line, s.last.Code, s.last.Stdout, s.last.Stderr)
+// record also checks the release's outcome, because two versions would agree on a mistyped step.
+func (s *storyRun) record(step reading, result proctest.Result) {
+	s.last = result
+	isAsWritten := step.endsAsWritten(result)
+	if *printsStory || !isAsWritten {
+		s.t.Logf("%s: code %d\n%s%s", step, result.Code, result.Stdout, result.Stderr)
 	}
-	if !compare || !step.isCompared() {
-		return
+	if s.isBaseline && !isAsWritten {
+		s.t.Errorf("the release doesn't end this step as written: %s", step)
 	}
-	if *printsStory {
-		s.t.Logf("step %d, %s\n%s%s", step.number, step.line, s.last.Stdout, rewrite(s.last.Stderr, `^.`, "stderr: $0"))
-	}
-	result := s.last
-	result.Stdout = strings.NewReplacer(append([]string{s.dir, "DIR"}, s.addresses...)...).Replace(result.Stdout)
-	s.results[step.number] = result
+	s.outputs = append(s.outputs,
+		output{Name: step.name() + " in " + s.chapter.name, Code: result.Code, Text: result.Stdout})
 }
 
 func (r reading) endsAsWritten(result proctest.Result) bool {
@@ -190,21 +137,12 @@ func (r reading) endsAsWritten(result proctest.Result) bool {
 	return r.expects(result.Code)
 }
 
-// commandsWithoutJSON saves a second attempt at each of their steps. Its keys are a version and a command.
-var commandsWithoutJSON sync.Map
-
-// run gives a command. It reports false if it had to do so without --json, because the other run compares that.
-func (s *storyRun) run(r reading) bool {
-	key := [2]string{string(s.version), r.command()}
-	if _, lacks := commandsWithoutJSON.Load(key); s.asJSON && !lacks {
-		s.last = s.runWith(r, true)
-		if !lacksJSON(s.last) {
-			return true
-		}
-		commandsWithoutJSON.Store(key, true)
+// run runs a command, with --json if it has that flag.
+func (s *storyRun) run(r reading) proctest.Result {
+	if result := s.runWith(r, true); !lacksJSON(result) {
+		return result
 	}
-	s.last = s.runWith(r, false)
-	return !s.asJSON
+	return s.runWith(r, false)
 }
 
 func (s *storyRun) runWith(r reading, asJSON bool) (result proctest.Result) {
@@ -254,11 +192,13 @@ func (s *storyRun) command(r reading, asJSON bool) *exec.Cmd {
 		args = append(args, "--json")
 	}
 	program := "parleyd"
+	version := s.version
 	if who != program {
 		program = "parley"
+		version = s.client
 		args = append(args, "--timeout", realnettest.Patience.String())
 	}
-	cmd := s.version.command(s.t, program, append(args, wordsOfStep(arguments)...)...)
+	cmd := version.command(s.t, program, append(args, wordsOfStep(arguments)...)...)
 	cmd.Dir = s.dir
 	cmd.Env = append(s.environment(), "PARLEY_PASSWORD_FILE=pw", "PARLEY_HOME="+s.homeOf(who),
 		"GOMAXPROCS=1", "GOGC=off") // which makes such a short process cheaper
@@ -282,21 +222,6 @@ func (s *storyRun) awaitIndex(search reading) {
 	})
 }
 
-var serveFlagsOfVersions sync.Map
-
-// quietFlags keep a server from the ports and the disk space that it takes by default, as far as its version has them.
-// Without a page, it does nothing about a domain: it asks neither DNS nor a CA.
-func (b binaries) quietFlags(t *testing.T) []string {
-	if flags, known := serveFlagsOfVersions.Load(b); known {
-		return slices.Clone(flags.([]string))
-	}
-	flags := []string{"--ballast", "0"}
-	serve := parseHelp(b.operate(t, "serve", "--help"))
-	for _, name := range []string{"--web", "--metrics"} {
-		if _, has := serve.flags[name]; has {
-			flags = append(flags, name, "off")
-		}
-	}
-	serveFlagsOfVersions.Store(b, flags)
-	return slices.Clone(flags)
-}
+// quietFlags keep a server from the ports and the disk space that it takes by default. Without a page, it does nothing
+// about a domain: it asks neither DNS nor a CA.
+const quietFlags = "--ballast 0 --web off --metrics off"

@@ -21,8 +21,6 @@ package released
 // Other lines prepare a step, and are not compared:
 //
 //	! serve n1                  an action: see storyRun.act
-//	since 0.3                   what follows is for that release and later ones; a new command names the next
-//	today after 0.4             what follows is for today's programs alone, when they are compared with that release
 //
 // $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $TOMORROW is a time ahead in seconds since 1970, and
 // the action "keep" sets others.
@@ -34,70 +32,29 @@ import (
 )
 
 // A chapter runs on a new cluster. Its files are storyFiles.
-type chapter struct {
-	name  string
-	since string // the first release for which it has anything to say
-	text  string
-}
-
-type storyStep struct {
-	number    int
-	line      reading // or an action, with its "!"
-	since     string
-	onlyToday bool // and only in the comparison with the release since
-}
-
-func (s storyStep) isAction() bool { return strings.HasPrefix(string(s.line), "!") }
-
-func (s storyStep) isCompared() bool { return !s.isAction() && !s.onlyToday }
+type chapter struct{ name, text string }
 
 var continuedLine = regexp.MustCompile(`\n\t\t+`)
 
-func (c chapter) steps() (steps []storyStep) {
-	next := storyStep{since: c.since}
+// steps returns the chapter's commands, requests and actions.
+func (c chapter) steps() (steps []reading) {
 	for line := range strings.Lines(continuedLine.ReplaceAllString(c.text, " ")) {
-		line = strings.TrimSpace(line)
-		switch {
-		case line == "" || strings.HasPrefix(line, "//"):
-		case strings.HasPrefix(line, "since "):
-			next = storyStep{since: strings.TrimPrefix(line, "since ")}
-		case strings.HasPrefix(line, "today after "):
-			next = storyStep{since: strings.TrimPrefix(line, "today after "), onlyToday: true}
-		default:
-			next.number = len(steps) + 1
-			next.line = reading(line)
-			steps = append(steps, next)
+		if line = strings.TrimSpace(line); line != "" && !strings.HasPrefix(line, "//") {
+			steps = append(steps, reading(line))
 		}
 	}
 	return steps
 }
 
-// nextRelease is the name of the steps that no release has yet.
-const nextRelease = "0.9"
-
-// stepsOf returns the steps for the comparison with a release.
-func (c chapter) stepsOf(release string) []storyStep {
-	names := append(releaseNames(), nextRelease)
-	known := names[:slices.Index(names, release)+1]
-	if !slices.Contains(known, c.since) {
-		return nil
-	}
-	return slices.DeleteFunc(c.steps(), func(s storyStep) bool {
-		return !slices.Contains(known, s.since) || (s.onlyToday && s.since != release)
-	})
-}
-
-// comparedLines returns the commands and requests among some steps of each chapter.
-func comparedLines(steps func(chapter) []storyStep) (list []reading) {
+// comparedLines returns the commands and requests of all chapters.
+func comparedLines() (list []reading) {
 	for _, c := range story {
-		for _, s := range steps(c) {
-			if s.isCompared() {
-				list = append(list, s.line)
-			}
-		}
+		list = append(list, slices.DeleteFunc(c.steps(), reading.isAction)...)
 	}
 	return list
 }
+
+func (r reading) isAction() bool { return strings.HasPrefix(string(r), "!") }
 
 // isRequest reports whether it goes over HTTP. No command of the programs has a dot or a capital.
 func (r reading) isRequest() bool {

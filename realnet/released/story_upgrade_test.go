@@ -1,16 +1,12 @@
 package released
 
 import (
-	"slices"
 	"strings"
-	"testing"
-
-	"parley/internal/tier"
 )
 
 // upgradeChapter keeps a release's bot and webhook running through a rolling upgrade and parleyd upgrade. In the
 // release's own run, the same steps only restart the servers, so any difference comes from the upgrade.
-var upgradeChapter = chapter{"upgrade", "0.3", `
+var upgradeChapter = chapter{"upgrade", `
 	! install release
 	parleyd init: --name n1 --peers n1=$N1,n2=$N2,n3=$N3 --data n1 --send-rate 0 --login-policy multi
 	! keep TOKEN (\S+)
@@ -46,18 +42,15 @@ const storyAwaitsHealth = `
 	! await parleyd status: --json --data n1 ~ "health":"ok"`
 
 const storyConnects = `
-	since 0.4
 	echo apps.connections.open
 	! keep SOCKET "url":"(.+?)"
-	! connect $SOCKET
-	since 0.3`
+	! connect $SOCKET`
 
-// integrationsWork uses the requests whose results differ between releases.
+// integrationsWork uses the webhook, the Web API and the socket.
 func integrationsWork(stage string) string {
 	return strings.ReplaceAll(`
 	anybody POST: $HOOK {"parse":"none","text":"@bob the shop is down (STAGE)"}
 	anybody POST: http://$PAGE/hooks/$echo {"channel":"#ops","link_names":0,"attachments":[{"text":"@bob look"}]}
-	since 0.4
 	echo chat.postMessage: channel=ops&parse=none&text=@bob+deploying
 	! keep FIRST "ts":"(.+?)"
 	echo chat.postMessage: {"channel":"ops","text":"Deploy","attachments":[{"text":"still running"}]}
@@ -68,22 +61,6 @@ func integrationsWork(stage string) string {
 	bob send: #ops @echo open a ticket
 	echo Socket: app_mention
 	echo conversations.history: channel=ops&oldest=$FIRST&limit=2
-	since 0.3
 	bob history: #ops --limit 6
 	bob mentions`, "STAGE", stage)
-}
-
-// The story would have stopped 0.6, in which a webhook from 0.5 no longer mentioned anybody with parse=none.
-func TestStoryFindsWhat06Broke(t *testing.T) {
-	tier.Nightly(t, "promises")
-	t.Parallel()
-	was, is := tellWithinOneDay(t, "0.5", named("0.5").commands(t), named("0.6").commands(t), nil)
-	found := differingOutputs(was.outputs("0.5"), is.outputs("0.5"), storyAllowances.of("0.5"))
-	for _, alert := range []string{"＠bob the shop is down (mixed)", "＠bob the shop is down (after)"} {
-		i := slices.IndexFunc(found, func(difference string) bool { return strings.Contains(difference, alert) })
-		if i < 0 {
-			t.Fatalf("not found: %s. The differences are:\n%s", alert, strings.Join(found, "\n"))
-		}
-		t.Log(found[i])
-	}
 }

@@ -27,8 +27,10 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	password := filepath.Join(dir, "pw")
 	ada.settles("unsettled") // first, because any command of hers would do it
 	for _, line := range linesOf(t, dir, "expected", "commands") {
-		words := strings.Fields(line)
-		who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
+		// The relay accepts a queued invite at once, so TestReleasedEmailedInvites checks that list.
+		if words := strings.Fields(line); words[0] != "emailed-invites" {
+			who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
+		}
 	}
 	sameObjects(t, proctest.Run(t, today.command(t, "parleyd", "status", "--json", "--data", s.Dirs[0])).Stdout,
 		`{"members":[{"id":"n1","role":"voter"},{"id":"n2","role":"voter"},{"id":"n4","role":"voter"}]}`)
@@ -121,16 +123,15 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 	}
 }
 
-// printsExpected demands all fields that the release printed for a command, except who is online and the
-// wording of an action.
+// printsExpected demands all fields that the release printed for a command, except who is online, when an
+// invite expires, and the wording of an action.
 func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
-	got := answer{command: name, objects: objectsOf(t, p.parley(append(args, "--json")...))}
-	varying := []string{"online"}
+	varying := []string{"online", "expires_in_ms"}
 	if name == "actions" {
 		varying = []string{"text"}
 	}
-	got.compare(t, answer{objects: objectsOf(t, textOf(t, dir, "expected", name+".json"))}, varying)
+	sameObjects(t, p.parley(append(args, "--json")...), textOf(t, dir, "expected", name+".json"), varying...)
 }
 
 // downloadsAll compares each file of the conversations with its namesake in the directory sent, and counts them.
@@ -153,8 +154,8 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.Teams, func(t *testing.T, r release) {
-		r.NightlyUnlessNewest(t)
-		r.promised(t, dataOpens)
+		r.NightlyUnlessLatest(t)
+		r.promisedData(t)
 		dir := r.unpack(t)
 		backup := "backup.parley"
 		key := []string{}
@@ -177,40 +178,6 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 		export := filepath.Join(dir, "export.zip")
 		sameObjects(t, today.operate(t, "import", "slack", export, "--data", s.Dirs[0], "--json"), r.exported)
 	})
-}
-
-// teamsScript has people, an administrator and an operator do what came with 0.3.
-func teamsScript(s *script) []answer {
-	file := newFile(s.t, "plan.txt", "the plan")
-	s.do("ada signup ada --label desk", "bob signup bob --label desk", "cleo signup cleo --label desk",
-		"parleyd user role ada admin",
-		"ada room create ops", "bob room join ops", "ada send #ops @bob look --file "+file, "bob files #ops",
-		"bob download #ops 2 --output "+s.dir, "bob download #ops 1", "bob send #ops --thread 2 seen",
-		"bob send #ops --thread 99 lost",
-		"bob react #ops 2 tada", "bob react #ops 2 no-emoji",
-		"bob pin #ops 2", "ada pins #ops", "ada threads", "bob mentions", "ada unread",
-		"ada history #ops", "ada history #ops --thread 2", "ada mark read #ops --thread 2", "ada unfollow #ops 2",
-		"ada follow #ops 2",
-		"bob unpin #ops 2", "ada send bob,cleo lunch", "cleo history ada,bob",
-		"bob read", "bob me --name Bob --title Operations", "ada people bob",
-		"bob notifications #ops everything", "bob mute ada,cleo", "bob quiet 22:00-07:00 UTC",
-		"bob previews off", "bob pause 1h",
-		"bob notifications", "bob resume", "bob unmute ada,cleo",
-		"ada hook create ops alerts", "ada hook list", "ada hook revoke ops alerts", "bob bot create echo",
-		"ada bot create echo",
-		"ada bot list", "ada bot token echo", "ada bot revoke echo", "parleyd bot list --json",
-		"ada room rename ops launch", "ada room info ops", "ada room free ops", "ada room create secret --private",
-		"ada room share secret",
-		"ada room unshare secret", "ada invite --guest", "ada invite list", "parleyd invite list --json",
-		"ada user role cleo guest",
-		"cleo room list", "ada user list", "bob device list", "ada user devices bob", "ada user reset cleo",
-		"ada user logout cleo",
-		"ada settings max-file 1MiB", "bob settings max-file 2MiB", "ada retention #launch 30 --yes", "ada retention",
-		"bob export "+filepath.Join(s.dir, "bob.zip"), "parleyd export --json "+filepath.Join(s.dir, "all.zip"),
-		"parleyd files --json", "parleyd room list --json", "parleyd health", "parleyd domain",
-		"bob report #launch 2 rude", "ada reports", "bob reports", "ada remove #launch 3", "bob history #launch",
-		"ada room delete launch --confirm launch", "ada user erase cleo --confirm cleo", "ada actions")
-	return s.withoutUsageErrors()
 }
 
 // useTeams has two people send and download a file, and reply to it in a thread, react and pin.

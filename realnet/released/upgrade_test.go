@@ -24,12 +24,7 @@ import (
 // versions lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgradeOfReleases(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.FirstLevel, rollingUpgrade)
-}
-
-func rollingUpgrade(t *testing.T, r release) {
-	old := r.commands(t)
-	r.promised(t, dataOpens, programsWork)
+	old := latest(t).commands(t)
 	s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
 	s.startAll(old)
 	s.level(old, 3)
@@ -60,58 +55,54 @@ func rollingUpgrade(t *testing.T, r release) {
 // server that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
 func TestRollingUpgradeWithRooms(t *testing.T) {
 	tier.Slow(t)
-	tier.Again(t, "promises")
-	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, dataOpens, programsWork)
-		s := found(t, old, 3, "init", "--registration", "invite", "--send-rate", "0", "--max-queue", "1000000")
-		s.startAll(old)
-		s.level(old, 3)
+	old := latest(t).commands(t)
+	s := found(t, old, 3, "init", "--registration", "invite", "--send-rate", "0", "--max-queue", "1000000")
+	s.startAll(old)
+	s.level(old, 3)
 
-		dir := t.TempDir()
-		h := &histories{dir: dir}
-		invite := strings.TrimSpace(old.operate(t, "invite", "--uses", "4", "--data", s.Dirs[0]))
-		join := func(name string, version binaries) person {
-			p := person{t: t, version: version, home: filepath.Join(dir, name), servers: s.Addresses}
-			h.parley(p, "join", invite, "--name", name, "--password-file", passwordFile(t))
-			if keys := textOf(t, p.home, "default", "keys"); !strings.Contains(keys, `"required":true`) {
-				t.Fatalf("%s may speak clear text: %s", name, keys)
-			}
-			return p
+	dir := t.TempDir()
+	h := &histories{dir: dir}
+	invite := strings.TrimSpace(old.operate(t, "invite", "--uses", "4", "--data", s.Dirs[0]))
+	join := func(name string, version binaries) person {
+		p := person{t: t, version: version, home: filepath.Join(dir, name), servers: s.Addresses}
+		h.parley(p, "join", invite, "--name", name, "--password-file", passwordFile(t))
+		if keys := textOf(t, p.home, "default", "keys"); !strings.Contains(keys, `"required":true`) {
+			t.Fatalf("%s may speak clear text: %s", name, keys)
 		}
-		ada := join("ada", old)
-		bob := join("bob", today)
-		cleo := join("cleo", old)
-		dan := join("dan", today)
-		adas := talk(ada, chat.General, h.next())
-		bobs := talk(bob, chat.General, h.next())
-		rounds := 0
-		s.upgrade(old, func() {
-			rounds++
-			cleo, dan = dan, cleo
-			adas.pause.Lock() // or the two would take most of the processors
-			bobs.pause.Lock()
-			r.useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
-			adas.pause.Unlock()
-			bobs.pause.Unlock()
-			adas.more(20)
-			bobs.more(20)
-		})
-
-		fromAda := adas.stop()
-		fromBob := bobs.stop()
-		s.level(today, 3)
-		s.level(old, 3)
-		received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
-		received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
-		h.judge(ada)
-		h.judge(bob)
-		t.Logf("%d and %d messages, %d rooms", fromAda, fromBob, rounds)
+		return p
+	}
+	ada := join("ada", old)
+	bob := join("bob", today)
+	cleo := join("cleo", old)
+	dan := join("dan", today)
+	adas := talk(ada, chat.General, h.next())
+	bobs := talk(bob, chat.General, h.next())
+	rounds := 0
+	s.upgrade(old, func() {
+		rounds++
+		cleo, dan = dan, cleo
+		adas.pause.Lock() // or the two would take most of the processors
+		bobs.pause.Lock()
+		useRooms(t, h, fmt.Sprint("#room", rounds), cleo, dan)
+		adas.pause.Unlock()
+		bobs.pause.Unlock()
+		adas.more(20)
+		bobs.more(20)
 	})
+
+	fromAda := adas.stop()
+	fromBob := bobs.stop()
+	s.level(today, 3)
+	s.level(old, 3)
+	received(t, h.parley(bob, "read", "--json"), "ada", fromAda)
+	received(t, h.parley(ada, "read", "--json"), "bob", fromBob)
+	h.judge(ada)
+	h.judge(bob)
+	t.Logf("%d and %d messages, %d rooms", fromAda, fromBob, rounds)
 }
 
 // useRooms has two people make a private room, and reply, edit, take back, mark, search and block.
-func (r release) useRooms(t *testing.T, h *histories, room string, owner, guest person) {
+func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 	t.Helper()
 	ownerName := filepath.Base(owner.home)
 	guestName := filepath.Base(guest.home)
@@ -131,9 +122,7 @@ func (r release) useRooms(t *testing.T, h *histories, room string, owner, guest 
 			{"seq":3,"body":"","unsent":true} {"seq":4,"body":"a reply","reply":2,"quote":{"from":%[1]q}}`, ownerName, word, guestName))
 	}
 	sameObjects(t, guest.search(word), fmt.Sprintf(`{"conv":%q,"seq":2} {"hits":1}`, room))
-	if r.Level >= chat.Teams {
-		useTeams(t, h, room, owner, guest)
-	}
+	useTeams(t, h, room, owner, guest)
 }
 
 // histories are the files in which the commands of a test record what they saw.
@@ -200,7 +189,7 @@ func (s *servers) lead(version binaries, versions []binaries) {
 			if r := proctest.Run(
 				s.t, today.command(s.t, "parleyd", "lead", lowest, "--data", s.Dirs[leader]),
 			); r.Code != 0 {
-				s.t.Log(r.Stderr) // a server of 0.1 takes over, but cannot confirm it
+				s.t.Log(r.Stderr) // another server may win the election
 			}
 		default:
 			if code := s.Stop(leader, syscall.SIGTERM); code != 0 {
@@ -309,46 +298,41 @@ func received(t *testing.T, text, from string, n int64) {
 // A server that was away for longer than the others keep their log gets a snapshot from a server of the other version.
 func TestSnapshotBetweenVersions(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		old := r.commands(t)
-		r.promised(t, dataOpens)
-		for name, c := range map[string]struct{ sender, receiver binaries }{
-			"from released to today's": {old, today},
-			"from today's to released": {today, old},
-		} {
-			t.Run(name, func(t *testing.T) {
-				s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
-				s.start(0, c.sender)
-				s.start(1, c.sender)
-				s.leader(today)
-				if r.Level >= chat.Rooms { // the snapshot has their tables, too
-					s.start(2, old) // rooms need a word from every founder
-					s.level(today, 3)
-					dir := t.TempDir()
-					ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.Addresses[:2]}
-					bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.Addresses[:2]}
-					ada.parley("signup", "ada")
-					ada.parley("room", "create", "first")
-					s.Stop(2, syscall.SIGTERM)
-					bob.parley("signup", "bob")
-					r.useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
-				}
-				load := exec.Command(filepath.Join(string(old), "parleybench"), "-server",
-					strings.Join(s.Addresses[:2], ","),
-					"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
-				if r := proctest.Run(t, load); r.Code != 0 {
-					t.Fatalf("parleybench: exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
-				}
-				// a leader keeps it a while for a peer that is away
-				realnettest.Until(t, "both to cut their logs", func() bool {
-					return strings.Contains(s.Log(0), "log compacted") && strings.Contains(s.Log(1), "log compacted")
-				})
-				s.start(2, c.receiver)
-				s.level(today, 3)
-				if log := s.Log(2); !strings.Contains(log, "snapshot installed") {
-					t.Errorf("n3 has caught up without a snapshot")
-				}
+	old := latest(t).commands(t)
+	for name, c := range map[string]struct{ sender, receiver binaries }{
+		"from released to today's": {old, today},
+		"from today's to released": {today, old},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := found(t, old, 3, "init", "--auth", "open", "--send-rate", "0", "--max-queue", "1000000")
+			s.start(0, c.sender)
+			s.start(1, c.sender)
+			s.leader(today)
+			s.start(2, old) // rooms need a word from every founder, and the snapshot must have their tables too
+			s.level(today, 3)
+			dir := t.TempDir()
+			ada := person{t: t, version: old, home: filepath.Join(dir, "ada"), servers: s.Addresses[:2]}
+			bob := person{t: t, version: today, home: filepath.Join(dir, "bob"), servers: s.Addresses[:2]}
+			ada.parley("signup", "ada")
+			ada.parley("room", "create", "first")
+			s.Stop(2, syscall.SIGTERM)
+			bob.parley("signup", "bob")
+			useRooms(t, &histories{dir: dir}, "#ops", ada, bob)
+			load := exec.Command(filepath.Join(string(old), "parleybench"), "-server",
+				strings.Join(s.Addresses[:2], ","),
+				"-connections", "8", "-size", "16000", "-most", "2000", "-duration", "5m")
+			if r := proctest.Run(t, load); r.Code != 0 {
+				t.Fatalf("parleybench: exit code %d\n%s%s", r.Code, r.Stdout, r.Stderr)
+			}
+			// a leader keeps it a while for a peer that is away
+			realnettest.Until(t, "both to cut their logs", func() bool {
+				return strings.Contains(s.Log(0), "log compacted") && strings.Contains(s.Log(1), "log compacted")
 			})
-		}
-	})
+			s.start(2, c.receiver)
+			s.level(today, 3)
+			if log := s.Log(2); !strings.Contains(log, "snapshot installed") {
+				t.Errorf("n3 has caught up without a snapshot")
+			}
+		})
+	}
 }

@@ -76,20 +76,3 @@ func storedWebAPI(t *testing.T, page, dir string) {
 	got := bot.call("conversations.replies", `{"channel":%q,"ts":%q}`, root["channel"], root["ts"])
 	sameObjects(t, got, `{"messages":[`+want+`]}`)
 }
-
-// upkeepScript has people, an administrator and an operator do what came with 0.4.
-func upkeepScript(s *script) []answer {
-	s.do("ada signup ada --label desk", "lea signup lea --label desk", "parleyd user role ada admin",
-		"ada room create news", "ada room owners-only news on", "ada room auto-join news on",
-		"lea room auto-join news off",
-		"bob signup bob --label desk", "bob room info news", "bob send #news hello", "ada send #news welcome",
-		"bob quiet 22:00-07:00 sat,sun UTC", "bob notifications", "bob quiet off",
-		"bob factor list", "bob factor remove 1", "ada user reset-factors bob", "ada user unlink bob",
-		"ada settings team-name Acme", "ada settings edit always", "ada settings session-idle 80d",
-		"lea room create builds", "lea hook create builds ci", "bob room join builds", "ada room join builds",
-		"bob user offboard lea --yes", "ada user offboard lea --dry-run", "ada user offboard lea --to bob --yes",
-		"lea whoami", "bob room members builds", "ada hook take builds ci", "ada hook list", "ada user list",
-		"ada room archive news", "ada room list --archived",
-		"parleyd user rescue bob", "parleyd sso", "parleyd backup delete")
-	return s.withoutUsageErrors()
-}

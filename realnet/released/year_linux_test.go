@@ -28,7 +28,7 @@ func TestAYearOfATeam(t *testing.T) {
 		name string
 		live func()
 	}{
-		{"one machine with 0.3, and a trial import", y.begin},
+		{"one machine with the data of 0.3, and a trial import", y.begin},
 		{"the upgrade", y.upgrade},
 		{"three machines", y.grow},
 		{"the second import", y.importAgain},
@@ -55,38 +55,29 @@ const (
 	laterRecord = `{"ts":"1700000002.000100","user":"U2","text":"from the day of the move"}`
 )
 
+// begin opens the archive "year" of 0.3. It has one server with the --team settings and no rate limit, the trial import,
+// and the terminal profiles of the administrator ada, bob and cy. Ada and bob are in #alarms, and all three in #ops.
 func (y *year) begin() {
-	invite := y.find(invitePattern, y.operator(0, "init", "--team", "--advertise", y.Addresses[0]))
-	y.startServer(0)
-	y.await("1 of 1 up   leader", "status")
-	y.operator(0, "set", "send-rate", "0") // a year passes in minutes
-	y.ada = y.join("ada", invite)
-	report := y.operator(0, "import", "slack", slackFolder(y.t, trialRecord, trialRecord), "--match",
-		newFile(y.t, "match.txt", "U1 ada\n"))
+	homes := y.t.TempDir()
+	named("0.3").ExtractMade(y.t, "year", homes)
+	named("0.3").ExtractMade(y.t, "year", filepath.Dir(y.Dirs[0]))
+	device := func(name string) person { return person{t: y.t, version: today, home: filepath.Join(homes, name)} }
+	y.ada = device("ada")
+	y.bob = device("bob")
+	y.cy = device("cy")
 	y.acknowledged("#ops", "from the trial")
 	y.acknowledged("ada", "from the trial")
-	y.bob = y.newDevice("bob")
-	y.user(y.bob, 0, "join", y.find(invitePattern, report), "--password-file", y.password)
-	y.cy = y.join("cy", invite)
-	y.user(y.cy, 0, "room", "join", "ops")
-	y.user(y.ada, 0, "room", "create", "alarms")
-	y.user(y.ada, 0, "room", "invite", "alarms", "bob")
-	y.user(y.ada, 0, "send", "#alarms", "--file", newFile(y.t, "plan.txt", "the bytes of the plan"), "our plan")
 	y.acknowledged("#alarms", "our plan\n[file: plan.txt]")
+	y.startServer(0)
+	y.await("1 of 1 up   leader", "status")
 }
 
 func (y *year) laterExport() string {
 	return slackFolder(y.t, trialRecord+","+laterRecord, laterRecord)
 }
 
-// The operator tries two steps too early. Cy keeps the client of 0.3.
+// The operator tries the second import too early.
 func (y *year) upgrade() {
-	y.version = today
-	y.ada.version = today
-	y.bob.version = today
-	contains(y.t, y.operator(0, "upgrade"), "level 7 is in force", "still runs an older version")
-	y.Stop(0, syscall.SIGTERM)
-	y.startServer(0)
 	y.await("waits for parleyd upgrade", "status")
 	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack",
 		"run parleyd upgrade first")

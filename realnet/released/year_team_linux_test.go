@@ -21,6 +21,7 @@ const (
 	yearPassword  = "correct horse"
 	invitePattern = `parley://\S+`
 	refusedCode   = 77
+	yearPort      = 26540 // the lock for the archived server, which listens on the next port
 )
 
 // year holds the machines and people of TestAYearOfATeam. The fourth machine replaces a dead one, and the
@@ -28,7 +29,6 @@ const (
 type year struct {
 	*servers
 	t        *testing.T
-	version  binaries // that is installed
 	data     string   // the directory in which the operator gives commands
 	pages    []string // the address of each machine's page
 	provider *oidctest.Provider
@@ -44,11 +44,13 @@ func newYear(t *testing.T) *year {
 	const machines = 5
 	dirs := []string{filepath.Join(proctest.SmallDisk(t, "512m"), "n1")}
 	addresses := realnettest.FreeAddresses(t, 2*machines)
+	proctest.HoldPort(t, yearPort)
+	addresses[0] = fmt.Sprint("127.0.0.1:", yearPort+1)
 	for i := 2; i <= machines; i++ {
 		dirs = append(dirs, filepath.Join(t.TempDir(), fmt.Sprint("n", i)))
 	}
 	y := &year{
-		servers: newServers(t, dirs, addresses[:machines]), t: t, version: named("0.3").commands(t), data: dirs[0],
+		servers: newServers(t, dirs, addresses[:machines]), t: t, data: dirs[0],
 		pages:    addresses[machines:],
 		provider: oidctest.Start(), password: newFile(t, "password", yearPassword),
 		secret: newFile(t, "secret", oidctest.ClientSecret),
@@ -70,7 +72,7 @@ func (y *year) told(code int, cmd *exec.Cmd) string {
 }
 
 func (y *year) parleyd(data string, args ...string) *exec.Cmd {
-	return y.version.command(y.t, "parleyd", append(args, "--data", data)...)
+	return today.command(y.t, "parleyd", append(args, "--data", data)...)
 }
 
 func (y *year) operator(code int, args ...string) string {
@@ -110,7 +112,7 @@ func (y *year) find(pattern, text string) string {
 }
 
 func (y *year) startServer(i int) {
-	y.start(i, y.version, "--web", y.pages[i], "--metrics", "off", "--warn-after", "8s")
+	y.start(i, today, "--web", y.pages[i], "--metrics", "off", "--warn-after", "8s")
 }
 
 // addServer returns what the operator is told with the token.
@@ -134,7 +136,7 @@ func (y *year) keys() string { return y.find(invitePattern, y.operator(0, "invit
 
 // newDevice knows no server until it gets an invite.
 func (y *year) newDevice(name string) person {
-	return person{t: y.t, version: y.version, home: filepath.Join(y.t.TempDir(), name)}
+	return person{t: y.t, version: today, home: filepath.Join(y.t.TempDir(), name)}
 }
 
 func (y *year) join(name, invite string) person {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -44,9 +45,16 @@ type Answer struct {
 var Never = Answer{Hold: make(chan struct{})}
 
 // Start runs a service until the test ends.
-func Start(t testing.TB) *Service {
+func Start(t testing.TB) *Service { return StartAt(t, "127.0.0.1:0") }
+
+// StartAt is like Start, for an address that a stored cluster already knows.
+func StartAt(t testing.TB, address string) *Service {
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
 	s := &Service{t: t, stopping: make(chan struct{}), devices: map[string]*Device{}}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(s.serve)}}
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
 			s.connections.Add(1)
@@ -105,8 +113,31 @@ func (s *Service) NewRelay(serverKey string, relay func(body []byte)) *Device {
 	return s.add(&Device{serverKey: serverKey, relay: relay})
 }
 
-func (s *Service) add(d *Device) *Device {
-	path := "/push/" + rand.Text()
+// SavedDevice is a subscription that outlives its service.
+type SavedDevice struct {
+	Path, ServerKey  string
+	PrivateKey, Auth []byte
+}
+
+// Save returns what Restore needs to recreate the subscription.
+func (d *Device) Save() SavedDevice {
+	return SavedDevice{Path: strings.TrimPrefix(d.Endpoint, d.service.Origin), ServerKey: d.serverKey,
+		PrivateKey: d.private.Bytes(), Auth: []byte(d.Auth)}
+}
+
+// Restore recreates a subscription of an earlier service at the same address.
+func (s *Service) Restore(saved SavedDevice) *Device {
+	private, err := ecdh.P256().NewPrivateKey(saved.PrivateKey)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return s.addAt(saved.Path, &Device{PublicKey: string(private.PublicKey().Bytes()), Auth: string(saved.Auth),
+		serverKey: saved.ServerKey, private: private})
+}
+
+func (s *Service) add(d *Device) *Device { return s.addAt("/push/"+rand.Text(), d) }
+
+func (s *Service) addAt(path string, d *Device) *Device {
 	d.service = s
 	d.Endpoint = s.Origin + path
 	d.arrived = make(chan struct{})
