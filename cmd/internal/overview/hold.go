@@ -1,11 +1,5 @@
 package overview
 
-// The name and help of the flag that makes password, device and token commands also send chat.HoldScheduled.
-const (
-	HoldFlag  = "hold-scheduled"
-	HoldUsage = "hold all the account's scheduled messages and reminders for review"
-)
-
 // Held returns the message that says how many of an account's scheduled items were held for review.
 func Held(name string, items uint64) string {
 	if items == 0 {

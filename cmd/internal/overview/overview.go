@@ -96,11 +96,6 @@ func Role(a chat.Account) string {
 // IsRole reports whether word is one of the values of Role.
 func IsRole(word string) bool { return word == "admin" || word == "member" || word == "guest" }
 
-// GuestNote returns the follow-up advice for an account that has become a guest.
-func GuestNote(name string) string {
-	return name + " stays in the rooms that it is in, and sees their members; an owner takes it out with parley room remove ROOM NAME"
-}
-
 // NameReserved returns the note for a deleted account in a cluster whose registration isn't open. command turns a
 // subcommand into a command line.
 func NameReserved(name string, command func(words string) string) string {

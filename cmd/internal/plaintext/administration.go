@@ -47,8 +47,6 @@ var Administration = []Wording{
 		Terminal: ". Otherwise, if their account was not linked, they could sign up again under another name{1:message}"},
 	{Released: ", unless you repeat this with --refuse-address",
 		Terminal: ". To block their address, run this command again with --refuse-address"},
-	{Released: "%s stays in the rooms that it is in, and sees their members; an owner takes it out with parley room remove ROOM NAME",
-		Terminal: "{1} keeps their current rooms and can see those rooms' members. An owner can remove them with parley room remove ROOM NAME."},
 	{Released: "groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam",
 		Terminal: "Skipped {1|group DM or private room|group DMs and private rooms}, whose members would permanently lose the history. Pass --spam to include them."},
 

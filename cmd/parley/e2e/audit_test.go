@@ -144,7 +144,7 @@ func TestTerminalsNoticeARollback(t *testing.T) {
 	run("ada audit", 0, "5 there, 0 missing")
 	run("eve room create den --private", 0)
 	run("eve send #den hello", 0)
-	run("eve room leave den", 0)
+	run("eve room leave den --yes", 0)
 	run("eve audit", 0, "1 cannot be checked")
 	run("dan send ada hello", exit.Refused, notice, "not logged in")
 	if out := run("eve read", 0); strings.Contains(out, notice) {

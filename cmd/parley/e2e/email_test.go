@@ -80,7 +80,7 @@ func TestEmailAddressAndReset(t *testing.T) {
 	p.stdin = "second password\nthird password\n"
 	p.prints("new", 0, "passwd --password-stdin", "reset links go to bob@example.test")
 	p.stdin = "third password\nfourth password\n"
-	p.prints("new", 0, "passwd --password-stdin --hold-scheduled", "bob@example.test was removed")
+	p.prints("new", 0, "passwd --password-stdin --hold-scheduled", "removed the email address bob@example.test")
 	p.prints("new", 0, "email", `address: +none`)
 }
 

@@ -138,7 +138,7 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 		{"ada retention nowhere", exit.NoSuch, "no such room #nowhere"},
 		{"ada retention 7", exit.Usage, "add --yes"},
 		{"ada retention ops 7 --json", exit.Usage, `"t":"preview","conv":"#ops"`},
-		{"bob retention 7 --yes", exit.Refused, "only an administrator"},
+		{"bob retention 7 --yes --all-rooms", exit.Refused, "only an administrator"},
 		{"ada room delete ops", exit.Usage, "erases 2 messages"},
 		{"ada room delete ops --confirm oops", exit.Data, "nothing was changed"},
 		{"ada room delete nowhere --confirm nowhere", exit.NoSuch, "no such room"},
@@ -205,7 +205,7 @@ func TestReportsAndRecord(t *testing.T) {
 	p.does("bob history eve --json", 0, `"unsent":true,"removed_by":"ada"`, "harmless")
 	p.does("bob download eve 1", exit.NoSuch, "was removed by ada")
 
-	p.does("ada retention 90 --yes", 0, "after 90 days")
+	p.does("ada retention 90 --yes --all-rooms", 0, "after 90 days")
 	p.does("ada retention ops off", 0, "#ops keeps everything")
 	p.does("bob retention", 0, "the cluster erases messages and files after 90 days\n#ops keeps everything\n")
 	p.types("ada", "\\retention #ops cluster --yes\n", 0, "which is 90 days")

@@ -348,8 +348,9 @@ func TestSendPhotoWithLocation(t *testing.T) {
 		{"bob", 0, "download #ops last -o -", geotagtest.Place},
 		{"ada", 0, "send #ops --file $D/a.txt", "!location"},
 		{"ada", 0, "send #ops --file $D/p.jpg --at 2h", "removed the location"},
-		{"ada", 0, "later edit last --file $D/p.jpg", "removed the location"},
-		{"ada", 0, "later edit last --file $D/p.jpg --keep-location", "!location"},
 		{"ada", exit.Usage, "send #ops --keep-location hi", "requires --file"},
 	})
+	scheduled, _ := p.as("ada", 0, "later")
+	edit := "later edit " + strings.Fields(scheduled)[0] + " --file $D/p.jpg"
+	p.play([]step{{"ada", 0, edit, "removed the location"}, {"ada", 0, edit + " --keep-location", "!location"}})
 }

@@ -25,7 +25,8 @@ func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 		"lea room create ops", "lea room invite ops gil", "lea room invite ops ada", "lea room owners-only ops on",
 		"lea send ada hi", "lea edit ada 1 ho", "ada report lea 1",
 		"lea send gil hello", "gil report lea 1", "lea edit gil 1 goodbye", "lea send gil --file main_test.go",
-		"ada room auto-join ops on", "ada bot create echo", "ada user role gil guest", "ada user suspend lea",
+		"ada room auto-join ops on", "ada bot create echo", "ada user role gil guest --rooms ops",
+		"ada user suspend lea",
 	} {
 		name, line, _ := strings.Cut(line, " ")
 		as(name, line, "")

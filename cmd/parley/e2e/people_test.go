@@ -71,7 +71,7 @@ func TestGuests(t *testing.T) {
 	p.as("ada", 0, "room invite ops gil")
 	p.says("gil", 0, "people bob", "bob  member")
 	p.says("gil", exit.Refused, "room rename ops mine", "a guest cannot change #ops")
-	p.says("ada", 0, "user role bob guest", "bob stays in the rooms")
+	p.says("ada", 0, "user role bob guest", "removed bob from #general, #ops")
 	p.as("ada", 0, "user role gil member")
 	if out, _ := p.as("ada", 0, "user list"); !strings.Contains(strings.Join(strings.Fields(out), " "), "bob guest") ||
 		strings.Count(out, "guest") != 1 {

@@ -5,6 +5,7 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
 )
 
@@ -18,4 +19,20 @@ func (s *Session) Email(ctx context.Context) (replica.EmailState, error) {
 		return replica.EmailState{}, &problem.Error{Exit: exit.Protocol, Text: "the response has no email settings"}
 	}
 	return *reply.Email, nil
+}
+
+// ResetAddressNotes returns a note naming the email address that can reset the password, because an intruder may have
+// added it.
+func (s *Session) ResetAddressNotes(ctx context.Context) []string {
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	if policy, _ := s.Policy(ctx); !policy.MailResets {
+		return nil
+	}
+	email, _ := s.Email(ctx) // best effort
+	if email.Address == "" {
+		return nil
+	}
+	return []string{"password reset links go to " + safe.Text(email.Address) +
+		s.Complete(". If that address isn't yours, run parley email remove")}
 }

@@ -20,6 +20,8 @@ func TestFailedSwitchSendsNothing(t *testing.T) {
 		{typed{"@here,bob secret"}},
 		{typed{"@bob,@channel secret"}},
 		{typed{`\jion #board`}},
+		{typed{"/dm bob"}},
+		{typed{"/whisper @bob secret"}},
 		{typed{`\join #bo@rd`}},
 		{typed{`\join #baord`}, failed},
 		{typed{`\create board --private`}, failed},

@@ -76,9 +76,11 @@ func (d *Dialogue) backslash(c Call) []Action {
 	case v.Do != nil:
 		return v.Do(d, c)
 	}
-	// The command may be a mistyped \join, in which case the next lines are meant for that room.
-	if room := strings.TrimSpace(c.Rest); format.ValidRoom(room) {
-		d.Deselect(room)
+	// The command may be a mistyped \join or another program's /dm, so the next lines may be for what it names.
+	meant, _ := CutWord(strings.TrimSpace(c.Rest))
+	switches := slices.Contains([]string{"dm", "msg", "query", "j"}, c.Verb)
+	if strings.IndexAny(meant, "#@") == 0 || (switches && meant != "") {
+		d.Deselect(format.Bare(meant))
 	}
 	return d.unknownCommand(c.Verb, c.Line)
 }

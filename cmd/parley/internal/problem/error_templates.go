@@ -475,7 +475,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if code == "E_NAME_TAKEN" && d.Label == chat.DeletedNameLabel {
 		s.text = "the name {name} belonged to a deleted account and is reserved"
-		s.hint = "choose another name, or ask an administrator to run parley user release {bare}"
+		s.hint = `choose another name, or ask an administrator to run "parley user release {bare}"`
 	}
 	if code == "E_NOT_ALLOWED" && d.Label == chat.ReportedLabel {
 		s.text = "you cannot delete {room} while one of your messages in it is reported"

@@ -194,6 +194,8 @@ func (r *exportReader) describeConversation(sum chat.Summary) (slackexport.Conve
 	}
 	if sum.Private {
 		c.Type = slackexport.PrivateRoom
+		c.SharedHistory = sum.SharedHistory
+		c.FirstReadable = map[chat.UID]uint64{r.me: sum.First}
 	}
 	if sum.Group {
 		c.Type = slackexport.Group

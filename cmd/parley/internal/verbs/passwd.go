@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/core/replica"
 )
 
 // passwordChange holds the options of "parley passwd" and \passwd.
@@ -25,6 +26,7 @@ func passwdCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	o := passwordChange{revocation: &revocation{setsPassword: true}}
 	var proof cluster.Proof
+	var closeOthers bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Change your password and sign out your other devices. With --password-stdin or
@@ -37,6 +39,9 @@ that would stop, and are asked whether to keep them.
 
 ` + departure.PasskeyHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.keepDevices && (closeOthers || o.flags.Hold) {
+				return problem.Usage("--keep-devices cannot be combined with --close-others or --hold-scheduled")
+			}
 			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 				current, next, err := readPasswordChange(ctx, s, pw)
 				if err == nil {
@@ -56,12 +61,9 @@ that would stop, and are asked whether to keep them.
 	pw.flags(cmd.Flags())
 	proofFlags(cmd, &proof)
 	cmd.Flags().BoolVar(&o.keepDevices, "keep-devices", false, "keep your other devices signed in")
-	cmd.Flags().Bool("close-others", false, "sign out your other devices (the default)")
+	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "sign out your other devices (the default)")
 	cmd.Flags().Lookup("close-others").Hidden = true
-	o.addTo(cmd, true)
-	cmd.MarkFlagsMutuallyExclusive("keep-devices", "close-others")
-	cmd.MarkFlagsMutuallyExclusive("keep-devices", departure.HoldFlag)
-	return cmd
+	return o.addTo(cmd, true)
 }
 
 func handlePasswdLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -97,7 +99,17 @@ func readPasswordChange(ctx context.Context, s *cluster.Session, pw *passwords) 
 
 // change returns the job that changes the password.
 func (o passwordChange) change(current, next string) cluster.Job {
-	return o.job("", func(keep chat.Keep) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		r, err := o.job("", o.submit(current, next))(ctx, s)
+		if err == nil && r.Failed == nil {
+			r.Notes = append(r.Notes, s.ResetAddressNotes(ctx)...)
+		}
+		return r, err
+	}
+}
+
+func (o passwordChange) submit(current, next string) revoker {
+	return func(keep chat.Keep) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 			inviteNotes := s.WatchInvites(ctx, s.Profile.Device.Account)
 			others := countOtherDevices(ctx, s)
@@ -110,9 +122,20 @@ func (o passwordChange) change(current, next string) cluster.Job {
 				r.Notes = []string{"signed out " + format.Count(others, "other device") + "; sign in there with the new password"}
 			}
 			r.Notes = append(r.Notes, inviteNotes()...)
+			if o.flags.Hold && !o.flags.Email {
+				removeEmailAfterTheft(ctx, s)
+			}
 			return r, nil
 		}
-	})
+	}
+}
+
+// removeEmailAfterTheft removes even an address that this device added, because --hold-scheduled says that the password
+// was stolen.
+func removeEmailAfterTheft(ctx context.Context, s *cluster.Session) {
+	if _, err := removeEmail("")(ctx, s); !problem.HasCode(err, string(replica.OlderServer)) {
+		s.Warn("your email address may remain; check it with parley email", err)
+	}
 }
 
 // countOtherDevices returns the number of the account's other devices, or 0 if the lookup fails.

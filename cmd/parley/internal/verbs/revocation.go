@@ -105,7 +105,7 @@ func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.Stop
 	if len(r.Lines) > 0 {
 		r.Lines[0].Object = stoppedJSON{r.Lines[0].Object, stopped}
 	}
-	notes := safeLines(stopped.Notes())
+	notes := safeLines([]string{s.Complete(strings.Join(stopped.Notes(), "\n"))})
 	if s.Settings.Quiet && !s.Settings.JSON { // a team's alerts must never stop silently
 		fmt.Fprintln(s.Stderr, "parley: "+strings.Join(notes, "\nparley: "))
 	} else {

@@ -40,13 +40,36 @@ func planAbandoning(room string, words []string) cluster.Planner {
 			return p, err
 		}
 		isLeaver := func(m chat.RoomMember) bool { return format.SameName(m.Name, leaver) }
-		remains := func(m chat.RoomMember) bool { return !isLeaver(m) && !m.Suspended }
 		c := l.Conversations[0]
-		if c.Private && slices.ContainsFunc(l.Members, isLeaver) && !slices.ContainsFunc(l.Members, remains) {
+		if !c.Private || !slices.ContainsFunc(l.Members, isLeaver) {
+			return p, nil
+		}
+		hasReader, err := hasActivePerson(ctx, s, slices.DeleteFunc(l.Members, isLeaver))
+		if !hasReader {
 			p.Warning = abandonmentWarning(c, leaver)
 		}
-		return p, nil
+		return p, err
 	}
+}
+
+// hasActivePerson reports whether any of the members is neither suspended nor a bot.
+func hasActivePerson(ctx context.Context, s *cluster.Session, members []chat.RoomMember) (bool, error) {
+	for _, m := range members {
+		if m.Suspended {
+			continue
+		}
+		page, err := directoryPage(ctx, s, replica.ListPeople{Only: m.Name})
+		if problem.HasCode(err, string(replica.OlderServer)) { // such a cluster has no bots
+			return true, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		if len(page.List) == 0 || !page.List[0].Bot {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // planLeavingAll returns the planner for "room leave-all". Clients can't see who invited the user, so it warns about
@@ -69,10 +92,14 @@ func planLeavingAll(onlyArchived bool, leave cluster.Job) cluster.Planner {
 }
 
 func abandonmentWarning(room chat.Summary, leaver string) []string {
+	if room.Members > 1 {
+		return []string{safe.Text(fmt.Sprintf(
+			"%s is private, and %s is its last active member. Afterwards, only bots and suspended users are in it.",
+			room.Name, leaver))}
+	}
 	address := shell.Word(fmt.Sprintf("%s:%d", room.Name, room.ID))
 	return []string{
-		safe.Text(fmt.Sprintf("%s is private, and %s is its last active member. Afterwards, no one can read it.",
-			room.Name, leaver)),
+		safe.Text(fmt.Sprintf("%s is private, and %s is its last member. Afterwards, no one can read it.", room.Name, leaver)),
 		safe.Text(fmt.Sprintf("Only an operator can undo this: parleyd room owner %s %s", address, leaver)),
 	}
 }
