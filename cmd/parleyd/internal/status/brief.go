@@ -89,6 +89,7 @@ func (v *erasureView) printBriefly(w io.Writer) {
 		return
 	}
 	v.printRetention(w)
+	v.printReports(w)
 	var busy []string
 	var delayed sharedTexts
 	for _, h := range v.MayHold {

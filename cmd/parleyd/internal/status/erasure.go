@@ -184,6 +184,7 @@ func (v *erasureView) print(w io.Writer, where string) {
 		return
 	}
 	v.printRetention(w)
+	v.printReports(w)
 	if !v.Done {
 		fmt.Fprintln(w, "erasure: these servers may still hold erased data:")
 	} else if v.Last > 0 {
@@ -198,5 +199,12 @@ func (v *erasureView) print(w io.Writer, where string) {
 func (v *erasureView) printRetention(w io.Writer) {
 	if v.RetentionSec > 0 {
 		cli.Printf(w, "retention: %s\n", overview.RetentionIs("", v.RetentionSec))
+	}
+}
+
+// printReports points to the only place that shows a report about the sole administrator.
+func (v *erasureView) printReports(w io.Writer) {
+	if v.Reports > 0 {
+		cli.Printf(w, "reports: %d open. To see them, run parleyd reports\n", v.Reports)
 	}
 }

@@ -61,6 +61,9 @@ func TestStatusOfErasure(t *testing.T) {
 	if v := judgeErasure(&erasure{}, nil); !v.Erasure.Done {
 		t.Errorf("nothing was ever erased: %+v", v.Erasure)
 	}
+	if out, _ := printed(judgeErasure(&erasure{Reports: 2}, nil), false); !strings.Contains(out, "reports: 2 open") {
+		t.Errorf("open reports are not shown:\n%s", out)
+	}
 	long := &erasure{Last: 9, ToDelete: 1, SweepingMs: 601_000}
 	if v := judgeErasure(long, &wire.StatusReply{Erasure: long}); len(v.Wrong) != 1 ||
 		v.topics[v.Wrong[0]] != "cluster erasure" {

@@ -42,7 +42,7 @@ func (m *MemberView) oldDirectories() (copies []Holding) {
 	for _, d := range dirs {
 		fate := cli.Either(d.GetExpires(), "which expires with the backups of its time",
 			"which never expires, because it may hold the only copy of some data")
-		add(fmt.Sprintf("keeps files from before a recovery in %s, %s. To delete them, run parleyd recover clean on %s",
+		add(fmt.Sprintf("keeps files from before a recovery in %s, %s. To delete them, run this on %s: parleyd recover clean --data DIR",
 			cli.OneLine(d.GetPath()), fate, m.ID))
 	}
 	if m.Erasure.BeforeRecover && len(dirs) == 0 { // version 0.8 doesn't report their names
