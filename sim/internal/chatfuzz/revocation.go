@@ -174,12 +174,12 @@ func (t *theft) victimReacts(a *chatmodel.Account) {
 
 func (t *theft) administratorReacts(a *chatmodel.Account) {
 	keep := t.anyKeep()
-	switch t.upTo(4) {
+	switch t.upTo(5) {
 	case 0:
 		t.commitAsOperator(chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", t.next()), Keep: keep})
 	case 1:
 		t.do(t.other, chat.ResetPassword{Name: a.Name, Keep: keep})
-	case 2:
+	case 2, 3:
 		t.byOther(chat.EndDevices{Name: a.Name, All: true, Keep: keep})
 	default:
 		t.byOther(chat.Suspend{Name: a.Name})
@@ -196,7 +196,9 @@ func (t *theft) victimLeaves(a *chatmodel.Account) {
 	case 2, 3:
 		guest := chat.SetRole{Name: a.Name, Guest: true}
 		if isNew {
-			guest.Rooms = pick(t.fuzzer, "", t.room.Name, t.room.Name+","+chat.General, t.room.Name+",#nowhere")
+			guest.Rooms = t.room.Name + ",#nowhere"
+			t.byOther(guest)
+			guest.Rooms = pick(t.fuzzer, "", t.room.Name, t.room.Name+","+chat.General)
 		}
 		t.byOther(guest)
 	default:

@@ -50,6 +50,9 @@ type SwarmOptions struct {
 	FirstTopic uint64
 }
 
+// Every swarm ends with a theft (see revocation.go), and with another for each commandsPerTheft of its commands.
+const commandsPerTheft = 300
+
 // RunSwarm plays episodes on a new cluster.
 func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upTo func(n int) int, o SwarmOptions) {
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: o.Commands, serial: 1 << 44,
@@ -72,6 +75,11 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	for n := 0; n < series && !cluster.Over(); n++ {
 		if c.turn("swarm series", n) {
 			s.playSeries(n, o.FirstTopic*uint64(series)+uint64(n))
+		}
+	}
+	for n := 0; n <= o.Commands/commandsPerTheft && !cluster.Over(); n++ {
+		if c.turn("swarm theft", n) && s.chooseSubject() {
+			c.stealAccount(s.person)
 		}
 	}
 	c.turn("end of swarm", 0)

@@ -123,9 +123,9 @@ func (s *swarm) administrationTopics() []topic {
 			stories: []func(string){s.useHook, s.useBot, s.readAsOutsideBot},
 			reads:   s.adminQueries,
 		},
-		{ // the end of an account's access
-			moves:   s.byUser(s.stealAccount, s.stealAccount, s.resumePaused, s.reuseName),
-			prepare: s.byUser(s.stealAccount)[0],
+		{ // the end of an account's access, and the reuse of its name
+			moves:   s.byUser(s.stealAccount, s.resumePaused, s.reuseName),
+			prepare: s.byUser(s.reuseName)[0],
 			reads:   s.adminQueries,
 		},
 		{ // imports

@@ -146,6 +146,8 @@ func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 	p.paused.set(m.at.Index, 0)
 	if p.hasToken(Now) {
 		m.tokens = append(m.tokens, hash)
+	} else if p.Room != nil {
+		m.dropNotices(p.Account)
 	}
 }
 
@@ -223,18 +225,19 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response 
 	list := &replica.HookList{}
 	for _, p := range shown {
 		m.observer.Met(coverage.HookListed)
-		hook := p.hook(pos)
+		hook := m.hook(p, pos)
 		hook.LegacyMentions = m.botOptions(p, pos).LegacyMentions
 		list.Hooks = append(list.Hooks, hook)
 	}
 	return response{hooks: list}
 }
 
-func (p *Program) hook(pos uint64) chat.Hook {
+func (m *Model) hook(p *Program, pos uint64) chat.Hook {
 	maker := p.maker.at(pos)
+	isResumed := m.level.at(pos) >= chat.SafeDefaults && p.pausedAt(pos) == 0
 	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
 		Maker: maker.shownName(pos),
-		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos),
+		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos) && !isResumed,
 		RoomArchived: !p.Room.Active(pos), Paused: p.pausedAt(pos)}
 }
 
@@ -265,10 +268,10 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		m.setToken(a.program, c.Hash)
 		if a.HasToken(Now) {
 			m.setTokenHolder(a.program)
-			m.expectHoldNotice(responsibleFor(a), a, coverage.BotHoldAnnounced)
 		}
 		m.resetPassword(a)
 		m.revoke(a, c.Keep)
+		m.expectHoldNotice(when(a.HasToken(Now), responsibleFor(a)), a, coverage.BotHoldAnnounced)
 		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
 	}
 	return r

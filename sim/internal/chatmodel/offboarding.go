@@ -214,7 +214,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 			b.Bots = append(b.Bots, p.Account.Name)
 			b.PausedBots = append(b.PausedBots, when(p.pausedAt(pos) != 0, []string{p.Account.Name})...)
 		} else if m.managesHook(by, p, pos) {
-			b.Hooks = append(b.Hooks, p.hook(pos))
+			b.Hooks = append(b.Hooks, m.hook(p, pos))
 		}
 	}
 	for _, p := range when(admin, m.tokensHeldBy(nil, pos)) {

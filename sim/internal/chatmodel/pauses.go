@@ -144,12 +144,12 @@ func (m *Model) expectNoticeAbout(to []*Account, about *Account, says ...string)
 // announcePause posts a webhook's pending notices in its room. It uses core's wording, after checking it.
 func (m *Model) announcePause(p *Program, got *chat.Outcome) {
 	text := cmp.Or(got.Message, &chat.Message{}).Body
-	isWanted := p.hasToken(Now) && p.Room.Active(Now)
-	due := m.takeNotices(p.Account, strings.Split(text, "\n"))
+	lines := strings.Split(text, "\n")
+	due := m.takeNotices(p.Account, lines)
 	m.want.onlyDebts = len(due) > 0
-	if len(due) > 0 && isWanted {
+	if len(due) > 0 && p.Room.Active(Now) {
 		m.observer.Met(coverage.PauseAnnounced)
-		m.checkNoticeLines(due, strings.Split(text, "\n"))
+		m.checkNoticeLines(due, lines)
 		m.postNotice(p.Room, p.Account, text)
 	}
 }

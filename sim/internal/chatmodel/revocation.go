@@ -108,7 +108,8 @@ func (a *Account) couldKnow(v *invite, pos uint64) bool {
 	return !v.personal && !a.IsProgram() && (v.guest || !a.guest.at(pos))
 }
 
-// endSharedInvites revokes the invites with which an account's user could sign up again.
+// endSharedInvites revokes the invites with which an account's user could sign up again. Their role before the entry
+// counts.
 func (m *Model) endSharedInvites(a *Account) {
 	m.endInvites(func(v *invite) bool {
 		ends := m.revokes() && a.couldKnow(v, m.at.Index-1)
@@ -151,14 +152,15 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 	}
 	a := m.Account(r.UID)
 	wasGuest := a.Guest()
-	for _, p := range when(a.Admin() && !c.Admin, m.tokensHeldBy(a, Now)) {
-		if p.Account.Admin() {
-			m.pause(p, chat.PausedByDeparture)
-		}
-	}
+	wasAdmin := a.Admin()
 	m.setRole(a, c.Admin, c.Guest)
 	if !c.Admin {
 		m.dismissFromWarningRooms()
+	}
+	for _, p := range when(wasAdmin && !c.Admin, m.tokensHeldBy(a, Now)) {
+		if p.Account.Admin() {
+			m.pause(p, chat.PausedByDeparture)
+		}
 	}
 	if c.Guest && !wasGuest && m.revokes() {
 		m.restrictToRooms(a, kept)

@@ -129,7 +129,7 @@ func (m *Model) endItem(it *Item) {
 
 // endItemsOf ends the scheduled messages, reminders and status expiry of a deleted account.
 func (m *Model) endItemsOf(a *Account) {
-	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to != a })
+	m.dropNotices(a)
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
 		m.observer.Met(coverage.ItemErased)
 		m.notifyManagers(it)

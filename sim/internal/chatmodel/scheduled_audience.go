@@ -44,6 +44,10 @@ func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
 	}
 }
 
+func (m *Model) dropNotices(to *Account) {
+	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to != to })
+}
+
 // UsesScheduler reports whether the leader has ever had a scheduled item or a notice to process.
 func (m *Model) UsesScheduler() bool { return len(m.scheduler.items) > 0 || m.scheduler.hadNotices }
 

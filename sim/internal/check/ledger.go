@@ -24,12 +24,13 @@ type Ledger struct {
 	Settings map[string]string // only the settings that have been changed
 	Executed []Executed        // in log order
 	// FirstBeyondJudge is the first entry whose effect the linearizability checker cannot model, or 0.
-	FirstBeyondJudge        raft.Index
-	deviceReplacements      []Replacement
-	passwords               map[chat.UID][]Password
-	appliedOperatorCommands []operatorRecord
-	serverModels            [plan.MaxMachines + 1]modelServer
-	flushed                 flushedRows
+	// FirstSafeDefault is the first one for which that is due to feature level SafeDefaults.
+	FirstBeyondJudge, FirstSafeDefault raft.Index
+	deviceReplacements                 []Replacement
+	passwords                          map[chat.UID][]Password
+	appliedOperatorCommands            []operatorRecord
+	serverModels                       [plan.MaxMachines + 1]modelServer
+	flushed                            flushedRows
 }
 
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,

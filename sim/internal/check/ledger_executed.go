@@ -40,7 +40,11 @@ func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 		e.Claims = signIn && len(l.Open(e.Result.UID)) == len(e.Closed)+1
 		e.Replaces = !e.Claims && l.Chat.Settings().MultiLogin
 	}
-	if l.FirstBeyondJudge == 0 && ((e.Result.Code == chat.OK && l.isBeyondJudge(e.Command)) || l.followsSafeDefaults(&e)) {
+	if l.FirstSafeDefault == 0 && l.followsSafeDefaults(&e) {
+		l.FirstSafeDefault = at
+	}
+	isBeyond := l.FirstSafeDefault == at || (e.Result.Code == chat.OK && l.isBeyondJudge(e.Command))
+	if l.FirstBeyondJudge == 0 && isBeyond {
 		l.FirstBeyondJudge = at
 	}
 	l.Executed = append(l.Executed, e)

@@ -52,7 +52,10 @@ const keptAssetUsed plan.Mark = "something used that was kept when its access en
 func RevocationMarks() []plan.Mark {
 	marks := []plan.Mark{keptAssetUsed}
 	for _, kind := range allAssetKinds() {
-		marks = append(marks, kind.triedAfterEnd())
+		// A correct leader rejects a removed passkey without an entry, so the checker never sees that attempt.
+		if kind != passkeyAsset {
+			marks = append(marks, kind.triedAfterEnd())
+		}
 	}
 	return marks
 }
@@ -185,7 +188,7 @@ func (r *revocationCheck) tried(x *asset, at raft.Index, accepted bool, how func
 	case accepted:
 		k.fail(ofRevocation, "%s worked after the access behind it had ended\n%s\naccount %d created it, or it was last kept, in %s\nthe access ended in %s",
 			x.kind, how(), x.creator.account, r.entryText(x.chosenAt), r.entryText(ends[0].at))
-	default:
+	case x.kind != passkeyAsset:
 		k.mark(x.kind.triedAfterEnd())
 	}
 }

@@ -175,12 +175,12 @@ func (w *World) endRecording() {
 	h.certifiable = h.whole
 	if end := uint64(k.Ledger.FirstBeyondJudge); end != 0 {
 		h.certifiable = r.before(end, h.whole)
-		if k.LevelAt(raft.Index(end)) >= chat.SafeDefaults { // Porcupine's model lacks those rules too
-			h.whole = h.certifiable
-		}
 		for _, c := range r.calls[:h.calls] {
 			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
 		}
+	}
+	if end := uint64(k.Ledger.FirstSafeDefault); end != 0 { // Porcupine's model lacks those rules too
+		h.whole = r.before(end, h.whole)
 	}
 	w.epilogues = append(w.epilogues, h)
 }
