@@ -252,7 +252,7 @@ func (m *Model) addRevocable(b *chat.Belongings, a, by *Account, pos uint64) {
 		b.Scheduled += when[uint64](t.Due != 0 && it.Kind != chat.StatusEnd, 1)
 		b.HeldItems += when[uint64](t.State == chat.Held && t.label == "review", 1)
 	}
-	b.Passkeys = len(a.factorsAt(pos).Passkeys)
+	b.Passkeys = when(a.has(pos), len(a.factorsAt(pos).Passkeys))
 	b.Address = a.ownAddress(pos)
 	b.AddressDevice = a.addressDevice(pos)
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {

@@ -224,9 +224,13 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 		s.enrolSecondFactor(c, p)
 	case chat.RemoveFactor:
 		s.checkFreshProof(d, true)
-		if c.factors = slices.DeleteFunc(
-			c.factors, func(f factor) bool { return uint64(f.id) == cmd.ID },
-		); len(c.factors) == 0 {
+		// Passkeys that a password change has removed stay in the list until here, because the account still needs 2FA.
+		passkeys := s.k.Ledger.Model.Account(d.UID).Factors().Passkeys
+		c.factors = slices.DeleteFunc(c.factors, func(f factor) bool {
+			isLeft := slices.ContainsFunc(passkeys, func(key chatmodel.Factor) bool { return key.ID == uint64(f.id) })
+			return uint64(f.id) == cmd.ID || (f.key != "" && !isLeft)
+		})
+		if len(c.factors) == 0 {
 			c.recovery = ""
 		}
 	case chat.ApproveDevice:
