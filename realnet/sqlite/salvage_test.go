@@ -2,8 +2,10 @@ package sqlite_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"parley/core/replica"
@@ -14,16 +16,18 @@ import (
 )
 
 // Whatever bit of a store rots, closed or killed, and whatever block of it cannot be read, all that is sound is had
-// from it but what was in that place, and nothing else.
+// from it but what was in that place, and nothing else. Every table that lost a row is reported as incomplete.
 func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tier.Again(t, "race")
 	t.Parallel()
 	tr := truthOf(t, 12, func(_ int, l *life) replica.Save { return l.next(3, 2000) })
 	want := map[string]bool{}
+	stored := map[*row.Table]int{}
 	last := tr.states[7]
 	err := replica.ReadSnapshot(last.snap.Of, last.snap.Load, tables, func(r row.Row) error {
 		want[string(r.Append([]byte(r.Table.Name)))] = true
+		stored[r.Table]++
 		return nil
 	})
 	if err != nil {
@@ -39,10 +43,22 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 		if missing > most || (missing > 0 && len(left.Damage) == 0) {
 			t.Errorf("%s: %d rows and entries are missing, and said is %q", what, missing, left.Damage)
 		}
+		lost := maps.Clone(stored)
 		for _, r := range left.Rows {
+			lost[r.Table]--
 			if !want[string(r.Append([]byte(r.Table.Name)))] {
 				t.Errorf("%s: %s %v is not what was saved", what, r.Table.Name, r.Values[0])
 			}
+		}
+		// If the last transaction is lost as a whole, the rows are complete for an earlier log position.
+		isEarlier := left.Known && left.Recover.Raft.Applied < last.rec.Raft.Applied
+		for table, n := range lost {
+			if n > 0 && !isEarlier && !slices.Contains(left.Incomplete, table) {
+				t.Errorf("%s: %s has lost %d rows, but counts as complete", what, table.Name, n)
+			}
+		}
+		if most == 0 && len(left.Incomplete) > 0 {
+			t.Errorf("%s: %d tables count as incomplete", what, len(left.Incomplete))
 		}
 	}
 	for _, killed := range []bool{false, true} {

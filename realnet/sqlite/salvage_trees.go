@@ -15,7 +15,9 @@ import (
 // incompleteTables returns the tables of which left.Rows may not have all rows.
 func (g *rowSalvager) incompleteTables(left *Remains, tables []*row.Table) []*row.Table {
 	var digest row.Digest
+	salvaged := map[*row.Table]int{}
 	for _, r := range left.Rows {
+		salvaged[r.Table]++
 		digest.Add(r)
 	}
 	if left.Known && digest == left.Recover.Digest {
@@ -32,8 +34,13 @@ func (g *rowSalvager) incompleteTables(left *Remains, tables []*row.Table) []*ro
 		if !exists {
 			return t.Later // it is created on first use
 		}
-		w := &pageWalk{pageFile: file, table: t, emit: func(row.Row) error { return nil }}
-		return w.walk(root, 0) == nil
+		// The counts differ if a page that is readable now could not be read during the scan.
+		stored := 0
+		w := &pageWalk{pageFile: file, table: t, emit: func(row.Row) error {
+			stored++
+			return nil
+		}}
+		return w.walk(root, 0) == nil && stored == salvaged[t]
 	})
 	// If all trees are intact but the digest differs, a write was lost or a repair has rebuilt the trees.
 	if left.Known && len(broken) == 0 {
