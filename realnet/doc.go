@@ -87,7 +87,7 @@
 //
 // Operators: both ends of the socket in a server's directory, and what a server says of its state.
 //
-//	admin.go operator.go operator_reads.go import.go sso_admin.go domain_revoke.go
+//	admin.go operator.go operator_reads.go operator_reports.go import.go sso_admin.go domain_revoke.go
 //	status.go tasks.go backup_now.go warnings.go send_times.go save_times.go delivery_times.go
 //	link_quality.go crashes.go disk_failure.go scheduled_status.go
 package realnet

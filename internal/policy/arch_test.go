@@ -242,19 +242,21 @@ var rooms = []room{
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/disk internal/exposure internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
-		"internal/onetime internal/openid realnet realnet/emoji realnet/wire " +
+		"internal/onetime internal/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest realnet/trust " + goja},
+		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
-	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/wire", modules: "google.golang.org/grpc"},
+	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/trust realnet/wire",
+		modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +
+		"core/raft core/replica/storagetest core/row realnet/client " +
 		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest " +
 		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
@@ -286,8 +288,9 @@ var rooms = []room{
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
 	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/backupstore internal/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
-	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview core/chat", modules: "github.com/spf13"},
-	{name: "cmd/internal/invites", ours: "core/chat core/replica realnet/trust realnet/wire"},
+	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
+		modules: "github.com/spf13"},
+	{name: "cmd/internal/invites", ours: "cmd/internal/shell core/chat core/replica realnet/trust realnet/wire"},
 	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
@@ -311,11 +314,11 @@ var rooms = []room{
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput wording") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
-		"internal/onpanic cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
+		"internal/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
-		"realnet/loopback realnet/recording"},
+		"realnet/loopback realnet/recording realnet/trust"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
@@ -346,14 +349,15 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/wording", ours: "cmd/internal/overview cmd/internal/plaintext",
 		tests: "cmd/internal/plaintext/plaintexttest core/chat realnet google.golang.org/grpc"},
 	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
-		inParleyd("wording") + "core/chat core/raft core/replica realnet realnet/sqlite realnet/wire",
+		inParleyd("wording") + "core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
-		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask realnet realnet/wire",
+		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
+		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
-		"internal/openid realnet realnet/web realnet/wire",
+		"internal/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
 		"internal/exposure internal/secretscope " +
@@ -363,7 +367,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli health status setup") + "internal/adminsocket internal/longtask " +
 		"internal/durable internal/host internal/logtap cmd/internal/backuplog cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/junkfiles cmd/internal/backupstore " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
-		"realnet/backup realnet/progress realnet/sqlite realnet/web realnet/wire",
+		"realnet/backup realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest") + rapid},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
@@ -376,7 +380,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
 		"internal/textfile " + inParleyd("cli health status setup storage sample bootstrapio") +
 		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
-		"realnet/sqlite realnet/web realnet/wire",
+		"realnet/client realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
 	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
 		"cmd/internal/suggest realnet realnet/progress",
@@ -385,7 +389,7 @@ var rooms = []room{
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
-			"realnet realnet/backup realnet/progress github.com/spf13 google.golang.org/grpc " +
+			"internal/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"filippo.io/age internal/adminsocket cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
@@ -393,7 +397,7 @@ var rooms = []room{
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
-		"realnet/wire sim sim/explore realnet/progress cmd/parleysim/internal/challenge internal/revision internal/simnames internal/watchdog",
+		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/revision internal/simnames internal/watchdog",
 		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +

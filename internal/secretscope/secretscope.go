@@ -71,7 +71,9 @@ func (r *Record) Use(secret, service string) error {
 	if slices.ContainsFunc(entries, next.isExcludedBy) {
 		return ErrOtherService
 	}
-	isReplacement := len(entries) > 0 && !slices.ContainsFunc(entries, next.isSameSecret)
+	// A secret that appears after a switch is for the new service, so only one that appears before may still move.
+	isNew := !slices.ContainsFunc(entries, next.isSameSecret)
+	isReplacement := isNew && len(entries) > 0 && entries[len(entries)-1].Service == service
 	if isReplacement && r.Grace > 0 {
 		next.MovableUntil = time.Now().Add(r.Grace)
 	}

@@ -16,15 +16,16 @@ func TestSecretStaysWithItsService(t *testing.T) {
 		grace time.Duration
 		steps string
 	}{
-		"the first use decides":         {0, "use old a, !use old b, !check old b, use old a"},
-		"a new secret is a new choice":  {0, "use old a, use new b, !use old b, !use new a"},
-		"an operator can reuse one":     {0, "use old a, allow old b, use old b, use old a, !use old c"},
-		"a check records nothing":       {0, "check old a, use old b"},
-		"a rotated secret stays":        {0, "use old a, use new a, !use new b"},
-		"a replacement may move once":   {time.Hour, "use old a, use new a, check new b, use new b, !use new c, !use old b"},
-		"the first secret never moves":  {time.Hour, "use old a, !check old b, !use old b"},
-		"an operator's choice is final": {time.Hour, "use old a, use new a, allow new a, !use new b"},
-		"the grace period ends":         {time.Nanosecond, "use old a, use new a, !use new b"},
+		"the first use decides":          {0, "use old a, !use old b, !check old b, use old a"},
+		"a new secret is a new choice":   {0, "use old a, use new b, !use old b, !use new a"},
+		"an operator can reuse one":      {0, "use old a, allow old b, use old b, use old a, !use old c"},
+		"a check records nothing":        {0, "check old a, use old b"},
+		"a rotated secret stays":         {0, "use old a, use new a, !use new b"},
+		"a replacement may move once":    {time.Hour, "use old a, use new a, check new b, use new b, !use new c, !use old b"},
+		"one added after a switch stays": {time.Hour, "use old a, use new b, !use new c"},
+		"the first secret never moves":   {time.Hour, "use old a, !check old b, !use old b"},
+		"an operator's choice is final":  {time.Hour, "use old a, use new a, allow new a, !use new b"},
+		"the grace period ends":          {time.Nanosecond, "use old a, use new a, !use new b"},
 	} {
 		dir := t.TempDir()
 		for step := range strings.SplitSeq(c.steps, ", ") {
