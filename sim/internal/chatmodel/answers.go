@@ -199,7 +199,7 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 	if v == nil || (!v.readableBy(a, pos) && !v.ManagedBy(a, pos)) {
 		return response{code: chat.NoSuchRoom}
 	}
-	if v.readableBy(a, pos) && !v.showsMessagesTo(a, pos) {
+	if !v.showsMessagesTo(a, pos) && !v.ManagedBy(a, pos) {
 		return response{code: chat.NotMember}
 	}
 	want := m.conversationListing(a, []*Conversation{v}, 1, pos)
