@@ -39,8 +39,11 @@ type fileProxy struct {
 func (c *cluster) filesOf(node int) http.HandlerFunc {
 	target, err := url.Parse(c.pageOf(node))
 	check(c.t, err)
-	server := httputil.NewSingleHostReverseProxy(target)
-	server.ErrorLog = log.New(io.Discard, "", 0)
+	// Rewrite adds no X-Forwarded-For, with which the server would require an invite.
+	server := &httputil.ReverseProxy{ErrorLog: log.New(io.Discard, "", 0), Rewrite: func(r *httputil.ProxyRequest) {
+		r.SetURL(target)
+		r.Out.Host = r.In.Host
+	}}
 	return server.ServeHTTP
 }
 

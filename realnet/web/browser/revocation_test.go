@@ -5,6 +5,9 @@ package browser
 import (
 	"crypto/sha256"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -38,7 +41,7 @@ func TestPasswordChangeRevokesByDefault(t *testing.T) {
 	tier.Slow(t)
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
-	url := c.addHook(c.person(chat.Login{Name: "ada"}), false)
+	hook := c.addHook(c.person(chat.Login{Name: "ada"}), false)
 	thief := open(t, c.url).signIn("ada", password)
 
 	ada.clicks("Settings", "Change password")
@@ -47,7 +50,7 @@ func TestPasswordChangeRevokesByDefault(t *testing.T) {
 	ada.clicks("Sign out my other devices", "Keep these working")
 	ada.submit("password", password, "newPassword", "routine")
 	ada.sees("#toast", "Password changed")
-	postTo(t, url, alert, http.StatusOK)
+	postTo(t, hook, alert, http.StatusOK)
 	thief.say("still here")
 	ada.sees(".body", "still here")
 
@@ -56,28 +59,28 @@ func TestPasswordChangeRevokesByDefault(t *testing.T) {
 	thief.sees("#signin", "signed out")
 	ada.sees(".stopped", "Paused")
 	ada.look("password-stopped")
-	postTo(t, url, alert, http.StatusForbidden)
+	postTo(t, hook, alert, http.StatusForbidden)
 	ada.clicks("Resume alerts", "Resume")
 	ada.sees("#toast", "Password changed")
-	postTo(t, url, alert, http.StatusOK)
+	postTo(t, hook, alert, http.StatusOK)
 }
 
 // A reset link pauses nothing, but shows the account's webhooks and asks until the user has answered.
 func TestResetLinkAsksAboutWebhooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
-	url := c.addHook(c.person(chat.Signup{Name: "bob"}), false)
+	hook := c.addHook(c.person(chat.Signup{Name: "bob"}), false)
 	code, hash := newLinkCode()
 	c.give(chat.CreateReset{Name: "bob", Hash: hash, LifeNs: 3600e9})
 	bob := open(t, strings.TrimSuffix(c.pageOf(1), "/")+"/reset#bob."+code)
 	bob.submit("password", "a new password")
 	bob.sees(".consequences", "alerts in #ops")
 	bob.look("reset-review")
-	postTo(t, url, alert, http.StatusOK)
+	postTo(t, hook, alert, http.StatusOK)
 	bob.reloadAndWait()
 	bob.click("Stop these")
 	bob.sees(".stopped", "Paused")
-	postTo(t, url, alert, http.StatusForbidden)
+	postTo(t, hook, alert, http.StatusForbidden)
 	bob.clicks("New URL: alerts", "Replace URL")
 	postTo(t, bob.shownSecret(), alert, http.StatusOK)
 	bob.is("!localStorage.getItem('was reset')")
@@ -91,7 +94,7 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	bob := open(t, c.url).signUp("bob")
 	lea := c.named("lea", "Lea Brandt")
 	c.person(chat.Signup{Name: "cy"})
-	url := c.addHook(lea, true, "bob", "cy")
+	hook := c.addHook(lea, true, "bob", "cy")
 	// The room has another owner, so bob manages only the webhook.
 	lea.do(chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{Name: "#ops"}, User: "cy", Owner: true})
 
@@ -101,7 +104,7 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	ada.click("Offboard")
 	ada.sees(".belongings", "bob now owns them, was notified")
 	ada.look("offboard-paused")
-	postTo(t, url, alert, http.StatusForbidden)
+	postTo(t, hook, alert, http.StatusForbidden)
 
 	bob.openConversation("#ops")
 	bob.sees(".notice", "is paused")
@@ -110,7 +113,7 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	bob.look("hook-paused")
 	bob.clicks("New URL: alerts", "Replace URL")
 	postTo(t, bob.shownSecret(), alert, http.StatusOK)
-	postTo(t, url, alert, http.StatusNotFound)
+	postTo(t, hook, alert, http.StatusNotFound)
 }
 
 // Setting a password pauses the bots whose tokens the user received, and the administrator can resume them.
@@ -122,7 +125,7 @@ func TestSetPasswordPausesBots(t *testing.T) {
 	c.give(chat.SetRole{Name: "lea", Admin: true})
 	token := strings.Repeat("b", 32)
 	lea.do(chat.CreateBot{Name: "digest", Hash: sha256.Sum256([]byte(token))})
-	url := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
+	hook := strings.TrimSuffix(c.pageOf(1), "/") + "/hooks/" + token
 	const payload = `{"channel":"@ada","text":"hello"}`
 
 	ada.clicks("Administration", "Lea Brandt", "Reset password", "set a password yourself")
@@ -130,14 +133,14 @@ func TestSetPasswordPausesBots(t *testing.T) {
 	ada.submit("newPassword", "a new password")
 	ada.sees("h3", "Paused bots")
 	ada.look("bots-paused")
-	postTo(t, url, payload, http.StatusForbidden)
+	postTo(t, hook, payload, http.StatusForbidden)
 	ada.click("Done")
 	ada.clickAmong("button.row", "Paused")
 	ada.sees(".caution", "This bot is paused")
 	ada.look("bot-paused")
 	ada.clicks("Resume digest", "Resume")
 	ada.sees("#toast", "Resumed digest")
-	postTo(t, url, payload, http.StatusOK)
+	postTo(t, hook, payload, http.StatusOK)
 }
 
 // A member who becomes a guest keeps only the rooms that the administrator selects.
@@ -193,6 +196,26 @@ func TestSignUpAsksForAnInvite(t *testing.T) {
 	stranger.sees(".error", "You need an invite")
 	stranger.sees("small", "Paste the link that an administrator sent you")
 	stranger.look("invite-needed")
+}
+
+// A visitor behind a proxy is told that signing up needs an invite, although the server's own machine needs none.
+func TestVisitorBehindAProxyNeedsAnInvite(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	target, err := url.Parse(c.pageOf(1))
+	check(t, err)
+	proxy := httptest.NewServer(httputil.NewSingleHostReverseProxy(target))
+	t.Cleanup(func() { proxy.CloseClientConnections(); proxy.Close() })
+	open(t, c.url).signUp("ada")
+
+	visitor := open(t, proxy.URL)
+	visitor.sees(".hint", "New here? You need an invite.")
+	visitor.look("invite-only")
+	visitor.click("Create an account")
+	code, hash := newLinkCode()
+	c.give(chat.CreateInvite{Hash: hash, Uses: 1, LifeNs: 3600e9})
+	visitor.submit("name", "bob", "password", password, "code", proxy.URL+"/join#"+code)
+	visitor.sees("#title", "#general")
 }
 
 // Adding the first second factor signs out the other devices.

@@ -49,7 +49,8 @@ func startSite(t testing.TB, l layout, relays bool) *site {
 		layout: l, servers: map[int]*proctest.Process{}}
 	s.ca = issueCertificate(t, s.data)
 	servers := proctest.NewCluster(t, []string{s.dir(1), s.dir(2), s.dir(3)}, s.addresses)
-	servers.Bootstrap([]string{"--send-rate", "0"}, func(i int, flags []string) string {
+	policy := []string{"--send-rate", "0", "--registration", "open", "--backup-every", "off"}
+	servers.Bootstrap(policy, func(i int, flags []string) string {
 		listen := s.addresses[i]
 		if relays {
 			listen = strings.Replace(listen, "127.0.0.1", fmt.Sprint("127.0.1.", i+1), 1)

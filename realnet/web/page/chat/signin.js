@@ -281,7 +281,7 @@ export function signIn(why = '', unsent = []) {
           { oninput: openPersonalInvite },
           cutOff
             ? 'This link is incomplete. Paste the whole link here.'
-            : 'You need an invite to join. Paste the link that an administrator sent you, or ask for one.',
+            : 'You need an invite to join. Paste the link that an administrator sent you. Whoever runs the server can create one with parleyd invite.',
         ),
     ];
     showCard(
@@ -335,7 +335,13 @@ export function signIn(why = '', unsent = []) {
           button('Forgot your password?', async () => (await signingIn()).showForgotten(showLogin), '.link'),
         ),
       unsent.length > 0 && renderUnsent(unsent),
-      !policy.closedRegistration && el('p.hint', 'New here? ', button('Create an account', showSignup, '.link')),
+      !policy.closedRegistration &&
+        el(
+          'p.hint',
+          'New here? ',
+          policy.inviteOnly && 'You need an invite. ',
+          button('Create an account', showSignup, '.link'),
+        ),
       backToChoice(),
     );
   }

@@ -1,7 +1,7 @@
 // A reset link stops nothing, because most people who follow one have only forgotten their password. The web app then
 // shows what the account has, and asks whether someone else may have created it.
 
-import { addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
+import { $, addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
 import { signingIn } from '../../chat/on_demand.js';
@@ -14,7 +14,8 @@ export async function reviewAfterReset() {
   const revocation = new Revocation(state.me.name, 'reset');
   const answered = () => localStorage.removeItem(WAS_RESET);
   if (!(await revocation.listed)) return answered();
-  if (theDialog().open) return;
+  // Ask at the next page load if the user is busy, or has been signed out in the meantime.
+  if (theDialog().open || !$('app').isConnected) return;
   const text =
     'Your password was reset, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:';
   dialog(

@@ -3,7 +3,7 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
-import { button, closeDialog, dialog, el, thisDialog, toast } from '../../lib/dom.js';
+import { $, button, closeDialog, dialog, el, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -127,6 +127,7 @@ function openLater() {
  * @param {{more?: Child, next?: () => unknown}} [options] next shows the following dialog, if any
  */
 export function showStopped(done, stopped, { more, next } = {}) {
+  if (!$('app').isConnected) return undefined; // the browser was signed out meanwhile
   if (describeStopped(stopped).length === 0 && !more) {
     toast(done);
     return next?.();
