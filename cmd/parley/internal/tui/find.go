@@ -32,6 +32,9 @@ func (m *model) askWhereTo() { m.offerDestinations("Go to", "", "") }
 // users once the directory has loaded. unsent is added to the draft of the chosen conversation.
 func (m *model) offerDestinations(title, typed, unsent string) {
 	all := m.destinations(unsent)
+	if unsent != "" {
+		title += ", with your unsent text: " + safe.Line(unsent, 30)
+	}
 	d := &dialog{title: title, height: shortListRows,
 		note: "No matches. Enter opens the exact name; ada,bob opens a group DM."}
 	d.field.Set(typed)

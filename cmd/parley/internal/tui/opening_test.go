@@ -50,7 +50,9 @@ func TestTextForAConversationThatCannotBeOpened(t *testing.T) {
 		w.typeAhead(line, "secret")
 		w.tell(linemode.Printed{Ends: ended(line), Failed: true})
 		w.sees("Cannot open #opps", 1)
-		w.press("more enter ^u #ops enter")
+		w.press("more enter")
+		w.sees("unsent text: secret more", 1)
+		w.press("^u #ops enter")
 		w.hasDraft("#ops", "secret\nmore")
 	}
 }
