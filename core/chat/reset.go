@@ -133,6 +133,7 @@ func (c UseReset) apply(s *State, x execution) {
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
+	s.revokeForeignPasskeys(x, a, 0)
 	s.enter(x, a, c.Label)
 	s.Mail().offerAddress(x.at, a, address)
 }

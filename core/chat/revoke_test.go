@@ -246,3 +246,11 @@ func TestChosenSettings(t *testing.T) {
 	equal(t, "registration", w.s.Chosen("registration"), true)
 	equal(t, "backups", w.s.Chosen("backup-every"), false)
 }
+
+// A reset link removes the passkeys, with which a thief could sign in again without the new password.
+func TestResetLinkRemovesPasskeys(t *testing.T) {
+	w := underDemand(t, (*world).enrolAda)
+	reset := UseReset{Name: "ada"}
+	equal(t, "reset", w.try(dev("new"), reset, w.bestEvidence(reset, ByCode, linkCode)).Code, OK)
+	equal(t, "passkeys", w.s.HasPasskeys(), false)
+}
