@@ -110,8 +110,11 @@ func useResetCommand(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Reset your password with a link from an administrator and sign in. Your other
-devices are signed out. If your account has a confirmed email address, you can
-request a link yourself with --email.
+devices are signed out, and your passkeys are removed. If your account has a
+confirmed email address, you can request a link yourself with --email.
+
+Your scheduled messages, webhooks and bots keep running. The command lists them,
+and at a terminal asks whether to stop them.
 
 If you omit LINK, the command prompts for it or reads it from standard input. We
 recommend this, because other users of this machine can see command-line
