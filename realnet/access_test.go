@@ -334,7 +334,7 @@ func TestCallsWithAnOldToken(t *testing.T) {
 // However a device is closed, its feed ends and all its calls are refused, even an administrator's.
 func TestCallsOfAClosedDevice(t *testing.T) {
 	g := startGuarded(t)
-	for name, end := range map[string]func(*realnettest.Person){
+	endings := map[string]func(*realnettest.Person){
 		"logout":   func(p *realnettest.Person) { g.want(p, chat.Logout{}, "") },
 		"deletion": func(p *realnettest.Person) { g.want(p, chat.DeleteAccount{}, "") },
 		"erasure":  func(p *realnettest.Person) { g.want(p, chat.DeleteAccount{Erase: true}, "") },
@@ -347,8 +347,13 @@ func TestCallsOfAClosedDevice(t *testing.T) {
 			g.want(g.root, chat.Suspend{Name: p.Name}, "")
 			g.want(g.root, chat.Resume{Name: p.Name}, "")
 		},
-	} {
-		p := g.admin(name)
+	}
+	people := map[string]*realnettest.Person{}
+	for name := range endings { // all sign up first, because a suspension revokes the shared invite
+		people[name] = g.admin(name)
+	}
+	for name, end := range endings {
+		p := people[name]
 		feed, granted := g.attach(p)
 		end(p)
 		g.refusesAll(p, "E_NO_SESSION")
