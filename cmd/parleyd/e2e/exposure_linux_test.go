@@ -20,8 +20,8 @@ func TestInitWarnsAboutOpenRegistration(t *testing.T) {
 		"--domain chat.example.com":                                                  true,
 		"--domain chat.example.com --name n1 --peers n1=127.0.0.1:1":                 true,
 		"--web-url https://chat.example.com --web 127.0.0.1:1 --web-proxy 127.0.0.1": true,
-		"--domain chat.example.com --registration invite":                                           false,
-		"":                                                                           false,
+		"--domain chat.example.com --registration invite":                            false,
+		"": false,
 	} {
 		args := func() []string {
 			return append(strings.Fields("init --registration open "+flags), "--data", filepath.Join(t.TempDir(), "n1"))
