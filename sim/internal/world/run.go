@@ -33,6 +33,7 @@ func (w *World) Live() {
 	w.outliner.phase("convergence")
 	w.recover()
 	w.outliner.phase("epilogue")
+	w.release.automatic = plan.Fault{} // some epilogues found a new cluster, and choose its level themselves
 	w.epilogue()
 }
 
