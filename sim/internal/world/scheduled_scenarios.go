@@ -46,6 +46,7 @@ func (w *World) awaitItems(within, limit time.Duration, since string) {
 			w.fail("later",
 				"a scheduled item is due, but was not sent, and its author was not notified\nthis is still the case %v after %s\nthe item is %s",
 				limit, since, m.ItemText(due))
+			return
 		}
 	}
 }
