@@ -71,6 +71,9 @@ func TestBrowserOpensReleasedLinks(t *testing.T) {
 			return string(text)
 		}
 		open(read("play-address.txt"), read("plans/played.json"))
+		if r != proctest.Latest() { // the archives have no link to a challenge
+			continue
+		}
 
 		cmd := exec.Command(filepath.Join(r.Commands(t), "parleysim"), "play")
 		cmd.Dir = r.Source(t)

@@ -24,6 +24,11 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 		was := old.help(t, queue[0]).shownIn(m)
 		is := today.help(t, queue[0])
 		flags += len(was.flags)
+		for name, o := range was.flags {
+			if _, isListed := is.flags[name]; !isListed && !o.takesValue && today.accepts(t, queue[0], name) {
+				is.flags[name] = option{byDefault: o.byDefault}
+			}
+		}
 		for _, loss := range is.lacks(was) {
 			differences = append(differences, queue[0]+": "+loss)
 		}
@@ -44,6 +49,12 @@ func (b binaries) help(t *testing.T, command string) help {
 	words := strings.Fields(command + " --help")
 	result := proctest.Run(t, b.command(t, words[0], words[1:]...))
 	return parseHelp(result.Stdout + result.Stderr)
+}
+
+// accepts reports whether a command accepts a flag without a value, which its help may hide.
+func (b binaries) accepts(t *testing.T, command, flag string) bool {
+	words := append(strings.Fields(command), flag, "--help")
+	return proctest.Run(t, b.command(t, words[0], words[1:]...)).Code == 0
 }
 
 // shownIn removes the commands and flags that the manual doesn't show.

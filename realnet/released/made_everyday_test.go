@@ -32,7 +32,7 @@ func TestReleasedConfirmedRestore(t *testing.T) {
 
 func createConfirmedRestore(t *testing.T, s site, old binaries) {
 	ada := s.serveWithAda(old)
-	due := time.Now().Add(time.Minute)
+	due := time.Now().Add(3 * time.Minute)
 	ada.parley("send", "bob", "--at", due.Format(time.RFC3339), "from the backup")
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.operate(old, "backup", "create", backup)
@@ -68,7 +68,7 @@ func TestReleasedLateItemsWithoutNotice(t *testing.T) {
 // createLateItems uses the rate limit, because the notice waits while more items are due.
 func createLateItems(t *testing.T, s site, old binaries) {
 	ada := s.serveWithAda(old)
-	due := time.Now().Add(time.Minute)
+	due := time.Now().Add(3 * time.Minute)
 	for i := range lateItems {
 		ada.parley("send", "bob", "--at", due.Format(time.RFC3339), fmt.Sprint("item ", i))
 	}

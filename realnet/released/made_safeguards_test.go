@@ -35,13 +35,13 @@ func TestReleasedUndeliveredNotice(t *testing.T) {
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		s := r.made(t, "undelivered-notice", 26390, func(t *testing.T, s site, old binaries) {
 			ada := s.serveWithAda(old)
-			ada.parley("send", "bob", "--at", "1m", "@ada check this")
+			ada.parley("send", "bob", "--at", "1h", "@ada check this")
 			for i := range lateItems {
-				ada.parley("send", "bob", "--at", "2m", fmt.Sprint("item ", i))
+				ada.parley("send", "bob", "--at", "2h", fmt.Sprint("item ", i))
 			}
 			s.operate(old, "set", "send-rate", "1")
 			s.Stop(0, syscall.SIGTERM)
-			r.serveAhead(s, 4*time.Minute)
+			r.serveAhead(s, 72*time.Hour)
 			ada.awaitText("check this", "history", "bob", "--limit", "100")
 			s.Stop(0, syscall.SIGTERM)
 			contains(t, s.rowCounts(old), " scheduled_news 1")
