@@ -5,6 +5,7 @@
 // SSO. An operator's rescue link, /rescue#NAME.CODE, signs in without any other credential.
 
 /** @import { Flow } from '../../chat/signin.js' */
+import { supports } from '../../lib/capabilities.js';
 import { el, field, fill, form, isolated } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { deviceLabel, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
@@ -91,7 +92,7 @@ export function resetPassword(signedInAs) {
   const text = [
     welcome
       ? 'Your account and conversations are ready.'
-      : `This signs you in to ${teamName()} and signs out your other devices.`,
+      : `This signs you in to ${teamName()} and signs out your other devices.${supports('pauses') ? ' It also removes any passkeys.' : ''}`,
     replaces(signedInAs, name),
   ];
 
