@@ -15,9 +15,9 @@ import (
 // theft is what a thief has obtained from one account.
 type theft struct {
 	*fuzzer
-	victim, other string
-	room          *chatmodel.Conversation // the victim's room, which other is in too
-	device        chat.DeviceID
+	victim, other     string
+	room              *chatmodel.Conversation // the victim's room, which other is in too
+	device, botDevice chat.DeviceID
 
 	bot, newcomer string // the names of the thief's bot, and of the user who joined with the thief's invite
 	botToken      chat.InviteHash
@@ -103,6 +103,8 @@ func (t *theft) createLoot() {
 	}
 	message.Body = t.text()
 	t.post(t.botToken, message)
+	t.botDevice = t.newDeviceID()
+	t.order(Order{Device: t.botDevice, Command: chat.Login{Name: t.bot, Token: TokenOf(t.botDevice)}})
 	if t.oneIn(3) {
 		t.newcomer = fmt.Sprint("n", t.next())
 		t.signup(t.newcomer, t.invite)
@@ -118,8 +120,6 @@ func (t *theft) createLootAsBot() {
 	t.asThief(chat.SetRole{Name: t.bot, Admin: true},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: t.room.ID}, User: t.bot},
 		chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: t.room.ID}, User: t.bot, Owner: true})
-	t.login(t.bot, true)
-	t.commit()
 	token := t.newSecret()
 	t.tokens = append(t.tokens, token)
 	t.do(t.bot, t.newHook(), chat.CreateBot{Name: t.bot + "b", Hash: token})
@@ -236,7 +236,8 @@ func (t *theft) tryTokens() {
 	for _, token := range append([]chat.InviteHash{t.botToken}, t.tokens...) {
 		t.post(token, nil)
 	}
-	t.queries = append(t.queries, Order{Bot: t.botToken, Query: replica.ListConversations{}})
+	t.queries = append(t.queries, Order{Bot: t.botToken, Query: replica.ListConversations{}},
+		Order{Device: t.botDevice, Query: replica.ListConversations{}})
 	if t.oneIn(3) {
 		t.login(t.bot, true)
 	}

@@ -73,6 +73,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	}
 	m.recordPasswordChange(a)
 	m.endAllDevices(a, "a password reset")
+	m.revokePasskeys(a, 0)
 	return m.admitDevice(e, nil, a, chat.Login{Label: c.Label})
 }
 

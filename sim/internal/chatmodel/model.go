@@ -233,6 +233,9 @@ func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 	}
 	passesFence := login || logout || unsubscribe
 	switch {
+	case d == nil && !chat.InfoOf(e.Command).FirstContact:
+		m.fail(ofAccounts, "a device that should be closed has run a command", "entry", m.entryText(m.at.Index))
+		return refusal(chat.NotAllowed)
 	case d != nil && d.fenced.now() && !passesFence:
 		return refusal(chat.Fenced)
 	case e.hasWrongMethod():

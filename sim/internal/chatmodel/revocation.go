@@ -31,10 +31,15 @@ func (m *Model) revoke(a *Account, keep chat.Keep) {
 	}
 }
 
-// revokePassword is revoke for a new password. It also removes the passkeys, which sign in without the password, except
-// those that the calling device was the last to use.
+// revokePassword is revoke for a new password.
 func (m *Model) revokePassword(a *Account, keep chat.Keep) {
 	m.revoke(a, keep)
+	m.revokePasskeys(a, keep)
+}
+
+// revokePasskeys removes the passkeys, which sign in without the password, except those that the calling device was the
+// last to use.
+func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
 	f := a.Factors()
 	had := len(f.Passkeys)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })

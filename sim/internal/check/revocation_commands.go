@@ -328,7 +328,7 @@ func (r *revocationCheck) signedOut(c chat.EndDevices, uid chat.UID) {
 func (r *revocationCheck) passwordWasReset(uid chat.UID) {
 	link := r.byKey[assetKey{kind: addressAsset, secret: r.presentedCode(), target: uid}]
 	wasEmailed := link != nil && len(r.endsOf(link)) == 0
-	r.end(r.createdBy(uid, deviceAsset, signInCodeAsset, inviteAsset, resetLinkAsset, addressAsset)...)
+	r.end(r.createdBy(uid, deviceAsset, signInCodeAsset, passkeyAsset, inviteAsset, resetLinkAsset, addressAsset)...)
 	if wasEmailed {
 		r.create(assetKey{kind: addressAsset, target: uid})
 	}

@@ -66,6 +66,9 @@ func manageHook(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	h := pick(r, hooks...)
+	if paused := model(c).Paused(); len(paused) > 0 {
+		c.World.AskServer(r, chat.ResumeProgram{ID: pick(r, paused...).Account.UID})
+	}
 	if r.UpTo(2) == 0 {
 		c.Send(chat.RevokeHook{ID: h.Account.UID})
 	}

@@ -58,6 +58,9 @@ func manage(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	cmd := choices[r.UpTo(len(choices))]
 	c.World.AskServer(r, cmd)
+	if uid == 0 && c.World.Checks.Level() >= chat.SafeDefaults {
+		c.World.AskServer(r, chat.ReleaseName{Name: whom})
+	}
 	if r.UpTo(2) == 0 { // resend it, as if the response was lost
 		c.Later(r.Between(0, 3*time.Second), "operate again", func() { c.World.AskServer(r, cmd) })
 	}
