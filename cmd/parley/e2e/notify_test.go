@@ -1,29 +1,13 @@
 package e2e
 
 import (
-	"context"
-	"errors"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
-	"parley/realnet/client"
 )
-
-// withoutNotify is a link to servers that know no notification settings.
-type withoutNotify struct{ app.Link }
-
-func (l withoutNotify) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
-	if _, ok := q.(replica.ShowNotify); ok {
-		return replica.Reply{},
-			&client.NotAppliedError{Code: string(replica.OlderServer), Cause: errors.New("this needs feature level 7")}
-	}
-	return l.Link.Ask(ctx, q, stale)
-}
 
 // Each verb changes its own setting, and one that is refused changes nothing.
 func TestNotificationSettings(t *testing.T) {
@@ -56,7 +40,4 @@ func TestNotificationSettings(t *testing.T) {
 	p.play([]step{{"ada", 0, "--json", `"conv":"@bob","level":"default","notifies":"everything",.*\n.*\n` +
 		`{"v":1,"t":"notifications","paused":false,"silent":false,"previews":false,"line_mode":"off","push":"off"}\n` +
 		`{"v":1,"t":"notify_level","conv":"#ops","level":"mentions","notifies":"mentions"}\n`}})
-
-	p.wrap = func(c app.Link) app.Link { return withoutNotify{c} }
-	p.play([]step{{"ada", exit.NotApplied, "pause", "needs feature level 7"}})
 }

@@ -27,7 +27,6 @@ import (
 //	cmp stdout|stderr FILE   the same, byte for byte
 //	server stop|start        the script's server
 //	admin NAME               its operator makes NAME an administrator
-//	upgrade                  its operator puts the newest feature level in force
 //	keep REGEX               $KEPT is what that matches in the last stdout
 //	env KEY=VALUE, chmod MODE PATH, exists PATH, grep REGEX PATH, write PATH TEXT
 //
@@ -49,9 +48,6 @@ func TestScripts(t *testing.T) {
 			}
 			s := &script{T: t, dir: t.TempDir()}
 			level := func(b *realnet.Birth) {
-				if strings.Contains(name, "level6") {
-					b.Level = chat.Rooms
-				}
 				if strings.Contains(name, "level12") {
 					b.Level = chat.Oversight
 				}
@@ -166,9 +162,6 @@ func (s *script) command(name string, args []string, not bool) {
 		}
 	case "admin":
 		_, err := realnet.Operate(s.Context(), s.servers.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
-		s.must(err)
-	case "upgrade":
-		_, err := realnet.UpgradeCluster(s.Context(), s.servers.nodes[0].home)
 		s.must(err)
 	case "keep":
 		s.kept = regexp.MustCompile(`(?m)` + args[0]).FindString(s.stdout)

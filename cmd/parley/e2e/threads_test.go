@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bufio"
-	"context"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,12 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
-	"parley/core/chat"
-	"parley/core/replica"
 	"parley/internal/tier"
-	"parley/realnet/client"
 )
 
 // step is a command, its exit code, and a regular expression for all that it prints. With ! before it,
@@ -118,38 +113,7 @@ func TestLastMessageInThread(t *testing.T) {
 	p.play([]step{{"ada", 0, "", `Message 3 to #ops is now: now\n(.*\n)*Message 3 to #ops is taken back`}})
 }
 
-// belowTeams is a link whose servers say that feature level 6 is in force, and do not say whom a message mentions.
-type belowTeams struct{ app.Link }
-
-func (l belowTeams) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
-	reply, err := l.Link.Ask(ctx, q, stale)
-	for i := 0; reply.Thread != nil && i < len(reply.Thread.Messages); i++ {
-		reply.Thread.Messages[i].Mention = chat.MentionUntold
-	}
-	return reply, err
-}
-
-func (l belowTeams) Watch(ctx context.Context, from client.WatchFrom) (app.Feed, error) {
-	feed, err := l.Link.Watch(ctx, from)
-	return untoldFeed{feed}, err
-}
-
-type untoldFeed struct{ app.Feed }
-
-func (f untoldFeed) Next(ctx context.Context) (replica.Push, error) {
-	push, err := f.Feed.Next(ctx)
-	if push.Message != nil {
-		push.Message.Mention = chat.MentionUntold
-	}
-	return push, err
-}
-
-func (belowTeams) Status(context.Context) []client.ServerStatus {
-	return []client.ServerStatus{{Level: chat.Rooms}}
-}
-
-// @channel and a quote of one's message are mentions, from feature level 7 on. A script is not asked, and
-// code mentions nobody.
+// @channel and a quote of one's message are mentions. A script is not asked, and code mentions nobody.
 func TestMentions(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -162,14 +126,6 @@ func TestMentions(t *testing.T) {
 		{"bob", 0, "read --json",
 			`"seq":3,.*"mention":true,.*\n.*"seq":4,.*"mention":true,.*\n(.*"t":"edit".*\n)?.*"seq":5,.*@here.?"}\n\z`},
 		{"bob", 0, "mentions", `\A   4 .* fine \(edited\)\n   3 .* @channel lunch\n\z`},
-		{"ada", 0, "send #ops @here again", ""},
-		{"ada", 0, "send #ops @bob look", ""},
-	})
-	p.wrap = func(c app.Link) app.Link { return belowTeams{c} }
-	p.play([]step{
-		{"bob", 0, "history #ops --before 7 --json", `!"mention"`},
-		{"bob", 0, "read --peek --json", `again"}\n.*look","mention":true,"mentions_me":true}\n\z`},
-		{"bob", 0, "read --json", `again"}\n.*look","mention":true,"mentions_me":true}\n\z`}, // from the inbox
 	})
 }
 

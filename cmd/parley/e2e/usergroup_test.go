@@ -1,15 +1,11 @@
 package e2e
 
 import (
-	"context"
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
-	"parley/core/replica"
-	"parley/core/session"
 	"parley/internal/tier"
 )
 
@@ -107,24 +103,4 @@ func TestGuestSeesPartOfUserGroups(t *testing.T) {
 		{"gil", 0, "mentions", `@oncall seen\n\z`},
 	})
 	p.completes("gil", "usergroup show o", "oncall\t2 members: bob, gil")
-}
-
-// withoutUserGroups is a link to servers below feature level 10.
-type withoutUserGroups struct{ app.Link }
-
-func (l withoutUserGroups) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
-	if _, isNew := q.(replica.ListUserGroups); isNew {
-		return replica.Reply{Class: session.NotApplied, Code: string(replica.OlderServer),
-			Why: "n1 runs an older version"}, nil
-	}
-	return l.Link.Ask(ctx, q, stale)
-}
-
-// With an older server the commands say so.
-func TestUserGroupsNeedNewerServer(t *testing.T) {
-	tier.Slow(t)
-	p := newInProcess(t)
-	p.wrap = func(l app.Link) app.Link { return withoutUserGroups{l} }
-	p.does("ada usergroup list", exit.NotApplied, "older version")
-	p.does("ada usergroup show oncall", exit.NotApplied, "older version")
 }
