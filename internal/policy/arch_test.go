@@ -29,7 +29,8 @@ const (
 	websocket = `github.com/coder/websocket`
 )
 
-// layers gives the direction of imports between top-level directories: a directory may import only from lower layers.
+// layers gives the direction of imports between subtrees: a package belongs to the deepest subtree that contains it, and
+// may import only from that subtree and from lower layers.
 // This rule applies in addition to rooms, so a new line there can't create a cycle.
 var layers = map[string]int{
 	"core":            1,
@@ -37,7 +38,11 @@ var layers = map[string]int{
 	"internal":        3,
 	"realnet":         4,
 	"sim":             4,
-	"cmd":             5,
+	"internal/backup": 5,
+	"internal/daemon": 6,
+	"cmd":             7,
+
+	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
 
 // testsAgainstLayers lists, by package, what its tests may import against that direction. Nothing can import a test
@@ -64,7 +69,7 @@ var rooms = []room{
 	{name: "internal/durable", ours: "internal/disk"},
 	{name: "internal/secretscope", ours: "internal/durable"},
 	{name: "internal/latency"},
-	{name: "internal/logtap", ours: "core/chat core/raft core/replica core/row"},
+	{name: "internal/backup/logtap", ours: "core/chat core/raft core/replica core/row"},
 	{name: "internal/longtask"},
 	{name: "internal/onpanic"},
 	{name: "internal/revision"},
@@ -223,7 +228,7 @@ var rooms = []room{
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
-	{name: "realnet", ours: "internal/logtap internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
+	{name: "realnet", ours: "internal/backup/logtap internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
@@ -266,27 +271,27 @@ var rooms = []room{
 	{name: "cmd/internal/plaintext/plaintexttest", ours: "cmd/internal/plaintext"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
-	{name: "cmd/internal/junkfiles"},
-	{name: "cmd/internal/backupstore", ours: "cmd/internal/junkfiles internal/durable"},
+	{name: "internal/junkfiles"},
+	{name: "internal/backup/objstore", ours: "internal/junkfiles internal/durable"},
 	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackarchive", ours: "cmd/internal/junkfiles realnet/slack",
+	{name: "cmd/internal/slackarchive", ours: "internal/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
 		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
-	{name: "cmd/internal/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
-	{name: "cmd/internal/backupfiles", ours: "cmd/internal/backupcrypt cmd/internal/backupstore core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
-	{name: "cmd/internal/backuplog", ours: "cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/backupstore " +
-		"core/chat core/raft core/replica core/row internal/disk internal/durable internal/logtap " +
+	{name: "internal/backup/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
+	{name: "internal/backup/backupfiles", ours: "internal/backup/backupcrypt internal/backup/objstore core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
+	{name: "internal/backup/backuplog", ours: "internal/backup/backupcrypt internal/backup/backupfiles internal/backup/objstore " +
+		"core/chat core/raft core/replica core/row internal/disk internal/durable internal/backup/logtap " +
 		"realnet/backup realnet/progress realnet/sqlite",
 		tests: "filippo.io/age internal/disk/platter realnet realnet/realnettest " + rapid},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "cmd/internal/bucket", ours: "cmd/internal/junkfiles cmd/internal/backupstore internal/host internal/secretscope internal/textfile",
+	{name: "internal/backup/objstore/bucket", ours: "internal/junkfiles internal/backup/objstore internal/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
@@ -344,7 +349,7 @@ var rooms = []room{
 			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
-	{name: "cmd/parleyd/internal/servertest", ours: "cmd/internal/bucket",
+	{name: "cmd/parleyd/internal/servertest", ours: "internal/backup/objstore/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleyd/internal/wording", ours: "cmd/internal/overview cmd/internal/plaintext",
 		tests: "cmd/internal/plaintext/plaintexttest core/chat realnet google.golang.org/grpc"},
@@ -361,18 +366,18 @@ var rooms = []room{
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
 		"internal/exposure internal/secretscope " +
-		"internal/settingtext cmd/internal/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"internal/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli health status setup") + "internal/adminsocket internal/longtask " +
-		"internal/durable internal/host internal/logtap cmd/internal/backuplog cmd/internal/backupcrypt cmd/internal/backupfiles cmd/internal/bucket cmd/internal/junkfiles cmd/internal/backupstore " +
+		"internal/durable internal/host internal/backup/logtap internal/backup/backuplog internal/backup/backupcrypt internal/backup/backupfiles internal/backup/objstore/bucket internal/junkfiles internal/backup/objstore " +
 		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
 		"realnet/backup realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest") + rapid},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
-		"cmd/internal/backupfiles realnet/backup realnet/wire",
+		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/bootstrapio", ours: inParleyd("cli health") +
@@ -390,7 +395,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
-			"filippo.io/age internal/adminsocket cmd/internal/backupfiles cmd/internal/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
+			"filippo.io/age internal/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 

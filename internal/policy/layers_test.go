@@ -2,12 +2,13 @@ package policy
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// Imports between top-level directories go one way.
+// Imports between subtrees go one way.
 func TestImportsFollowLayers(t *testing.T) {
 	module, packages := ours(t)
 	for name, p := range packages {
@@ -39,6 +40,13 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 		{"core/raft", pkg{Imports: []string{"parley/internal/tier"}}, true},
 		{"realnet", pkg{Imports: []string{"parley/sim/plan"}}, true},
 		{"sim", pkg{Imports: []string{"parley/realnet/wire"}}, true},
+		{"realnet", pkg{Imports: []string{"parley/internal/backup/backuplog"}}, true},
+		{"internal/markup", pkg{Imports: []string{"parley/internal/daemon"}}, true},
+		{"internal/backup/backuplog", pkg{Imports: []string{"parley/internal/daemon"}}, true},
+		{"internal/backup/logtap", pkg{Imports: []string{"parley/realnet"}}, true},
+		{"internal/daemon", pkg{Imports: []string{"parley/cmd/internal/shell"}}, true},
+		{"internal/daemon", pkg{Imports: []string{"parley/internal/backup/backuplog", "parley/realnet"}}, false},
+		{"realnet", pkg{Imports: []string{"parley/internal/backup/logtap"}}, false},
 		{"unlisted", pkg{}, true},
 		{"sim", pkg{TestImports: []string{"parley/realnet/wire"}}, false},
 		{"core/raft", pkg{TestImports: []string{"parley/internal/tier"}}, false},
@@ -52,14 +60,14 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 
 // layerViolations describes each import of a package that goes against layers.
 func layerViolations(module, name string, p pkg) (problems []string) {
-	from, _, _ := strings.Cut(name, "/")
+	from := subtreeOf(name)
 	if layers[from] == 0 {
 		return []string{fmt.Sprintf("%s is a new top-level directory: add it to layers in arch_test.go", from)}
 	}
 	check := func(importer string, imports, exceptions []string) {
 		for _, imp := range imports {
 			imp, isOurs := strings.CutPrefix(imp, module+"/")
-			to, _, _ := strings.Cut(imp, "/")
+			to := subtreeOf(imp)
 			isAllowed := to == from || layers[to] < layers[from] || slices.Contains(exceptions, imp)
 			if isOurs && !isAllowed {
 				problems = append(problems, fmt.Sprintf("%s imports %s, but %s is not in a layer below %s",
@@ -71,4 +79,12 @@ func layerViolations(module, name string, p pkg) (problems []string) {
 	exceptions := strings.Fields(anyTest + " " + testsAgainstLayers[name])
 	check("a test of "+name, slices.Concat(p.TestImports, p.XTestImports), exceptions)
 	return problems
+}
+
+// subtreeOf returns the deepest entry of layers that contains a package, or else its top-level directory.
+func subtreeOf(name string) string {
+	for layers[name] == 0 && strings.Contains(name, "/") {
+		name = path.Dir(name)
+	}
+	return name
 }

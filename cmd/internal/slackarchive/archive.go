@@ -25,7 +25,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"parley/cmd/internal/junkfiles"
+	"parley/internal/junkfiles"
 	"parley/realnet/slack"
 )
 

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/unicode/norm"
 
-	"parley/cmd/internal/junkfiles"
+	"parley/internal/junkfiles"
 )
 
 // This file classifies the files of an export by their paths. A "list" is a top-level file of users or conversations,

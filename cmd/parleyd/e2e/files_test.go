@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/client"

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
 	"parley/internal/exposure"
 	"parley/internal/settingtext"
 	lin "parley/linearizability"

@@ -17,7 +17,7 @@ import (
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
-	"parley/cmd/internal/bucket"
+	"parley/internal/backup/objstore/bucket"
 )
 
 const (

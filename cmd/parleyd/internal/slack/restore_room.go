@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/wire"

@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet/progress"
 )
 

@@ -16,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore/bucket"
 	"parley/internal/longtask"
 	"parley/realnet"
 	"parley/realnet/backup"

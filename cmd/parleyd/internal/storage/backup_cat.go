@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet/backup"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupfiles"
 )
 
 // deleteFlags holds the flags of parleyd backup delete.

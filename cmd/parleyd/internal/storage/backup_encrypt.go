@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet/backup"
 )
 

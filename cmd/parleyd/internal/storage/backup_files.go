@@ -15,11 +15,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backupstore"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/adminsocket"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/sqlite"
@@ -215,7 +215,7 @@ func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Bac
 	reserved := reservedSpace(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
 	return backupfiles.Folder{
-		Place: backupstore.Dir(dir), Owner: backupPrefix(home),
+		Place: objstore.Dir(dir), Owner: backupPrefix(home),
 		Fits: func(size int64) bool {
 			free, known := realnet.FreeSpace(dir)
 			return !known || size <= free-reserved

@@ -14,14 +14,14 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backuplog"
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/bucket"
-	"parley/cmd/internal/junkfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
+	"parley/internal/junkfiles"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -60,7 +60,7 @@ type backupStorage interface {
 	entries(ctx context.Context) ([]fs.FileInfo, error) // includes all backups, manifests and parley-log
 	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
 	rename(ctx context.Context, info fs.FileInfo, to string) error
-	Place() backupstore.Place
+	Place() objstore.Place
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -378,7 +378,7 @@ func (f *backupFolder) renameBackup(ctx context.Context, b *backupFile, to strin
 	return f.removeManifest(ctx, b.name)
 }
 
-func copyWithin(ctx context.Context, p backupstore.Place, from, to string, size int64) error {
+func copyWithin(ctx context.Context, p objstore.Place, from, to string, size int64) error {
 	r, err := p.Get(ctx, from)
 	if err != nil {
 		return err
@@ -505,7 +505,7 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 	return os.Rename(d.path(info.Name()), d.path(to))
 }
 
-func (d backupDirectory) Place() backupstore.Place { return backupstore.Dir(d) }
+func (d backupDirectory) Place() objstore.Place { return objstore.Dir(d) }
 
 // mountPoint returns the root of the file system that contains path, or would contain it once created. It returns "" if
 // that can't be determined.

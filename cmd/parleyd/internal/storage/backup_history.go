@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backuplog"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backuplog"
 	"parley/realnet"
 )
 

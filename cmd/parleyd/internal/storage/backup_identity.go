@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/objstore/bucket"
 )
 
 // backupAccess holds the keys, credentials and options with which a command reads backups. It is stored in the

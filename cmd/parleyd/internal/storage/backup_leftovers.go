@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 )
 
@@ -137,7 +137,7 @@ func saveFormerFolder(data, dir string) error {
 		return nil
 	}
 	text := strings.Join(append(dirs, dir), "\n") + "\n"
-	return backupstore.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
+	return objstore.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
 }
 
 // formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning

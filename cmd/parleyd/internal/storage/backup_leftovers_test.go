@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

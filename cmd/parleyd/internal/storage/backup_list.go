@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 	"io/fs"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/objstore/bucket"
 )
 
 // locateBackup turns a name that backup list prints into the backup's path or URL. The returned context has the

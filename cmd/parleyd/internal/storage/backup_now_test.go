@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet/backup"
 	"parley/realnet/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"os"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
 )

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backuplog"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
 )
 
 // The time in a backup's name comes from a clock that may have been wrong, so the backups of one cluster are ordered by

@@ -3,7 +3,7 @@ package storage
 import (
 	"context"
 
-	"parley/cmd/internal/backupfiles"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet/backup"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -17,10 +17,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

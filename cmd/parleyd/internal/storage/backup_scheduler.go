@@ -14,11 +14,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
 	"parley/internal/host"
 	"parley/realnet"
 )

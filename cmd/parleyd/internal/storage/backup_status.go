@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/cmd/internal/backuplog"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backuplog"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )

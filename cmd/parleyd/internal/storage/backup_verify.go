@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet/backup"
 )
 

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backuplog"
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -184,7 +184,7 @@ func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) e
 }
 
 // objectInfo adapts a bucket object to fs.FileInfo, as a regular file.
-type objectInfo struct{ entry backupstore.Entry }
+type objectInfo struct{ entry objstore.Entry }
 
 func (o objectInfo) Name() string     { return o.entry.Name }
 func (o objectInfo) Size() int64      { return o.entry.Size }

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -3,7 +3,7 @@ package storage
 import (
 	"sync"
 
-	"parley/cmd/internal/bucket"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 )
 

@@ -12,14 +12,14 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backuplog"
-	"parley/cmd/internal/backupstore"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/logtap"
+	"parley/internal/backup/objstore"
 	"parley/internal/host"
-	"parley/internal/logtap"
 	"parley/realnet"
 )
 
@@ -97,7 +97,7 @@ func shippingProblems(st backuplog.Status) (problems []string) {
 
 // mountedDirectory is a backup directory that rejects writes unless it is on the disk with the latest full backup.
 type mountedDirectory struct {
-	backupstore.Dir
+	objstore.Dir
 	mount string
 }
 
@@ -117,7 +117,7 @@ func (s *scheduler) directShipper() {
 	case s.plan.last == "":
 		shipper.SetDestination(nil, errors.New("there is no full backup in "+s.plan.Dir+" yet"))
 	default:
-		shipper.SetDestination(mountedDirectory{backupstore.Dir(s.plan.Dir), s.plan.lastMountPoint}, nil)
+		shipper.SetDestination(mountedDirectory{objstore.Dir(s.plan.Dir), s.plan.lastMountPoint}, nil)
 	}
 }
 

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -106,8 +106,8 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 }
 
 func (s *fileSources) addFolder(ctx context.Context, dir string) {
-	s.list = append(s.list, backupfiles.InFolder(dir, backupstore.Dir(dir), ""),
-		backupfiles.EncryptedInFolder(dir, backupstore.Dir(dir), "", accessOf(ctx).identities))
+	s.list = append(s.list, backupfiles.InFolder(dir, objstore.Dir(dir), ""),
+		backupfiles.EncryptedInFolder(dir, objstore.Dir(dir), "", accessOf(ctx).identities))
 }
 
 // addBackupBucket adds the attachments of scheduled backups in a bucket. url may name the backup folder, one backup or
@@ -134,7 +134,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 }
 
 // checkHasKey fails early if every backup in a folder or bucket needs a decryption key that was not supplied.
-func checkHasKey(ctx context.Context, name string, p backupstore.Place) error {
+func checkHasKey(ctx context.Context, name string, p objstore.Place) error {
 	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)
 	}
@@ -182,7 +182,7 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 		if !cli.Exists(name, backupfiles.FolderName) {
 			return nil
 		}
-		return checkHasKey(ctx, name, backupstore.Dir(name))
+		return checkHasKey(ctx, name, objstore.Dir(name))
 	}
 	b, done, err := openAnyBackup(ctx, name, accessOf(ctx).scratch)
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/adminsocket"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet"
 )
 

@@ -17,15 +17,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backuplog"
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/raft"
-	"parley/internal/logtap"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/logtap"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -203,7 +203,7 @@ func (l *backupLocation) list(ctx context.Context) error {
 }
 
 // peekPoint returns the point of a full backup, from its first bytes.
-func peekPoint(ctx context.Context, p backupstore.Place, name string) (backuplog.Point, error) {
+func peekPoint(ctx context.Context, p objstore.Place, name string) (backuplog.Point, error) {
 	var head backup.Head
 	err := backupfiles.Folder{Place: p}.WithStart(ctx, name, func(start []byte, r io.Reader) (err error) {
 		if backupcrypt.IsEncrypted(start) {

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backuplog"
-	"parley/cmd/internal/bucket"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet/backup"
 )
 

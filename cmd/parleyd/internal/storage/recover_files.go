@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/backuplog"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backuplog"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

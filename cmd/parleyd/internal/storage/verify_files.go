@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/adminsocket"
+	"parley/internal/backup/backupfiles"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"

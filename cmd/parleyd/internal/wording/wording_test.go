@@ -15,7 +15,8 @@ import (
 
 // Every entry rewords a message that the source code still contains.
 func TestNoWordingIsOrphaned(t *testing.T) {
-	plaintexttest.Check(t, catalog(sourceWordings), "../..", "../../../internal", "../../../../realnet", "../../../../core")
+	plaintexttest.Check(t, catalog(sourceWordings), "../..", "../../../internal", "../../../../realnet", "../../../../core",
+		"../../../../internal/backup")
 }
 
 // Every composed entry matches the error that the real code returns.

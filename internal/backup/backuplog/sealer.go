@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/logtap"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/logtap"
 )
 
 // sealer collects the tap's batches into segments, encrypts them and adds them to the spool. After an error it stops

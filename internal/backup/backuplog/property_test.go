@@ -18,12 +18,12 @@ import (
 
 	"pgregory.net/rapid"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/logtap"
 	"parley/internal/disk/platter"
-	"parley/internal/logtap"
 )
 
 const testOwner Owner = "0123abcd-n1"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/objstore"
 	"parley/internal/disk"
 )
 
@@ -66,10 +66,10 @@ func (u *Unshipped) add(owner Owner, q *queue) error {
 }
 
 // AddTo returns a view of a backup location for reading, in which the uploads appear to have finished.
-func (u Unshipped) AddTo(p backupstore.Place) backupstore.Place { return completedPlace{p, u.files} }
+func (u Unshipped) AddTo(p objstore.Place) objstore.Place { return completedPlace{p, u.files} }
 
 type completedPlace struct {
-	backupstore.Place
+	objstore.Place
 	files map[string]spooledFile
 }
 
@@ -81,13 +81,13 @@ func (p completedPlace) Get(ctx context.Context, name string) (io.ReadCloser, er
 	return r, err
 }
 
-func (p completedPlace) List(ctx context.Context, folder string) ([]backupstore.Entry, error) {
+func (p completedPlace) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	entries, err := p.Place.List(ctx, folder)
 	for path, f := range p.files {
 		rest, isInside := strings.CutPrefix(path, folder+"/")
 		name, _, isFolder := strings.Cut(rest, "/")
-		if isInside && !slices.ContainsFunc(entries, func(e backupstore.Entry) bool { return e.Name == name }) {
-			entries = append(entries, backupstore.Entry{Name: name, Size: f.size, Folder: isFolder})
+		if isInside && !slices.ContainsFunc(entries, func(e objstore.Entry) bool { return e.Name == name }) {
+			entries = append(entries, objstore.Entry{Name: name, Size: f.size, Folder: isFolder})
 		}
 	}
 	return entries, err

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/logtap"
+	"parley/internal/backup/logtap"
 )
 
 func liveHeapMiB() float64 {

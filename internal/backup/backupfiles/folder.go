@@ -13,9 +13,9 @@ import (
 	"strings"
 	"sync"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/objstore"
 )
 
 // Scheduled backups store their attachments in one shared folder next to the backup files. An attachment is kept as
@@ -44,7 +44,7 @@ const (
 
 // Folder is one server's view of the directory or bucket that holds scheduled backups.
 type Folder struct {
-	Place backupstore.Place
+	Place objstore.Place
 	Owner string // name prefix of this server's backups
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
@@ -71,7 +71,7 @@ func attachmentPath(folder string, key chat.FileKey) string {
 }
 
 // InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
-func InFolder(name string, p backupstore.Place, folder string) Source {
+func InFolder(name string, p objstore.Place, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 		return p.Get(ctx, attachmentPath(folder, f.Key()))
 	}}
@@ -224,7 +224,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		return err
 	}
 	doomed := keySet{}
-	read := map[backupstore.Entry]bool{}
+	read := map[objstore.Entry]bool{}
 	for key := range have.sizes {
 		doomed[key] = true
 	}
@@ -274,7 +274,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 // keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
 // the ones it reads to that set. If an encrypted backup has no usable manifest, its name is returned as unread.
 func (d Folder) keepReferenced(
-	ctx context.Context, doomed keySet, have folderListing, read map[backupstore.Entry]bool,
+	ctx context.Context, doomed keySet, have folderListing, read map[objstore.Entry]bool,
 ) (unread string, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
@@ -417,7 +417,7 @@ func (l folderListing) has(f chat.File) bool {
 // add records a finished or unfinished copy.
 func (l folderListing) add(folder, name string, size int64) {
 	whole := path.Join(folder, name)
-	if final, isDraft := backupstore.Draft(name); isDraft {
+	if final, isDraft := objstore.Draft(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
 			l.drafts[key] = append(l.drafts[key], whole)
 		}
@@ -436,7 +436,7 @@ func (l folderListing) add(folder, name string, size int64) {
 
 func (d Folder) list(ctx context.Context) (folderListing, error) {
 	l := folderListing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
-	if tree, is := d.Place.(backupstore.TreeLister); is {
+	if tree, is := d.Place.(objstore.TreeLister); is {
 		entries, err := tree.ListTree(ctx, FolderName)
 		for _, e := range entries {
 			if part, name := path.Split(e.Name); len(part) == len("00/") {

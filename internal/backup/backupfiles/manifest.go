@@ -13,8 +13,8 @@ import (
 	"io/fs"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
 	"parley/realnet/backup"
 )
 

@@ -1,5 +1,5 @@
-// Package backupstore abstracts the storage for backups and their attachments, which is either a directory or a bucket.
-package backupstore
+// Package objstore abstracts the storage for backups and their attachments, which is either a directory or a bucket.
+package objstore
 
 import (
 	"context"
@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/internal/junkfiles"
 	"parley/internal/durable"
+	"parley/internal/junkfiles"
 )
 
 // A Place stores files under slash-separated names. It is safe for concurrent use, including from several machines.

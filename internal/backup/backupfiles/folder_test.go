@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
+	"parley/internal/backup/objstore"
 	"parley/realnet/backup"
 )
 
@@ -85,16 +85,16 @@ func (m memory) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(text)), nil
 }
 
-func (m memory) List(_ context.Context, folder string) (list []backupstore.Entry, err error) {
+func (m memory) List(_ context.Context, folder string) (list []objstore.Entry, err error) {
 	err = m.do(func() {
 		for _, name := range slices.Sorted(maps.Keys(m.files)) {
 			if rest, in := strings.CutPrefix(name, strings.TrimPrefix(folder+"/", "/")); in {
 				first, _, below := strings.Cut(rest, "/")
-				list = append(list, backupstore.Entry{Name: first, Size: int64(len(m.files[name])), Folder: below})
+				list = append(list, objstore.Entry{Name: first, Size: int64(len(m.files[name])), Folder: below})
 			}
 		}
 	})
-	return slices.CompactFunc(list, func(a, b backupstore.Entry) bool { return a.Name == b.Name }), err
+	return slices.CompactFunc(list, func(a, b objstore.Entry) bool { return a.Name == b.Name }), err
 }
 
 func (m memory) Remove(_ context.Context, name string) error {
@@ -225,7 +225,7 @@ type stepper struct {
 	ended       bool
 }
 
-func newStepper(m memory, work func(backupstore.Place)) *stepper {
+func newStepper(m memory, work func(objstore.Place)) *stepper {
 	s := &stepper{waits: make(chan struct{}), goes: make(chan struct{})}
 	m.step = func() error {
 		s.waits <- struct{}{}
@@ -256,8 +256,8 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 	for turns := range most * most * 3 {
 		m := newMemory()
 		m.files[attachmentPath(FolderName, filesOf(1)[0].Key())] = []byte(contentOf(1))
-		sweep := newStepper(m, func(p backupstore.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
-		add := newStepper(m, func(p backupstore.Place) {
+		sweep := newStepper(m, func(p objstore.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
+		add := newStepper(m, func(p objstore.Place) {
 			if _, err := backUp(Folder{Place: p, Owner: "b-"}, "1", cluster, 1); err == nil {
 				made++
 			} else {
@@ -344,11 +344,11 @@ func TestBaseIsPrunedDuringAnUnchangedBackup(t *testing.T) {
 	for turns := range most * most * 3 {
 		m := newMemory()
 		mustBackUp(t, Folder{Place: m, Owner: "b-"}, "1", 1)
-		sweep := newStepper(m, func(p backupstore.Place) {
+		sweep := newStepper(m, func(p objstore.Place) {
 			_ = p.Remove(t.Context(), "b-1.backup")
 			_ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context())
 		})
-		add := newStepper(m, func(p backupstore.Place) {
+		add := newStepper(m, func(p objstore.Place) {
 			if _, err := backUp(Folder{Place: p, Owner: "b-", Base: "b-1.backup"}, "2", cluster, 1); err == nil {
 				made++
 			}

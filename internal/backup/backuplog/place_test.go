@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/objstore"
 )
 
-// memoryPlace is a backupstore.Place in memory.
+// memoryPlace is a objstore.Place in memory.
 type memoryPlace struct {
 	before  func() error  // is called before each change; may be nil
 	after   func() error  // the same after it, so that a change can succeed although its caller sees an error
@@ -67,15 +67,15 @@ func (p *memoryPlace) Get(_ context.Context, name string) (io.ReadCloser, error)
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
-func (p *memoryPlace) List(_ context.Context, folder string) (list []backupstore.Entry, err error) {
+func (p *memoryPlace) List(_ context.Context, folder string) (list []objstore.Entry, err error) {
 	time.Sleep(p.latency)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	found := map[string]backupstore.Entry{}
+	found := map[string]objstore.Entry{}
 	for path, data := range p.objects {
 		if rest, is := strings.CutPrefix(path, folder+"/"); is {
 			name, _, isFolder := strings.Cut(rest, "/")
-			found[name] = backupstore.Entry{Name: name, Size: int64(len(data)), Folder: isFolder}
+			found[name] = objstore.Entry{Name: name, Size: int64(len(data)), Folder: isFolder}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(found)) {

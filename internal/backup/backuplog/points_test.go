@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/logtap"
+	"parley/internal/backup/logtap"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/logtap"
 	"parley/internal/disk"
-	"parley/internal/logtap"
 )
 
 // fakeServer feeds batches to a Shipper.

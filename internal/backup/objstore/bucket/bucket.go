@@ -21,8 +21,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"parley/cmd/internal/backupstore"
-	"parley/cmd/internal/junkfiles"
+	"parley/internal/backup/objstore"
+	"parley/internal/junkfiles"
 )
 
 // Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
@@ -223,29 +223,29 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	return sizes, nil
 }
 
-// Place adapts b to backupstore.Place, for storing backups.
-func (b *Bucket) Place() backupstore.Place { return placeAdapter{b} }
+// Place adapts b to objstore.Place, for storing backups.
+func (b *Bucket) Place() objstore.Place { return placeAdapter{b} }
 
 type placeAdapter struct{ *Bucket }
 
-func (p placeAdapter) List(ctx context.Context, folder string) ([]backupstore.Entry, error) {
+func (p placeAdapter) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	return p.entries(ctx, folder, false)
 }
 
-// ListTree implements backupstore.TreeLister, with one request per thousand objects.
-func (p placeAdapter) ListTree(ctx context.Context, folder string) ([]backupstore.Entry, error) {
+// ListTree implements objstore.TreeLister, with one request per thousand objects.
+func (p placeAdapter) ListTree(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	return p.entries(ctx, folder, true)
 }
 
 func (p placeAdapter) entries(
 	ctx context.Context, folder string, recursive bool,
-) (entries []backupstore.Entry, err error) {
+) (entries []objstore.Entry, err error) {
 	prefix := strings.TrimPrefix(folder+"/", "/")
 	sizes, err := p.list(ctx, prefix, recursive)
 	for _, key := range slices.Sorted(maps.Keys(sizes)) {
 		name, isFolder := strings.CutSuffix(strings.TrimPrefix(key, prefix), "/")
 		if name != "" && !junkfiles.Is(path.Base(name)) {
-			entries = append(entries, backupstore.Entry{Name: name, Size: sizes[key], Folder: isFolder})
+			entries = append(entries, objstore.Entry{Name: name, Size: sizes[key], Folder: isFolder})
 		}
 	}
 	return entries, p.wrap("list", err)

@@ -10,9 +10,9 @@ import (
 	"os"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
 )
 
 // An attachment is normally encrypted on its way from the server's disk to the backup location. Servers delete an

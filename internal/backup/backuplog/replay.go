@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/logtap"
+	"parley/internal/backup/logtap"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"

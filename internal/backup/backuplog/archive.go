@@ -12,11 +12,11 @@ import (
 	"slices"
 	"sync"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
-	"parley/internal/logtap"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/logtap"
+	"parley/internal/backup/objstore"
 	"parley/realnet/progress"
 )
 
@@ -24,7 +24,7 @@ import (
 type Archive struct {
 	*Catalog
 	ctx     context.Context
-	place   backupstore.Place
+	place   objstore.Place
 	keys    backupcrypt.Identities
 	surveys []*Survey
 	points  map[trackIndex]Point // the results of pointAt
@@ -37,7 +37,7 @@ type trackIndex struct {
 
 // OpenArchive lists the folders of the given servers. backups are the full backups in the same location.
 func OpenArchive(
-	ctx context.Context, p backupstore.Place, keys backupcrypt.Identities, owners []Owner, backups []Backup,
+	ctx context.Context, p objstore.Place, keys backupcrypt.Identities, owners []Owner, backups []Backup,
 ) (*Archive, error) {
 	a := &Archive{ctx: ctx, place: p, keys: keys, points: map[trackIndex]Point{}}
 	for _, owner := range owners {

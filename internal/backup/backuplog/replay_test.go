@@ -17,7 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/logtap"
+	"parley/internal/backup/logtap"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"

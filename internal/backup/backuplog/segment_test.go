@@ -11,11 +11,11 @@ import (
 
 	"filippo.io/age"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
-	"parley/internal/logtap"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/logtap"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/objstore"
 )
 
 // A segment is needed while a full backup exists from which it can be reached. A server has no key, so it can't tell
@@ -188,7 +188,7 @@ func lower(values map[Run]uint64, r Run, to uint64) {
 }
 
 // Apply writes the markers and then deletes the objects. It is safe to interrupt at any point.
-func (p Pruning) Apply(ctx context.Context, place backupstore.Place, s *Survey) error {
+func (p Pruning) Apply(ctx context.Context, place objstore.Place, s *Survey) error {
 	for i, r := range s.Runs {
 		if err := setMarkers(ctx, place, s.Owner, r, p.markers[r.Run]); err != nil {
 			return err
@@ -210,7 +210,7 @@ func (p Pruning) Apply(ctx context.Context, place backupstore.Place, s *Survey) 
 }
 
 // setMarkers replaces the markers of a run. It writes the new ones first, so that a crash leaves nothing unmarked.
-func setMarkers(ctx context.Context, p backupstore.Place, owner Owner, r RunSummary, want []marker) (err error) {
+func setMarkers(ctx context.Context, p objstore.Place, owner Owner, r RunSummary, want []marker) (err error) {
 	for _, m := range want {
 		if err == nil && !slices.Contains(r.markers, m) {
 			err = p.Put(ctx, owner.path(r.Run, m.String()), 0, strings.NewReader(""))
@@ -226,7 +226,7 @@ func setMarkers(ctx context.Context, p backupstore.Place, owner Owner, r RunSumm
 
 // removeObjects deletes the chosen objects of a run in log order, and then the run if it is empty.
 func removeObjects(
-	ctx context.Context, p backupstore.Place, owner Owner, r Run, isChosen func(listedObject) bool,
+	ctx context.Context, p objstore.Place, owner Owner, r Run, isChosen func(listedObject) bool,
 ) (isEmpty bool, err error) {
 	l, err := listRun(ctx, p, owner, r)
 	if err != nil {
@@ -244,7 +244,7 @@ func removeObjects(
 	if err := setMarkers(ctx, p, owner, RunSummary{Run: r, markers: l.markers}, nil); err != nil {
 		return false, err
 	}
-	if _, isDir := p.(backupstore.Dir); isDir {
+	if _, isDir := p.(objstore.Dir); isDir {
 		// These fail unless the directories are empty.
 		_ = p.Remove(ctx, owner.path(r, ""))
 		_ = p.Remove(ctx, owner.Folder())
@@ -253,7 +253,7 @@ func removeObjects(
 }
 
 // removeAll deletes objects in parallel, because a day has thousands of segments.
-func removeAll(ctx context.Context, p backupstore.Place, owner Owner, r Run, names []string) error {
+func removeAll(ctx context.Context, p objstore.Place, owner Owner, r Run, names []string) error {
 	const parallel = 8
 	for group := range slices.Chunk(names, parallel) {
 		var errs [parallel]error
@@ -276,7 +276,7 @@ func (s *Survey) HasAbandoned() bool {
 
 // DeleteAbandoned deletes the segments that are marked as abandoned, and the attachments that only they can need. It
 // leaves the attachments of a run without segments to pruning, because the run may be the start of a live branch.
-func DeleteAbandoned(ctx context.Context, p backupstore.Place, s *Survey) error {
+func DeleteAbandoned(ctx context.Context, p objstore.Place, s *Survey) error {
 	for _, r := range s.Runs {
 		if len(r.markers) == 0 {
 			continue
@@ -312,7 +312,7 @@ func (s *Survey) continuesAfter(series string, index uint64) bool {
 }
 
 // DeleteAll deletes all of a server's segments and attachments.
-func DeleteAll(ctx context.Context, p backupstore.Place, owner Owner) error {
+func DeleteAll(ctx context.Context, p objstore.Place, owner Owner) error {
 	runs, err := listRuns(ctx, p, owner)
 	for i := 0; i < len(runs) && err == nil; i++ {
 		_, err = removeObjects(ctx, p, owner, runs[i], func(listedObject) bool { return true })

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/internal/backupcrypt"
-	"parley/cmd/internal/backupstore"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/objstore"
 	"parley/internal/disk"
 )
 
@@ -176,14 +176,14 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 
 // EncryptedInFolder is like InFolder, but for encrypted copies. It looks them up by attachment ID, because computing
 // the full name would require knowing all the recipients.
-func EncryptedInFolder(name string, p backupstore.Place, folder string, keys backupcrypt.Identities) Source {
+func EncryptedInFolder(name string, p objstore.Place, folder string, keys backupcrypt.Identities) Source {
 	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
 		names: map[chat.FileID][]string{}}
 	return Source{name, s.get}
 }
 
 type encryptedSource struct {
-	place  backupstore.Place
+	place  objstore.Place
 	folder string
 	keys   backupcrypt.Identities
 

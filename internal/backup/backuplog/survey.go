@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/objstore"
 )
 
 // Survey summarises a server's folder. Its size depends on the number of runs, and not on the number of segments.
@@ -33,7 +33,7 @@ type Stretch struct {
 }
 
 // Owners lists the servers that have a folder.
-func Owners(ctx context.Context, p backupstore.Place) (owners []Owner, err error) {
+func Owners(ctx context.Context, p objstore.Place) (owners []Owner, err error) {
 	entries, err := p.List(ctx, FolderName)
 	for _, e := range entries {
 		if e.Folder && ownerPattern.MatchString(e.Name) {
@@ -45,7 +45,7 @@ func Owners(ctx context.Context, p backupstore.Place) (owners []Owner, err error
 
 // TakeSurvey lists a server's folder, one run at a time. It ignores the segments that the head's series uploads
 // meanwhile, of which a listing could miss some.
-func TakeSurvey(ctx context.Context, p backupstore.Place, owner Owner, head Head) (*Survey, error) {
+func TakeSurvey(ctx context.Context, p objstore.Place, owner Owner, head Head) (*Survey, error) {
 	runs, err := listRuns(ctx, p, owner)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (s *Survey) ancestors(end Link) (found []Stretch, start uint64) {
 	return found, start
 }
 
-func listRuns(ctx context.Context, p backupstore.Place, owner Owner) (runs []Run, err error) {
+func listRuns(ctx context.Context, p objstore.Place, owner Owner) (runs []Run, err error) {
 	entries, err := p.List(ctx, owner.Folder())
 	for _, e := range entries {
 		if r, ok := parseRun(e.Name); ok && e.Folder {
@@ -166,10 +166,10 @@ type listedObject struct {
 	index uint64 // a full backup at this log index makes the object unnecessary for later points
 }
 
-func listRun(ctx context.Context, p backupstore.Place, owner Owner, r Run) (l runListing, err error) {
+func listRun(ctx context.Context, p objstore.Place, owner Owner, r Run) (l runListing, err error) {
 	entries, err := p.List(ctx, owner.path(r, ""))
 	for _, e := range entries {
-		name, isDraft := backupstore.Draft(e.Name)
+		name, isDraft := objstore.Draft(e.Name)
 		if !isDraft {
 			name = e.Name
 		}

@@ -24,7 +24,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/minio/minio-go/v7"
 
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/objstore"
 )
 
 const (
@@ -142,11 +142,11 @@ func TestPutGetListRemove(t *testing.T) {
 	if got, err := f.List(ctx, ""); !maps.Equal(got, want) || err != nil {
 		t.Errorf("listed %v, %v; want %v", got, err, want)
 	}
-	top := []backupstore.Entry{{Name: "file", Folder: true}, {Name: "stream", Folder: true}}
+	top := []objstore.Entry{{Name: "file", Folder: true}, {Name: "stream", Folder: true}}
 	if got, err := f.Place().List(ctx, ""); !slices.Equal(got, top) || err != nil {
 		t.Errorf("the top has %v, %v", got, err)
 	}
-	if got, err := f.Place().List(ctx, "stream"); !slices.Contains(got, backupstore.Entry{Name: "4500", Size: 4500}) ||
+	if got, err := f.Place().List(ctx, "stream"); !slices.Contains(got, objstore.Entry{Name: "4500", Size: 4500}) ||
 		err != nil {
 		t.Errorf("a folder has %v, %v", got, err)
 	}

@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/internal/backupfiles"
-	"parley/cmd/internal/backupstore"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/logtap"
+	"parley/internal/backup/objstore"
 	"parley/internal/disk"
-	"parley/internal/logtap"
 )
 
 // Shipper copies one server's log entries and attachments to its backup location. Sealing, uploading segments and
@@ -49,8 +49,8 @@ type Config struct {
 
 // state is what a Shipper's goroutines share.
 type state struct {
-	place   backupstore.Place // nil if nothing may be uploaded
-	noPlace error             // the reason
+	place   objstore.Place // nil if nothing may be uploaded
+	noPlace error          // the reason
 
 	hasBegun   bool // the tap has reported whether the feature is on
 	head       Head
@@ -330,7 +330,7 @@ func (s *Shipper) beginSeries(head Head) {
 	wake(s.segmentsQueued)
 }
 
-func (s *Shipper) destination() (backupstore.Place, error) {
+func (s *Shipper) destination() (objstore.Place, error) {
 	st := s.snapshot()
 	if st.noPlace != nil {
 		return nil, st.noPlace
@@ -339,7 +339,7 @@ func (s *Shipper) destination() (backupstore.Place, error) {
 }
 
 // SetDestination sets the backup location. If unusable is not nil, uploads wait, for example for a disk to be mounted.
-func (s *Shipper) SetDestination(p backupstore.Place, unusable error) {
+func (s *Shipper) SetDestination(p objstore.Place, unusable error) {
 	s.update(func(st *state) {
 		st.place = p
 		st.noPlace = unusable

@@ -8,11 +8,11 @@ import (
 	"hash/crc32"
 	"io"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
-	"parley/internal/logtap"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/logtap"
 )
 
 // segment is a run of consecutive log entries. It is stored as a plain header followed by an age file, in one object so

@@ -1,4 +1,4 @@
-package backupstore
+package objstore
 
 import (
 	"errors"

@@ -12,8 +12,8 @@ import (
 
 	"filippo.io/age"
 
-	"parley/cmd/internal/backupcrypt"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
 )
 
 // encrypting returns a server's folder that encrypts for a new key, and that key.
