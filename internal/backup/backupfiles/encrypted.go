@@ -38,7 +38,7 @@ func (d Folder) storedForm(f chat.File) chat.File {
 // put stores a copy of f. If the copy is encrypted, its CRC is added to known.
 func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTable) error {
 	if d.Recipients == nil {
-		return d.Place.Put(ctx, attachmentPath(FolderName, f.Key()), f.Size, r)
+		return d.Store.Put(ctx, attachmentPath(FolderName, f.Key()), f.Size, r)
 	}
 	r, err := d.Recipients.EncryptReader(r)
 	if err != nil {
@@ -46,7 +46,7 @@ func (d Folder) put(ctx context.Context, f chat.File, r io.Reader, known *crcTab
 	}
 	c := d.storedForm(f)
 	sum := new(Checksum)
-	if err = d.Place.Put(
+	if err = d.Store.Put(
 		ctx, attachmentPath(FolderName, c.Key())+encryptedSuffix, c.Size, io.TeeReader(fullReader{r}, sum),
 	); err == nil {
 		known.add(c.Key(), sum.CRC)
@@ -88,7 +88,7 @@ func (d Folder) readCRCs(ctx context.Context, have folderListing) (*crcTable, er
 	if len(have.encrypted) == 0 {
 		return known, nil
 	}
-	entries, err := d.Place.List(ctx, "")
+	entries, err := d.Store.List(ctx, "")
 	for _, e := range entries {
 		name, is := strings.CutSuffix(e.Name, ManifestSuffix)
 		if !is {
@@ -116,12 +116,12 @@ func (d Folder) writeManifest(ctx context.Context, name string, files []chat.Fil
 		m.Files = append(m.Files, manifestFile{c.Key().String(), c.Size, f.State == chat.FileLost, known.byKey[c.Key()]})
 	}
 	text := m.encode()
-	return d.Place.Put(ctx, name+ManifestSuffix, int64(len(text)), bytes.NewReader(text))
+	return d.Store.Put(ctx, name+ManifestSuffix, int64(len(text)), bytes.NewReader(text))
 }
 
 // matchesCRC reports whether an encrypted copy is readable and its CRC is one of crcs.
 func (d Folder) matchesCRC(ctx context.Context, name string, crcs []uint32) bool {
-	r, err := d.Place.Get(ctx, name)
+	r, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return false
 	}
@@ -135,7 +135,7 @@ func (d Folder) matchesCRC(ctx context.Context, name string, crcs []uint32) bool
 // claims stay in bad with the value false, because they are neither known to be good nor known to be corrupt.
 func (d Folder) dropRewritten(ctx context.Context, bad keySet, have folderListing) error {
 	err := d.readNotes(ctx, claimSuffix, func(note string, key chat.FileKey) error {
-		if bad[key] && have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Owner) {
+		if bad[key] && have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Prefix) {
 			bad[key] = false
 		}
 		return nil
@@ -156,7 +156,7 @@ func (d Folder) dropRewritten(ctx context.Context, bad keySet, have folderListin
 // CheckKeys returns an error if the folder contains backups and all of them are encrypted for other keys.
 func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err error) {
 	// A listing error is reported later, by the lookup of each attachment.
-	entries, _ := d.Place.List(ctx, "")
+	entries, _ := d.Store.List(ctx, "")
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name, ".backup") {
 			continue
@@ -176,14 +176,14 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 
 // EncryptedInFolder is like InFolder, but for encrypted copies. It looks them up by attachment ID, because computing
 // the full name would require knowing all the recipients.
-func EncryptedInFolder(name string, p objstore.Place, folder string, keys backupcrypt.Identities) Source {
+func EncryptedInFolder(name string, p objstore.Store, folder string, keys backupcrypt.Identities) Source {
 	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
 		names: map[chat.FileID][]string{}}
 	return Source{name, s.get}
 }
 
 type encryptedSource struct {
-	place  objstore.Place
+	place  objstore.Store
 	folder string
 	keys   backupcrypt.Identities
 

@@ -23,7 +23,7 @@ func encrypting(t testing.TB, m memory) (Folder, backupcrypt.Identities) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Folder{Place: m, Owner: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File]},
+	return Folder{Store: m, Prefix: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File]},
 		backupcrypt.Identities{key}
 }
 
@@ -47,7 +47,7 @@ func (m memory) decryptable(keys backupcrypt.Identities) string {
 
 func (m memory) mustDecrypt(t *testing.T, keys backupcrypt.Identities, want string) {
 	t.Helper()
-	if err := (Folder{Place: m, Owner: "a-"}).Sweep(t.Context()); err != nil || m.decryptable(keys) != want {
+	if err := (Folder{Store: m, Prefix: "a-"}).Sweep(t.Context()); err != nil || m.decryptable(keys) != want {
 		t.Fatalf("the key opens %s, want %s; the sweep: %v", m.decryptable(keys), want, err)
 	}
 }
@@ -57,7 +57,7 @@ func TestEncryptedFileIsStoredOnce(t *testing.T) {
 	m := newMemory()
 	a, keys := encrypting(t, m)
 	b := a
-	b.Owner = "b-"
+	b.Prefix = "b-"
 	mustBackUp(t, a, "1", 1, 2)
 	mustBackUp(t, b, "1", 2, 3)
 	mustBackUp(t, a, "2", 2, 4)
@@ -138,7 +138,7 @@ func TestChangeOfRecipientsKeepsTheLastCopy(t *testing.T) {
 	m := newMemory()
 	a, first := encrypting(t, m)
 	b, second := encrypting(t, m)
-	mustBackUp(t, Folder{Place: m, Owner: "a-"}, "1", 1, 2)
+	mustBackUp(t, Folder{Store: m, Prefix: "a-"}, "1", 1, 2)
 	if missing, err := backUp(a, "2", nil, 1, 2); missing != nil || err != nil {
 		t.Fatal(missing, err)
 	}
@@ -173,7 +173,7 @@ func TestEncryptedCrashAtAnyPoint(t *testing.T) {
 		a, keys := encrypting(t, dying)
 		_, _ = backUp(a, "1", cluster, 1)
 		crashed = left < 0
-		a.Place = m
+		a.Store = m
 		if m.files["a-1.backup"] == nil {
 			mustBackUp(t, a, "1", 1)
 		}

@@ -44,8 +44,8 @@ const (
 
 // Folder is one server's view of the directory or bucket that holds scheduled backups.
 type Folder struct {
-	Place objstore.Place
-	Owner string // name prefix of this server's backups
+	Store  objstore.Store
+	Prefix string // name prefix of this server's backups
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
 	Fits func(size int64) bool
@@ -71,7 +71,7 @@ func attachmentPath(folder string, key chat.FileKey) string {
 }
 
 // InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
-func InFolder(name string, p objstore.Place, folder string) Source {
+func InFolder(name string, p objstore.Store, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 		return p.Get(ctx, attachmentPath(folder, f.Key()))
 	}}
@@ -115,7 +115,7 @@ func (d Folder) Add(
 		return nil, err
 	}
 	// If this fails, Sweep removes the claim.
-	_ = d.Place.Remove(ctx, path.Join(notesFolder, claim))
+	_ = d.Store.Remove(ctx, path.Join(notesFolder, claim))
 	return missing, nil
 }
 
@@ -150,7 +150,7 @@ func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File,
 		return have.has(c) && !decayed[c.Key()]
 	})
 	if d.Recipients != nil { // an unencrypted backup may hold the only remaining copy
-		from = append(slices.Clip(from), InFolder(FolderName, d.Place, FolderName))
+		from = append(slices.Clip(from), InFolder(FolderName, d.Store, FolderName))
 	}
 	missing, err := d.copyWhatFits(ctx, wanted, from, known)
 	if err == nil && d.Recipients != nil {
@@ -206,7 +206,7 @@ func (d Folder) recheck(ctx context.Context, copies []chat.File, have folderList
 			bad[key] = true
 		}
 	}
-	decayed, err := Copy(ctx, "checking earlier copies", plain, Sources{InFolder("", d.Place, FolderName)}, Discard)
+	decayed, err := Copy(ctx, "checking earlier copies", plain, Sources{InFolder("", d.Store, FolderName)}, Discard)
 	for _, m := range decayed {
 		bad[m.Key()] = true
 	}
@@ -251,11 +251,11 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	if err := spare(); err != nil || len(doomed)+len(have.drafts) == 0 {
 		return err
 	}
-	notice := d.Owner + noticeSuffix
+	notice := d.Prefix + noticeSuffix
 	if err := d.writeNote(ctx, notice, doomed); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, d.Place.Remove(ctx, path.Join(notesFolder, notice))) }()
+	defer func() { err = errors.Join(err, d.Store.Remove(ctx, path.Join(notesFolder, notice))) }()
 	if err := spare(); err != nil {
 		return err
 	}
@@ -264,7 +264,7 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		names = append(names, have.name(key))
 	}
 	for _, name := range names {
-		if err := errors.Join(ctx.Err(), d.Place.Remove(ctx, name)); err != nil {
+		if err := errors.Join(ctx.Err(), d.Store.Remove(ctx, name)); err != nil {
 			return err
 		}
 	}
@@ -278,7 +278,7 @@ func (d Folder) keepReferenced(
 ) (unread string, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
-		entries, err := d.Place.List(ctx, "")
+		entries, err := d.Store.List(ctx, "")
 		if err != nil {
 			return "", err
 		}
@@ -436,7 +436,7 @@ func (l folderListing) add(folder, name string, size int64) {
 
 func (d Folder) list(ctx context.Context) (folderListing, error) {
 	l := folderListing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
-	if tree, is := d.Place.(objstore.TreeLister); is {
+	if tree, is := d.Store.(objstore.TreeLister); is {
 		entries, err := tree.ListTree(ctx, FolderName)
 		for _, e := range entries {
 			if part, name := path.Split(e.Name); len(part) == len("00/") {
@@ -445,7 +445,7 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 		}
 		return l, err
 	}
-	parts, err := d.Place.List(ctx, FolderName)
+	parts, err := d.Store.List(ctx, FolderName)
 	if err != nil {
 		return l, err
 	}
@@ -454,7 +454,7 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 			continue
 		}
 		folder := path.Join(FolderName, part.Name)
-		entries, err := d.Place.List(ctx, folder)
+		entries, err := d.Store.List(ctx, folder)
 		if err != nil {
 			return l, err
 		}
@@ -468,7 +468,7 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 type keySet map[chat.FileKey]bool
 
 func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
-	r, err := d.Place.Get(ctx, name)
+	r, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
@@ -482,12 +482,12 @@ func (d Folder) writeNote(ctx context.Context, name string, keys keySet) error {
 	for key := range keys {
 		fmt.Fprintln(&text, key)
 	}
-	return d.Place.Put(ctx, path.Join(notesFolder, name), int64(text.Len()), &text)
+	return d.Store.Put(ctx, path.Join(notesFolder, name), int64(text.Len()), &text)
 }
 
 // readNotes calls visit for each key in the claims or in the notices, depending on suffix.
 func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note string, key chat.FileKey) error) error {
-	entries, err := d.Place.List(ctx, notesFolder)
+	entries, err := d.Store.List(ctx, notesFolder)
 	if err != nil {
 		return err
 	}
@@ -515,11 +515,11 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 
 // clearNotes deletes the claims and notices left by this server's earlier runs and by removed servers, except for keep.
 func (d Folder) clearNotes(ctx context.Context, keep string) error {
-	entries, err := d.Place.List(ctx, notesFolder)
+	entries, err := d.Store.List(ctx, notesFolder)
 	for _, e := range entries {
-		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Owner) && e.Name != keep) ||
+		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Prefix) && e.Name != keep) ||
 			(d.Removed != nil && d.Removed(name)) {
-			err = errors.Join(err, d.Place.Remove(ctx, path.Join(notesFolder, e.Name)))
+			err = errors.Join(err, d.Store.Remove(ctx, path.Join(notesFolder, e.Name)))
 		}
 	}
 	return err

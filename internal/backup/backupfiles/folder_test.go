@@ -115,9 +115,9 @@ func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]Missing,
 			return nil, err
 		}
 	}
-	name = d.Owner + name + ".backup"
+	name = d.Prefix + name + ".backup"
 	return d.Add(context.Background(), name, b.Files, from, func() error {
-		return d.Place.Put(context.Background(), name, int64(text.Len()), &text)
+		return d.Store.Put(context.Background(), name, int64(text.Len()), &text)
 	})
 }
 
@@ -144,7 +144,7 @@ func (m memory) mustBeWhole(t *testing.T, when string) {
 // mustHold sweeps, and demands that the folder then has these files and nothing else.
 func (m memory) mustHold(t *testing.T, owner string, ids ...chat.FileID) {
 	t.Helper()
-	if err := (Folder{Place: m, Owner: owner}).Sweep(t.Context()); err != nil {
+	if err := (Folder{Store: m, Prefix: owner}).Sweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var want []string
@@ -160,8 +160,8 @@ func (m memory) mustHold(t *testing.T, owner string, ids ...chat.FileID) {
 // A file is copied once, whichever server's backups name it, and goes with the last of them. A renamed backup counts.
 func TestFileGoesWithItsLastBackup(t *testing.T) {
 	m := newMemory()
-	a := Folder{Place: m, Owner: "a-"}
-	b := Folder{Place: m, Owner: "b-"}
+	a := Folder{Store: m, Prefix: "a-"}
+	b := Folder{Store: m, Prefix: "b-"}
 	mustBackUp(t, a, "1", 1, 2)
 	mustBackUp(t, b, "1", 1, 2, 3)
 	mustBackUp(t, a, "2", 2, 4)
@@ -183,7 +183,7 @@ func TestFileGoesWithItsLastBackup(t *testing.T) {
 // While a backup of a later version is there, nothing is deleted.
 func TestUnknownBackupStopsTheSweep(t *testing.T) {
 	m := newMemory()
-	a := Folder{Place: m, Owner: "a-"}
+	a := Folder{Store: m, Prefix: "a-"}
 	mustBackUp(t, a, "1", 1)
 	m.files["a-1.backup"][len("PARLBKUP")]++
 	if err := a.Sweep(t.Context()); err == nil || len(m.files) != 2 {
@@ -195,7 +195,7 @@ func TestUnknownBackupStopsTheSweep(t *testing.T) {
 func TestCrashAtAnyPoint(t *testing.T) {
 	for calls, crashed := 0, true; crashed; calls++ {
 		m := newMemory()
-		mustBackUp(t, Folder{Place: m, Owner: "a-"}, "1", 1, 2)
+		mustBackUp(t, Folder{Store: m, Prefix: "a-"}, "1", 1, 2)
 		dying := m
 		left := calls
 		dying.step = func() error {
@@ -206,13 +206,13 @@ func TestCrashAtAnyPoint(t *testing.T) {
 			}
 			return nil
 		}
-		a := Folder{Place: dying, Owner: "a-"}
+		a := Folder{Store: dying, Prefix: "a-"}
 		if _, err := backUp(a, "2", cluster, 2, 3, 4); err == nil && dying.Remove(t.Context(), "a-1.backup") == nil {
 			_ = a.Sweep(t.Context())
 		}
 		crashed = left < 0
 		m.mustBeWhole(t, fmt.Sprint("after ", calls, " calls"))
-		mustBackUp(t, Folder{Place: m, Owner: "a-"}, "3", 1, 4)
+		mustBackUp(t, Folder{Store: m, Prefix: "a-"}, "3", 1, 4)
 		delete(m.files, "a-1.backup")
 		delete(m.files, "a-2.backup")
 		m.mustHold(t, "a-", 1, 4)
@@ -225,7 +225,7 @@ type stepper struct {
 	ended       bool
 }
 
-func newStepper(m memory, work func(objstore.Place)) *stepper {
+func newStepper(m memory, work func(objstore.Store)) *stepper {
 	s := &stepper{waits: make(chan struct{}), goes: make(chan struct{})}
 	m.step = func() error {
 		s.waits <- struct{}{}
@@ -256,9 +256,9 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 	for turns := range most * most * 3 {
 		m := newMemory()
 		m.files[attachmentPath(FolderName, filesOf(1)[0].Key())] = []byte(contentOf(1))
-		sweep := newStepper(m, func(p objstore.Place) { _ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context()) })
-		add := newStepper(m, func(p objstore.Place) {
-			if _, err := backUp(Folder{Place: p, Owner: "b-"}, "1", cluster, 1); err == nil {
+		sweep := newStepper(m, func(p objstore.Store) { _ = Folder{Store: p, Prefix: "a-"}.Sweep(t.Context()) })
+		add := newStepper(m, func(p objstore.Store) {
+			if _, err := backUp(Folder{Store: p, Prefix: "b-"}, "1", cluster, 1); err == nil {
 				made++
 			} else {
 				refused++
@@ -279,7 +279,7 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 // A copy that has decayed or vanished is made again. One without room is reported, and the backup is made without it.
 func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	m := newMemory()
-	a := Folder{Place: m, Owner: "a-", Recheck: func(files []chat.File) []chat.File { return files }}
+	a := Folder{Store: m, Prefix: "a-", Recheck: func(files []chat.File) []chat.File { return files }}
 	mustBackUp(t, a, "1", 1, 2)
 	m.files[attachmentPath(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, attachmentPath(FolderName, filesOf(2)[0].Key()))
@@ -301,7 +301,7 @@ func TestWrongCopiesAreSkipped(t *testing.T) {
 	bad := Sources{giving("short", func(s string) string { return s[1:] }),
 		giving("long", func(s string) string { return s + "." }), giving("other", strings.ToUpper)}
 	m := newMemory()
-	missing, err := backUp(Folder{Place: m, Owner: "a-"}, "1", bad, 1)
+	missing, err := backUp(Folder{Store: m, Prefix: "a-"}, "1", bad, 1)
 	if err != nil || len(missing) != 1 || strings.Count(missing[0].Why, "damaged") != 3 || len(m.files) != 1 {
 		t.Errorf("missing: %v %v; %d files", missing, err, len(m.files))
 	}
@@ -343,13 +343,13 @@ func TestBaseIsPrunedDuringAnUnchangedBackup(t *testing.T) {
 	var made int
 	for turns := range most * most * 3 {
 		m := newMemory()
-		mustBackUp(t, Folder{Place: m, Owner: "b-"}, "1", 1)
-		sweep := newStepper(m, func(p objstore.Place) {
+		mustBackUp(t, Folder{Store: m, Prefix: "b-"}, "1", 1)
+		sweep := newStepper(m, func(p objstore.Store) {
 			_ = p.Remove(t.Context(), "b-1.backup")
-			_ = Folder{Place: p, Owner: "a-"}.Sweep(t.Context())
+			_ = Folder{Store: p, Prefix: "a-"}.Sweep(t.Context())
 		})
-		add := newStepper(m, func(p objstore.Place) {
-			if _, err := backUp(Folder{Place: p, Owner: "b-", Base: "b-1.backup"}, "2", cluster, 1); err == nil {
+		add := newStepper(m, func(p objstore.Store) {
+			if _, err := backUp(Folder{Store: p, Prefix: "b-", Base: "b-1.backup"}, "2", cluster, 1); err == nil {
 				made++
 			}
 		})

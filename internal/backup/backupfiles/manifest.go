@@ -124,7 +124,7 @@ func (d Folder) readManifest(ctx context.Context, name string) (*Manifest, error
 
 // WithStart opens a backup and calls use with its first bytes and a reader of its entire contents.
 func (d Folder) WithStart(ctx context.Context, name string, use func(start []byte, all io.Reader) error) error {
-	raw, err := d.Place.Get(ctx, name)
+	raw, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (d Folder) IndexOf(ctx context.Context, name string) (uint64, error) {
 	if m, err := d.readManifest(ctx, name); err == nil {
 		return m.Index, nil
 	}
-	r, err := d.Place.Get(ctx, name)
+	r, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return 0, err
 	}

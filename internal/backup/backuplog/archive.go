@@ -24,24 +24,24 @@ import (
 type Archive struct {
 	*Catalog
 	ctx     context.Context
-	place   objstore.Place
+	dest    objstore.Store
 	keys    backupcrypt.Identities
 	surveys []*Survey
-	points  map[trackIndex]Point // the results of pointAt
+	points  map[chainIndex]Point // the results of pointAt
 }
 
-type trackIndex struct {
-	track *Track
+type chainIndex struct {
+	chain *Chain
 	index uint64
 }
 
 // OpenArchive lists the folders of the given servers. backups are the full backups in the same location.
 func OpenArchive(
-	ctx context.Context, p objstore.Place, keys backupcrypt.Identities, owners []Owner, backups []Backup,
+	ctx context.Context, p objstore.Store, keys backupcrypt.Identities, servers []ServerID, backups []Backup,
 ) (*Archive, error) {
-	a := &Archive{ctx: ctx, place: p, keys: keys, points: map[trackIndex]Point{}}
-	for _, owner := range owners {
-		s, err := TakeSurvey(ctx, p, owner, Head{})
+	a := &Archive{ctx: ctx, dest: p, keys: keys, points: map[chainIndex]Point{}}
+	for _, server := range servers {
+		s, err := TakeSurvey(ctx, p, server, Head{})
 		if err != nil {
 			return nil, err
 		}
@@ -63,20 +63,20 @@ func (e *SegmentError) Error() string { return "segment " + e.Path + ": " + e.Er
 
 func (e *SegmentError) Unwrap() error { return e.Err }
 
-// located is a segment in a track.
+// located is a segment in a chain.
 type located struct {
 	listedSegment
 	path string
 }
 
 // segmentsOf lists the segments of t that end after a log index and contain an entry captured at date or later.
-func (a *Archive) segmentsOf(ctx context.Context, t *Track, after uint64, date int64) iter.Seq2[located, error] {
+func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date int64) iter.Seq2[located, error] {
 	return func(yield func(located, error) bool) {
-		for _, st := range t.stretches {
+		for _, st := range t.spans {
 			if st.To.Index <= after || st.Date < date {
 				continue
 			}
-			l, err := listRun(ctx, a.place, t.Owner, st.Run)
+			l, err := listSubfolder(ctx, a.dest, t.Server, st.Subfolder)
 			segments, start := l.segmentsIn(st)
 			if err == nil && start != st.From && start.Index > after {
 				err = fmt.Errorf("the segments up to index %d have just been deleted", start.Index)
@@ -86,7 +86,7 @@ func (a *Archive) segmentsOf(ctx context.Context, t *Track, after uint64, date i
 				return
 			}
 			for _, n := range segments {
-				if n.To.Index > after && n.Date >= date && !yield(located{n, t.Owner.path(st.Run, n.String())}, nil) {
+				if n.To.Index > after && n.Date >= date && !yield(located{n, t.Server.path(st.Subfolder, n.String())}, nil) {
 					return
 				}
 			}
@@ -94,9 +94,9 @@ func (a *Archive) segmentsOf(ctx context.Context, t *Track, after uint64, date i
 	}
 }
 
-// segmentsIn returns the segments of a stretch in log order, and the link before them, which is st.From unless some
-// have been deleted. It follows the links backwards, because a run can fork.
-func (l runListing) segmentsIn(st Stretch) (found []listedSegment, start Link) {
+// segmentsIn returns the segments of a span in log order, and the link before them, which is st.From unless some
+// have been deleted. It follows the links backwards, because a subfolder can fork.
+func (l subfolderListing) segmentsIn(st Span) (found []listedSegment, start Link) {
 	start = st.To
 	for _, n := range slices.Backward(l.segments) {
 		if n.To == start && n.From.Index >= st.From.Index {
@@ -114,7 +114,7 @@ func (a *Archive) read(ctx context.Context, l located) (s *segment, err error) {
 			err = &SegmentError{l.path, l.From.Index, l.To.Index, err}
 		}
 	}()
-	r, err := a.place.Get(ctx, l.path)
+	r, err := a.dest.Get(ctx, l.path)
 	if err != nil {
 		return nil, err
 	}
@@ -128,8 +128,8 @@ func (a *Archive) read(ctx context.Context, l located) (s *segment, err error) {
 
 func pointOf(e *logtap.Entry) Point { return Point{logtap.LinkOf(e.Index, e.Chain), e.Date} }
 
-func (a *Archive) pointAt(t *Track, index uint64) (Point, error) {
-	if p, isKnown := a.points[trackIndex{t, index}]; isKnown {
+func (a *Archive) pointAt(t *Chain, index uint64) (Point, error) {
+	if p, isKnown := a.points[chainIndex{t, index}]; isKnown {
 		return p, nil
 	} else if index == t.End.Index {
 		return t.End, nil
@@ -145,14 +145,14 @@ func (a *Archive) pointAt(t *Track, index uint64) (Point, error) {
 			}
 		}
 		if err == nil {
-			a.points[trackIndex{t, index}] = p
+			a.points[chainIndex{t, index}] = p
 		}
 		return p, err
 	}
 	return Point{}, ErrOutOfRange
 }
 
-func (a *Archive) cutAt(t *Track, base Point, date int64) (Point, error) {
+func (a *Archive) cutAt(t *Chain, base Point, date int64) (Point, error) {
 	for l, err := range a.segmentsOf(a.ctx, t, base.Index, date+1) {
 		if err != nil {
 			return Point{}, err
@@ -209,7 +209,7 @@ func (a *Archive) fetch(route Route, use func(*segment) error) error {
 		}
 		return nil
 	}
-	for l, err := range a.segmentsOf(ctx, route.Track, route.Base.Index, 0) {
+	for l, err := range a.segmentsOf(ctx, route.Chain, route.Base.Index, 0) {
 		d := &download{done: make(chan struct{}), slots: int(min(1+l.size/slotBytes, fetchSlots))}
 		if err := cmp.Or(err, shrinkTo(fetchSlots-d.slots)); err != nil {
 			return err
@@ -267,11 +267,11 @@ func (a *Archive) findAttachments(
 	}
 	defer progress.From(a.ctx).Start("finding the attachments", 0, progress.Items)()
 	for _, s := range a.surveys {
-		if len(files) == 0 || s.Owner.Cluster() != cluster {
+		if len(files) == 0 || s.Server.Cluster() != cluster {
 			continue
 		}
-		for _, r := range s.Runs {
-			l, err := listRun(a.ctx, a.place, s.Owner, r.Run)
+		for _, r := range s.Subfolders {
+			l, err := listSubfolder(a.ctx, a.dest, s.Server, r.Subfolder)
 			if err != nil {
 				return nil, nil, err
 			}
@@ -279,7 +279,7 @@ func (a *Archive) findAttachments(
 				if paths, isWanted := copies[n.ID]; isWanted && n.IsMissing {
 					isMissing[n.ID] = true
 				} else if isWanted {
-					copies[n.ID] = append(paths, s.Owner.path(r.Run, n.String()))
+					copies[n.ID] = append(paths, s.Server.path(r.Subfolder, n.String()))
 				}
 			}
 		}
@@ -288,7 +288,7 @@ func (a *Archive) findAttachments(
 }
 
 func (a *Archive) openAttachment(ctx context.Context, path string) (io.ReadCloser, error) {
-	raw, err := a.place.Get(ctx, path)
+	raw, err := a.dest.Get(ctx, path)
 	if err != nil {
 		return nil, err
 	}

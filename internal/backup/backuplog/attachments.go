@@ -59,7 +59,9 @@ func (s *Shipper) copyAttachment(ctx context.Context, it item, from backupfiles.
 	if err != nil {
 		return err
 	}
-	upload := func(it item, r io.Reader) error { return to.Put(ctx, s.owner.path(it.Run, it.Object), it.Size, r) }
+	upload := func(it item, r io.Reader) error {
+		return to.Put(ctx, s.server.path(it.Subfolder, it.Object), it.Size, r)
+	}
 	if it.State == wanted {
 		return s.encryptAttachment(ctx, it, from, upload)
 	}
@@ -90,7 +92,7 @@ func (s *Shipper) encryptAttachment(
 		return s.dropIfOff(want)
 	}
 	name := attachmentName{Index: want.Seq, ID: key.ID}
-	object := item{want.Seq, want.Since, to.Size(want.Size), want.Run, name.String(), ready}
+	object := item{want.Seq, want.Since, to.Size(want.Size), want.Subfolder, name.String(), ready}
 	file := chat.File{ID: key.ID, Sum: key.Sum, Size: want.Size, State: chat.FileStored}
 	missing, err := backupfiles.Copy(ctx, "", []chat.File{file}, from,
 		func(_ context.Context, _ chat.File, plain io.Reader) error {

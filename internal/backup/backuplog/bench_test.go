@@ -27,10 +27,10 @@ func BenchmarkReplay(b *testing.B) {
 		latency  time.Duration
 	}{{16, 0}, {8640, 50 * time.Millisecond}} {
 		b.Run(fmt.Sprintf("segments=%d/latency=%v", c.segments, c.latency), func(b *testing.B) {
-			place := r.store(b, c.segments)
-			place.latency = c.latency
+			dest := r.store(b, c.segments)
+			dest.latency = c.latency
 			for b.Loop() {
-				_, err := r.replay(b, place, io.Discard)
+				_, err := r.replay(b, dest, io.Discard)
 				must(b, err)
 			}
 		})
@@ -53,15 +53,15 @@ func BenchmarkMemoryBySegments(b *testing.B) {
 	r := record(b, 100, 60_000)
 	for _, segments := range []int{600, 6000, 60_000} {
 		b.Run(fmt.Sprint("segments=", segments), func(b *testing.B) {
-			place := r.store(b, segments)
+			dest := r.store(b, segments)
 			for b.Loop() {
 				before := liveHeapMiB()
-				survey, err := TakeSurvey(b.Context(), place, testOwner, Head{})
+				survey, err := TakeSurvey(b.Context(), dest, testServer, Head{})
 				must(b, err)
 				b.ReportMetric(max(liveHeapMiB()-before, 0), "survey-MiB")
 				runtime.KeepAlive(survey)
 				var heap heapSampler
-				_, err = r.replay(b, place, &heap)
+				_, err = r.replay(b, dest, &heap)
 				must(b, err)
 				b.ReportMetric(heap.mib-before, "replay-MiB")
 			}

@@ -1,7 +1,7 @@
 // Package backuplog implements continuous backup. The chat is a deterministic state machine, so a full backup and the
 // committed log entries after it reproduce any later state. Each server ships its entries independently of the others.
 //
-//	event loop ──► logtap.Tap ──► sealer ──► spool ──► uploader ──► parley-log/CLUSTER-SERVER/RUN/
+//	event loop ──► logtap.Tap ──► sealer ──► spool ──► uploader ──► parley-log/CLUSTER-SERVER/SUBFOLDER/
 //
 // The formats and names are described in docs/storage.md.
 //

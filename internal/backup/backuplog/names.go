@@ -23,52 +23,55 @@ const FolderName = "parley-log"
 // Link identifies a log entry together with its whole history.
 type Link = logtap.Link
 
-// Owner names a server's folder, as CLUSTER-SERVER. CLUSTER is the first eight digits of the cluster's ID.
-type Owner string
+// ServerID names a server's folder, as CLUSTER-SERVER. CLUSTER is the first eight digits of the cluster's ID.
+type ServerID string
 
-var ownerPattern = regexp.MustCompile(`^[0-9a-f]{8}-n\d+$`)
+var serverPattern = regexp.MustCompile(`^[0-9a-f]{8}-n\d+$`)
 
-// OwnerOf returns the owner of the full backups whose names start with prefix, which is "parley-CLUSTER-SERVER-".
-func OwnerOf(prefix string) Owner {
-	return Owner(strings.TrimSuffix(strings.TrimPrefix(prefix, "parley-"), "-"))
+// ServerOf returns the server of the full backups whose names start with prefix, which is "parley-CLUSTER-SERVER-".
+func ServerOf(prefix string) ServerID {
+	return ServerID(strings.TrimSuffix(strings.TrimPrefix(prefix, "parley-"), "-"))
 }
 
-// Prefix is the inverse of OwnerOf.
-func (o Owner) Prefix() string { return "parley-" + string(o) + "-" }
+// Prefix is the inverse of ServerOf.
+func (o ServerID) Prefix() string { return "parley-" + string(o) + "-" }
 
 // Cluster returns the abbreviated ID of the server's cluster.
-func (o Owner) Cluster() string { return string(o[:8]) }
+func (o ServerID) Cluster() string { return string(o[:8]) }
 
 // Folder returns the path of the server's folder.
-func (o Owner) Folder() string { return path.Join(FolderName, string(o)) }
+func (o ServerID) Folder() string { return path.Join(FolderName, string(o)) }
 
-// Run names a subfolder with consecutive segments and their attachments. A series is what a server captures without a
-// restart or a gap. It starts a new run after runObjects objects, so that no listing grows with the number of segments.
-type Run struct {
-	After  uint64 // the log index before the run's first entry
+// Subfolder names a folder of consecutive segments and their attachments. A series is what a server captures without a
+// restart or a gap. It starts a new subfolder after maxObjects objects, so that no listing grows with the number of
+// segments.
+type Subfolder struct {
+	After  uint64 // the log index before the subfolder's first entry
 	Series string // eight random digits, which keep apart the histories of a rolled-back data directory
 }
 
-const runObjects = 1000
+const maxObjects = 1000
 
-var runPattern = regexp.MustCompile(`^(\d{12,19})-([0-9a-f]{8})$`)
+var subfolderPattern = regexp.MustCompile(`^(\d{12,19})-([0-9a-f]{8})$`)
 
-func (r Run) String() string { return fmt.Sprintf("%012d-%s", r.After, r.Series) }
+func (r Subfolder) String() string { return fmt.Sprintf("%012d-%s", r.After, r.Series) }
 
-func parseRun(name string) (r Run, ok bool) {
-	parts := runPattern.FindStringSubmatch(name)
+func parseSubfolder(name string) (r Subfolder, ok bool) {
+	parts := subfolderPattern.FindStringSubmatch(name)
 	if parts == nil {
 		return r, false
 	}
-	r = Run{parseNumber(parts[1]), parts[2]}
+	r = Subfolder{parseNumber(parts[1]), parts[2]}
 	return r, r.String() == name
 }
 
-func compareRuns(a, b Run) int {
+func compareSubfolders(a, b Subfolder) int {
 	return cmp.Or(cmp.Compare(a.After, b.After), strings.Compare(a.Series, b.Series))
 }
 
-func (o Owner) path(r Run, object string) string { return path.Join(o.Folder(), r.String(), object) }
+func (o ServerID) path(r Subfolder, object string) string {
+	return path.Join(o.Folder(), r.String(), object)
+}
 
 // segmentName describes a segment: the entries after From, up to and including To.
 type segmentName struct {
@@ -120,8 +123,8 @@ func parseAttachmentName(name string) (n attachmentName, ok bool) {
 	return attachmentName{parseNumber(parts[1]), chat.FileID(parseNumber(parts[2])), parts[3] == "missing"}, true
 }
 
-// marker describes an empty object. It records that a rollback abandoned a run's segments that lead from a log index to
-// a link. An index alone would not do, because a run that has forked also contains live segments.
+// marker describes an empty object. It records that a rollback abandoned a subfolder's segments that lead from a log
+// index to a link. An index alone would not do, because a subfolder that has forked also contains live segments.
 type marker struct {
 	After uint64 // the log index before the first abandoned entry
 	To    Link

@@ -15,8 +15,8 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// memoryPlace is a objstore.Place in memory.
-type memoryPlace struct {
+// memoryStore is a objstore.Store in memory.
+type memoryStore struct {
 	before  func() error  // is called before each change; may be nil
 	after   func() error  // the same after it, so that a change can succeed although its caller sees an error
 	latency time.Duration // of each listing and download
@@ -27,9 +27,9 @@ type memoryPlace struct {
 
 var errOutage = errors.New("the bucket is down")
 
-func newMemoryPlace() *memoryPlace { return &memoryPlace{objects: map[string][]byte{}} }
+func newMemoryStore() *memoryStore { return &memoryStore{objects: map[string][]byte{}} }
 
-func (p *memoryPlace) change(do func()) error {
+func (p *memoryStore) change(do func()) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.before != nil {
@@ -44,7 +44,7 @@ func (p *memoryPlace) change(do func()) error {
 	return nil
 }
 
-func (p *memoryPlace) Put(_ context.Context, name string, size int64, r io.Reader) error {
+func (p *memoryStore) Put(_ context.Context, name string, size int64, r io.Reader) error {
 	data, err := io.ReadAll(r)
 	if err != nil || int64(len(data)) != size {
 		return errors.Join(err, io.ErrUnexpectedEOF)
@@ -52,11 +52,11 @@ func (p *memoryPlace) Put(_ context.Context, name string, size int64, r io.Reade
 	return p.change(func() { p.objects[name] = data })
 }
 
-func (p *memoryPlace) Remove(_ context.Context, name string) error {
+func (p *memoryStore) Remove(_ context.Context, name string) error {
 	return p.change(func() { delete(p.objects, name) })
 }
 
-func (p *memoryPlace) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (p *memoryStore) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	time.Sleep(p.latency)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,7 +67,7 @@ func (p *memoryPlace) Get(_ context.Context, name string) (io.ReadCloser, error)
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
-func (p *memoryPlace) List(_ context.Context, folder string) (list []objstore.Entry, err error) {
+func (p *memoryStore) List(_ context.Context, folder string) (list []objstore.Entry, err error) {
 	time.Sleep(p.latency)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -85,7 +85,7 @@ func (p *memoryPlace) List(_ context.Context, folder string) (list []objstore.En
 }
 
 // names returns the paths of the objects with a suffix.
-func (p *memoryPlace) names(suffix string) []string {
+func (p *memoryStore) names(suffix string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.objects)), func(s string) bool { return !strings.HasSuffix(s, suffix) })

@@ -12,16 +12,16 @@ import (
 // log index alone, because two histories can have the same cluster, server, index and term after a rollback.
 type Catalog struct {
 	Backups []Backup
-	Tracks  []*Track // highest end first
+	Chains  []*Chain // highest end first
 	finder  finder
 }
 
 // finder looks inside segments.
 type finder interface {
 	// pointAt returns the entry of t at a log index in its range.
-	pointAt(t *Track, index uint64) (Point, error)
+	pointAt(t *Chain, index uint64) (Point, error)
 	// cutAt returns the entry of t before the first one after base that was captured later than date.
-	cutAt(t *Track, base Point, date int64) (Point, error)
+	cutAt(t *Chain, base Point, date int64) (Point, error)
 }
 
 // Point is a state that can be restored: the one after an entry.
@@ -39,34 +39,34 @@ func (p Point) String() string {
 
 // Backup is a full backup whose header could be read.
 type Backup struct {
-	Name  string
-	Owner Owner
+	Name   string
+	Server ServerID
 	Point
 	IsAbandoned bool // it was renamed after a rollback
 }
 
-// Track is a maximal sequence of one server's connected segments. Each full backup is also a track, without segments.
-type Track struct {
-	ID          string // normally the series of its last segment, which stays the same while the track grows
-	Owner       Owner
+// Chain is a maximal sequence of one server's connected segments. Each full backup is also a chain, without segments.
+type Chain struct {
+	ID          string // normally the series of its last segment, which stays the same while the chain grows
+	Server      ServerID
 	Start       Link
 	End         Point
 	IsAbandoned bool
-	stretches   []Stretch // in log order
+	spans       []Span // in log order
 }
 
 // Branch is one history of a cluster.
 type Branch struct {
-	Tracks []*Track // highest end first
+	Chains []*Chain // highest end first
 }
 
-// Top returns the track that reaches furthest, whose ID names the branch.
-func (b Branch) Top() *Track { return b.Tracks[0] }
+// Top returns the chain that reaches furthest, whose ID names the branch.
+func (b Branch) Top() *Chain { return b.Chains[0] }
 
-// Route is a way to reach a point: a full backup, and the track whose entries follow it.
+// Route is a way to reach a point: a full backup, and the chain whose entries follow it.
 type Route struct {
 	Base  Backup
-	Track *Track
+	Chain *Chain
 	To    Point
 }
 
@@ -74,7 +74,7 @@ type Route struct {
 type Target struct {
 	Index   uint64
 	Time    time.Time
-	Branch  string // the ID of a track; empty if there must be only one candidate
+	Branch  string // the ID of a chain; empty if there must be only one candidate
 	Cluster string // an abbreviated cluster ID whose branches take precedence; may be empty
 }
 
@@ -112,54 +112,54 @@ func newCatalog(backups []Backup, surveys []*Survey, f finder) *Catalog {
 	for _, s := range surveys {
 		tips := s.tips()
 		for _, tip := range tips {
-			t := s.trackTo(tip)
-			if slices.ContainsFunc(tips, func(other Stretch) bool { return other != tip && other.Run.Series == t.ID }) {
+			t := s.chainTo(tip)
+			if slices.ContainsFunc(tips, func(other Span) bool { return other != tip && other.Subfolder.Series == t.ID }) {
 				t.ID = hashID(tip.To) // the series has forked
 			}
-			c.Tracks = append(c.Tracks, t)
+			c.Chains = append(c.Chains, t)
 		}
 	}
 	for _, b := range c.Backups {
-		c.Tracks = append(c.Tracks,
-			&Track{ID: hashID(b.Link), Owner: b.Owner, Start: b.Link, End: b.Point, IsAbandoned: b.IsAbandoned})
+		c.Chains = append(c.Chains,
+			&Chain{ID: hashID(b.Link), Server: b.Server, Start: b.Link, End: b.Point, IsAbandoned: b.IsAbandoned})
 	}
-	slices.SortStableFunc(c.Tracks, func(a, b *Track) int { return cmp.Compare(b.End.Index, a.End.Index) })
+	slices.SortStableFunc(c.Chains, func(a, b *Chain) int { return cmp.Compare(b.End.Index, a.End.Index) })
 	return c
 }
 
 func hashID(l Link) string { return fmt.Sprintf("%.4x", l.Hash) }
 
-func (s *Survey) trackTo(tip Stretch) *Track {
-	t := &Track{ID: tip.Run.Series, Owner: s.Owner, Start: tip.From, End: Point{tip.To, tip.Date},
-		IsAbandoned: tip.IsAbandoned, stretches: []Stretch{tip}}
+func (s *Survey) chainTo(tip Span) *Chain {
+	t := &Chain{ID: tip.Subfolder.Series, Server: s.Server, Start: tip.From, End: Point{tip.To, tip.Date},
+		IsAbandoned: tip.IsAbandoned, spans: []Span{tip}}
 	earlier, _ := s.ancestors(tip.From)
 	for _, st := range earlier {
 		if st.To == t.Start {
-			t.stretches = append(t.stretches, st)
+			t.spans = append(t.spans, st)
 			t.Start = st.From
 		}
 	}
-	slices.Reverse(t.stretches)
+	slices.Reverse(t.spans)
 	return t
 }
 
-func (t *Track) covers(index uint64) bool { return t.Start.Index <= index && index <= t.End.Index }
+func (t *Chain) covers(index uint64) bool { return t.Start.Index <= index && index <= t.End.Index }
 
 // clockSlack is how far the dates of the same history may disagree, in milliseconds.
 const clockSlack = 60_000
 
-// Branches groups the tracks by history. A track from before a fork can belong to several branches.
+// Branches groups the chains by history. A chain from before a fork can belong to several branches.
 func (c *Catalog) Branches() (branches []Branch) {
-	for _, t := range c.Tracks {
+	for _, t := range c.Chains {
 		isPlaced := false
 		for i, b := range branches {
 			if c.belongs(t, b) {
-				branches[i].Tracks = append(b.Tracks, t)
+				branches[i].Chains = append(b.Chains, t)
 				isPlaced = true
 			}
 		}
 		if !isPlaced {
-			branches = append(branches, Branch{[]*Track{t}})
+			branches = append(branches, Branch{[]*Chain{t}})
 		}
 	}
 	return branches
@@ -167,12 +167,12 @@ func (c *Catalog) Branches() (branches []Branch) {
 
 // belongs reports whether the end of t is in the history of b. If a gap prevents comparing the hash chains, it relies
 // on the server's markers, and on the fact that an earlier part of a history has earlier dates.
-func (c *Catalog) belongs(t *Track, b Branch) bool {
+func (c *Catalog) belongs(t *Chain, b Branch) bool {
 	top := b.Top()
-	if t.Owner.Cluster() != top.Owner.Cluster() {
+	if t.Server.Cluster() != top.Server.Cluster() {
 		return false
 	}
-	for _, other := range b.Tracks {
+	for _, other := range b.Chains {
 		if other.covers(t.End.Index) {
 			if p, err := c.finder.pointAt(other, t.End.Index); err == nil {
 				return p.Link == t.End.Link
@@ -182,10 +182,10 @@ func (c *Catalog) belongs(t *Track, b Branch) bool {
 	return t.IsAbandoned == top.IsAbandoned && t.End.Date <= top.End.Date+clockSlack
 }
 
-// bases returns the full backups that are on a track, newest first, and any error that may have hidden one.
-func (c *Catalog) bases(t *Track) (found []Backup, failure error) {
+// bases returns the full backups that are on a chain, newest first, and any error that may have hidden one.
+func (c *Catalog) bases(t *Chain) (found []Backup, failure error) {
 	for _, b := range c.Backups {
-		if b.Owner.Cluster() != t.Owner.Cluster() || !t.covers(b.Index) {
+		if b.Server.Cluster() != t.Server.Cluster() || !t.covers(b.Index) {
 			continue
 		}
 		if p, err := c.finder.pointAt(t, b.Index); err != nil {
@@ -200,7 +200,7 @@ func (c *Catalog) bases(t *Track) (found []Backup, failure error) {
 // Ranges returns routes that together cover the restorable points of a branch, newest first, and any error that may
 // have hidden one.
 func (c *Catalog) Ranges(b Branch) (ranges []Route, failure error) {
-	for _, t := range b.Tracks {
+	for _, t := range b.Chains {
 		bases, err := c.bases(t)
 		failure = cmp.Or(failure, err)
 		if len(bases) == 0 {
@@ -221,33 +221,33 @@ func (c *Catalog) Salvage(r Route, err error) (parts []Route) {
 	if broken, is := errors.AsType[*SegmentError](err); is {
 		resume = max(resume, broken.Last)
 		if broken.Before <= r.Base.Index {
-			parts = append(parts, Route{r.Base, r.Track, r.Base.Point})
-		} else if to, err := c.finder.pointAt(r.Track, broken.Before); err == nil {
-			parts = append(parts, Route{r.Base, r.Track, to})
+			parts = append(parts, Route{r.Base, r.Chain, r.Base.Point})
+		} else if to, err := c.finder.pointAt(r.Chain, broken.Before); err == nil {
+			parts = append(parts, Route{r.Base, r.Chain, to})
 		}
 	}
-	bases, _ := c.bases(r.Track) // the caller already has an error to report
+	bases, _ := c.bases(r.Chain) // the caller already has an error to report
 	for _, b := range slices.Backward(bases) {
 		if resume <= b.Index && b.Index <= r.To.Index {
-			return append(parts, Route{b, r.Track, r.To})
+			return append(parts, Route{b, r.Chain, r.To})
 		}
 	}
 	return parts
 }
 
-// Unreached returns a track with later segments than the route that Choose has selected for the latest point, or nil.
-// Such a track has no usable full backup, but isn't known to continue the route after a gap.
-func (c *Catalog) Unreached(target Target, r Route) *Track {
+// Unreached returns a chain with later segments than the route that Choose has selected for the latest point, or nil.
+// Such a chain has no usable full backup, but isn't known to continue the route after a gap.
+func (c *Catalog) Unreached(target Target, r Route) *Chain {
 	if !target.IsLatest() || target.Branch != "" {
 		return nil
 	}
-	for _, t := range c.Tracks {
-		cluster := t.Owner.Cluster()
+	for _, t := range c.Chains {
+		cluster := t.Server.Cluster()
 		isLater := t.End.Date > r.To.Date && (target.Cluster == "" || target.Cluster == cluster)
-		if cluster == r.Track.Owner.Cluster() {
-			isLater = t.End.Index > r.To.Index || (r.Track.IsAbandoned && !t.IsAbandoned && t.End.Date > r.To.Date)
+		if cluster == r.Chain.Server.Cluster() {
+			isLater = t.End.Index > r.To.Index || (r.Chain.IsAbandoned && !t.IsAbandoned && t.End.Date > r.To.Date)
 		}
-		if isLater && len(t.stretches) > 0 {
+		if isLater && len(t.spans) > 0 {
 			return t
 		}
 	}
@@ -259,7 +259,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 	branches := c.Branches()
 	if target.Branch != "" {
 		i := slices.IndexFunc(branches, func(b Branch) bool {
-			return slices.ContainsFunc(b.Tracks, func(t *Track) bool { return t.ID == target.Branch })
+			return slices.ContainsFunc(b.Chains, func(t *Chain) bool { return t.ID == target.Branch })
 		})
 		if i < 0 {
 			return nil, ErrNoBranch
@@ -278,7 +278,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 			candidates = append(candidates, candidate{b, routes, err})
 		}
 	}
-	isOther := func(c candidate) bool { return c.Top().Owner.Cluster() != target.Cluster }
+	isOther := func(c candidate) bool { return c.Top().Server.Cluster() != target.Cluster }
 	if preferred := slices.DeleteFunc(slices.Clone(candidates), isOther); len(preferred) > 0 {
 		candidates = preferred
 	}
@@ -302,7 +302,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 // routes returns the routes to the target within a branch. It returns neither routes nor an error if the target is out
 // of the branch's range.
 func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error) {
-	for _, t := range b.Tracks {
+	for _, t := range b.Chains {
 		found, err := c.routesOn(t, target)
 		routes = append(routes, found...)
 		failure = cmp.Or(failure, err)
@@ -317,7 +317,7 @@ func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error
 	best := routes[0]
 	// A server that has just joined has no full backup yet, which must not block the restore of another server's.
 	top := b.Top()
-	isAlmostLatest := best.Track.Owner != top.Owner && best.To.Date+clockSlack >= top.End.Date && failure == nil
+	isAlmostLatest := best.Chain.Server != top.Server && best.To.Date+clockSlack >= top.End.Date && failure == nil
 	if target.IsLatest() && best.To.Index < top.End.Index && !isAlmostLatest {
 		return nil, cmp.Or[error](failure, &GapError{best, top.End.Index})
 	}
@@ -325,7 +325,7 @@ func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error
 }
 
 // routesOn returns a route along t from each full backup that precedes the target.
-func (c *Catalog) routesOn(t *Track, target Target) (routes []Route, err error) {
+func (c *Catalog) routesOn(t *Chain, target Target) (routes []Route, err error) {
 	date := target.Time.UnixMilli()
 	if (target.Index != 0 && !t.covers(target.Index)) || (!target.Time.IsZero() && t.End.Date < date) {
 		return nil, nil

@@ -31,15 +31,15 @@ func (h history) fork(n, end int, text string) history {
 
 func newHistory(end int) history { return history{{}}.fork(0, end, "first") }
 
-// ship stores a run whose segments end at the given indexes, and returns their paths.
-func (h history) ship(t *testing.T, p *memoryPlace, r Run, ends ...int) (paths []string) {
+// ship stores a subfolder whose segments end at the given indexes, and returns their paths.
+func (h history) ship(t *testing.T, p *memoryStore, r Subfolder, ends ...int) (paths []string) {
 	to, _ := testKeys(t)
 	after := int(r.After)
 	for _, end := range ends {
 		s := segment{After: raft.Mark{Index: h[after].Index, Chain: h[after].Chain}, Entries: h[after+1 : end+1]}
 		data, err := s.encode(to)
 		must(t, err)
-		path := testOwner.path(r, s.name().String())
+		path := testServer.path(r, s.name().String())
 		p.objects[path] = data
 		paths = append(paths, path)
 		after = end
@@ -48,27 +48,28 @@ func (h history) ship(t *testing.T, p *memoryPlace, r Run, ends ...int) (paths [
 }
 
 func (h history) backupAt(index int) Backup {
-	return Backup{Name: fmt.Sprint("backup", index), Owner: testOwner, Point: pointOf(&h[index])}
+	return Backup{Name: fmt.Sprint("backup", index), Server: testServer, Point: pointOf(&h[index])}
 }
 
-func openTestArchive(t *testing.T, p *memoryPlace, backups ...Backup) *Archive {
+func openTestArchive(t *testing.T, p *memoryStore, backups ...Backup) *Archive {
 	_, keys := testKeys(t)
-	owners, err := Owners(t.Context(), p)
+	servers, err := Servers(t.Context(), p)
 	must(t, err)
-	a, err := OpenArchive(t.Context(), p, keys, owners, backups)
+	a, err := OpenArchive(t.Context(), p, keys, servers, backups)
 	must(t, err)
 	return a
 }
 
-// A VM snapshot that includes memory resumes the same series, so one run contains two histories. Each can be restored.
-func TestForkWithinARun(t *testing.T) {
-	place := newMemoryPlace()
-	run := Run{1, "0000000a"}
+// A VM snapshot that includes memory resumes the same series, so one subfolder contains two histories. Each can be
+// restored.
+func TestForkWithinASubfolder(t *testing.T) {
+	dest := newMemoryStore()
+	subfolder := Subfolder{1, "0000000a"}
 	before := newHistory(9)
 	after := before.fork(3, 8, "second")
-	before.ship(t, place, run, 3, 4, 9)
-	after.ship(t, place, run, 3, 6, 8)
-	a := openTestArchive(t, place, before.backupAt(1))
+	before.ship(t, dest, subfolder, 3, 4, 9)
+	after.ship(t, dest, subfolder, 3, 6, 8)
+	a := openTestArchive(t, dest, before.backupAt(1))
 	branches := a.Branches()
 	if len(branches) != 2 {
 		t.Fatalf("there are %d branches, want 2", len(branches))
@@ -103,51 +104,51 @@ func TestRollbackThatTurnsTheFeatureOff(t *testing.T) {
 		{2, []Base{{"new", 2, false}, {"renamed", 4, true}}, true, 2},
 		{9, []Base{{"new", 12, false}}, false, 0},
 	} {
-		place := newMemoryPlace()
-		newHistory(9).ship(t, place, Run{3, "0000000a"}, 6, 9)
+		dest := newMemoryStore()
+		newHistory(9).ship(t, dest, Subfolder{3, "0000000a"}, 6, 9)
 		f := newFakeServer(t)
 		f.batches <- &logtap.Batch{Kind: logtap.Ends, After: raft.Mark{Index: raft.Index(c.offAt)}}
 		must(t, f.sealer.step(time.Now(), false))
 		head, _ := f.Head()
-		survey, err := TakeSurvey(t.Context(), place, testOwner, head)
+		survey, err := TakeSurvey(t.Context(), dest, testServer, head)
 		must(t, err)
-		must(t, PlanPruning(survey, head, c.bases).Apply(t.Context(), place, survey))
-		if len(place.names(".segment")) != c.segments || survey.HasAbandoned() != c.isAbandoned {
-			t.Errorf("off at index %d: pruning has left %q", c.offAt, place.names(""))
+		must(t, PlanPruning(survey, head, c.bases).Apply(t.Context(), dest, survey))
+		if len(dest.names(".segment")) != c.segments || survey.HasAbandoned() != c.isAbandoned {
+			t.Errorf("off at index %d: pruning has left %q", c.offAt, dest.names(""))
 		}
 	}
 }
 
 // If the clock was set back at a gap, the later segments look like another history. They must still be reported.
 func TestLaterSegmentsWithoutABackupAreReported(t *testing.T) {
-	place := newMemoryPlace()
+	dest := newMemoryStore()
 	h := newHistory(20)
-	h.ship(t, place, Run{1, "0000000a"}, 10)
-	unreached := func() *Track {
-		a := openTestArchive(t, place, h.backupAt(3))
+	h.ship(t, dest, Subfolder{1, "0000000a"}, 10)
+	unreached := func() *Chain {
+		a := openTestArchive(t, dest, h.backupAt(3))
 		routes, err := a.Choose(Target{})
 		must(t, err)
 		return a.Unreached(Target{}, routes[0])
 	}
-	if track := unreached(); track != nil {
-		t.Errorf("%v is reported, although it can be restored", track.End)
+	if chain := unreached(); chain != nil {
+		t.Errorf("%v is reported, although it can be restored", chain.End)
 	}
 	for i := 16; i <= 20; i++ {
 		h[i].Date = 1
 	}
-	h.ship(t, place, Run{15, "0000000b"}, 20)
-	if track := unreached(); track == nil || track.End.Index != 20 {
-		t.Errorf("the unreached track is %v, want the one up to index 20", track)
+	h.ship(t, dest, Subfolder{15, "0000000b"}, 20)
+	if chain := unreached(); chain == nil || chain.End.Index != 20 {
+		t.Errorf("the unreached chain is %v, want the one up to index 20", chain)
 	}
 }
 
 // A corrupt segment costs only the points from there to the next full backup.
 func TestSalvage(t *testing.T) {
-	place := newMemoryPlace()
+	dest := newMemoryStore()
 	h := newHistory(20)
-	paths := h.ship(t, place, Run{1, "0000000a"}, 5, 10, 15, 20)
-	place.objects[paths[1]] = []byte("corrupt")
-	a := openTestArchive(t, place, h.backupAt(2), h.backupAt(12), h.backupAt(17))
+	paths := h.ship(t, dest, Subfolder{1, "0000000a"}, 5, 10, 15, 20)
+	dest.objects[paths[1]] = []byte("corrupt")
+	a := openTestArchive(t, dest, h.backupAt(2), h.backupAt(12), h.backupAt(17))
 	ranges, err := a.Ranges(a.Branches()[0])
 	must(t, err)
 	corrupt := a.fetch(ranges[0], func(*segment) error { return nil })

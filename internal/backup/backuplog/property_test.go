@@ -26,16 +26,16 @@ import (
 	"parley/internal/disk/platter"
 )
 
-const testOwner Owner = "0123abcd-n1"
+const testServer ServerID = "0123abcd-n1"
 
 // world is a server with the real sealer, spool, uploader and pruning, and a model of its log and its full backups. Any
 // operation on its disk or bucket can be its last one before a power cut.
 type world struct {
-	t     *rapid.T
-	to    *backupcrypt.Recipients
-	keys  backupcrypt.Identities
-	place *memoryPlace
-	now   time.Time
+	t    *rapid.T
+	to   *backupcrypt.Recipients
+	keys backupcrypt.Identities
+	dest *memoryStore
+	now  time.Time
 
 	server
 	snapshot *server // for a rollback
@@ -89,11 +89,11 @@ func (w *world) start() {
 	}
 	process := w.disk.Process("/srv/data")
 	must(w.t, errors.Join(process.MkdirAll("/srv/data"), process.Sync("/srv")))
-	w.shipper = Open(Config{Disk: process, DataDir: "/srv/data", Owner: testOwner, Tap: logtap.New(),
+	w.shipper = Open(Config{Disk: process, DataDir: "/srv/data", Server: testServer, Tap: logtap.New(),
 		Log:     slog.New(slog.DiscardHandler),
 		Sources: func(string) (backupfiles.Sources, func()) { return backupfiles.Sources{{Get: get}}, func() {} }})
-	w.shipper.runObjects = 3
-	w.shipper.SetDestination(w.place, nil)
+	w.shipper.maxObjects = 3
+	w.shipper.SetDestination(w.dest, nil)
 	w.shipper.sealer.next = func() *logtap.Batch {
 		if len(w.queue) == 0 {
 			return nil
@@ -160,7 +160,7 @@ func (w *world) prune() (plan Pruning, ok bool) {
 	if !isSettled {
 		return plan, false
 	}
-	survey, err := TakeSurvey(context.Background(), w.place, testOwner, head)
+	survey, err := TakeSurvey(context.Background(), w.dest, testServer, head)
 	must(w.t, err)
 	var bases []Base
 	for _, b := range w.backups {
@@ -170,7 +170,7 @@ func (w *world) prune() (plan Pruning, ok bool) {
 	needed := w.restorable(func(b Backup) bool { return !b.IsAbandoned })
 	files := w.filesFor(needed)
 	plan = PlanPruning(survey, head, bases)
-	err = plan.Apply(context.Background(), w.place, survey)
+	err = plan.Apply(context.Background(), w.dest, survey)
 	left := w.restorable(func(Backup) bool { return true })
 	for link := range needed {
 		if !left[link] {
@@ -190,7 +190,7 @@ func (w *world) backUp() {
 	w.now = w.now.Add(time.Second)
 	w.lastBackup = w.end()
 	w.backups = append(w.backups,
-		Backup{Name: fmt.Sprint(w.now.Unix()), Owner: testOwner, Point: Point{w.end(), w.now.UnixMilli()}})
+		Backup{Name: fmt.Sprint(w.now.Unix()), Server: testServer, Point: Point{w.end(), w.now.UnixMilli()}})
 	plan, ok := w.prune()
 	if !ok {
 		return
@@ -210,7 +210,7 @@ func (w *world) backUp() {
 }
 
 func (w *world) segmentNames() (names []segmentName) {
-	for _, p := range w.place.names(".segment") {
+	for _, p := range w.dest.names(".segment") {
 		n, _ := parseSegmentName(path.Base(p))
 		names = append(names, n)
 	}
@@ -257,8 +257,8 @@ func (w *world) filesFor(points map[Link]bool) map[Link]bool {
 }
 
 func (w *world) hasCopy(link Link) bool {
-	return slices.ContainsFunc(w.place.names(fmt.Sprintf("-%d.attachment", link.Index)), func(name string) bool {
-		r, err := w.keys.Decrypt(bytes.NewReader(w.place.objects[name]))
+	return slices.ContainsFunc(w.dest.names(fmt.Sprintf("-%d.attachment", link.Index)), func(name string) bool {
+		r, err := w.keys.Decrypt(bytes.NewReader(w.dest.objects[name]))
 		must(w.t, err)
 		data, err := io.ReadAll(r)
 		return err == nil && bytes.Equal(data, w.entries[link].Data)
@@ -266,7 +266,7 @@ func (w *world) hasCopy(link Link) bool {
 }
 
 func (w *world) archive() *Archive {
-	a, err := OpenArchive(context.Background(), w.place, w.keys, []Owner{testOwner}, w.backups)
+	a, err := OpenArchive(context.Background(), w.dest, w.keys, []ServerID{testServer}, w.backups)
 	must(w.t, err)
 	return a
 }
@@ -321,7 +321,7 @@ func (w *world) checkTime(at time.Time) {
 	must(w.t, err)
 	w.checkRoutes(a, routes)
 	to := routes[0].To.Link
-	next := routes[0].Track.End.Link
+	next := routes[0].Chain.End.Link
 	for next != to && w.parents[next] != to {
 		next = w.parents[next]
 	}
@@ -416,7 +416,7 @@ func (w *world) actions(rollsBack bool) map[string]func(*rapid.T) {
 			w.capture(logtap.Continues, after)
 			w.shipper.SetDestination(nil, errOutage)
 			w.mayCrash(w.ship)(t)
-			w.shipper.SetDestination(w.place, nil)
+			w.shipper.SetDestination(w.dest, nil)
 		},
 		"copy attachments":  w.mayCrash(w.copyFiles),
 		"spool attachments": w.mayCrash(func() { w.shipper.spoolAttachments(context.Background(), w.now) }),
@@ -447,12 +447,12 @@ func (w *world) actions(rollsBack bool) map[string]func(*rapid.T) {
 func TestShippingAndPruningProperties(t *testing.T) {
 	to, keys := testKeys(t)
 	rapid.Check(t, func(t *rapid.T) {
-		w := &world{t: t, to: to, keys: keys, place: newMemoryPlace(), now: time.Unix(1_800_000_000, 0),
+		w := &world{t: t, to: to, keys: keys, dest: newMemoryStore(), now: time.Unix(1_800_000_000, 0),
 			server:  server{disk: platter.New(), log: []logtap.Entry{{}}},
 			entries: map[Link]logtap.Entry{}, parents: map[Link]Link{}, files: map[Link]chat.File{}}
 		defer func() { w.disk.Kill() }()
-		w.place.before = w.burn
-		w.place.after = w.burn
+		w.dest.before = w.burn
+		w.dest.after = w.burn
 		w.commit(2, false)
 		w.start()
 		rollsBack := rapid.Bool().Draw(t, "rolls back")
@@ -466,8 +466,8 @@ func TestShippingAndPruningProperties(t *testing.T) {
 			t.Fatalf("the latest point is %v, %v, want index %d", routes, err, w.end().Index)
 		}
 		w.prune()
-		w.prune() // the attachments of a run are deleted after its last segment
-		for _, name := range w.place.names("") {
+		w.prune() // the attachments of a subfolder are deleted after its last segment
+		for _, name := range w.dest.names("") {
 			index := parseNumber(path.Base(name)[:12])
 			if n, is := parseSegmentName(path.Base(name)); is {
 				index = n.To.Index

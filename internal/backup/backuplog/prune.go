@@ -38,17 +38,17 @@ type Pruning struct {
 	// the branch.
 	Needed []string
 
-	floors  map[Run]uint64   // the objects of a run are deleted up to this log index
-	markers map[Run][]marker // the markers that each run should have
+	floors  map[Subfolder]uint64   // the objects of a subfolder are deleted up to this log index
+	markers map[Subfolder][]marker // the markers that each subfolder should have
 }
 
 // PlanPruning decides what to delete from a server's folder, and which segments are abandoned.
 func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
-	p := Pruning{floors: map[Run]uint64{}}
+	p := Pruning{floors: map[Subfolder]uint64{}}
 	bases = slices.SortedFunc(slices.Values(bases), func(a, b Base) int { return cmp.Compare(a.Index, b.Index) })
 	regular := slices.DeleteFunc(slices.Clone(bases), func(b Base) bool { return b.IsKept })
 	isLive := p.keepLive(s, head, regular)
-	wasMarked := s.markedStretches(isLive)
+	wasMarked := s.markedSpans(isLive)
 	marked := maps.Clone(wasMarked)
 	abandonedFloors := map[Link]uint64{} // by the end of the branch
 	for _, tip := range s.tips() {
@@ -66,7 +66,7 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 			p.Needed = append(p.Needed, base.Name)
 		}
 		for _, st := range branch {
-			lower(p.floors, st.Run, floor)
+			lower(p.floors, st.Subfolder, floor)
 			if isAbandoned && !wasMarked[tip] && !isLive[st] {
 				marked[st] = true
 			}
@@ -82,28 +82,29 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 	return p
 }
 
-// keepStrayAttachments sets the floors of the runs without segments. Such a run may still have attachments, whose
-// entries are in a later run. The oldest full backup can need them, and so can an abandoned branch that ends after them.
+// keepStrayAttachments sets the floors of the subfolders without segments. Such a subfolder may still have attachments,
+// whose entries are in a later subfolder. The oldest full backup can need them, and so can an abandoned branch that
+// ends after them.
 func (p *Pruning) keepStrayAttachments(s *Survey, oldest Base, abandonedFloors map[Link]uint64) {
-	for _, r := range s.Runs {
-		if _, hasFloor := p.floors[r.Run]; hasFloor {
+	for _, r := range s.Subfolders {
+		if _, hasFloor := p.floors[r.Subfolder]; hasFloor {
 			continue
 		}
-		p.floors[r.Run] = oldest.Index
+		p.floors[r.Subfolder] = oldest.Index
 		for end, floor := range abandonedFloors {
 			if r.Lowest <= end.Index {
-				lower(p.floors, r.Run, floor)
+				lower(p.floors, r.Subfolder, floor)
 			}
 		}
 	}
 }
 
-// markedStretches returns the stretches that are marked as abandoned or continue a marked one, except for the live
+// markedSpans returns the spans that are marked as abandoned or continue a marked one, except for the live
 // ones. A survey omits the end of a branch that is ahead of the head in the same series, so that end is marked later.
-func (s *Survey) markedStretches(isLive map[Stretch]bool) map[Stretch]bool {
-	marked := map[Stretch]bool{}
+func (s *Survey) markedSpans(isLive map[Span]bool) map[Span]bool {
+	marked := map[Span]bool{}
 	isMarkedEnd := map[Link]bool{}
-	for _, st := range s.Stretches {
+	for _, st := range s.Spans {
 		if !isLive[st] && (st.IsAbandoned || isMarkedEnd[st.From]) {
 			marked[st] = true
 			isMarkedEnd[st.To] = true
@@ -112,26 +113,26 @@ func (s *Survey) markedStretches(isLive map[Stretch]bool) map[Stretch]bool {
 	return marked
 }
 
-// markersFor returns a marker for each sequence of connected, marked stretches in a run.
-func (s *Survey) markersFor(marked map[Stretch]bool) map[Run][]marker {
-	markers := map[Run][]marker{}
-	for _, st := range s.Stretches {
+// markersFor returns a marker for each sequence of connected, marked spans in a subfolder.
+func (s *Survey) markersFor(marked map[Span]bool) map[Subfolder][]marker {
+	markers := map[Subfolder][]marker{}
+	for _, st := range s.Spans {
 		if !marked[st] {
 			continue
 		}
-		if i := slices.IndexFunc(markers[st.Run], func(m marker) bool { return m.To == st.From }); i >= 0 {
-			markers[st.Run][i].To = st.To
+		if i := slices.IndexFunc(markers[st.Subfolder], func(m marker) bool { return m.To == st.From }); i >= 0 {
+			markers[st.Subfolder][i].To = st.To
 		} else {
-			markers[st.Run] = append(markers[st.Run], marker{st.From.Index, st.To})
+			markers[st.Subfolder] = append(markers[st.Subfolder], marker{st.From.Index, st.To})
 		}
 	}
 	return markers
 }
 
-// keepLive sets p.Start and the floors of the live branch, and returns its stretches. If the branch has no full backup
+// keepLive sets p.Start and the floors of the live branch, and returns its spans. If the branch has no full backup
 // yet, all of it is kept.
-func (p *Pruning) keepLive(s *Survey, head Head, regular []Base) map[Stretch]bool {
-	isLive := map[Stretch]bool{}
+func (p *Pruning) keepLive(s *Survey, head Head, regular []Base) map[Span]bool {
+	isLive := map[Span]bool{}
 	if head.Series == "" {
 		p.Start = head.Link.Index // a rollback can also revert the setting
 		return isLive
@@ -145,11 +146,11 @@ func (p *Pruning) keepLive(s *Survey, head Head, regular []Base) map[Stretch]boo
 	}
 	for _, st := range branch {
 		isLive[st] = true
-		lower(p.floors, st.Run, floor)
+		lower(p.floors, st.Subfolder, floor)
 	}
-	for _, r := range s.Runs {
+	for _, r := range s.Subfolders {
 		if r.Series == head.Series {
-			lower(p.floors, r.Run, floor)
+			lower(p.floors, r.Subfolder, floor)
 		}
 	}
 	return isLive
@@ -181,54 +182,55 @@ func firstBase(sorted []Base, start, end uint64) (b Base, found bool) {
 	return Base{Index: end}, false
 }
 
-func lower(values map[Run]uint64, r Run, to uint64) {
+func lower(values map[Subfolder]uint64, r Subfolder, to uint64) {
 	if old, exists := values[r]; !exists || to < old {
 		values[r] = to
 	}
 }
 
 // Apply writes the markers and then deletes the objects. It is safe to interrupt at any point.
-func (p Pruning) Apply(ctx context.Context, place objstore.Place, s *Survey) error {
-	for i, r := range s.Runs {
-		if err := setMarkers(ctx, place, s.Owner, r, p.markers[r.Run]); err != nil {
+func (p Pruning) Apply(ctx context.Context, dest objstore.Store, s *Survey) error {
+	for i, r := range s.Subfolders {
+		if err := setMarkers(ctx, dest, s.Server, r, p.markers[r.Subfolder]); err != nil {
 			return err
 		}
-		s.Runs[i].markers = p.markers[r.Run]
+		s.Subfolders[i].markers = p.markers[r.Subfolder]
 	}
-	for i, r := range s.Runs {
-		if floor, has := p.floors[r.Run]; has && r.Lowest <= floor {
-			isEmpty, err := removeObjects(ctx, place, s.Owner, r.Run, func(o listedObject) bool { return o.index <= floor })
+	for i, r := range s.Subfolders {
+		if floor, has := p.floors[r.Subfolder]; has && r.Lowest <= floor {
+			isEmpty, err := removeObjects(ctx, dest, s.Server, r.Subfolder, func(o listedObject) bool { return o.index <= floor })
 			if err != nil {
 				return err
 			}
 			if isEmpty {
-				s.Runs[i].markers = nil
+				s.Subfolders[i].markers = nil
 			}
 		}
 	}
 	return nil
 }
 
-// setMarkers replaces the markers of a run. It writes the new ones first, so that a crash leaves nothing unmarked.
-func setMarkers(ctx context.Context, p objstore.Place, owner Owner, r RunSummary, want []marker) (err error) {
+// setMarkers replaces the markers of a subfolder. It writes the new ones first, so that a crash leaves nothing
+// unmarked.
+func setMarkers(ctx context.Context, p objstore.Store, server ServerID, r SubfolderSummary, want []marker) (err error) {
 	for _, m := range want {
 		if err == nil && !slices.Contains(r.markers, m) {
-			err = p.Put(ctx, owner.path(r.Run, m.String()), 0, strings.NewReader(""))
+			err = p.Put(ctx, server.path(r.Subfolder, m.String()), 0, strings.NewReader(""))
 		}
 	}
 	for _, m := range r.markers {
 		if err == nil && !slices.Contains(want, m) {
-			err = p.Remove(ctx, owner.path(r.Run, m.String()))
+			err = p.Remove(ctx, server.path(r.Subfolder, m.String()))
 		}
 	}
 	return err
 }
 
-// removeObjects deletes the chosen objects of a run in log order, and then the run if it is empty.
+// removeObjects deletes the chosen objects of a subfolder in log order, and then the subfolder if it is empty.
 func removeObjects(
-	ctx context.Context, p objstore.Place, owner Owner, r Run, isChosen func(listedObject) bool,
+	ctx context.Context, p objstore.Store, server ServerID, r Subfolder, isChosen func(listedObject) bool,
 ) (isEmpty bool, err error) {
-	l, err := listRun(ctx, p, owner, r)
+	l, err := listSubfolder(ctx, p, server, r)
 	if err != nil {
 		return false, err
 	}
@@ -238,28 +240,28 @@ func removeObjects(
 			names = append(names, o.name)
 		}
 	}
-	if err := removeAll(ctx, p, owner, r, names); err != nil || len(names) < len(l.objects) {
+	if err := removeAll(ctx, p, server, r, names); err != nil || len(names) < len(l.objects) {
 		return false, err
 	}
-	if err := setMarkers(ctx, p, owner, RunSummary{Run: r, markers: l.markers}, nil); err != nil {
+	if err := setMarkers(ctx, p, server, SubfolderSummary{Subfolder: r, markers: l.markers}, nil); err != nil {
 		return false, err
 	}
 	if _, isDir := p.(objstore.Dir); isDir {
 		// These fail unless the directories are empty.
-		_ = p.Remove(ctx, owner.path(r, ""))
-		_ = p.Remove(ctx, owner.Folder())
+		_ = p.Remove(ctx, server.path(r, ""))
+		_ = p.Remove(ctx, server.Folder())
 	}
 	return true, nil
 }
 
 // removeAll deletes objects in parallel, because a day has thousands of segments.
-func removeAll(ctx context.Context, p objstore.Place, owner Owner, r Run, names []string) error {
+func removeAll(ctx context.Context, p objstore.Store, server ServerID, r Subfolder, names []string) error {
 	const parallel = 8
 	for group := range slices.Chunk(names, parallel) {
 		var errs [parallel]error
 		var removals sync.WaitGroup
 		for i, name := range group {
-			removals.Go(func() { errs[i] = p.Remove(ctx, owner.path(r, name)) })
+			removals.Go(func() { errs[i] = p.Remove(ctx, server.path(r, name)) })
 		}
 		removals.Wait()
 		if err := cmp.Or(ctx.Err(), cmp.Or(errs[:]...)); err != nil {
@@ -271,17 +273,18 @@ func removeAll(ctx context.Context, p objstore.Place, owner Owner, r Run, names 
 
 // HasAbandoned reports whether any segments are marked as abandoned.
 func (s *Survey) HasAbandoned() bool {
-	return slices.ContainsFunc(s.Runs, func(r RunSummary) bool { return len(r.markers) > 0 })
+	return slices.ContainsFunc(s.Subfolders, func(r SubfolderSummary) bool { return len(r.markers) > 0 })
 }
 
 // DeleteAbandoned deletes the segments that are marked as abandoned, and the attachments that only they can need. It
-// leaves the attachments of a run without segments to pruning, because the run may be the start of a live branch.
-func DeleteAbandoned(ctx context.Context, p objstore.Place, s *Survey) error {
-	for _, r := range s.Runs {
+// leaves the attachments of a subfolder without segments to pruning, because the subfolder may be the start of a live
+// branch.
+func DeleteAbandoned(ctx context.Context, p objstore.Store, s *Survey) error {
+	for _, r := range s.Subfolders {
 		if len(r.markers) == 0 {
 			continue
 		}
-		l, err := listRun(ctx, p, s.Owner, r.Run)
+		l, err := listSubfolder(ctx, p, s.Server, r.Subfolder)
 		if err != nil {
 			return err
 		}
@@ -294,10 +297,10 @@ func DeleteAbandoned(ctx context.Context, p objstore.Place, s *Survey) error {
 			}
 			return slices.ContainsFunc(unforked, func(m marker) bool { return m.After < o.index && o.index <= m.To.Index })
 		}
-		if _, err := removeObjects(ctx, p, s.Owner, r.Run, isChosen); err != nil {
+		if _, err := removeObjects(ctx, p, s.Server, r.Subfolder, isChosen); err != nil {
 			return err
 		}
-		if err := setMarkers(ctx, p, s.Owner, r, nil); err != nil {
+		if err := setMarkers(ctx, p, s.Server, r, nil); err != nil {
 			return err
 		}
 	}
@@ -306,16 +309,16 @@ func DeleteAbandoned(ctx context.Context, p objstore.Place, s *Survey) error {
 
 // continuesAfter reports whether a series has entries after a log index that are not abandoned.
 func (s *Survey) continuesAfter(series string, index uint64) bool {
-	return slices.ContainsFunc(s.Stretches, func(st Stretch) bool {
-		return st.Run.Series == series && st.To.Index > index && !st.IsAbandoned
+	return slices.ContainsFunc(s.Spans, func(st Span) bool {
+		return st.Subfolder.Series == series && st.To.Index > index && !st.IsAbandoned
 	})
 }
 
 // DeleteAll deletes all of a server's segments and attachments.
-func DeleteAll(ctx context.Context, p objstore.Place, owner Owner) error {
-	runs, err := listRuns(ctx, p, owner)
-	for i := 0; i < len(runs) && err == nil; i++ {
-		_, err = removeObjects(ctx, p, owner, runs[i], func(listedObject) bool { return true })
+func DeleteAll(ctx context.Context, p objstore.Store, server ServerID) error {
+	subfolders, err := listSubfolders(ctx, p, server)
+	for i := 0; i < len(subfolders) && err == nil; i++ {
+		_, err = removeObjects(ctx, p, server, subfolders[i], func(listedObject) bool { return true })
 	}
 	return err
 }

@@ -114,34 +114,34 @@ func takeBackup(t testing.TB, dir string) *backup.Backup {
 }
 
 // store divides the entries into segments.
-func (r *recording) store(t testing.TB, segments int) *memoryPlace {
+func (r *recording) store(t testing.TB, segments int) *memoryStore {
 	to, _ := testKeys(t)
-	place := newMemoryPlace()
+	dest := newMemoryStore()
 	after := r.after
-	var run Run
+	var subfolder Subfolder
 	for i := range segments {
 		s := segment{After: after, Entries: r.entries[i*len(r.entries)/segments : (i+1)*len(r.entries)/segments]}
 		last := s.Entries[len(s.Entries)-1]
 		s.Digests = slices.DeleteFunc(slices.Clone(r.digests), func(d logtap.Digest) bool {
 			return d.Index <= uint64(after.Index) || d.Index > uint64(last.Index)
 		})
-		if i%runObjects == 0 {
-			run = Run{uint64(after.Index), "00000000"}
+		if i%maxObjects == 0 {
+			subfolder = Subfolder{uint64(after.Index), "00000000"}
 		}
 		data, err := s.encode(to)
 		must(t, err)
-		place.objects[testOwner.path(run, s.name().String())] = data
+		dest.objects[testServer.path(subfolder, s.name().String())] = data
 		after = raft.Mark{Index: last.Index, Chain: last.Chain}
 	}
-	return place
+	return dest
 }
 
 // replay restores the index of r.last.
-func (r *recording) replay(t testing.TB, place *memoryPlace, w io.Writer) (Replayed, error) {
+func (r *recording) replay(t testing.TB, dest *memoryStore, w io.Writer) (Replayed, error) {
 	_, keys := testKeys(t)
 	mark := r.base.Snapshot.Mark
-	base := Backup{Name: "base", Owner: testOwner, Point: Point{Link: logtap.LinkOf(mark.Index, mark.Chain)}}
-	a, err := OpenArchive(t.Context(), place, keys, []Owner{testOwner}, []Backup{base})
+	base := Backup{Name: "base", Server: testServer, Point: Point{Link: logtap.LinkOf(mark.Index, mark.Chain)}}
+	a, err := OpenArchive(t.Context(), dest, keys, []ServerID{testServer}, []Backup{base})
 	must(t, err)
 	routes, err := a.Choose(Target{Index: r.last.Head.Index})
 	must(t, err)

@@ -26,9 +26,9 @@ type sealer struct {
 	sealed     item   // the encrypted draft, if ciphertext is not nil
 	ciphertext []byte
 
-	seq     uint64 // of the last segment
-	run     Run
-	objects int // in the run
+	seq       uint64 // of the last segment
+	subfolder Subfolder
+	objects   int // in the subfolder
 }
 
 // draft is the segment that is being collected.
@@ -128,14 +128,14 @@ func (s *sealer) take(b *logtap.Batch) {
 		var series [4]byte
 		rand.Read(series[:])
 		s.draft = draft{}
-		s.run = Run{uint64(b.After.Index), fmt.Sprintf("%x", series)}
+		s.subfolder = Subfolder{uint64(b.After.Index), fmt.Sprintf("%x", series)}
 		s.objects = 0
-		s.tap.Sealed(s.run.After)
-		s.beginSeries(Head{Series: s.run.Series, Link: logtap.LinkOf(b.After.Index, b.After.Chain)})
+		s.tap.Sealed(s.subfolder.After)
+		s.beginSeries(Head{Series: s.subfolder.Series, Link: logtap.LinkOf(b.After.Index, b.After.Chain)})
 	}
 	s.draft.add(b)
 	for _, f := range b.Files {
-		s.wants = append(s.wants, item{f.Index, b.Since.UnixMilli(), f.Size, s.run, f.Key.String(), wanted})
+		s.wants = append(s.wants, item{f.Index, b.Since.UnixMilli(), f.Size, s.subfolder, f.Key.String(), wanted})
 	}
 	s.objects += len(b.Files)
 	s.update(func(st *state) {
@@ -182,8 +182,8 @@ func (s *sealer) seal() error {
 	s.draft = draft{recipients: s.draft.recipients}
 	s.update(func(st *state) { st.draftSince = time.Time{} })
 	s.objects++
-	if s.objects >= s.runObjects {
-		s.run.After = end
+	if s.objects >= s.maxObjects {
+		s.subfolder.After = end
 		s.objects = 0
 	}
 	return nil
@@ -198,7 +198,7 @@ func (s *sealer) encrypt() error {
 		return err
 	}
 	s.seq++
-	s.sealed = item{Seq: s.seq, Size: int64(len(s.ciphertext)), Run: s.run, Object: s.draft.name().String(), State: ready}
+	s.sealed = item{Seq: s.seq, Size: int64(len(s.ciphertext)), Subfolder: s.subfolder, Object: s.draft.name().String(), State: ready}
 	if !s.draft.urgentSince.IsZero() {
 		s.sealed.Since = s.draft.urgentSince.UnixMilli()
 	}

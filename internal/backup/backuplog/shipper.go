@@ -21,11 +21,11 @@ import (
 // Shipper copies one server's log entries and attachments to its backup location. Sealing, uploading segments and
 // copying attachments run in separate goroutines, so that none waits for another.
 type Shipper struct {
-	owner      Owner
+	server     ServerID
 	tap        *logtap.Tap
 	log        *slog.Logger
 	sources    func(bucket string) (from backupfiles.Sources, done func())
-	runObjects int
+	maxObjects int
 	sealer     sealer
 
 	segments, attachments             *queue
@@ -40,7 +40,7 @@ type Shipper struct {
 type Config struct {
 	Disk    disk.Disk
 	DataDir string
-	Owner   Owner
+	Server  ServerID
 	Tap     *logtap.Tap
 	Log     *slog.Logger
 	// Sources returns where to look for attachments, given the URL of the cluster's attachment bucket.
@@ -49,8 +49,8 @@ type Config struct {
 
 // state is what a Shipper's goroutines share.
 type state struct {
-	place   objstore.Place // nil if nothing may be uploaded
-	noPlace error          // the reason
+	dest    objstore.Store // nil if nothing may be uploaded
+	noStore error          // the reason
 
 	hasBegun   bool // the tap has reported whether the feature is on
 	head       Head
@@ -93,15 +93,15 @@ type Status struct {
 // directory, and before its event loop starts.
 func Open(c Config) *Shipper {
 	root := filepath.Join(c.DataDir, SpoolName)
-	s := &Shipper{owner: c.Owner, tap: c.Tap, log: c.Log, sources: c.Sources, runObjects: runObjects,
+	s := &Shipper{server: c.Server, tap: c.Tap, log: c.Log, sources: c.Sources, maxObjects: maxObjects,
 		segmentsQueued: make(chan struct{}, 1), attachmentsQueued: make(chan struct{}, 1)}
-	s.segments, s.attachments = queuesOf(c.Disk, root, c.Owner)
+	s.segments, s.attachments = queuesOf(c.Disk, root, c.Server)
 	s.sealer = sealer{Shipper: s, next: c.Tap.Next}
-	s.state.noPlace = errors.New("the backup location has not been checked yet")
+	s.state.noStore = errors.New("the backup location has not been checked yet")
 	// A recovered server belongs to a new cluster, which must not extend the old cluster's history.
-	owners, _ := c.Disk.Names(root)
-	for _, name := range owners {
-		if name != string(c.Owner) {
+	servers, _ := c.Disk.Names(root)
+	for _, name := range servers {
+		if name != string(c.Server) {
 			_ = c.Disk.RemoveAll(filepath.Join(root, name)) // the next start tries again
 			_ = c.Disk.Sync(root)
 		}
@@ -253,11 +253,11 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 	if corrupt != nil {
 		s.log.Error("continuous backup has lost a segment from its spool, and will take a full backup. Check the disk",
 			"segment", it.Object, "err", corrupt)
-	} else if err := to.Put(ctx, s.owner.path(it.Run, it.Object), int64(len(data)), bytes.NewReader(data)); err != nil {
+	} else if err := to.Put(ctx, s.server.path(it.Subfolder, it.Object), int64(len(data)), bytes.NewReader(data)); err != nil {
 		return err
 	}
 	s.update(func(st *state) {
-		if it.Run.Series == st.head.Series && name.To.Index > st.head.Link.Index {
+		if it.Subfolder.Series == st.head.Series && name.To.Index > st.head.Link.Index {
 			st.head.Link = name.To
 		}
 		if corrupt != nil {
@@ -330,19 +330,19 @@ func (s *Shipper) beginSeries(head Head) {
 	wake(s.segmentsQueued)
 }
 
-func (s *Shipper) destination() (objstore.Place, error) {
+func (s *Shipper) destination() (objstore.Store, error) {
 	st := s.snapshot()
-	if st.noPlace != nil {
-		return nil, st.noPlace
+	if st.noStore != nil {
+		return nil, st.noStore
 	}
-	return st.place, nil
+	return st.dest, nil
 }
 
 // SetDestination sets the backup location. If unusable is not nil, uploads wait, for example for a disk to be mounted.
-func (s *Shipper) SetDestination(p objstore.Place, unusable error) {
+func (s *Shipper) SetDestination(p objstore.Store, unusable error) {
 	s.update(func(st *state) {
-		st.place = p
-		st.noPlace = unusable
+		st.dest = p
+		st.noStore = unusable
 	})
 }
 

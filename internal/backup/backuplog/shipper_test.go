@@ -21,7 +21,7 @@ import (
 // fakeServer feeds batches to a Shipper.
 type fakeServer struct {
 	*Shipper
-	place      *memoryPlace
+	dest       *memoryStore
 	isDown     atomic.Bool // the bucket
 	batches    chan *logtap.Batch
 	last       raft.Mark
@@ -31,18 +31,18 @@ type fakeServer struct {
 // newFakeServer returns a server that has no attachments.
 func newFakeServer(t testing.TB) *fakeServer {
 	to, _ := testKeys(t)
-	f := &fakeServer{place: newMemoryPlace(), batches: make(chan *logtap.Batch, 16), recipients: to.String()}
+	f := &fakeServer{dest: newMemoryStore(), batches: make(chan *logtap.Batch, 16), recipients: to.String()}
 	none := func(context.Context, chat.File) (io.ReadCloser, error) { return nil, fs.ErrNotExist }
-	f.Shipper = Open(Config{Disk: disk.System{}, DataDir: t.TempDir(), Owner: testOwner, Tap: logtap.New(),
+	f.Shipper = Open(Config{Disk: disk.System{}, DataDir: t.TempDir(), Server: testServer, Tap: logtap.New(),
 		Log:     slog.New(slog.DiscardHandler),
 		Sources: func(string) (backupfiles.Sources, func()) { return backupfiles.Sources{{Get: none}}, func() {} }})
-	f.place.before = func() error {
+	f.dest.before = func() error {
 		if f.isDown.Load() {
 			return errOutage
 		}
 		return nil
 	}
-	f.SetDestination(f.place, nil)
+	f.SetDestination(f.dest, nil)
 	f.sealer.next = func() *logtap.Batch {
 		select {
 		case b := <-f.batches:
@@ -90,7 +90,7 @@ func advance(d time.Duration) {
 
 func (f *fakeServer) wantSegments(t *testing.T, n int, when string) {
 	t.Helper()
-	if got := f.place.names(".segment"); len(got) != n {
+	if got := f.dest.names(".segment"); len(got) != n {
 		t.Fatalf("%s, the bucket has %q, want %d segments", when, got, n)
 	}
 }
@@ -145,8 +145,8 @@ func TestOutage(t *testing.T) {
 		f.isDown.Store(false)
 		advance(maxRetryDelay)
 		f.wantSegments(t, 7, "after the outage")
-		if st, _ = f.Status(time.Now()); st != (Status{Index: 7, IsProtected: true, MissingFiles: 1}) || len(f.place.names("7-5.missing")) != 1 {
-			t.Errorf("after the outage, the status is %+v, with %q", st, f.place.names(""))
+		if st, _ = f.Status(time.Now()); st != (Status{Index: 7, IsProtected: true, MissingFiles: 1}) || len(f.dest.names("7-5.missing")) != 1 {
+			t.Errorf("after the outage, the status is %+v, with %q", st, f.dest.names(""))
 		}
 	})
 }

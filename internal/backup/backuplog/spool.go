@@ -31,19 +31,19 @@ type queue struct {
 }
 
 // queuesOf returns a server's queues in the spool at root.
-func queuesOf(d disk.Disk, root string, owner Owner) (segments, attachments *queue) {
-	dir := filepath.Join(root, string(owner))
+func queuesOf(d disk.Disk, root string, server ServerID) (segments, attachments *queue) {
+	dir := filepath.Join(root, string(server))
 	return &queue{disk: d, dir: filepath.Join(dir, "segments")}, &queue{disk: d, dir: filepath.Join(dir, "attachments")}
 }
 
 // item is a file in a queue.
 type item struct {
-	Seq    uint64 // the order of uploads
-	Since  int64  // when its oldest change was captured, in Unix milliseconds; 0 if it has only lease renewals
-	Size   int64
-	Run    Run
-	Object string // its name in the run
-	State  itemState
+	Seq       uint64 // the order of uploads
+	Since     int64  // when its oldest change was captured, in Unix milliseconds; 0 if it has only lease renewals
+	Size      int64
+	Subfolder Subfolder
+	Object    string // its name in the subfolder
+	State     itemState
 }
 
 type itemState string
@@ -60,7 +60,7 @@ const (
 var itemPattern = regexp.MustCompile(`^(\d{1,19})_(\d{1,18})_(\d{1,18})_([^_]+)_([^_]+)\.(ready|shipped|wanted)$`)
 
 func (it item) fileName() string {
-	return fmt.Sprintf("%d_%d_%d_%v_%s.%s", it.Seq, it.Since, it.Size, it.Run, it.Object, it.State)
+	return fmt.Sprintf("%d_%d_%d_%v_%s.%s", it.Seq, it.Since, it.Size, it.Subfolder, it.Object, it.State)
 }
 
 func parseItem(name string) (it item, ok bool) {
@@ -68,8 +68,8 @@ func parseItem(name string) (it item, ok bool) {
 	if parts == nil {
 		return it, false
 	}
-	run, ok := parseRun(parts[4])
-	return item{parseNumber(parts[1]), int64(parseNumber(parts[2])), int64(parseNumber(parts[3])), run, parts[5],
+	subfolder, ok := parseSubfolder(parts[4])
+	return item{parseNumber(parts[1]), int64(parseNumber(parts[2])), int64(parseNumber(parts[3])), subfolder, parts[5],
 		itemState(parts[6])}, ok
 }
 
@@ -160,7 +160,7 @@ type backlog struct {
 	Count  int
 	Bytes  int64     // the disk space that they use
 	Oldest time.Time // when the oldest change was captured; zero if there is none
-	First  Run       // of the next item
+	First  Subfolder // of the next item
 }
 
 func backlogOf(items []item) (b backlog) {
@@ -170,7 +170,7 @@ func backlogOf(items []item) (b backlog) {
 			continue
 		}
 		b.Count++
-		b.First = cmp.Or(b.First, it.Run)
+		b.First = cmp.Or(b.First, it.Subfolder)
 		if it.State == ready {
 			b.Bytes += max(it.Size, block)
 		}

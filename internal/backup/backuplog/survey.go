@@ -9,54 +9,54 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// Survey summarises a server's folder. Its size depends on the number of runs, and not on the number of segments.
+// Survey summarises a server's folder. Its size depends on the number of subfolders, and not on the number of segments.
 type Survey struct {
-	Owner     Owner
-	Runs      []RunSummary // in ascending order
-	Stretches []Stretch
+	Server     ServerID
+	Subfolders []SubfolderSummary // in ascending order
+	Spans      []Span
 }
 
-// RunSummary describes the objects in a run.
-type RunSummary struct {
-	Run
+// SubfolderSummary describes the objects in a subfolder.
+type SubfolderSummary struct {
+	Subfolder
 	Lowest  uint64 // the lowest log index at which an object can be pruned
 	markers []marker
 }
 
-// Stretch is a sequence of connected segments in one run. Stretches are the edges of a graph whose nodes are links, so
-// a stretch ends wherever another one could connect.
-type Stretch struct {
-	Run         Run
+// Span is a sequence of connected segments in one subfolder. Spans are the edges of a graph whose nodes are links, so
+// a span ends wherever another one could connect.
+type Span struct {
+	Subfolder   Subfolder
 	From, To    Link
 	Date        int64 // the latest capture date
 	IsAbandoned bool
 }
 
-// Owners lists the servers that have a folder.
-func Owners(ctx context.Context, p objstore.Place) (owners []Owner, err error) {
+// Servers lists the servers that have a folder.
+func Servers(ctx context.Context, p objstore.Store) (servers []ServerID, err error) {
 	entries, err := p.List(ctx, FolderName)
 	for _, e := range entries {
-		if e.Folder && ownerPattern.MatchString(e.Name) {
-			owners = append(owners, Owner(e.Name))
+		if e.Folder && serverPattern.MatchString(e.Name) {
+			servers = append(servers, ServerID(e.Name))
 		}
 	}
-	return owners, err
+	return servers, err
 }
 
-// TakeSurvey lists a server's folder, one run at a time. It ignores the segments that the head's series uploads
+// TakeSurvey lists a server's folder, one subfolder at a time. It ignores the segments that the head's series uploads
 // meanwhile, of which a listing could miss some.
-func TakeSurvey(ctx context.Context, p objstore.Place, owner Owner, head Head) (*Survey, error) {
-	runs, err := listRuns(ctx, p, owner)
+func TakeSurvey(ctx context.Context, p objstore.Store, server ServerID, head Head) (*Survey, error) {
+	subfolders, err := listSubfolders(ctx, p, server)
 	if err != nil {
 		return nil, err
 	}
 	joints := map[uint64]bool{head.Link.Index: true}
-	for _, r := range runs {
+	for _, r := range subfolders {
 		joints[r.After] = true
 	}
-	s := &Survey{Owner: owner}
-	for _, r := range runs {
-		l, err := listRun(ctx, p, owner, r)
+	s := &Survey{Server: server}
+	for _, r := range subfolders {
+		l, err := listSubfolder(ctx, p, server, r)
 		if err != nil {
 			return nil, err
 		}
@@ -68,46 +68,46 @@ func TakeSurvey(ctx context.Context, p objstore.Place, owner Owner, head Head) (
 	return s, nil
 }
 
-func (s *Survey) add(r Run, l runListing, joints map[uint64]bool) {
-	summary := RunSummary{Run: r, Lowest: math.MaxUint64, markers: l.markers}
+func (s *Survey) add(r Subfolder, l subfolderListing, joints map[uint64]bool) {
+	summary := SubfolderSummary{Subfolder: r, Lowest: math.MaxUint64, markers: l.markers}
 	for _, o := range l.objects {
 		summary.Lowest = min(summary.Lowest, o.index)
 	}
 	if len(l.objects) == 0 {
 		summary.Lowest = 0
 	}
-	s.Runs = append(s.Runs, summary)
-	// A run forks if a snapshot of the server's memory is resumed.
+	s.Subfolders = append(s.Subfolders, summary)
+	// A subfolder forks if a snapshot of the server's memory is resumed.
 	successors := map[Link]int{}
 	for _, n := range l.segments {
 		successors[n.From]++
 	}
 	abandoned := l.abandoned()
-	var last *Stretch
+	var last *Span
 	for _, n := range l.segments {
 		isAbandoned := abandoned[n.segmentName]
 		isJoint := joints[n.From.Index] || successors[n.From] > 1
 		if last == nil || last.To != n.From || isJoint || last.IsAbandoned != isAbandoned {
-			s.Stretches = append(s.Stretches, Stretch{Run: r, From: n.From, IsAbandoned: isAbandoned})
-			last = &s.Stretches[len(s.Stretches)-1]
+			s.Spans = append(s.Spans, Span{Subfolder: r, From: n.From, IsAbandoned: isAbandoned})
+			last = &s.Spans[len(s.Spans)-1]
 		}
 		last.To = n.To
 		last.Date = max(last.Date, n.Date)
 	}
 }
 
-// tips returns the stretches that no other one continues.
-func (s *Survey) tips() []Stretch {
+// tips returns the spans that no other one continues.
+func (s *Survey) tips() []Span {
 	isContinued := map[Link]bool{}
-	for _, st := range s.Stretches {
+	for _, st := range s.Spans {
 		isContinued[st.From] = true
 	}
-	return slices.DeleteFunc(slices.Clone(s.Stretches), func(st Stretch) bool { return isContinued[st.To] })
+	return slices.DeleteFunc(slices.Clone(s.Spans), func(st Span) bool { return isContinued[st.To] })
 }
 
-// ancestors returns the stretches that lead to end, last first, and the lowest log index that they connect to it.
-func (s *Survey) ancestors(end Link) (found []Stretch, start uint64) {
-	byEnd := slices.SortedStableFunc(slices.Values(s.Stretches), func(a, b Stretch) int {
+// ancestors returns the spans that lead to end, last first, and the lowest log index that they connect to it.
+func (s *Survey) ancestors(end Link) (found []Span, start uint64) {
+	byEnd := slices.SortedStableFunc(slices.Values(s.Spans), func(a, b Span) int {
 		return cmp.Or(cmp.Compare(b.To.Index, a.To.Index), cmp.Compare(a.From.Index, b.From.Index))
 	})
 	isReached := map[Link]bool{end: true}
@@ -122,19 +122,19 @@ func (s *Survey) ancestors(end Link) (found []Stretch, start uint64) {
 	return found, start
 }
 
-func listRuns(ctx context.Context, p objstore.Place, owner Owner) (runs []Run, err error) {
-	entries, err := p.List(ctx, owner.Folder())
+func listSubfolders(ctx context.Context, p objstore.Store, server ServerID) (subfolders []Subfolder, err error) {
+	entries, err := p.List(ctx, server.Folder())
 	for _, e := range entries {
-		if r, ok := parseRun(e.Name); ok && e.Folder {
-			runs = append(runs, r)
+		if r, ok := parseSubfolder(e.Name); ok && e.Folder {
+			subfolders = append(subfolders, r)
 		}
 	}
-	slices.SortFunc(runs, compareRuns)
-	return runs, err
+	slices.SortFunc(subfolders, compareSubfolders)
+	return subfolders, err
 }
 
-// runListing is the contents of a run. It omits files that Parley didn't write.
-type runListing struct {
+// subfolderListing is the contents of a subfolder. It omits files that Parley didn't write.
+type subfolderListing struct {
 	segments    []listedSegment // in log order
 	attachments []attachmentName
 	objects     []listedObject // segments, attachments and their unfinished copies, in log order
@@ -142,7 +142,7 @@ type runListing struct {
 }
 
 // abandoned returns the segments that the markers cover.
-func (l runListing) abandoned() map[segmentName]bool {
+func (l subfolderListing) abandoned() map[segmentName]bool {
 	covered := map[segmentName]bool{}
 	for _, m := range l.markers {
 		isReached := map[Link]bool{m.To: true}
@@ -166,8 +166,8 @@ type listedObject struct {
 	index uint64 // a full backup at this log index makes the object unnecessary for later points
 }
 
-func listRun(ctx context.Context, p objstore.Place, owner Owner, r Run) (l runListing, err error) {
-	entries, err := p.List(ctx, owner.path(r, ""))
+func listSubfolder(ctx context.Context, p objstore.Store, server ServerID, r Subfolder) (l subfolderListing, err error) {
+	entries, err := p.List(ctx, server.path(r, ""))
 	for _, e := range entries {
 		name, isDraft := objstore.Draft(e.Name)
 		if !isDraft {

@@ -33,16 +33,16 @@ func ReadUnshipped(dirs ...string) (u Unshipped, err error) {
 	u.files = map[string]spooledFile{}
 	for _, dir := range dirs {
 		root := filepath.Join(dir, SpoolName)
-		owners, err := os.ReadDir(root)
+		servers, err := os.ReadDir(root)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return u, err
 		}
-		for _, e := range owners {
-			if !ownerPattern.MatchString(e.Name()) {
+		for _, e := range servers {
+			if !serverPattern.MatchString(e.Name()) {
 				continue
 			}
-			segments, attachments := queuesOf(disk.System{}, root, Owner(e.Name()))
-			if err := errors.Join(u.add(Owner(e.Name()), segments), u.add(Owner(e.Name()), attachments)); err != nil {
+			segments, attachments := queuesOf(disk.System{}, root, ServerID(e.Name()))
+			if err := errors.Join(u.add(ServerID(e.Name()), segments), u.add(ServerID(e.Name()), attachments)); err != nil {
 				return u, err
 			}
 		}
@@ -50,39 +50,39 @@ func ReadUnshipped(dirs ...string) (u Unshipped, err error) {
 	return u, nil
 }
 
-func (u *Unshipped) add(owner Owner, q *queue) error {
+func (u *Unshipped) add(server ServerID, q *queue) error {
 	items, err := q.list()
 	for _, it := range items {
 		if it.State != ready {
 			continue
 		}
-		u.files[owner.path(it.Run, it.Object)] = spooledFile{q.path(it), it.Size}
+		u.files[server.path(it.Subfolder, it.Object)] = spooledFile{q.path(it), it.Size}
 		if n, isSegment := parseSegmentName(it.Object); isSegment && n.To.Index > u.Last {
 			u.Last = n.To.Index
-			u.Series = it.Run.Series
+			u.Series = it.Subfolder.Series
 		}
 	}
 	return err
 }
 
 // AddTo returns a view of a backup location for reading, in which the uploads appear to have finished.
-func (u Unshipped) AddTo(p objstore.Place) objstore.Place { return completedPlace{p, u.files} }
+func (u Unshipped) AddTo(p objstore.Store) objstore.Store { return completedStore{p, u.files} }
 
-type completedPlace struct {
-	objstore.Place
+type completedStore struct {
+	objstore.Store
 	files map[string]spooledFile
 }
 
-func (p completedPlace) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	r, err := p.Place.Get(ctx, name)
+func (p completedStore) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	r, err := p.Store.Get(ctx, name)
 	if f, isSpooled := p.files[name]; isSpooled && errors.Is(err, fs.ErrNotExist) {
 		return os.Open(f.path)
 	}
 	return r, err
 }
 
-func (p completedPlace) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
-	entries, err := p.Place.List(ctx, folder)
+func (p completedStore) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
+	entries, err := p.Store.List(ctx, folder)
 	for path, f := range p.files {
 		rest, isInside := strings.CutPrefix(path, folder+"/")
 		name, _, isFolder := strings.Cut(rest, "/")

@@ -15,9 +15,9 @@ import (
 	"parley/internal/junkfiles"
 )
 
-// A Place stores files under slash-separated names. It is safe for concurrent use, including from several machines.
+// A Store stores files under slash-separated names. It is safe for concurrent use, including from several machines.
 // Each call sees the effects of all calls that returned before it began.
-type Place interface {
+type Store interface {
 	// Put creates or replaces a file atomically and durably. If it fails, including because reading r fails, the
 	// previous contents remain.
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
@@ -30,7 +30,7 @@ type Place interface {
 	Remove(ctx context.Context, name string) error
 }
 
-// A TreeLister is a Place that can list a folder with all its subfolders more cheaply than one subfolder at a time.
+// A TreeLister is a Store that can list a folder with all its subfolders more cheaply than one subfolder at a time.
 type TreeLister interface {
 	// ListTree is like List, but returns all files below the folder. Their names are paths relative to the folder.
 	ListTree(ctx context.Context, folder string) ([]Entry, error)
@@ -43,7 +43,7 @@ type Entry struct {
 	Folder bool
 }
 
-// Dir is a Place backed by a local directory. It creates subfolders but never the directory itself, whose absence may
+// Dir is a Store backed by a local directory. It creates subfolders but never the directory itself, whose absence may
 // mean that a disk isn't mounted.
 type Dir string
 
@@ -59,7 +59,7 @@ func Draft(entry string) (name string, is bool) {
 
 func (d Dir) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
 
-// Put implements Place.
+// Put implements Store.
 func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	if err := d.makeFolder(filepath.Dir(name)); err != nil {
 		return err
@@ -87,7 +87,7 @@ func (d Dir) makeFolder(folder string) error {
 	return durable.SyncDir(filepath.Dir(d.path(folder)))
 }
 
-// Get implements Place.
+// Get implements Store.
 func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	// Opening a FIFO would block forever.
 	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
@@ -100,7 +100,7 @@ func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-// List implements Place. It follows symbolic links and returns only regular files and directories.
+// List implements Store. It follows symbolic links and returns only regular files and directories.
 func (d Dir) List(_ context.Context, folder string) (list []Entry, err error) {
 	entries, err := os.ReadDir(d.path(folder))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -121,7 +121,7 @@ func (d Dir) List(_ context.Context, folder string) (list []Entry, err error) {
 	return list, err
 }
 
-// Remove implements Place.
+// Remove implements Store.
 func (d Dir) Remove(_ context.Context, name string) error {
 	if err := os.Remove(d.path(name)); !errors.Is(err, fs.ErrNotExist) {
 		return err

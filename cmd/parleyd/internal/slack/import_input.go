@@ -56,13 +56,13 @@ func (f *importFlags) openExport(
 		}
 		return archive, archive.Close, nil
 	}
-	spool := storage.Spool{Places: []string{storage.TempDir(f.scratch)}, Data: f.data}
+	spool := storage.StreamBuffer{Dirs: []string{storage.TempDir(f.scratch)}, Data: f.data}
 	if f.data != "" {
 		if _, err := cli.ReadSettings(ctx, f.data); err != nil { // check the server before gigabytes are transferred
 			return nil, nil, err
 		}
 		if f.scratch == "" {
-			spool.Places = append(spool.Places, f.data)
+			spool.Dirs = append(spool.Dirs, f.data)
 		}
 	}
 	file, err := spool.Keep(ctx, path, f.io.In)

@@ -75,7 +75,7 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 		return err
 	}
 	cli.OutliveBrokenPipes()
-	manifest, err := backupfiles.Folder{Place: found.folder.Place()}.CheckEncrypted(ctx, found.name)
+	manifest, err := backupfiles.Folder{Store: found.folder.Store()}.CheckEncrypted(ctx, found.name)
 	encrypted := manifest != nil || errors.Is(err, backupfiles.ErrNoManifest)
 	switch {
 	case err != nil && !errors.Is(err, backupfiles.ErrNoManifest):
@@ -108,7 +108,7 @@ func (c *creation) reportCat(std cli.Stdio) error {
 const otherBackupRemedy = "parleyd backup list shows the others"
 
 func catUnchanged(ctx context.Context, out io.Writer, found listedBackup) error {
-	r, err := found.folder.Place().Get(ctx, found.name)
+	r, err := found.folder.Store().Get(ctx, found.name)
 	if err != nil {
 		return err
 	}

@@ -215,7 +215,7 @@ func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Bac
 	reserved := reservedSpace(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
 	return backupfiles.Folder{
-		Place: objstore.Dir(dir), Owner: backupPrefix(home),
+		Store: objstore.Dir(dir), Prefix: backupPrefix(home),
 		Fits: func(size int64) bool {
 			free, known := realnet.FreeSpace(dir)
 			return !known || size <= free-reserved

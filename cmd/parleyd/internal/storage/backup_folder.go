@@ -48,10 +48,10 @@ type backupFolder struct {
 	leftovers     []leftoverBackup // backups that no schedule will prune
 	isUnencrypted map[string]bool  // cached by findLeftovers, by backup name
 
-	logOwners    []backuplog.Owner // the servers that have segments of continuous backup here
-	hasAbandoned bool              // some of this server's segments were abandoned by a rollback
-	pinned       []string          // the backups that those segments start from
-	needed       []string          // see backuplog.Pruning.Needed
+	logServers   []backuplog.ServerID // the servers that have segments of continuous backup here
+	hasAbandoned bool                 // some of this server's segments were abandoned by a rollback
+	pinned       []string             // the backups that those segments start from
+	needed       []string             // see backuplog.Pruning.Needed
 }
 
 // backupStorage abstracts the directory or bucket that contains a backupFolder.
@@ -60,7 +60,7 @@ type backupStorage interface {
 	entries(ctx context.Context) ([]fs.FileInfo, error) // includes all backups, manifests and parley-log
 	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
 	rename(ctx context.Context, info fs.FileInfo, to string) error
-	Place() objstore.Place
+	Store() objstore.Store
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -126,7 +126,7 @@ func (f *backupFolder) inBucket() bool {
 }
 
 func (f *backupFolder) attachmentFolder() backupfiles.Folder {
-	return backupfiles.Folder{Place: f.Place(), Owner: f.prefix}
+	return backupfiles.Folder{Store: f.Store(), Prefix: f.prefix}
 }
 
 // find returns the backup with the given name, or nil.
@@ -142,9 +142,9 @@ func (f *backupFolder) find(name string) *backupFile {
 // list refreshes the folder's listing. It keeps the verification results of unchanged files.
 func (f *backupFolder) list(ctx context.Context) error {
 	entries, err := f.entries(ctx)
-	var owners []backuplog.Owner
+	var owners []backuplog.ServerID
 	if slices.ContainsFunc(entries, func(e fs.FileInfo) bool { return e.Name() == backuplog.FolderName }) && err == nil {
-		owners, err = backuplog.Owners(ctx, f.Place())
+		owners, err = backuplog.Servers(ctx, f.Store())
 	}
 	if err != nil && f.inBucket() { // keep the old listing: an unreachable bucket has lost nothing
 		return err
@@ -165,7 +165,7 @@ func (f *backupFolder) list(ctx context.Context) error {
 	f.inherited = nil
 	f.names = nil
 	f.manifestSizes = manifests
-	f.logOwners = owners
+	f.logServers = owners
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".backup") {
 			f.names = append(f.names, e.Name())
@@ -353,8 +353,8 @@ func (f *backupFolder) protectedPrefixes() map[string]bool {
 			spared[b.prefix] = true
 		}
 	}
-	for _, owner := range f.logOwners {
-		spared[owner.Prefix()] = owner != f.logOwner()
+	for _, owner := range f.logServers {
+		spared[owner.Prefix()] = owner != f.logServer()
 	}
 	return spared
 }
@@ -367,7 +367,7 @@ const preRollbackSuffix = ".before-rollback.backup"
 func (f *backupFolder) renameBackup(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifestSizes[b.name]; has {
 		if err := copyWithin(
-			ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
+			ctx, f.Store(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
 		); err != nil {
 			return err
 		}
@@ -378,7 +378,7 @@ func (f *backupFolder) renameBackup(ctx context.Context, b *backupFile, to strin
 	return f.removeManifest(ctx, b.name)
 }
 
-func copyWithin(ctx context.Context, p objstore.Place, from, to string, size int64) error {
+func copyWithin(ctx context.Context, p objstore.Store, from, to string, size int64) error {
 	r, err := p.Get(ctx, from)
 	if err != nil {
 		return err
@@ -389,7 +389,7 @@ func copyWithin(ctx context.Context, p objstore.Place, from, to string, size int
 
 // delete removes a backup, and then its manifest.
 func (f *backupFolder) delete(ctx context.Context, name string) error {
-	if err := f.Place().Remove(ctx, name); err != nil {
+	if err := f.Store().Remove(ctx, name); err != nil {
 		return err
 	}
 	return f.removeManifest(ctx, name)
@@ -402,7 +402,7 @@ func (f *backupFolder) removeManifest(ctx context.Context, name string) error {
 		return nil
 	}
 	delete(f.manifestSizes, name)
-	return f.Place().Remove(ctx, name+backupfiles.ManifestSuffix)
+	return f.Store().Remove(ctx, name+backupfiles.ManifestSuffix)
 }
 
 // removeOrphanedManifests deletes this server's manifests that have no backup. It does nothing if one of them might
@@ -423,7 +423,7 @@ func (f *backupFolder) removeOrphanedManifests(ctx context.Context) {
 // deleteUnusedFiles deletes the attachments that no backup refers to, and the unfinished work of removed servers. owner
 // identifies the caller among the servers that share the folder.
 func (f *backupFolder) deleteUnusedFiles(ctx context.Context, owner string) error {
-	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
+	shared := backupfiles.Folder{Store: f.Store(), Prefix: owner, Removed: f.removedServers()}
 	if !f.inBucket() {
 		entries, _ := os.ReadDir(f.path("")) // Sweep reports the error
 		for _, e := range entries {
@@ -505,7 +505,7 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 	return os.Rename(d.path(info.Name()), d.path(to))
 }
 
-func (d backupDirectory) Place() objstore.Place { return objstore.Dir(d) }
+func (d backupDirectory) Store() objstore.Store { return objstore.Dir(d) }
 
 // mountPoint returns the root of the file system that contains path, or would contain it once created. It returns "" if
 // that can't be determined.

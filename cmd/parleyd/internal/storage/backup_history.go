@@ -114,7 +114,7 @@ func showHistory(ctx context.Context, std cli.Stdio, dir, scratch string, asJSON
 // readBranch replays a branch. It fails if any part is unusable, and the view then lists the other parts.
 func (l *backupLocation) readBranch(b backuplog.Branch, scratch string) (v branchView, failure error) {
 	top := b.Top()
-	v = branchView{top.ID, top.Owner.Cluster(), top.IsAbandoned, []rangeView{}, []erasureView{}, describeBranch(b)}
+	v = branchView{top.ID, top.Server.Cluster(), top.IsAbandoned, []rangeView{}, []erasureView{}, describeBranch(b)}
 	ranges, failure := l.Ranges(b)
 	if len(ranges) > 0 {
 		_, notLatest := l.choose(backuplog.Target{Branch: top.ID})

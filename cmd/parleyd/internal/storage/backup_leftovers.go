@@ -183,7 +183,7 @@ func formerFolders(
 func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, name string) bool {
 	var starts [2][]byte
 	for i, folder := range []*backupFolder{f, other} {
-		r, err := folder.Place().Get(ctx, name)
+		r, err := folder.Store().Get(ctx, name)
 		if err != nil {
 			return false
 		}

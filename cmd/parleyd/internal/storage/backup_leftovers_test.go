@@ -38,7 +38,7 @@ func (n *nights) encrypt(index uint64, files ...chat.File) {
 			func(file string) error {
 				text, err := os.ReadFile(file)
 				n.must(err)
-				return n.folder.Place().Put(ctx, name, int64(len(text)), bytes.NewReader(text))
+				return n.folder.Store().Put(ctx, name, int64(len(text)), bytes.NewReader(text))
 			})
 	}
 	n.pass(time.Second)
@@ -59,7 +59,7 @@ func (n *nights) leftoversAre(want string) {
 func TestEncryptedBackupsArePrunedWithoutTheKey(t *testing.T) {
 	t.Parallel()
 	for _, n := range []*nights{newNights(t), newBucketNights(t).nights} {
-		p := n.folder.Place()
+		p := n.folder.Store()
 		plain := n.latest()
 		n.encrypt(20)
 		n.shows(0, "", "unencrypted backups remain until they are pruned: "+plain)

@@ -118,7 +118,7 @@ func newAttachmentNights(t *testing.T, count int) *attachmentNights {
 			return err
 		}))
 		_, err = shared.Add(ctx, name, n.attachments, source, func() error {
-			return shared.Place.Put(ctx, name, int64(text.Len()), &text)
+			return shared.Store.Put(ctx, name, int64(text.Len()), &text)
 		})
 		return err
 	}

@@ -33,7 +33,7 @@ func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, f
 		return openBackup(ctx, file, file)
 	}
 	a := accessOf(ctx)
-	f, err := Spool{Places: []string{TempDir(scratch)}, Data: a.dataDir}.Keep(ctx, file, a.stdin)
+	f, err := StreamBuffer{Dirs: []string{TempDir(scratch)}, Data: a.dataDir}.Keep(ctx, file, a.stdin)
 	if err != nil {
 		return nil, nil, err
 	}

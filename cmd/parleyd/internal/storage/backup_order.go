@@ -119,7 +119,7 @@ func listBackups(ctx context.Context, folder backupStorage) (found []listedBacku
 		b := listedBackup{folder: folder, name: e.Name(), cluster: parts[2], date: parts[3], size: e.Size()}
 		if e.Mode().IsRegular() { // opening a FIFO would block
 			// On error, the backup is ordered by date.
-			b.index, _ = backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, b.name)
+			b.index, _ = backupfiles.Folder{Store: folder.Store()}.IndexOf(ctx, b.name)
 		}
 		found = append(found, b)
 	}
@@ -152,7 +152,7 @@ func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
 	for _, b := range found[:min(len(found), 10)] {
 		hint += "\n  " + shell.Path(b.path()) + cli.Either(b.isInFuture(), "  # dated in the future", "")
 	}
-	if owners, _ := backuplog.Owners(ctx, folder.Place()); len(owners) > 0 { // the hint is optional
+	if owners, _ := backuplog.Servers(ctx, folder.Store()); len(owners) > 0 { // the hint is optional
 		hint = "this location has continuous backup: add  --at latest  to include every change.\nFor a full backup only, " + hint
 	}
 	return hint, nil

@@ -47,7 +47,7 @@ func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Hom
 
 // sharedBucket returns the shared attachment folder in a bucket. Only a backup without a base rechecks copies.
 func (c *creation) sharedBucket(in *bucket.Bucket, home *realnet.Home) backupfiles.Folder {
-	shared := backupfiles.Folder{Place: in.Place(), Owner: backupPrefix(home), Base: c.base}
+	shared := backupfiles.Folder{Store: in.Store(), Prefix: backupPrefix(home), Base: c.base}
 	if c.base == "" {
 		shared.Recheck = sampleForRecheck
 	}
@@ -61,8 +61,8 @@ const keptBackupsWarning = "the bucket keeps deleted objects as old versions, so
 // the first backup is pruned.
 func (f *backupFolder) probeDeletion(ctx context.Context) {
 	if name := "parley-probe-" + f.prefix + "delete"; f.inBucket() &&
-		f.Place().Put(ctx, name, 1, strings.NewReader("x")) == nil {
-		_ = f.Place().Remove(ctx, name) // pruning will report a missing delete permission
+		f.Store().Put(ctx, name, 1, strings.NewReader("x")) == nil {
+		_ = f.Store().Remove(ctx, name) // pruning will report a missing delete permission
 	}
 }
 
@@ -158,7 +158,7 @@ type backupBucket struct{ *bucket.Bucket }
 func (b backupBucket) path(name string) string { return b.Location().Join(name).String() }
 
 func (b backupBucket) entries(ctx context.Context) (list []fs.FileInfo, err error) {
-	entries, err := b.Place().List(ctx, "")
+	entries, err := b.Store().List(ctx, "")
 	for _, e := range entries {
 		if !e.Folder || e.Name == backuplog.FolderName {
 			list = append(list, objectInfo{e})
@@ -177,7 +177,7 @@ func (b backupBucket) readHead(ctx context.Context, info fs.FileInfo) (backup.He
 }
 
 func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) error {
-	if err := copyWithin(ctx, b.Place(), info.Name(), to, info.Size()); err != nil {
+	if err := copyWithin(ctx, b.Store(), info.Name(), to, info.Size()); err != nil {
 		return err
 	}
 	return b.Remove(ctx, info.Name())

@@ -49,7 +49,7 @@ func (s *Schedule) OpenShipper(
 		}
 		return func(context.Context) {}
 	}
-	shipper := backuplog.Open(backuplog.Config{Disk: disk, DataDir: data, Owner: backuplog.OwnerOf(backupPrefix(home)),
+	shipper := backuplog.Open(backuplog.Config{Disk: disk, DataDir: data, Server: backuplog.ServerOf(backupPrefix(home)),
 		Tap: tap, Log: log, Sources: liveSources(data)})
 	s.shipper.Store(shipper)
 	return shipper.Run
@@ -113,7 +113,7 @@ func (s *scheduler) directShipper() {
 	switch shipper := s.state.shipper.Load(); {
 	case shipper == nil:
 	case s.folder.inBucket():
-		shipper.SetDestination(s.folder.Place(), nil)
+		shipper.SetDestination(s.folder.Store(), nil)
 	case s.plan.last == "":
 		shipper.SetDestination(nil, errors.New("there is no full backup in "+s.plan.Dir+" yet"))
 	default:
@@ -143,7 +143,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 	if shipper := s.state.shipper.Load(); shipper != nil {
 		head, isSettled = shipper.Head()
 	}
-	hasSegments := slices.Contains(f.logOwners, f.logOwner())
+	hasSegments := slices.Contains(f.logServers, f.logServer())
 	if !isSettled || s.blockedBy != nil {
 		return !hasSegments
 	} else if head.Series == "" && !hasSegments {
@@ -194,7 +194,7 @@ var errSeriesChanged = errors.New("a new series has begun")
 
 func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (start uint64, err error) {
 	f := s.folder
-	survey, err := backuplog.TakeSurvey(ctx, f.Place(), f.logOwner(), head)
+	survey, err := backuplog.TakeSurvey(ctx, f.Store(), f.logServer(), head)
 	if err != nil {
 		return unknownStart, err
 	}
@@ -209,10 +209,10 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 	f.needed = plan.Needed
 	last := f.find(s.plan.last)
 	isGap := head.Series != "" && last.isIntact(s.now()) && last.head.Index < plan.Start
-	if isGap && slices.ContainsFunc(survey.Stretches, func(st backuplog.Stretch) bool { return st.To.Index < plan.Start }) {
+	if isGap && slices.ContainsFunc(survey.Spans, func(st backuplog.Span) bool { return st.To.Index < plan.Start }) {
 		s.log.Warn("continuous backup has a gap, so the server takes a full backup", "before index", plan.Start+1)
 	}
-	err = plan.Apply(ctx, f.Place(), survey)
+	err = plan.Apply(ctx, f.Store(), survey)
 	if f.hasAbandoned != survey.HasAbandoned() {
 		f.hasAbandoned = survey.HasAbandoned()
 		f.findLeftovers(ctx, s.recipients != nil)
@@ -234,7 +234,7 @@ func (s *scheduler) logNeedsBackup(now time.Time) bool {
 	return !isProtected
 }
 
-func (f *backupFolder) logOwner() backuplog.Owner { return backuplog.OwnerOf(f.prefix) }
+func (f *backupFolder) logServer() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
 
 // logBases returns the server's full backups. The index of one that can't be verified is unknown.
 func (f *backupFolder) logBases(ctx context.Context) (bases []backuplog.Base) {
@@ -259,15 +259,15 @@ const abandonedSuffix = " (abandoned branch)"
 
 // findLogLeftovers adds the folders of segments that no server will prune.
 func (f *backupFolder) findLogLeftovers(isRemoved func(name string) bool) {
-	for _, owner := range f.logOwners {
+	for _, owner := range f.logServers {
 		l := leftoverBackup{name: owner.Folder()}
 		switch _, ofAncestor := f.ancestor(owner.Cluster()); {
-		case owner == f.logOwner() && f.isFormer:
+		case owner == f.logServer() && f.isFormer:
 			l.kind = leftoverFormerFolder
-		case owner == f.logOwner() && f.hasAbandoned:
+		case owner == f.logServer() && f.hasAbandoned:
 			l.kind = leftoverBeforeRestore
 			l.name += abandonedSuffix
-		case owner == f.logOwner():
+		case owner == f.logServer():
 		case ofAncestor || f.clusterByPrefix[owner.Prefix()] != "":
 			l.kind = leftoverBeforeRestore
 		case isRemoved(owner.Prefix()):
@@ -281,10 +281,10 @@ func (f *backupFolder) findLogLeftovers(isRemoved func(name string) bool) {
 
 // surveyLog sets f.hasAbandoned, for a command.
 func (f *backupFolder) surveyLog(ctx context.Context) (*backuplog.Survey, error) {
-	if !slices.Contains(f.logOwners, f.logOwner()) {
+	if !slices.Contains(f.logServers, f.logServer()) {
 		return new(backuplog.Survey), nil
 	}
-	survey, err := backuplog.TakeSurvey(ctx, f.Place(), f.logOwner(), backuplog.Head{})
+	survey, err := backuplog.TakeSurvey(ctx, f.Store(), f.logServer(), backuplog.Head{})
 	f.hasAbandoned = err == nil && survey.HasAbandoned()
 	return survey, err
 }
@@ -295,11 +295,11 @@ func (f *backupFolder) deleteLeftover(ctx context.Context, name string) error {
 	if !isLog {
 		return f.delete(ctx, name)
 	} else if !strings.HasSuffix(owner, abandonedSuffix) {
-		return backuplog.DeleteAll(ctx, f.Place(), backuplog.Owner(owner))
+		return backuplog.DeleteAll(ctx, f.Store(), backuplog.ServerID(owner))
 	}
 	survey, err := f.surveyLog(ctx)
 	if err != nil {
 		return err
 	}
-	return backuplog.DeleteAbandoned(ctx, f.Place(), survey)
+	return backuplog.DeleteAbandoned(ctx, f.Store(), survey)
 }

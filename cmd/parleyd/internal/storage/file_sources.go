@@ -120,7 +120,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 	if folder, name := at.Split(); strings.HasSuffix(name, ".backup") || name == backupfiles.FolderName {
 		at = folder
 	}
-	p := bucket.Open(at, bucket.CredentialsOf(data)).Place()
+	p := bucket.Open(at, bucket.CredentialsOf(data)).Store()
 	keys := accessOf(ctx).identities
 	both := backupfiles.Sources{
 		backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get),
@@ -134,8 +134,8 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 }
 
 // checkHasKey fails early if every backup in a folder or bucket needs a decryption key that was not supplied.
-func checkHasKey(ctx context.Context, name string, p objstore.Place) error {
-	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
+func checkHasKey(ctx context.Context, name string, p objstore.Store) error {
+	if err := (backupfiles.Folder{Store: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)
 	}
 	return nil

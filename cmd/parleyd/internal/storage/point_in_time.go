@@ -162,37 +162,37 @@ func (l *backupLocation) list(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	place := l.Place()
+	place := l.Store()
 	if p := accessOf(ctx).point; p != nil {
 		place = p.unshipped.AddTo(place)
 	}
-	owners, err := backuplog.Owners(ctx, place)
+	owners, err := backuplog.Servers(ctx, place)
 	if err != nil {
 		return err
 	}
-	ownerOf := map[string]backuplog.Owner{}
+	ownerOf := map[string]backuplog.ServerID{}
 	var names []string
 	for _, e := range entries {
 		if parts := anyBackupName.FindStringSubmatch(e.Name()); parts != nil {
 			names = append(names, e.Name())
-			ownerOf[e.Name()] = backuplog.OwnerOf(parts[1])
+			ownerOf[e.Name()] = backuplog.ServerOf(parts[1])
 		}
 	}
 	data := accessOf(ctx).dataDir
 	if home, err := realnet.LoadHome(data); err == nil && data != "" {
-		l.cluster = backuplog.OwnerOf(backupPrefix(home)).Cluster()
+		l.cluster = backuplog.ServerOf(backupPrefix(home)).Cluster()
 		own := historyOf(data, home)
 		isOther := func(name string) bool { return !own.has(ownerOf[name].Cluster()) }
 		if related := slices.DeleteFunc(slices.Clone(names), isOther); len(related) > 0 {
 			names = related
-			owners = slices.DeleteFunc(owners, func(o backuplog.Owner) bool { return !own.has(o.Cluster()) })
+			owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool { return !own.has(o.Cluster()) })
 		}
 	}
 	var backups []backuplog.Backup
 	for _, name := range names {
-		b := backuplog.Backup{Name: name, Owner: ownerOf[name], IsAbandoned: strings.HasSuffix(name, preRollbackSuffix)}
-		if b.Point, err = peekPoint(ctx, l.Place(), name); err != nil {
-			b.Index, _ = backupfiles.Folder{Place: l.Place()}.IndexOf(ctx, name) // 0 on error
+		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, preRollbackSuffix)}
+		if b.Point, err = peekPoint(ctx, l.Store(), name); err != nil {
+			b.Index, _ = backupfiles.Folder{Store: l.Store()}.IndexOf(ctx, name) // 0 on error
 			l.skipped = append(l.skipped, skippedBackup{b, err})
 			continue
 		}
@@ -203,9 +203,9 @@ func (l *backupLocation) list(ctx context.Context) error {
 }
 
 // peekPoint returns the point of a full backup, from its first bytes.
-func peekPoint(ctx context.Context, p objstore.Place, name string) (backuplog.Point, error) {
+func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Point, error) {
 	var head backup.Head
-	err := backupfiles.Folder{Place: p}.WithStart(ctx, name, func(start []byte, r io.Reader) (err error) {
+	err := backupfiles.Folder{Store: p}.WithStart(ctx, name, func(start []byte, r io.Reader) (err error) {
 		if backupcrypt.IsEncrypted(start) {
 			if r, err = accessOf(ctx).identities.Decrypt(r); err != nil {
 				return err
@@ -247,7 +247,7 @@ func withPointInTime(ctx context.Context, dir, scratch string, do func(*backup.B
 		l.warnOfSkipped(p.remarks)
 		if t := l.Unreached(p.target, routes[0]); t != nil {
 			fmt.Fprintf(p.remarks, "warning: %s has later changes, up to %v, but no full backup to apply them to\n",
-				l.path(t.Owner.Folder()), t.End)
+				l.path(t.Server.Folder()), t.End)
 		}
 		b, done, err := openBackup(ctx, file, "the replayed backup")
 		if err != nil {
@@ -264,7 +264,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, fi
 	var first error
 	isBroken := map[any]bool{} // by track or by the name of a full backup
 	for _, route := range routes {
-		if isBroken[route.Track] || isBroken[route.Base.Name] {
+		if isBroken[route.Chain] || isBroken[route.Base.Name] {
 			continue
 		}
 		if first != nil {
@@ -285,7 +285,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, fi
 		if l.ctx.Err() != nil || realnet.DiskFull(err) {
 			break
 		} else if errors.As(err, new(*backuplog.SegmentError)) {
-			isBroken[route.Track] = true
+			isBroken[route.Chain] = true
 		} else {
 			isBroken[route.Base.Name] = true
 		}
@@ -312,7 +312,7 @@ func (l *backupLocation) addSources(s *fileSources, b *backup.Backup) error {
 	}
 	keys := accessOf(l.ctx).identities
 	name := l.path(backupfiles.FolderName)
-	s.list = append(shipped, backupfiles.EncryptedInFolder(name, l.Place(), backupfiles.FolderName, keys),
-		backupfiles.Remote(name, backupfiles.InFolder(name, l.Place(), backupfiles.FolderName).Get))
+	s.list = append(shipped, backupfiles.EncryptedInFolder(name, l.Store(), backupfiles.FolderName, keys),
+		backupfiles.Remote(name, backupfiles.InFolder(name, l.Store(), backupfiles.FolderName).Get))
 	return nil
 }

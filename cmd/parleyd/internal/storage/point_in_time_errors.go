@@ -41,7 +41,7 @@ func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.Route, err
 // checkNoLaterBackup fails if a full backup that could not be read goes further than a route.
 func (l *backupLocation) checkNoLaterBackup(r backuplog.Route) error {
 	for _, b := range slices.Backward(l.skipped) {
-		isSameHistory := b.Owner.Cluster() == r.Track.Owner.Cluster() && b.IsAbandoned == r.Track.IsAbandoned
+		isSameHistory := b.Server.Cluster() == r.Chain.Server.Cluster() && b.IsAbandoned == r.Chain.IsAbandoned
 		if isSameHistory && b.Index > r.To.Index {
 			return l.explainSkipped(b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
 		}
@@ -113,7 +113,7 @@ func (l *backupLocation) listBranches(branches []backuplog.Branch) (text string)
 
 func describeBranch(b backuplog.Branch) string {
 	top := b.Top()
-	return fmt.Sprintf("cluster %s up to %v%s", top.Owner.Cluster(), top.End,
+	return fmt.Sprintf("cluster %s up to %v%s", top.Server.Cluster(), top.End,
 		cli.Either(top.IsAbandoned, ", abandoned by a rollback", ""))
 }
 
@@ -140,7 +140,7 @@ func (l *backupLocation) explainReplay(err error) error {
 func (l *backupLocation) lastIndexWithout(segment *backuplog.SegmentError) uint64 {
 	last := segment.Before
 	for _, b := range l.Backups {
-		if b.Index <= segment.Last && strings.HasPrefix(segment.Path, b.Owner.Folder()+"/") {
+		if b.Index <= segment.Last && strings.HasPrefix(segment.Path, b.Server.Folder()+"/") {
 			last = max(last, b.Index)
 		}
 	}
@@ -158,13 +158,13 @@ func warnOfLaterChanges(ctx context.Context, w io.Writer, file string, b *backup
 		folder, _ := at.Split()
 		in = backupBucket{bucket.Open(folder, bucket.CredentialsOf(access.credentialsDir))}
 	}
-	owners, _ := backuplog.Owners(ctx, in.Place()) // the warning is optional
-	owners = slices.DeleteFunc(owners, func(o backuplog.Owner) bool {
+	owners, _ := backuplog.Servers(ctx, in.Store()) // the warning is optional
+	owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool {
 		return !strings.HasPrefix(b.Head.Cluster, o.Cluster())
 	})
-	a, err := backuplog.OpenArchive(ctx, in.Place(), nil, owners, nil)
-	if err == nil && len(a.Tracks) > 0 && a.Tracks[0].End.Index > b.Head.Index {
+	a, err := backuplog.OpenArchive(ctx, in.Store(), nil, owners, nil)
+	if err == nil && len(a.Chains) > 0 && a.Chains[0].End.Index > b.Head.Index {
 		fmt.Fprintf(w, "warning: continuous backup has later changes, up to %v. To include them, restore again with  %s --at latest  instead of this backup\n",
-			a.Tracks[0].End, shell.Path(strings.TrimSuffix(in.path(""), "/")))
+			a.Chains[0].End, shell.Path(strings.TrimSuffix(in.path(""), "/")))
 	}
 }

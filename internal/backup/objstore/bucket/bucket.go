@@ -223,21 +223,21 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	return sizes, nil
 }
 
-// Place adapts b to objstore.Place, for storing backups.
-func (b *Bucket) Place() objstore.Place { return placeAdapter{b} }
+// Store adapts b to objstore.Store, for storing backups.
+func (b *Bucket) Store() objstore.Store { return storeAdapter{b} }
 
-type placeAdapter struct{ *Bucket }
+type storeAdapter struct{ *Bucket }
 
-func (p placeAdapter) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
+func (p storeAdapter) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	return p.entries(ctx, folder, false)
 }
 
 // ListTree implements objstore.TreeLister, with one request per thousand objects.
-func (p placeAdapter) ListTree(ctx context.Context, folder string) ([]objstore.Entry, error) {
+func (p storeAdapter) ListTree(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	return p.entries(ctx, folder, true)
 }
 
-func (p placeAdapter) entries(
+func (p storeAdapter) entries(
 	ctx context.Context, folder string, recursive bool,
 ) (entries []objstore.Entry, err error) {
 	prefix := strings.TrimPrefix(folder+"/", "/")

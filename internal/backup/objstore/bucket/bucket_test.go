@@ -143,10 +143,10 @@ func TestPutGetListRemove(t *testing.T) {
 		t.Errorf("listed %v, %v; want %v", got, err, want)
 	}
 	top := []objstore.Entry{{Name: "file", Folder: true}, {Name: "stream", Folder: true}}
-	if got, err := f.Place().List(ctx, ""); !slices.Equal(got, top) || err != nil {
+	if got, err := f.Store().List(ctx, ""); !slices.Equal(got, top) || err != nil {
 		t.Errorf("the top has %v, %v", got, err)
 	}
-	if got, err := f.Place().List(ctx, "stream"); !slices.Contains(got, objstore.Entry{Name: "4500", Size: 4500}) ||
+	if got, err := f.Store().List(ctx, "stream"); !slices.Contains(got, objstore.Entry{Name: "4500", Size: 4500}) ||
 		err != nil {
 		t.Errorf("a folder has %v, %v", got, err)
 	}

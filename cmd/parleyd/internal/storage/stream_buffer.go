@@ -15,18 +15,18 @@ import (
 	"parley/realnet/progress"
 )
 
-// Spool saves a stream to a temporary file, for readers that need to seek. The file is unlinked, so it disappears
+// StreamBuffer saves a stream to a temporary file, for readers that need to seek. The file is unlinked, so it disappears
 // however the process exits.
-type Spool struct {
-	Places []string // candidate directories; the one with the most space is used
-	Data   string   // data directory; space is reserved for a server running there
+type StreamBuffer struct {
+	Dirs []string // candidate directories; the one with the most space is used
+	Data string   // data directory; space is reserved for a server running there
 }
 
 // StreamRemedy is the hint for an empty or truncated stream.
 const StreamRemedy = "send all of it again. kubectl exec and docker exec need -i for that, and no -t"
 
-// Keep spools the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
-func (s Spool) Keep(ctx context.Context, name string, in io.Reader) (*os.File, error) {
+// Keep buffers the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
+func (s StreamBuffer) Keep(ctx context.Context, name string, in io.Reader) (*os.File, error) {
 	if cli.IsStandardInput(name) {
 		if _, typed := cli.TerminalOf(cli.Stdio{In: in}); typed {
 			return nil, cli.Fail(cli.ExitUsage, errors.New("standard input is a terminal"),
@@ -79,14 +79,14 @@ func openPipe(ctx context.Context, name string) (*os.File, error) {
 	}
 }
 
-func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
+func (s StreamBuffer) create(ctx context.Context) (w *bufferWriter, err error) {
 	serves := s.Data != "" && adminsocket.IsOpen(ctx, s.Data)
-	var choices []*spoolWriter
-	for _, dir := range s.Places {
+	var choices []*bufferWriter
+	for _, dir := range s.Dirs {
 		choices = append(choices,
-			&spoolWriter{dir: dir, onServerDisk: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
+			&bufferWriter{dir: dir, onServerDisk: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
 	}
-	slices.SortStableFunc(choices, func(a, b *spoolWriter) int { return cmp.Compare(b.capacity(), a.capacity()) })
+	slices.SortStableFunc(choices, func(a, b *bufferWriter) int { return cmp.Compare(b.capacity(), a.capacity()) })
 	for _, w := range choices {
 		if w.file, err = os.CreateTemp(w.dir, scratchPrefix); err == nil {
 			_ = os.Remove(w.file.Name()) // the open file stays usable
@@ -96,31 +96,31 @@ func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
 	return nil, err
 }
 
-// spoolWriter writes the spool file, and fails rather than fill a running server's disk.
-type spoolWriter struct {
+// bufferWriter writes the temporary file, and fails rather than fill a running server's disk.
+type bufferWriter struct {
 	dir          string
 	onServerDisk bool // dir is on a running server's disk
 	free         func(dir string) (bytes int64, known bool)
 	file         *os.File
 }
 
-// spoolReserve is the space kept free on a server's disk. With less, the server rejects uploads.
-const spoolReserve = 2 * minServerFreeBytes
+// bufferReserve is the space kept free on a server's disk. With less, the server rejects uploads.
+const bufferReserve = 2 * minServerFreeBytes
 
 // capacity returns the size of the largest stream that fits. On the server's disk a stream counts twice, because the
 // server will also store its contents.
-func (w *spoolWriter) capacity() int64 {
+func (w *bufferWriter) capacity() int64 {
 	free, _ := w.free(w.dir)
 	if w.onServerDisk {
-		return (free - spoolReserve) / 2
+		return (free - bufferReserve) / 2
 	}
 	return free
 }
 
-func (w *spoolWriter) Write(p []byte) (int, error) {
-	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < spoolReserve {
+func (w *bufferWriter) Write(p []byte) (int, error) {
+	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < bufferReserve {
 		full := fmt.Errorf("no room for temporary data in %s: the server needs the last %s of that disk",
-			w.dir, cli.Size(spoolReserve).Rounded())
+			w.dir, cli.Size(bufferReserve).Rounded())
 		return 0, cli.Fail(cli.ExitDisk, full, "make room there, or choose another place: --scratch DIR")
 	}
 	return w.file.Write(p)
