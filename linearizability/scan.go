@@ -87,6 +87,8 @@ func (l *line) clear(c code) {
 		*l.num(c) = 0
 	case c.isString():
 		*l.text(c), l.no[c] = "", 0
+	case c == cConv:
+		l.Conv = nil
 	case c == cNames:
 		l.Names, l.nameNo = nil, nil
 	case c == cRows:
