@@ -28,6 +28,8 @@ var packetNames = map[string]string{
 	"pledge-notice":       "rollback check notice",
 	"history-check":       "log checksum check",
 	"raise-poll":          "upgrade poll",
+	"clock":               "clock request",
+	"clock-reply":         "clock response",
 	"typist":              "typing notice",
 	"files":               "file status",
 	"reserve":             "upload reservation",

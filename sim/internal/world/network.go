@@ -328,6 +328,10 @@ func sayingOf(m *replica.PeerMessage) plan.Saying {
 		s.Kind, s.Index = "history-check", raft.Index(m.History.Entry)
 	case m.Raise != nil:
 		s.Kind = "raise-poll"
+	case m.Clock != nil && m.Clock.Answer:
+		s.Kind = "clock-reply"
+	case m.Clock != nil:
+		s.Kind = "clock"
 	case m.Typist != nil:
 		s.Kind = "typist"
 	case m.Files != nil:
