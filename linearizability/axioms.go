@@ -29,7 +29,9 @@ func illegal(r *Report, rule string, pos uint64, ops []uint64, text string, args
 	r.add(Finding{Illegal, rule, ops, pos, fmt.Sprintf(text, args...)})
 }
 
-func (p place) String() string { return fmt.Sprintf("message %d of %v", p.seq, p.conv.uids()) }
+func (p place) String() string {
+	return fmt.Sprintf("message %d of %v", p.seq, conversationName(p.conv.uids()))
+}
 
 func (ev *evidence) place(s *sighting) place { return place{ev.convs[s.conv], s.seq} }
 

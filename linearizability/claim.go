@@ -57,10 +57,10 @@ func (ev *evidence) named(h *History, r *Report) *Core {
 	for _, id := range slices.Backward(worst.Ops) {
 		op := ev.coreOp(ev.operation(id), lines)
 		core.Ops = append(core.Ops, op)
-		core.say(fmt.Sprintf("line %d", op.Line), "%s", op.Text)
+		core.say("actual", "%s (history line %d)", op.Text, op.Line)
 	}
-	core.say("so", "%s", worst.Text)
-	core.say("core", "%d of %d operations", len(core.Ops), core.Of)
+	core.say("problem", "%s", worst.Text)
+	core.say("core", "narrowed down to %d of %d operations", len(core.Ops), core.Of)
 	return core
 }
 
@@ -85,7 +85,7 @@ func (ev *evidence) nameRefused(h *History, r *Report) {
 		}
 		if o := ev.operation(f.Ops[1]); o != nil && !o.ok() {
 			op := ev.coreOp(o, linesOf(h))
-			r.Core.Text = slices.Insert(r.Core.Text, 1, fmt.Sprintf("%-10s line %d: %s", "but", op.Line, op.Text))
+			r.Core.Text = slices.Insert(r.Core.Text, 1, fmt.Sprintf("%-10s %s (history line %d)", "conflict", op.Text, op.Line))
 			return
 		}
 	}
@@ -110,14 +110,14 @@ func (ev *evidence) twoAtOdds(h *History, f Finding) *Core {
 	for _, o := range []*operation{b, a} {
 		op := ev.coreOp(o, lines)
 		core.Ops = append(core.Ops, op)
-		core.say(fmt.Sprintf("line %d", op.Line), "%s, at position %d, called at %d, answered at %d", op.Text, op.Pos, o.call, o.ret)
+		core.say("actual", "%s (log index %d, sent at time %d, response at time %d; history line %d)", op.Text, op.Pos, o.call, o.ret, op.Line)
 	}
 	if a.pos() == b.pos() {
-		core.say("so", "two commands claim position %d", a.pos())
+		core.say("problem", "two commands were acknowledged with log index %d", a.pos())
 	} else {
-		core.say("so", "the second was answered before the first was called, but claims the later position")
+		core.say("problem", "the second operation completed before the first was sent, but has the higher log index")
 	}
-	core.say("core", "2 of %d operations", core.Of)
+	core.say("core", "narrowed down to 2 of %d operations", core.Of)
 	return core
 }
 

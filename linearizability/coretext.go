@@ -74,7 +74,7 @@ func (o *operation) deed() string {
 	case opSend:
 		return fmt.Sprintf("sends %s to %s%s", quoted(o.text()), quoted(o.userName()), o.inThread())
 	case opHistory:
-		return fmt.Sprintf("reads %v after %d", o.Conv, o.After)
+		return fmt.Sprintf("reads %s after message %d", conversationName(o.Conv), o.After)
 	case opExpire:
 		return "loses its lease"
 	case opList:
@@ -93,36 +93,36 @@ func (core *Core) say(label, text string, args ...any) {
 func (c *reduction) explain(core *Core, lines map[uint64][2]int) {
 	stuck, say := c.why.stuck, core.say
 	name := core.Ops[len(core.Ops)-1]
-	say(fmt.Sprintf("line %d", name.Line), "%s, called at %d, answered at %d", name.Text, stuck.call, stuck.ret)
+	say("actual", "%s (sent at time %d, response at time %d; history line %d)", name.Text, stuck.call, stuck.ret, name.Line)
 	for _, op := range core.Ops[:len(core.Ops)-1] {
-		say("with", "line %d: %s", op.Line, op.Text)
+		say("with", "%s (history line %d)", op.Text, op.Line)
 	}
 	ever, because := c.lastTrue(stuck)
 	if because != nil {
 		op := c.name(because, lines)
 		core.Because = &op
-		say("but", "line %d: %s, %s", op.Line, op.Text, when(because, stuck))
+		say("conflict", "%s, %s (history line %d)", op.Text, when(because, stuck), op.Line)
 		if w := c.witness(because, stuck); w != nil {
 			seen := c.name(w, lines)
 			core.Witness = &seen
-			say("and", "line %d: %s, answered at %d, before that was called", seen.Line, seen.Text, w.ret)
+			say("evidence", "%s, which completed at time %d, before the failing operation began (history line %d)", seen.Text, w.ret, seen.Line)
 		}
 	}
 	expected := c.expected(stuck)
 	switch {
 	case because != nil:
-		say("so", "the answer was true until then; from then on it is %s", strings.Join(expected, ", or "))
+		say("expected", "%s, because the response was valid only before the conflicting operation", strings.Join(expected, ", or "))
 	case !ever:
-		say("so", "the answer was true at no moment before; it would be %s", strings.Join(expected, ", or "))
+		say("expected", "%s, and the actual response was not valid at any earlier point either", strings.Join(expected, ", or "))
 	default:
-		say("so", "in no order do all of these come true: the answer to the first would be %s", strings.Join(expected, ", or "))
+		say("expected", "%s, and no order of these operations explains all their responses", strings.Join(expected, ", or "))
 	}
-	folded := "from the start"
+	folded := "starting from the empty state"
 	switch {
 	case core.States > 1:
-		folded = fmt.Sprintf("from one of %d states that those before leave possible; none allows the answer", core.States)
+		folded = fmt.Sprintf("starting from any of the %d states that the earlier operations allow", core.States)
 	case core.Folded > 0:
-		folded = fmt.Sprintf("from the state that %d before leave", core.Folded)
+		folded = fmt.Sprintf("starting from the state after %d earlier ones", core.Folded)
 	}
 	n := len(core.Ops)
 	if core.Because != nil {
@@ -130,9 +130,9 @@ func (c *reduction) explain(core *Core, lines map[uint64][2]int) {
 	}
 	open := ""
 	if core.Open > 0 {
-		open = fmt.Sprintf("; %d more may have happened by then, or not", core.Open)
+		open = fmt.Sprintf("; %d more had an unknown outcome", core.Open)
 	}
-	say("core", "%d of %d operations, %s%s", n, core.Of, folded, open)
+	say("core", "narrowed down to %d of %d operations, %s%s", n, core.Of, folded, open)
 }
 
 // witness is an operation that shows that because came before stuck although the two overlap: in
@@ -155,11 +155,11 @@ func (c *reduction) witness(because, stuck *step) *step {
 func when(because, stuck *step) string {
 	switch {
 	case because.unknown():
-		return "never answered, but the answers before need it"
+		return "which got no response, but must have taken effect"
 	case because.ret < stuck.call:
-		return fmt.Sprintf("answered at %d, before that was called", because.ret)
+		return fmt.Sprintf("which completed at time %d, before the failing operation began", because.ret)
 	}
-	return fmt.Sprintf("called at %d", because.call)
+	return fmt.Sprintf("sent at time %d", because.call)
 }
 
 // lastTrue looks for the last moment of the fold at which the answer would have been true, and for

@@ -30,11 +30,11 @@ func ExampleCheck() {
 	fmt.Println("exit", r.Verdict.ExitCode())
 	// Output:
 	// ILLEGAL  4 operations, 0 unknown
-	//   monotonic reads   phone's read of [7] after 0, called at 6, ends at 0, though 1 had been there [4 3]
-	//   line 8     ann (phone) reads [7] after 0 → [] last 0, called at 6, answered at 7
-	//   but        line 9: ann (phone) sends m1 to ann → [7] seq 1, called at 3
-	//   and        line 6: ann (phone) reads [7] after 0 → [1:7:m1] last 1, answered at 5, before that was called
-	//   so         the answer was true until then; from then on it is [1:7:m1] last 1
-	//   core       2 of 4 operations, from the state that 3 before leave
+	//   monotonic reads   phone's read of the conversation of account 7 after message 0, called at 6, ends at 0, though 1 had been there [4 3]
+	//   actual     ann (phone) reads the conversation of account 7 after message 0 → [] last 0 (sent at time 6, response at time 7; history line 8)
+	//   conflict   ann (phone) sends m1 to ann → message 1 of the conversation of account 7, sent at time 3 (history line 9)
+	//   evidence   ann (phone) reads the conversation of account 7 after message 0 → [1:7:m1] last 1, which completed at time 5, before the failing operation began (history line 6)
+	//   expected   [1:7:m1] last 1, because the response was valid only before the conflicting operation
+	//   core       narrowed down to 2 of 4 operations, starting from the state after 3 earlier ones
 	// exit 10
 }

@@ -17,7 +17,7 @@ func (o *operation) name() string {
 	case opSend:
 		return fmt.Sprintf("%s's %s to %s", o.who(), quoted(o.text()), quoted(o.userName()))
 	case opHistory:
-		return fmt.Sprintf("%s's read of %v after %d", o.who(), o.Conv, o.After)
+		return fmt.Sprintf("%s's read of %s after message %d", o.who(), conversationName(o.Conv), o.After)
 	case opList:
 		return fmt.Sprintf("%s's list of %q", o.who(), o.Prefix)
 	case opRoom:
@@ -92,7 +92,7 @@ func (o *operation) answer() string {
 	case opLogin:
 		return fmt.Sprintf("uid %d epoch %d cursor %d", o.ans.UID, o.ans.Epoch, o.ans.Cursor)
 	case opSend:
-		return fmt.Sprintf("%v seq %d", o.ans.Conv, o.ans.Seq)
+		return fmt.Sprintf("message %d of %s", o.ans.Seq, conversationName(o.ans.Conv))
 	case opHistory:
 		return fmt.Sprintf("%s last %d%s", rowsText(o.ans.Rows), o.ans.Last, firstText(o.ans.First))
 	case opList:
@@ -111,7 +111,7 @@ func (c *certificate) explain(st *step, out outcome) string {
 			c.helped[i] = slices.Clone(list)
 		}
 	}
-	return fmt.Sprintf("%s was answered %s; replayed there, the answer is %s",
+	return fmt.Sprintf("%s returned %s, but replaying the log gives %s",
 		st.name(), st.answer(), c.sp.expected(c.s, st, out))
 }
 
@@ -132,7 +132,7 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 			return "another order of this device's numbers"
 		}
 		a, b := s.accounts[out.author].uid, s.accounts[out.account].uid
-		return fmt.Sprintf("%v seq %d", convBetween(a, b).uids(), out.last.seq)
+		return fmt.Sprintf("message %d of %s", out.last.seq, conversationName(convBetween(a, b).uids()))
 	case opHistory:
 		r := sp.edited(s, out.last)
 		return fmt.Sprintf("%s last %d%s", rowsText(rowsExpected(s, &r, max(st.After, r.erased))), out.last.count(), firstText(r.erased+1))
@@ -150,6 +150,17 @@ func (sp *spec) expected(s *state, st *step, out outcome) string {
 		return "ok"
 	}
 	return "another order of this device's numbers"
+}
+
+// conversationName describes a direct conversation by the IDs of its accounts.
+func conversationName(uids []uint64) string {
+	switch len(uids) {
+	case 1:
+		return fmt.Sprintf("the conversation of account %d", uids[0])
+	case 2:
+		return fmt.Sprintf("the conversation of accounts %d and %d", uids[0], uids[1])
+	}
+	return fmt.Sprintf("the conversation %v", uids)
 }
 
 // shown is how many items a text names.

@@ -55,11 +55,11 @@ func (ev *evidence) feedCore(h *History, pushes int) *Core {
 		for i, push := range slices.Backward(core.Pushes) {
 			switch {
 			case i == len(core.Pushes)-1:
-				core.say(fmt.Sprintf("line %d", push.Line), "%s", push.Text)
+				core.say("actual", "%s (history line %d)", push.Text, push.Line)
 			case odds:
-				core.say("but", "line %d: %s", push.Line, push.Text)
+				core.say("conflict", "%s (history line %d)", push.Text, push.Line)
 			default:
-				core.say("after", "line %d: %s", push.Line, push.Text)
+				core.say("after", "%s (history line %d)", push.Text, push.Line)
 			}
 		}
 		if p.e.variant == pushMessage && len(p.rows) == 0 {
@@ -82,18 +82,18 @@ func (ev *evidence) feedCore(h *History, pushes int) *Core {
 		core.Ops = append(core.Ops, op)
 		more := ""
 		if op.Pos > 0 {
-			more = fmt.Sprintf(", at position %d", op.Pos)
+			more = fmt.Sprintf(", at log index %d", op.Pos)
 		}
 		if p.rule == RuleFeedEarly {
-			more += fmt.Sprintf(", called at %d", o.call)
+			more += fmt.Sprintf(", sent at time %d", o.call)
 		}
-		core.say("log", "line %d: %s%s", max(op.Line, op.Called), op.Text, more)
+		core.say("log", "%s%s (history line %d)", op.Text, more, max(op.Line, op.Called))
 	}
-	core.say("so", "%s", p.text)
+	core.say("problem", "%s", p.text)
 	if p.e == nil { // what did not come is no push
-		core.say("core", "%d of %d operations", len(core.Ops), core.Of)
+		core.say("core", "narrowed down to %d of %d operations", len(core.Ops), core.Of)
 	} else {
-		core.say("core", "%d of %d pushes, %d of %d operations", len(core.Pushes), pushes, len(core.Ops), core.Of)
+		core.say("core", "narrowed down to %d of %d pushes, %d of %d operations", len(core.Pushes), pushes, len(core.Ops), core.Of)
 	}
 	core.History = ev.feedExcerpt(h, p, core)
 	core.Confirmed = core.History != nil
@@ -107,19 +107,19 @@ func (ev *evidence) beginningOf(h *History, p *feedProof, core *Core) []CorePush
 		switch {
 		case e.E == Sub && e.Sub == p.f.sub:
 			began = CorePush{e.Sub, e.After, 0, line, fmt.Sprintf("feed %d of %s begins after event %d, at %d", e.Sub, shortened(e.Dev), e.After, e.T), e.T, e.Dev}
-			core.say(fmt.Sprintf("line %d", line), "%s", began.Text)
+			core.say("actual", "%s (history line %d)", began.Text, line)
 			if p.rule == RuleFeedGap && before != "" {
 				core.say("after", "%s", before)
 			}
 		case e.E == Sub:
 			devices[e.Sub] = e.Dev
 		case e.E == Push && (devices[e.Sub] == p.f.dev && began.Line == 0 || e.Sub == p.f.sub):
-			before = fmt.Sprintf("line %d: %s", line, describePush(&e, p.f.dev))
+			before = fmt.Sprintf("%s (history line %d)", describePush(&e, p.f.dev), line)
 		case e.E == Phase && e.Name == PhaseDrained && p.rule == RuleFeedComplete && e.T == ev.drained:
 			if before != "" {
 				core.say("then", "%s", before)
 			}
-			core.say("until", "line %d: all had come to rest, at %d", line, e.T)
+			core.say("until", "the final reads began at time %d (history line %d)", e.T, line)
 		}
 	}
 	return []CorePush{began}
@@ -159,11 +159,11 @@ func describePush(e *Event, dev string) string {
 	text := fmt.Sprintf("feed %d of %s shows event %d", e.Sub, shortened(dev), e.N)
 	switch e.Kind {
 	case PushMessage:
-		text += fmt.Sprintf(": message %d of %v, %d:%s", e.Seq, e.Conv, e.From, quoted(e.Body))
+		text += fmt.Sprintf(": message %d of %s, %d:%s", e.Seq, conversationName(e.Conv), e.From, quoted(e.Body))
 	case PushCatchUp:
-		text += fmt.Sprintf(": messages %d to %d of %v, late", e.Seq, e.ToSeq, e.Conv)
+		text += fmt.Sprintf(": messages %d to %d of %s, late", e.Seq, e.ToSeq, conversationName(e.Conv))
 	case PushErased:
-		text += fmt.Sprintf(": message %d of %v, erased", e.Seq, e.Conv)
+		text += fmt.Sprintf(": message %d of %s, erased", e.Seq, conversationName(e.Conv))
 	default:
 		text += ", " + e.Kind
 		if e.Room != 0 {

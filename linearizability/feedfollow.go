@@ -173,12 +173,12 @@ func (w *follower) order(f *feed, e *push, pos uint64) {
 	}
 	switch {
 	case e.Seq == before.seq && seen:
-		w.add(Illegal, RuleFeedRepeat, f, e, "message %d of %v came twice", e.Seq, conv.uids())
+		w.add(Illegal, RuleFeedRepeat, f, e, "message %d of %v came twice", e.Seq, conversationName(conv.uids()))
 	case e.Seq < before.seq:
-		w.add(Illegal, RuleFeedOrder, f, e, "message %d of %v came after message %d", e.Seq, conv.uids(), before.seq)
+		w.add(Illegal, RuleFeedOrder, f, e, "message %d of %v came after message %d", e.Seq, conversationName(conv.uids()), before.seq)
 	case seen || w.whole:
 		if seq := w.nextSaid(f, e, before.seq+1); seq < e.Seq {
-			p := w.add(Illegal, RuleFeedGap, f, e, "message %d of %v is missing before message %d", seq, conv.uids(), e.Seq)
+			p := w.add(Illegal, RuleFeedGap, f, e, "message %d of %v is missing before message %d", seq, conversationName(conv.uids()), e.Seq)
 			if m := w.sent(e.conv, seq); m != nil {
 				p.against(m)
 			}
@@ -242,7 +242,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 	}
 	conv := f.conv(e)
 	if (w.uid != 0 && !conv.has(w.uid)) || !w.mayWriteIn(conv, e.From) {
-		w.add(Illegal, RuleFeedAgreement, f, e, "event %d is a message by %d in %v, shown to %d", e.N, e.From, conv.uids(), w.uid)
+		w.add(Illegal, RuleFeedAgreement, f, e, "event %d is a message by %d in %v, shown to %d", e.N, e.From, conversationName(conv.uids()), w.uid)
 		return
 	}
 	if o := w.sent(e.conv, e.Seq); o != nil && len(w.blocked) > 0 {
@@ -275,7 +275,7 @@ func (w *follower) agreement(f *feed, e *push, m *message) {
 	case w.l == nil, m == nil && again:
 	case m == nil:
 		for range w.sendersOf(e.body) { // else see early
-			w.add(Illegal, RuleFeedAgreement, f, e, "event %d: the log has no message %d of %v", e.N, e.Seq, conv.uids())
+			w.add(Illegal, RuleFeedAgreement, f, e, "event %d: the log has no message %d of %v", e.N, e.Seq, conversationName(conv.uids()))
 			break
 		}
 	case !m.op.said(e.body) || w.l.from(m) != e.From:

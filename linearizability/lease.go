@@ -63,16 +63,16 @@ func (ev *evidence) checkEarlyExpiry(h *History, r *Report) {
 			shortened(dev), millis(end.ms)-millis(since), millis(ev.meta.LeaseMs))
 		illegal(r, RuleLease, end.pos, ids(last.by), "%s", text)
 		core := &Core{Rule: RuleLease, Of: ev.calls}
-		core.say(fmt.Sprintf("line %d", entryLine(h, end.pos, dev)),
-			"%s loses its lease, at position %d, cluster time %v",
-			shortened(dev), end.pos, millis(end.ms))
+		core.say("actual", "%s loses its lease (log index %d, cluster time %v; history line %d)",
+			shortened(dev), end.pos, millis(end.ms), entryLine(h, end.pos, dev))
 		op := CoreOp{Line: entryLine(h, last.pos, dev), Text: shortened(dev) + " is attached to a server"}
 		if last.by != nil {
 			op = ev.coreOp(last.by, linesOf(h))
 			core.Ops = []CoreOp{op}
 		}
-		core.say("but", "line %d: %s, at position %d, cluster time %v", op.Line, op.Text, last.pos, millis(since))
-		core.say("so", "%s", text)
+		core.say("conflict", "%s (log index %d, cluster time %v; history line %d)",
+			op.Text, last.pos, millis(since), op.Line)
+		core.say("problem", "%s", text)
 		r.Core = core
 		return
 	}

@@ -381,7 +381,7 @@ func TestRefusedSendIsNamed(t *testing.T) {
 	r := Check(script(t, never0, annAndBob+`
 		d1 send bob m1 ! E_QUEUE_FULL @13
 		d2 history 11,12 0 50 = 1:11:m1 last 1 @14`), Options{})
-	if want := "but        line 7: d1 sends m1 to bob → E_QUEUE_FULL\n"; r.Verdict != Illegal || !strings.Contains(r.String(), want) {
+	if want := "conflict   d1 sends m1 to bob → E_QUEUE_FULL (history line 7)\n"; r.Verdict != Illegal || !strings.Contains(r.String(), want) {
 		t.Errorf("want %s\n%v", want, r)
 	}
 }

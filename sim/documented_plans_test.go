@@ -58,7 +58,7 @@ func wantAcknowledged(t *testing.T, c *Case, n int) {
 	}
 	done := regexp.MustCompile(`send "[^"]*" to "[^"]*": done`).FindAllString(log.String(), -1)
 	if got := len(slices.Compact(done)); got != n {
-		t.Errorf("%d messages were acknowledged, want %d:\n%s", got, n, Summary(&c.Result, ""))
+		t.Errorf("%d messages were acknowledged, want %d:\n%s", got, n, PassReport(&c.Result, ""))
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,7 +30,7 @@ func runPlan(t *testing.T, again string, p Plan) Result {
 func tellState(t *testing.T, r *Result) {
 	t.Helper()
 	if r.Stopped != "" {
-		tellEither(t, simnames.Replace(r.Stopped), r.Stopped)
+		tell(t, simnames.Replace(r.Stopped))
 	}
 }
 
@@ -57,14 +56,8 @@ func show(t *testing.T, again string, r *Result) {
 		picture = "open " + fullPath(*htmlFlag) + " in a browser"
 	}
 	if r.Stopped == "" {
-		story := strings.TrimSpace(PassReport(r, picture))
-		counts := r.String() + ": nothing found\n" + r.Stats.Porcupine.String()
-		if testing.Verbose() { // a person is probably reading, so the long line for scripts comes last
-			t.Log("\n" + story + "\n")
-			t.Log(counts)
-			return
-		}
-		tellEither(t, story, counts+"\n\n"+story)
+		tell(t, "\n"+PassReport(r, picture))
+		t.Log(r.String() + "\n" + r.Stats.Porcupine.String())
 	} else if *htmlFlag != "" {
 		tell(t, picture)
 	}
@@ -92,12 +85,6 @@ func findPlan(name string) string {
 // does not go to a terminal and there is one, the text is written there instead.
 func tell(t *testing.T, text string) {
 	t.Helper()
-	tellEither(t, text, text)
-}
-
-// tellEither is tell with one text for a terminal, and another for programs and for -v.
-func tellEither(t *testing.T, forPeople, text string) {
-	t.Helper()
 	if testing.Verbose() {
 		t.Log(text)
 		return
@@ -108,9 +95,6 @@ func tellEither(t *testing.T, forPeople, text string) {
 			defer terminal.Close()
 			out = terminal
 		}
-	}
-	if info, err := out.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
-		text = forPeople
 	}
 	fmt.Fprintln(out, text)
 }

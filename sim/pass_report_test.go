@@ -67,7 +67,7 @@ func TestPassReportNamesSkippedParts(t *testing.T) {
 		`"crash" at 0s (no server or client matched`, `the message "Late" at 9s was not sent`, "none acknowledged")
 }
 
-// A failure report says what to run next, with the tool that ran the simulation. Scripts get the released labels.
+// A failure report says what to run next, with the tool that ran the simulation.
 func TestFailureReportSaysWhatToRunNext(t *testing.T) {
 	t.Parallel()
 	c := NewCase(smallPlan(t, lyingDisks))
@@ -78,8 +78,7 @@ func TestFailureReportSaysWhatToRunNext(t *testing.T) {
 		t.Errorf("the report says %q:\n%s", word, text)
 	}
 	c.Repro = "parleysim run --seed=7"
-	c.KeepIDs = true
-	wantAll(t, Card(&c), "\nrepro   parleysim run", "\nwas     seed", "\nwant    ", "\nthen    n1",
+	wantAll(t, Card(&c), "\nrepro    parleysim run", "\nrun      seed", "\nstate    n1",
 		"parleysim shrink --seed=7", "parleysim report --seed=7 --html=", "parleysim replay --seed=7 --until=")
 }
 

@@ -324,9 +324,9 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 	nobody.Ops = nil
 	for word, p := range map[string]Plan{"Pass": p, "Unknown": nobody} {
 		r := Run(p)
-		text := report.Summary(&r, "how")
+		text := PassReport(&r, "how")
 		for _, want := range []string{
-			"3 servers", "2.5 s    All servers lose power", "judge      " + word, "Porcupine  " + word,
+			"3 servers", "2.5 s    All servers lose power", "linearizable " + word, "Porcupine    " + word,
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("nothing says %q:\n%s", want, text)
@@ -338,10 +338,8 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 // The summary says how much of the epilogue was checked, and how much was not.
 func TestSummaryCountsTheEpilogue(t *testing.T) {
 	r := Result{Stats: Stats{EpilogueCalls: 30, EpilogueUnjudged: 10}}
-	r.Stats.EpiloguePorcupine.Checked = 40
-	r.Stats.EpiloguePorcupine.Unknown = 5
-	want := "the judge passed 20 of 30 later calls, and Porcupine 40 operations (it gave up on 5)"
-	if text := report.Summary(&r, "how"); !strings.Contains(text, want) {
+	want := "30 more operations in a closing scenario: 20 linearizable, 10 not checked"
+	if text := PassReport(&r, "how"); !strings.Contains(text, want) {
 		t.Errorf("nothing says %q:\n%s", want, text)
 	}
 }

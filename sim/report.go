@@ -43,13 +43,9 @@ func (o Options) AskPorcupine(c *Case) {
 // timeline argument should say how to view the run: a command, or a file from WriteReport.
 func PassReport(r *Result, timeline string) string { return report.PassReport(r, timeline) }
 
-// Summary is like PassReport, but its wording is fixed. It ends with the outcome of the run's messages. The picture
-// argument is printed on the "picture" line.
-func Summary(r *Result, picture string) string { return report.Summary(r, picture) }
-
 // LeftOut lists the parts of a successful run's plan that had no effect, such as a fault scheduled after the fault
-// phase. Summary includes these lines.
-func LeftOut(r *Result) []string { return report.LeftOut(r) }
+// phase. PassReport includes these lines.
+func LeftOut(r *Result) []string { return report.SkippedParts(r) }
 
 // Card returns a failure report of at most 45 lines. If the Raft log is short, the report also lists its entries.
 func Card(c *Case) string { return report.Card(c) }

@@ -160,22 +160,22 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	seeds := to - from + 1
-	if sum := fmt.Sprintf("%d seeds: %v virtual, %d events, %d commands acknowledged, %d vacuous; %v",
-		seeds, all.Virtual, all.Events, all.Acknowledged, vacuous, all.Porcupine); *seedsFlag != "" {
+	if seeds > 1 {
+		t.Logf("%d commands acknowledged, %d runs with too little to check; %v", all.Acknowledged, vacuous, all.Porcupine)
+	}
+	if *seedsFlag != "" {
 		result := fmt.Sprintf("%s: %v of simulated time, %d events", describe.Count(int(seeds), "run"),
 			all.Virtual.Round(time.Second), all.Events)
 		if !t.Failed() {
 			result += "\nPASS: " + describe.Count(int(seeds), "run") + ", no failures"
 		}
-		tellEither(t, result, sum)
-	} else if seeds > 1 {
-		t.Log(sum)
+		tell(t, result)
 	}
 	if seeds >= 50 && uint64(nothing) > seeds/10 {
-		t.Errorf("%d of %d seeds show the judge no answer: the workload is off", nothing, seeds)
+		t.Errorf("%d of %d seeds give the linearizability checker no response to check: the workload is off", nothing, seeds)
 	}
 	if seeds >= 50 && unmodelled > judged/10 {
-		t.Errorf("%d of %d operations were refused for reasons that the judge has no model of: the workload is off", unmodelled, judged)
+		t.Errorf("%d of %d operations were rejected for reasons that the linearizability checker does not model: the workload is off", unmodelled, judged)
 	}
 	if seeds >= 50 && profile != plan.UnderLoad && all.Porcupine.Percent() < 90 {
 		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
@@ -232,15 +232,19 @@ func seedRange(t *testing.T, most uint64) (from, to uint64) {
 	return from, to
 }
 
-// writeHistory writes a NUL for bytes that are no UTF-8. Crowds try such texts, a file cannot hold them, and servers refuse both.
-func writeHistory(t *testing.T, name string, r *Result) {
-	t.Helper()
-	for i := range r.History.Events {
-		e := &r.History.Events[i]
+// replaceInvalidText writes a NUL for bytes that are no UTF-8. Crowds try such texts, a file cannot hold them, and servers refuse both.
+func replaceInvalidText(h *lin.History) {
+	for i := range h.Events {
+		e := &h.Events[i]
 		for _, text := range []*string{&e.Name, &e.To, &e.Body, &e.Prefix, &e.AfterKey} {
 			*text = strings.ToValidUTF8(*text, "\x00")
 		}
 	}
+}
+
+func writeHistory(t *testing.T, name string, r *Result) {
+	t.Helper()
+	replaceInvalidText(r.History)
 	f, err := os.Create(name)
 	if err == nil {
 		err = r.History.Write(f)
@@ -375,7 +379,7 @@ func TestSeedRunsOnlyItsWorld(t *testing.T) {
 	if html, _ := os.ReadFile(page); !strings.Contains(string(html), `"passed":true`) || !strings.Contains(string(out), "open "+page) {
 		t.Errorf("the page has %d bytes\n%s", len(html), out)
 	}
-	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "nothing found") != 1 || !strings.Contains(text, "seed 3: ") ||
+	if text := string(out); err != nil || strings.Count(text, "=== RUN") != 1 || strings.Count(text, "PASS: seed 3, no failures") != 1 || !strings.Contains(text, "seed 3: ") ||
 		!strings.Contains(text, "Porcupine checked ") {
 		t.Errorf("%v\n%s", err, out)
 	}

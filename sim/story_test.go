@@ -32,13 +32,13 @@ func wantAll(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// A summary ends with the messages. One that waits for the servers to come back is not acknowledged during the chaos.
-func TestSummaryEndsWithTheMessages(t *testing.T) {
+// A summary counts the messages. One that waits for the servers to come back is not acknowledged during the chaos.
+func TestSummaryCountsTheMessages(t *testing.T) {
 	t.Parallel()
 	r := Run(smallPlan(t, `"faults": [{"kind": "power-cut", "at": "3s", "for": "1s"}],
 		"ops": [`+lunch+`, {"op": "send", "client": 1, "to": 0, "at": "3.5s", "text": "Yes"}]`))
-	want := "messages   2 messages acknowledged, 1 of them during the chaos\n           none was lost, repeated or reordered\n"
-	if text := Summary(&r, "how"); !strings.HasSuffix(text, want) || strings.Contains(text, "left out") {
+	want := "messages     2 acknowledged (1 during the faults); none lost, duplicated or reordered\n"
+	if text := PassReport(&r, "how"); !strings.Contains(text, want) || strings.Contains(text, "skipped") {
 		t.Error(text)
 	}
 }
@@ -47,28 +47,15 @@ func TestSummaryEndsWithTheMessages(t *testing.T) {
 func TestSummaryAccountsForAllFaults(t *testing.T) {
 	t.Parallel()
 	r := Run(readPlan(t, "testdata/lost-message.json"))
-	text := Summary(&r, "how")
+	text := PassReport(&r, "how")
 	wantAll(t, text, "The disk of n1 hangs", "The disk of n3 hangs", "n1 crashes", "n2 crashes", "n3 crashes")
 	if strings.Contains(text, "more") {
 		t.Errorf("a fault is skipped:\n%s", text)
 	}
 	jumps := strings.Repeat(`{"kind": "clock-jump", "on": "n1", "at": "1s"}, `, 10)
 	r = Run(smallPlan(t, `"faults": [`+jumps+`{"kind": "crash", "on": "n2", "at": "2s", "for": "1s"}]`))
-	wantAll(t, Summary(&r, "how"), "faults     11 (", "The wall clock of n1 jumps",
-		"n2 crashes", "and 9 more, which the picture shows")
-}
-
-// A summary says which faults and messages of a plan were left out or cut short, and the run passes.
-func TestSummaryNamesWhatWasLeftOut(t *testing.T) {
-	t.Parallel()
-	r := Run(smallPlan(t, `"faults": [{"kind": "power-cut", "at": "10s", "for": "1s"}, {"kind": "crash", "on": "n1", "at": "3s", "for": "5s"},
-		{"kind": "crash", "on": "leader", "at": "0s"}], "ops": [{"op": "send", "client": 0, "to": 1, "at": "9s", "text": "Late"}]`))
-	if r.Failure != nil {
-		t.Fatal(r.Failure)
-	}
-	wantAll(t, Summary(&r, "how"), "fault 1 (power-cut at 10s) never struck, because the chaos ends at 4s",
-		"fault 2 (crash at 3s) lasted 1s instead of 5s", "fault 3 (crash at 0s) never struck, because it found nobody",
-		`the message "Late" at 9s was not sent`, "no message was acknowledged")
+	wantAll(t, PassReport(&r, "how"), "faults       11 (", "The wall clock of n1 jumps",
+		"n2 crashes", "and 9 more (see the timeline)")
 }
 
 // lyingDisks loses an acknowledged message while bob's client is down.
@@ -88,10 +75,6 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 	wantAll(t, Card(&c), "FAIL durable-ack", `ada's message "Lunch?" was acknowledged and then lost`,
 		"Porcupine finds that the conversation of ", `bob sends "Plans?", which is stored as message 1`)
 	wantAll(t, strings.Split(Card(&c), "\n")[1], "then lost")
-	c.KeepIDs = true
-	wantAll(t, Card(&c), `u0's message "Lunch?" was acknowledged`, "c1", `gets number 1 for "Plans?"`,
-		"<- here\npeople ")
-	c.KeepIDs = false
 	picture, err := report.Picture(&c)
 	if err != nil {
 		t.Fatal(err)
@@ -109,8 +92,8 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 	t.Parallel()
 	r := RunWith(smallPlan(t, lyingDisks), Options{Without: append(Checkers(), Refusals()...), Events: 100_000})
-	if text := Summary(&r, "how"); strings.Contains(text, "none was lost") ||
-		!strings.Contains(text, "some may be lost") {
+	if text := PassReport(&r, "how"); strings.Contains(text, "none lost") ||
+		!strings.Contains(text, "not checked for loss") {
 		t.Error(text)
 	}
 }
@@ -181,7 +164,7 @@ func TestSummaryNamesSkippedReads(t *testing.T) {
 	t.Parallel()
 	r := Run(smallPlan(t, `"faults": [{"kind": "client-crash", "on": "c0", "at": "2.5s", "for": "1s"}], "ops": [`+lunch+`,
 		{"op": "history", "client": 0, "to": 1, "at": "3s"}, {"op": "send", "client": 0, "to": 1, "at": "3.1s", "text": "Tea?"}]`))
-	wantAll(t, Summary(&r, "how"), "the read at 3s did not happen, because ada is not running",
+	wantAll(t, PassReport(&r, "how"), "the read at 3s did not happen, because ada is not running",
 		`the message "Tea?" at 3.1s was not sent`)
 }
 

@@ -66,19 +66,19 @@ func (c *crashes) run(ctx context.Context) error {
 			}
 		}
 	}
-	fmt.Fprintf(c.out, "%d moments, %d worlds: nothing found\n", len(points), worlds)
+	fmt.Fprintf(c.out, "PASS: %d crash points in %d runs, no failures\n", len(points), worlds)
 	return nil
 }
 
 // found tells of a world that fails, and keeps its plan, for it has no seed.
 func (c *crashes) found(r *sim.Result) error {
-	repro := "go run ./cmd/parleysim crashes --save=FILE with the same flags writes the plan"
+	repro := "run this command again with --save=FILE to write the failing plan"
 	if c.save != "" {
 		if err := writePlan(c.save, &r.Pinned); err != nil {
 			return err
 		}
 		repro = c.repro(&r.Pinned, c.save)
 	}
-	printCard(c.out, c.caseOf(r, repro))
+	fmt.Fprint(c.out, sim.Card(c.caseOf(r, repro)))
 	return said(exitNo)
 }

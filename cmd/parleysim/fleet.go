@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"parley/realnet/progress"
 	"parley/sim"
@@ -35,7 +34,7 @@ type fleet struct {
 	large bool // failures are left as they are
 	most  int  // plans tried to make one small
 
-	details bool // at a terminal, list every count
+	details bool // list every count
 }
 
 func newFleet(io stdio) *cobra.Command {
@@ -58,51 +57,27 @@ also fails if coverage is too low:
 
 One extra run, the canary, tests the checkers: a disk loses synced data, which they must detect.
 
-At a terminal, the command shows its progress and a short summary, to which --details adds every
-count. When the output is piped, it writes one JSON object per line: "failure" for each new failure,
-"progress" every 30 seconds, "seed" for each run if you pass --each, and "summary" at the end. Press
-Ctrl+C to stop early and print the summary so far.`,
+The summary is short, and --details adds every count. With --json, the command instead writes one
+JSON object per line: "failure" for each new failure, "progress" every 30 seconds, "seed" for each
+run if you pass --each, and "summary" at the end. Press Ctrl+C to stop early and print the summary so
+far.`,
 		Example: `  parleysim fleet --seeds=1-1000
   parleysim fleet --seeds=1-200 --profile=std --first --out=failures`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if !cmd.Flags().Changed("json") {
-				c.json = !isTerminal(io.out)
-			}
-			return c.run(cmd.Context())
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}
 	f := cmd.Flags()
 	c.flags(f, mixed)
 	f.StringVar(&c.text, "seeds", "", "the seeds to run: a range `A-B`, or a list such as 1-5,9")
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
 	f.StringVar(&c.out, "out", "", "save the plans and HTML reports of failures in `DIR`")
-	f.BoolVar(&c.json, "json", false, "write one JSON object per line (default: on unless the output is a terminal)")
+	f.BoolVar(&c.json, "json", false, "write one JSON object per line")
 	f.BoolVar(&c.each, "each", false, "print a line for every run, even if it passes")
-	f.BoolVar(&c.details, "details", false, "at a terminal, also list the faults, checks and coverage points")
+	f.BoolVar(&c.details, "details", false, "also list the faults, checks and coverage points")
 	f.BoolVar(&c.first, "first", false, "stop after the first failure")
 	f.BoolVar(&c.large, "no-shrink", false, "do not shrink failures")
 	f.IntVar(&c.most, "most", 0, mostHelp)
 	f.BoolVar(&c.blind, "no-canary", false, "skip the extra run that tests the checkers")
 	return cmd
-}
-
-// terminalWriter wraps a writer whose output goes to a terminal.
-type terminalWriter struct{ io.Writer }
-
-func isTerminal(w io.Writer) bool {
-	if _, ok := w.(terminalWriter); ok {
-		return true
-	}
-	f, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
-}
-
-// aboveProgress is like line.Above, but isTerminal still recognises the result.
-func aboveProgress(line *progress.Line, out io.Writer) io.Writer {
-	if isTerminal(out) {
-		return terminalWriter{line.Above(out)}
-	}
-	return line.Above(out)
 }
 
 func (c *fleet) check() (err error) {
@@ -113,7 +88,7 @@ func (c *fleet) check() (err error) {
 		return err
 	}
 	if c.jobs < 1 {
-		return usage("--jobs=%d: want at least 1", c.jobs)
+		return usage("--jobs=%d: must be at least 1", c.jobs)
 	}
 	return c.conditions.check()
 }
@@ -129,7 +104,7 @@ func (c *fleet) run(ctx context.Context) error {
 	}
 	t := newTally(&c.conditions)
 	line := progress.New(c.stdio.err)
-	c.stdio.out = aboveProgress(line, c.stdio.out)
+	c.stdio.out = line.Above(c.stdio.out)
 	voice := c.voice(t)
 	if !c.blind {
 		t.Canary, _ = await(ctx, func() (string, error) { return c.canary(), nil }) // t.close notes an interruption
@@ -160,7 +135,7 @@ func (c *fleet) run(ctx context.Context) error {
 	case failed != nil:
 		return failed
 	case t.Canary == canaryLived:
-		return &exitError{exitBlind, fmt.Errorf("the canary lived: the checkers missed a disk that loses synced data"), "parleysim run --plan on a plan with a lying-disk fault shows why"}
+		return &exitError{exitBlind, fmt.Errorf("the self-test failed: the checkers missed a disk that loses synced data"), "to investigate, run a plan that has a lying-disk fault with parleysim run --plan"}
 	case t.Interrupted:
 		return said(exitInterrupted)
 	case len(t.Failures) > 0 || len(t.Holes) > 0:
@@ -197,7 +172,7 @@ func (c *fleet) keepSmall(f *failure, s *sim.Shrunk) error {
 	base := strings.TrimSuffix(f.Plan, ".json")
 	f.SmallPlan = base + "-small.json"
 	if err := os.WriteFile(f.SmallPlan, s.Now.Plan.Encode(), 0o666); err != nil {
-		return fmt.Errorf("keep a small plan: %w", err)
+		return fmt.Errorf("save the shrunk plan: %w", err)
 	}
 	told := sim.Case{Tape: &sim.Tape{}, Was: s, Repro: c.repro(&s.Now.Plan, f.SmallPlan), Build: build()}
 	told.Result = guarded(s.Now.Plan, sim.Options{Tape: told.Tape})
@@ -248,9 +223,15 @@ type outcome struct {
 
 // try runs the world of a seed.
 func (c *conditions) try(order int, seed uint64) outcome {
-	p := c.plan(seed)
-	r := c.world(p, sim.Options{})
-	o := outcome{order: order, seed: seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
+	r := c.world(c.plan(seed), sim.Options{})
+	o := outcomeOf(&r)
+	o.order = order
+	return o
+}
+
+func outcomeOf(r *sim.Result) outcome {
+	p := &r.Plan
+	o := outcome{seed: p.Seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
 	o.judged, o.outside = r.Report.Stats.Operations, r.Report.Stats.Outside
 	o.nothing = r.Vacuous && r.Report.Stats.Definite == 0
 	for _, op := range p.Ops {

@@ -8,19 +8,8 @@ import (
 	"time"
 )
 
-// holeWords translates the coverage gaps, whose texts are part of the JSON summary, for display.
-var holeWords = strings.NewReplacer(
-	"answer less than a fifth of what clients try", "respond to under 20% of client attempts",
-	"show the judge no answer", "give the linearizability checker no response to check",
-	"refused for reasons that the judge has no model of", "rejected for reasons that the linearizability checker does not model",
-	"no world reached the mark", "no run reached the coverage point",
-	"never looked", "never ran",
-	" struck", " was injected",
-	"worlds", "runs",
-)
-
-// terminalReport summarises a fleet for a terminal. With details, it also lists every count.
-func (t *tally) terminalReport(details bool) string {
+// report summarises a fleet. With details, it also lists every count.
+func (t *tally) report(details bool) string {
 	var out strings.Builder
 	line := func(label, format string, args ...any) {
 		fmt.Fprintf(&out, "%-10s %s\n", label, fmt.Sprintf(format, args...))
@@ -53,7 +42,7 @@ func (t *tally) terminalReport(details bool) string {
 		line("repro", "%s", f.Again)
 	}
 	for _, h := range t.Holes {
-		line("gap", "%s", holeWords.Replace(h))
+		line("gap", "%s", h)
 	}
 	return out.String() + t.verdict() + "\n"
 }

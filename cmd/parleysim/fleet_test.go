@@ -20,7 +20,7 @@ func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	var first []map[string]any
 	for _, jobs := range []int{1, 3} {
-		r := parleysim(t, "fleet", "--seeds=0-2,5,7", "--each", "--twin", fmt.Sprintf("--jobs=%d", jobs))
+		r := parleysim(t, "fleet", "--json", "--seeds=0-2,5,7", "--each", "--twin", fmt.Sprintf("--jobs=%d", jobs))
 		if r.code != exitOK {
 			t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 		}
@@ -48,25 +48,25 @@ func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
 	}
 }
 
-// At a terminal, a passing fleet prints a short summary that ends with the verdict, and --details adds the counts.
-func TestFleetSummaryAtATerminal(t *testing.T) {
+// A passing fleet prints a short summary that ends with the verdict, and --details adds the counts.
+func TestFleetSummary(t *testing.T) {
 	var out strings.Builder
-	run(t.Context(), []string{"fleet", "--seeds=1-2"}, stdio{nil, terminalWriter{&out}, io.Discard})
+	run(t.Context(), []string{"fleet", "--seeds=1-2"}, stdio{nil, &out, io.Discard})
 	if text := out.String(); len(text) > 800 || !strings.HasSuffix(text, "\nPASS: 2 runs, no failures\n") {
 		t.Error(text)
 	}
 	out.Reset()
-	run(t.Context(), []string{"fleet", "--seeds=1", "--details"}, stdio{nil, terminalWriter{&out}, io.Discard})
+	run(t.Context(), []string{"fleet", "--seeds=1", "--details"}, stdio{nil, &out, io.Discard})
 	if text := out.String(); !strings.Contains(text, "by checker: ") ||
 		!strings.HasSuffix(text, "\nPASS: 1 run, no failures\n") {
 		t.Error(text)
 	}
 }
 
-// With --json=false, a pipe gets the full summary in its released wording.
+// With --json=false, the output is text.
 func TestAFleetSpeaksInWords(t *testing.T) {
 	r := parleysim(t, "fleet", "--seeds=1-3", "--json=false", "--each")
-	for _, want := range []string{"seed 2 lite: ", "worlds     3 (3 lite)", "canary     died", "so         nothing found"} {
+	for _, want := range []string{"seed 2 lite: ", "runs       3 (3 lite)", "self-test  the checker", "PASS: 3 runs"} {
 		if r.code != exitOK || !strings.Contains(r.out, want) {
 			t.Errorf("exit %d, want %q in\n%s%s", r.code, want, r.out, r.err)
 		}
@@ -79,7 +79,7 @@ func TestABlindFleetIsNoticed(t *testing.T) {
 	deaf := append(sim.Checkers(), sim.Refusals()...)
 	args := []string{"fleet", "--seeds=1", "--no-checker=" + strings.Join(deaf, ",")}
 	r := parleysim(t, args...)
-	if r.code != exitBlind || !strings.Contains(r.err, "the canary lived") {
+	if r.code != exitBlind || !strings.Contains(r.err, "the self-test failed") {
 		t.Errorf("without %q: exit %d\n%s%s", deaf, r.code, r.out, r.err)
 	}
 	if r := parleysim(t, append(args, "--no-canary")...); r.code != exitOK {
@@ -93,7 +93,7 @@ func TestAnInterruptedFleetSumsUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out, stderr strings.Builder
-	code := run(ctx, []string{"fleet", "--seeds=1-100000000", "--each"}, stdio{nil, io.MultiWriter(&out, onWrite(cancel)), &stderr})
+	code := run(ctx, []string{"fleet", "--json", "--seeds=1-100000000", "--each"}, stdio{nil, io.MultiWriter(&out, onWrite(cancel)), &stderr})
 	r := result{code, out.String(), stderr.String()}
 	all := lines(t, r.out)
 	sum := all[len(all)-1]
@@ -180,13 +180,13 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 		says  string
 	}{
 		{"all is well", manySeeds, func(*outcome) {}, ""},
-		{"little is answered", enoughSeeds, func(o *outcome) { o.stats.Acknowledged = 1 }, "answer less than a fifth"},
-		{"the judge sees little", enoughSeeds, func(o *outcome) { o.outside = 11 }, "the judge has no model of"},
-		{"the judge sees nothing", enoughSeeds, func(o *outcome) { o.judged, o.outside, o.nothing = 0, 0, true }, "show the judge no answer"},
+		{"little is answered", enoughSeeds, func(o *outcome) { o.stats.Acknowledged = 1 }, "respond to under 20% of"},
+		{"the judge sees little", enoughSeeds, func(o *outcome) { o.outside = 11 }, "does not model"},
+		{"the judge sees nothing", enoughSeeds, func(o *outcome) { o.judged, o.outside, o.nothing = 0, 0, true }, "no response to check"},
 		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.outside = 11 }, ""},
-		{"a mark is missing", manySeeds, func(o *outcome) { o.stats.Marks = nil }, fmt.Sprintf("reached the mark %q", common[0])},
-		{"a fault is missing", manySeeds, func(o *outcome) { o.stats.Faults = nil }, "no fault \"crash\" struck"},
-		{"a checker sleeps", manySeeds, func(o *outcome) { o.stats.Checks[0] = 0 }, fmt.Sprintf("the checker %q never looked", sim.Checkers()[0])},
+		{"a mark is missing", manySeeds, func(o *outcome) { o.stats.Marks = nil }, fmt.Sprintf("reached the coverage point %q", common[0])},
+		{"a fault is missing", manySeeds, func(o *outcome) { o.stats.Faults = nil }, "no fault \"crash\" was injected"},
+		{"a checker sleeps", manySeeds, func(o *outcome) { o.stats.Checks[0] = 0 }, fmt.Sprintf("the checker %q never ran", sim.Checkers()[0])},
 		{"few worlds may miss a mark", manySeeds - 1, func(o *outcome) { o.stats.Marks = nil }, ""},
 	} {
 		o := good

@@ -238,7 +238,7 @@ type cuttings struct {
 // compare finds the functions of now that are other ones, and refuses whatever else is.
 func (s *source) compare(now *source, id string) (c cuttings, err error) {
 	if !slices.Equal(s.rest, now.rest) {
-		return c, fmt.Errorf("types, constants or variables change")
+		return c, fmt.Errorf("the patch changes types, constants or variables")
 	}
 	var funcs strings.Builder
 	used := map[string]bool{}
@@ -288,7 +288,7 @@ func (s *source) compare(now *source, id string) (c cuttings, err error) {
 // handOver is the line with which a function gives way to that of a mutant.
 func (s *source) handOver(old *ast.FuncDecl, now *source, d *ast.FuncDecl, id string) (insertion, error) {
 	if s.of(old.Type) != now.of(d.Type) || old.Body == nil {
-		return insertion{}, fmt.Errorf("%s takes or gives something else", d.Name.Name)
+		return insertion{}, fmt.Errorf("the patch changes the signature of %s", d.Name.Name)
 	}
 	call := old.Name.Name + "_" + id
 	if old.Recv != nil {

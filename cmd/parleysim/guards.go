@@ -110,8 +110,8 @@ func (l *lab) tryGuard(ctx context.Context, s stdio, tree string, m *mutant) err
 		return err
 	}
 	if out, _ := l.runTests(ctx, tree, binary, m.expects); !bytes.Contains(out, []byte("--- FAIL: "+m.expects+" (")) {
-		return fmt.Errorf("%s: %s does not notice:\n%s", guardName(m.file), m.expects, out)
+		return fmt.Errorf("%s: %s passes without this check:\n%s", guardName(m.file), m.expects, out)
 	}
-	_, err = fmt.Fprintf(s.out, "%s: %s notices\n", guardName(m.file), m.expects)
+	_, err = fmt.Fprintf(s.out, "%s: %s fails without this check, as it should\n", guardName(m.file), m.expects)
 	return err
 }

@@ -96,9 +96,9 @@ func (h *hunt) process(ctx context.Context, binary string, seeds []uint64, first
 	case errors.As(err, &exit) && exit.ExitCode() == exitUsage:
 		return fmt.Errorf("%s: %s", strings.Join(args, " "), complaint.String())
 	}
-	text := "the process ended: " + firstLine(complaint.String())
+	text := "the process exited: " + firstLine(complaint.String())
 	if hangs {
-		text = fmt.Sprintf("nothing for %v", h.patience)
+		text = fmt.Sprintf("no output for %v", h.patience)
 	}
 	b.nothing = append(b.nothing, kill{seedLine: seedLine{Seed: seeds[b.tried], Checker: crash, Text: text}, nth: b.tried})
 	b.tried++
@@ -165,7 +165,7 @@ func (h *hunt) confirm(ctx context.Context, b *bag, from int, flags []string) er
 			return err
 		}
 		if clean.tried != len(ask) || len(clean.nothing) > 0 {
-			return fmt.Errorf("without a mutant, seed %v: %v", ask, clean.nothing)
+			return fmt.Errorf("seed %v fails even without a planted bug: %v", ask, clean.nothing)
 		}
 		for _, seed := range ask {
 			known[seed] = slices.ContainsFunc(clean.kills, func(k kill) bool { return k.Seed == seed })

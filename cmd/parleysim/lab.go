@@ -30,7 +30,7 @@ type lab struct {
 func newLab(ctx context.Context, jobs int, keep string) (*lab, error) {
 	top, err := exec.CommandContext(ctx, "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
-		return nil, fmt.Errorf("find the repository (mutants are patches against it): %w", err)
+		return nil, fmt.Errorf("find the repository (planted bugs are patches against it): %w", err)
 	}
 	keep, err = keeper(keep)
 	if err != nil {
@@ -62,7 +62,7 @@ func keeper(dir string) (string, error) {
 		return "", fmt.Errorf("--keep: %w", err)
 	}
 	if there, err := os.ReadDir(dir); err != nil || len(there) > 0 {
-		return "", errors.Join(usage("--keep=%s: want a new or an empty directory", dir), err)
+		return "", errors.Join(usage("--keep=%s: the directory must be new or empty", dir), err)
 	}
 	return filepath.Abs(dir)
 }
@@ -74,7 +74,7 @@ func (l *lab) fill(ctx context.Context, jobs int) error {
 	}
 	head, err := exec.CommandContext(ctx, "git", "-C", l.root, "rev-parse", "--short", "HEAD").Output()
 	if err != nil {
-		return fmt.Errorf("name the commit: %w", err)
+		return fmt.Errorf("identify the commit: %w", err)
 	}
 	l.commit = strings.TrimSpace(string(head))
 	if len(now) > 0 {
@@ -152,7 +152,7 @@ func (l *lab) in(ctx context.Context, tree, name string, args ...string) ([]byte
 // applies says what keeps a patch from applying to the tree, if anything.
 func (l *lab) applies(ctx context.Context, tree string, m *mutant) error {
 	if out, err := l.in(ctx, tree, "git", "apply", "--check", m.file); err != nil {
-		return fmt.Errorf("%s does not apply any more; write it anew against the code as it is:\n%s", m.id, out)
+		return fmt.Errorf("%s no longer applies; rebase the patch on the current code:\n%s", m.id, out)
 	}
 	return nil
 }

@@ -116,11 +116,11 @@ func newRoot(io stdio) *cobra.Command {
 		Long: `parleysim runs Parley's servers and clients with a simulated network, disks and clocks. It injects
 faults, such as crashes and packet loss, and checks that Parley's guarantees still hold.
 
-Each simulation run (called a "world" in the output) follows a plan that lists the servers, faults
-and client operations. Plans are generated from seeds, and the same seed always produces the same
-run. Checkers examine every step. If an invariant is violated, the run fails and prints a short
-failure report. A panic is reported in the same way. If a run is stuck in an endless loop, the
-program prints its seed and stack, and exits with code 1.
+Each simulation run follows a plan that lists the servers, faults and client operations. Plans are
+generated from seeds, and the same seed always produces the same run. Checkers examine every step. If
+an invariant is violated, the run fails and prints a short failure report. A panic is reported in the
+same way. If a run is stuck in an endless loop, the program prints its seed and stack, and exits with
+code 1.
 
   parleysim play                    watch a cluster in your browser and try to break it
   parleysim run --seed=4711         run one simulation
@@ -197,7 +197,7 @@ func readPlan(io stdio, name string) (sim.Plan, error) {
 	}
 	p, err := sim.ReadPlan(in)
 	if err != nil {
-		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan/plan.go says what a plan holds; parleysim run --seed=1 --save=FILE writes one"}
+		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan/plan.go documents the format, and parleysim run --seed=1 --save=FILE writes an example"}
 	}
 	return p, nil
 }

@@ -77,7 +77,7 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"run 5", exitUsage, `takes no argument "5"`},
 		{"run --seed=1 --profile=huge", exitUsage, "--profile=huge"},
 		{"run --seed=1 --no-fault=rain", exitUsage, `no fault "rain"`},
-		{"run --seed=1 --no-checker=budget", exitUsage, "--no-checker=budget: want one of"},
+		{"run --seed=1 --no-checker=budget", exitUsage, "--no-checker=budget: use one of"},
 		{"run --seed=1 --codec=xml", exitUsage, "--codec=xml"},
 		{"run --plan=/nowhere/plan.json", exitNoInput, "no such file"},
 		{"run --plan=" + file(t, "empty.json", ""), exitData, "read a plan"},
@@ -87,11 +87,11 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"fleet --seeds=9-1", exitUsage, "--seeds=9-1"},
 		{"fleet --seeds=1-2,x", exitUsage, "--seeds=1-2,x"},
 		{"fleet --seeds=1-2 --jobs=0", exitUsage, "--jobs=0"},
-		{"replay --seed=1 --until=99999999", exitUsage, "the world ends after"},
-		{"shrink --seed=1 --no-checker=order", exitUsage, "mean nothing here"},
-		{"shrink --seed=1", exitNo, "nothing is wrong in this world"},
-		{"mutants --seeds=0", exitUsage, "want at least 1"},
-		{"mutants M01 --table --recheck", exitUsage, "--table wants all seeds"},
+		{"replay --seed=1 --until=99999999", exitUsage, "the run ends after"},
+		{"shrink --seed=1 --no-checker=order", exitUsage, "apply only to"},
+		{"shrink --seed=1", exitNo, "nothing to shrink"},
+		{"mutants --seeds=0", exitUsage, "must be at least 1"},
+		{"mutants M01 --table --recheck", exitUsage, "--table needs all seeds"},
 		{"explore --nodes=9", exitUsage, "9 nodes"},
 		{"explore --rollbacks=some", exitUsage, "use quick, all, or one of rollback-small"},
 		{"explore --rollbacks=quick --crashes=2", exitUsage, "--crashes does not apply"},
@@ -120,24 +120,24 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	}
 }
 
-// One world is one line; the same world from the plan that was saved goes the same way.
+// With --json, one world is one line; the same world from the plan that was saved goes the same way.
 func TestARunIsALine(t *testing.T) {
 	tier.Slow(t)
 	plan := filepath.Join(t.TempDir(), "plan.json")
-	r := parleysim(t, "run", "--seed=3", "--twin", "--save="+plan)
-	if r.code != exitOK || !strings.HasPrefix(r.out, "seed 3: ") || !strings.HasSuffix(r.out, ": nothing found\n") || strings.Count(r.out, "\n") != 1 {
+	r := parleysim(t, "run", "--json", "--seed=3", "--twin", "--save="+plan)
+	if r.code != exitOK || len(lines(t, r.out)) != 1 || lines(t, r.out)[0]["seed"] != 3.0 {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	text, err := os.ReadFile(plan)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again := parleysim(t, "run", "--plan="+plan)
-	piped := parleysimIn(t.Context(), string(text), "run", "--plan=-")
+	again := parleysim(t, "run", "--json", "--plan="+plan)
+	piped := parleysimIn(t.Context(), string(text), "run", "--json", "--plan=-")
 	if again.code != exitOK || again.out != piped.out {
 		t.Errorf("from a file: exit %d %s%s\nfrom standard input: exit %d %s%s", again.code, again.out, again.err, piped.code, piped.out, piped.err)
 	}
-	if r := parleysim(t, "run", "--plan="+plan, "--codec=wire", "--twin"); r.out != again.out {
+	if r := parleysim(t, "run", "--json", "--plan="+plan, "--codec=wire", "--twin"); r.out != again.out {
 		t.Errorf("through the wire:\n%s%scopied:\n%s", r.out, r.err, again.out)
 	}
 	text1, text2 := parleysim(t, "run", "--seed=5c1e90aa"), parleysim(t, "run", "--seed=5c1e90ab")
@@ -155,8 +155,11 @@ func TestAFailureIsACard(t *testing.T) {
 	if r.code != exitNo || !strings.HasPrefix(r.out, "FAIL durable-ack: ") || r.err != "" {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
-	if strings.Contains(r.out, "ada") || strings.Contains(r.out, "bob") {
-		t.Errorf("a card in a pipe has first names:\n%s", r.out)
+	if !strings.Contains(r.out, "\nrule ") || !strings.Contains(r.out, "\nstate ") {
+		t.Errorf("a report in a pipe lacks the usual labels:\n%s", r.out)
+	}
+	if r := parleysim(t, "run", "--json", "--plan="+plan); r.code != exitNo || lines(t, r.out)[0]["checker"] != "durable-ack" {
+		t.Errorf("with --json: exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	found := sim.Run(canary).Failure
 	until := parleysim(t, "replay", "--plan="+plan, "--until=500")
@@ -244,7 +247,7 @@ func TestEveryMomentIsACrashPoint(t *testing.T) {
 	p := sim.Short(1)
 	p.Chaos, p.Ops = p.Chaos/4, p.Ops[:1]
 	good := file(t, "good.json", string(p.Encode()))
-	if r := parleysim(t, "crashes", "--plan="+good); r.code != exitOK || !strings.Contains(r.out, "nothing found") {
+	if r := parleysim(t, "crashes", "--plan="+good); r.code != exitOK || !strings.Contains(r.out, "no failures") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)
 	}
 	p.Faults = []sim.Fault{{ID: 1, At: 1, Kind: plan.LyingDisk, On: "n2"}, {ID: 2, At: 1, Kind: plan.LyingDisk, On: "n3"}}
@@ -257,7 +260,7 @@ func TestEveryMomentIsACrashPoint(t *testing.T) {
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	r := parleysim(t, "shrink", "--plan="+kept)
-	_, again, _ := strings.Cut(r.out, "\nrepro   go run ./cmd/parleysim run --plan=")
+	_, again, _ := strings.Cut(r.out, "\nrepro    go run ./cmd/parleysim run --plan=")
 	small, _, _ := strings.Cut(again, "\n")
 	if r.code != exitNo || small == "" || small == kept {
 		t.Errorf("made small: exit %d\n%s%s", r.code, r.out, r.err)
@@ -305,7 +308,7 @@ func TestADiaryIsReplayed(t *testing.T) {
 		{"--diary=" + file + " --log=" + log, exitOK, "n1 after 4 inputs, at 3s: candidate of term 1"},
 		{"--diary=" + file + " --until=1", exitOK, "n1 after 1 inputs, at 0s: candidate of term 1"},
 		{"--diary=" + file + " --until=9", exitUsage, "the input log has 4 inputs"},
-		{"--diary=" + file + " --seed=1", exitUsage, "want one of"},
+		{"--diary=" + file + " --seed=1", exitUsage, "only one of"},
 		{"--diary=" + log, exitData, "this is not an input log"},
 		{"--diary=" + file + "x", exitNoInput, "no such file"},
 	} {

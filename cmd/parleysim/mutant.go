@@ -70,7 +70,7 @@ func loadMutants(dir string, parse func(file, text string) (mutant, error)) ([]m
 		}
 		for _, other := range all {
 			if other.id == m.id {
-				return nil, fmt.Errorf("%s and %s are both %s", filepath.Base(other.file), filepath.Base(f), m.id)
+				return nil, fmt.Errorf("%s and %s have the same ID, %s", filepath.Base(other.file), filepath.Base(f), m.id)
 			}
 		}
 		all = append(all, m)
@@ -97,7 +97,7 @@ func parseMutant(file, text string) (mutant, error) {
 func parsePatch(file, text string) (mutant, error) {
 	diff := strings.Index("\n"+text, "\ndiff ")
 	if diff < 0 {
-		return mutant{}, errors.New("this is no patch as git diff writes it")
+		return mutant{}, errors.New("not a patch in the format of git diff")
 	}
 	m, err := parseHeader(file, "\n"+text)
 	if err != nil && text[:diff] != "" {
@@ -113,9 +113,9 @@ func parsePatch(file, text string) (mutant, error) {
 	case err != nil:
 		return m, err
 	case !regexp.MustCompile(`^[A-Za-z0-9_.-]+$`).MatchString(m.id):
-		return m, fmt.Errorf("%q becomes the name of a program: use letters, digits, '_', '.' and '-'", m.id)
+		return m, fmt.Errorf("the ID %q is used as a program name, so it may contain only letters, digits, '_', '.' and '-'", m.id)
 	case len(m.packages) == 0:
-		return m, errors.New("it changes nothing")
+		return m, errors.New("the patch changes no files")
 	}
 	return m, nil
 }
@@ -136,7 +136,7 @@ func parseHeader(file, text string) (mutant, error) {
 		case line[0] == ' ' && last != nil:
 			*last += " " + strings.TrimSpace(line)
 		case !ok || fields[key] == nil:
-			return m, fmt.Errorf("header line %q", line)
+			return m, fmt.Errorf("unknown header line %q", line)
 		default:
 			last = fields[key]
 			*last = strings.TrimSpace(value)
@@ -156,11 +156,11 @@ func parseHeader(file, text string) (mutant, error) {
 func (m *mutant) check() error {
 	switch {
 	case m.id == "" || m.class == "" || m.source == "" || m.needs == "" || m.expects == "":
-		return errors.New("the header lacks something of id, class, source, needs, expects")
+		return errors.New("the header must have the fields id, class, source, needs and expects")
 	case !strings.HasPrefix(filepath.Base(m.file), m.id+"-"):
-		return fmt.Errorf("the file is not called after its id %s", m.id)
+		return fmt.Errorf("the file name must start with its ID, %s", m.id)
 	case len(m.packages) == 0:
-		return errors.New("it changes nothing")
+		return errors.New("the patch changes no files")
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -137,13 +138,13 @@ func (t *trial) kills() []kill {
 func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	switch {
 	case c.number < 1 || c.jobs < 1 || c.from < 0:
-		return usage("--seeds and --jobs: want at least 1; --from: at least 0")
+		return usage("--seeds and --jobs must be at least 1, and --from at least 0")
 	case c.shard < 1 || c.shard > c.shards:
-		return usage("--shard=%d --shards=%d: want a shard from 1 to the number of shards", c.shard, c.shards)
+		return usage("--shard=%d --shards=%d: the shard must be between 1 and the number of shards", c.shard, c.shards)
 	case c.table && (c.sentinels || c.recheck || c.from > 0):
-		return usage("--table wants all seeds in order, from 0 on: leave out --sentinels, --recheck and --from")
+		return usage("--table needs all seeds in order, starting at 0: leave out --sentinels, --recheck and --from")
 	case c.patches != "" && (c.table || c.ablate || c.sentinels):
-		return usage("--table, --ablate and --sentinels are about sim/mutants, not about --patches")
+		return usage("--table, --ablate and --sentinels cannot be combined with --patches")
 	}
 	if err := (&conditions{profile: c.profile, codec: "copy"}).check(); err != nil {
 		return err
@@ -209,14 +210,14 @@ func (c *mutantsCommand) chosen(ctx context.Context, ids []string) ([]mutant, er
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(all, func(m mutant) bool { return m.id == id }) {
-			return nil, usage("there is no mutant %s in %s", id, dir)
+			return nil, usage("there is no planted bug %s in %s", id, dir)
 		}
 	}
 	// Whichever are wanted: so the next run finds the program built.
 	if err := c.lab.grafted(ctx, tree, all); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(c.out, "%d of %d mutants share a program.\n", len(c.lab.planted), len(all))
+	fmt.Fprintf(c.out, "%d of %d planted bugs share one build.\n", len(c.lab.planted), len(all))
 	return slices.DeleteFunc(all, func(m mutant) bool {
 		if len(ids) > 0 {
 			return !slices.Contains(ids, m.id)
@@ -232,7 +233,7 @@ func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
 	next := make(chan int)
 	var workers sync.WaitGroup
 	var print sync.Mutex
-	fmt.Fprintf(c.out, "%-4s %-12s %6s %9s %-34s %-28s %-5s %6s\n", "id", "class", "first", "found by", "spoke", "expected", "units", "CPU s")
+	fmt.Fprintf(c.out, "%-4s %-12s %6s %9s %-34s %-28s %-5s %6s\n", "id", "class", "first", "found by", "checker", "expected", "units", "CPU s")
 	for range c.jobs {
 		workers.Go(func() {
 			for i := range next {
@@ -311,7 +312,7 @@ func (c *mutantsCommand) shows(ctx context.Context, binary string, m *mutant) er
 	}
 	out, _ := exec.CommandContext(ctx, binary, "run", "--plan="+filepath.Join(c.lab.root, m.shown)).Output() // it exits with 1
 	if !strings.HasPrefix(string(out), "FAIL "+m.expects+": ") {
-		return fmt.Errorf("%s: %s does not show it any more, and docs/internals/simulator.md says so: %s", m.id, m.shown, firstLine(string(out)))
+		return fmt.Errorf("%s: %s no longer finds this bug, although its header says that it does: %s", m.id, m.shown, firstLine(string(out)))
 	}
 	return nil
 }
@@ -340,7 +341,7 @@ func (c *mutantsCommand) tryTests(ctx context.Context, tree string, t *trial, na
 func (c *mutantsCommand) shrunk(ctx context.Context, binary string, k *kill) *size {
 	ctx, cancel := context.WithTimeout(ctx, c.patience)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, binary, "shrink", "--json", "--jobs=1", "--profile="+string(k.Profile), fmt.Sprintf("--seed=%d", k.Seed))
+	cmd := exec.CommandContext(ctx, binary, "shrink", "--json", "--out="+os.DevNull, "--jobs=1", "--profile="+string(k.Profile), fmt.Sprintf("--seed=%d", k.Seed))
 	out, _ := cmd.Output() // it exits with 1: the world still fails
 	line, _, _ := bytes.Cut(out, []byte("\n"))
 	var found struct{ Now *size }
@@ -427,19 +428,19 @@ func (c *mutantsCommand) report(all []mutant, trials []trial) error {
 			}
 		}
 	}
-	fmt.Fprintf(c.out, "\n%d of %d mutants found.", dead, len(trials))
+	fmt.Fprintf(c.out, "\n%d of %d planted bugs found.", dead, len(trials))
 	if c.units {
-		fmt.Fprintf(c.out, " Of the %d that no unit test sees, and that are not marked as survivors, %d.", unseen, unseenDead)
+		fmt.Fprintf(c.out, " Unit tests miss %d that are not marked as survivors, and the simulator found %d of those.", unseen, unseenDead)
 	}
 	fmt.Fprintln(c.out)
 	if len(byFallback) > 0 {
-		fmt.Fprintf(c.out, "Found by their fallback, and not by a seed: %s.\n", strings.Join(byFallback, " "))
+		fmt.Fprintf(c.out, "Found only by their fallback tests: %s.\n", strings.Join(byFallback, " "))
 	}
 	if len(news) > 0 {
-		fmt.Fprintf(c.out, "Marked as survivors, and found: %s. Take the mark away.\n", strings.Join(news, " "))
+		fmt.Fprintf(c.out, "Found, although marked as survivors: %s. Remove their \"survives\" headers.\n", strings.Join(news, " "))
 	}
 	if len(alive) > 0 {
-		return fmt.Errorf("alive: %s", strings.Join(alive, " "))
+		return fmt.Errorf("planted bugs that were not found: %s", strings.Join(alive, " "))
 	}
 	return nil
 }

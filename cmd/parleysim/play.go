@@ -66,7 +66,7 @@ then runs in the browser.`,
 
 func (c *playCommand) run(ctx context.Context) error {
 	if c.static != "" && (c.port != 0 || len(c.noCheckers) > 0) {
-		return usage("--static serves nothing, and its page runs all checkers: leave out --port and --no-checker")
+		return usage("--static cannot be combined with --port or --no-checker")
 	}
 	page, err := c.page()
 	if err != nil {

@@ -103,7 +103,7 @@ func (c *playCommand) buildWebAssembly(ctx context.Context, source checkout) ([]
 	compiled := 0
 	progress := func(string) {
 		compiled++
-		if compiled%25 == 1 && isTerminal(c.err) {
+		if compiled%25 == 1 {
 			fmt.Fprintf(c.err, "Compiling the simulator to WebAssembly: package %d…\n", compiled)
 		}
 	}

@@ -92,7 +92,7 @@ func buildProbed(ctx context.Context, program, prefix string) (probes []conditio
 		}
 	}
 	if len(probes) == 0 {
-		return nil, usage("--in=%s: no file of core with a condition has such a path; try core/chat", prefix)
+		return nil, usage("--in=%s: no file in core matches this path and contains a condition; try core/chat", prefix)
 	}
 	files["internal/probed/probed.go"] = fmt.Sprintf(probePackage, len(probes))
 	return probes, buildWithOverlay(ctx, root, program, files)

@@ -56,7 +56,7 @@ func (c *rareConditions) run(ctx context.Context) error {
 		return err
 	}
 	if c.percent < 0 || c.percent > 100 {
-		return usage("--seldom=%d: want 0 to 100", c.percent)
+		return usage("--seldom=%d: must be between 0 and 100", c.percent)
 	}
 	dir, err := os.MkdirTemp("", "conditions")
 	if err != nil {
@@ -112,7 +112,7 @@ func (c *rareConditions) runSeed(ctx context.Context, program string, seed uint6
 	cmd.Stderr = &failure
 	seen, err := cmd.Output()
 	if err != nil {
-		return &exitError{exitNo, fmt.Errorf("run the world of seed %d: %w\n%s", seed, err, &failure),
+		return &exitError{exitNo, fmt.Errorf("run seed %d: %w\n%s", seed, err, &failure),
 			fmt.Sprintf("parleysim run --seed=%d --profile=%s explains it", seed, p.Profile)}
 	}
 	c.add(seen)
@@ -148,7 +148,7 @@ func (c *rareConditions) printReport() {
 		}
 	}
 	if !c.json {
-		fmt.Fprintf(c.stdio.out, "Of %d conditions, %d worlds saw %d never both ways, and %d seldom.\n",
+		fmt.Fprintf(c.stdio.out, "Checked %d conditions in %d runs: %d never took both values, and %d rarely did.\n",
 			len(c.probes), c.passedRuns, never, seldom)
 	}
 }

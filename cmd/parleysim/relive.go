@@ -12,7 +12,7 @@ import (
 // relive lets a replica have the life of a diary again, and says how it stands at the end.
 func (c *replayCommand) relive() error {
 	if c.seed+c.plan != "" {
-		return usage("want one of --seed, --plan and --diary")
+		return usage("pass only one of --seed, --plan and --diary")
 	}
 	f, err := os.Open(c.diary)
 	if err != nil {
@@ -45,7 +45,7 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			end = "the input log is cut off here"
 		case !errors.Is(err, io.EOF):
-			return &exitError{code: exitData, err: fmt.Errorf("%s, behind input %d: %w", c.diary, p.Steps, err)}
+			return &exitError{code: exitData, err: fmt.Errorf("%s, after input %d: %w", c.diary, p.Steps, err)}
 		}
 		if c.until > 0 {
 			return usage("--until=%d: the input log has %d inputs", c.until, p.Steps)

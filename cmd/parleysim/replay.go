@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/simnames"
 	"parley/sim"
 	"parley/sim/plan"
 )
@@ -60,20 +61,18 @@ func (c *replayCommand) run() error {
 	}
 	switch r := &told.Result; {
 	case r.Stopped != "" && r.Failure == nil:
-		fmt.Fprint(c.out, named(c.out, r.Stopped))
+		fmt.Fprint(c.out, simnames.Replace(r.Stopped))
 	case r.Failure != nil:
 		askPorcupine(&told)
-		printCard(c.out, &told)
+		fmt.Fprint(c.out, sim.Card(&told))
 		if r.Stopped != "" {
-			fmt.Fprint(c.out, "\n", named(c.out, r.Stopped))
+			fmt.Fprint(c.out, "\n", simnames.Replace(r.Stopped))
 		}
 		return said(exitNo)
 	case c.until > r.Stats.Events:
-		return usage("--until=%d: the world ends after %d events", c.until, r.Stats.Events)
-	case isTerminal(c.out):
-		fmt.Fprint(c.out, sim.PassReport(r, c.picture(&p, c.plan)))
+		return usage("--until=%d: the run ends after %d events", c.until, r.Stats.Events)
 	default:
-		fmt.Fprintln(c.out, r.String())
+		fmt.Fprint(c.out, sim.PassReport(r, c.picture(&p, c.plan)))
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 
@@ -22,15 +21,16 @@ type runCommand struct {
 	conditions
 	seed, plan, save string
 	panics, shrink   bool
+	json             bool
 }
 
 func newRun(io stdio) *cobra.Command {
 	c := &runCommand{stdio: io}
 	cmd := &cobra.Command{
 		Use: "run --seed=SEED|--plan=FILE", Short: "Run one simulation",
-		Long: `Run one simulation. If a check fails, the command prints a failure report. Otherwise, at a terminal,
-it describes what happened, which parts of the plan had no effect, and what became of the messages.
-When the output is piped, it prints one line of statistics. To visualize a run, use report or play.
+		Long: `Run one simulation. If a check fails, the command prints a failure report. Otherwise it describes
+what happened, which parts of the plan had no effect, and what became of the messages. To visualize a
+run, use report or play.
 
 A seed is a number or any text, such as a commit ID. A plan is an editable JSON file, which you can
 get from run --save, shrink or fleet --out.
@@ -47,6 +47,7 @@ With --shrink, a failing run is reduced to a minimal plan first, as by parleysim
 	f.StringVar(&c.save, "save", "", "write the plan to `FILE`, naming the server or client that each fault hit")
 	f.BoolVar(&c.panics, "panics", false, "crash on a runtime error with Go's full stack trace instead of a report")
 	f.BoolVar(&c.shrink, "shrink", false, "if the run fails, reduce it to a minimal plan and report that plan")
+	f.BoolVar(&c.json, "json", false, "print the result as JSON, like a \"seed\" line of fleet --json --each")
 	return cmd
 }
 
@@ -72,39 +73,32 @@ func (c *runCommand) run(ctx context.Context) error {
 	}
 	// Shrinking doesn't use the wire codec, so it can't reproduce a codec's failure.
 	if r.Failure != nil && c.shrink && r.Failure.Checker != "codec" {
-		shrinker := shrinkCommand{stdio: c.stdio, conditions: c.conditions, plan: c.plan, jobs: runtime.GOMAXPROCS(0)}
+		shrinker := shrinkCommand{stdio: c.stdio, conditions: c.conditions, plan: c.plan, jobs: runtime.GOMAXPROCS(0), json: c.json}
 		return shrinker.shrinkPlan(ctx, p)
+	}
+	if c.json {
+		return c.printJSON(&r)
 	}
 	if r.Failure != nil {
 		failed, err := await(ctx, func() (*sim.Case, error) { return c.caseOf(&r, c.repro(&p, c.plan)), nil })
 		if err != nil {
 			return err
 		}
-		printCard(c.out, failed)
+		fmt.Fprint(c.out, sim.Card(failed))
 		return said(exitNo)
 	}
-	if isTerminal(c.out) {
-		fmt.Fprint(c.out, sim.PassReport(&r, c.picture(&p, c.plan)))
-		return nil
-	}
-	fmt.Fprintf(c.out, "%s: nothing found\n", r.String())
-	for _, line := range r.Story {
-		fmt.Fprintln(c.out, line)
-	}
-	if c.plan != "" && isWrittenByHand(&p) && isTerminal(c.err) {
-		for line := range strings.Lines(sim.PassReport(&r, "")) {
-			if text, ok := strings.CutPrefix(line, "skipped "); ok {
-				fmt.Fprintln(c.err, "skipped:", strings.TrimSpace(text))
-			}
-		}
-	}
+	fmt.Fprint(c.out, sim.PassReport(&r, c.picture(&p, c.plan)))
 	return nil
 }
 
-// isWrittenByHand tells a person's plan from a generated one, which asks for more than can happen, on purpose.
-// The generator gives each plan a seed, and puts no fault after the chaos.
-func isWrittenByHand(p *sim.Plan) bool {
-	return p.Seed == 0 || slices.ContainsFunc(p.Faults, func(f sim.Fault) bool { return f.At >= p.Chaos })
+// printJSON prints the result of a run for programs.
+func (c *runCommand) printJSON(r *sim.Result) error {
+	o := outcomeOf(r)
+	(&voice{out: c.out}).line(newSeedLine(&o))
+	if r.Failure != nil {
+		return said(exitNo)
+	}
+	return nil
 }
 
 // picture is the command that draws the world. report turns no checker off, and runs no world twice.
@@ -127,7 +121,7 @@ func (c *conditions) chosen(io stdio, seed, file string) (sim.Plan, error) {
 	}
 	switch {
 	case (seed == "") == (file == ""):
-		return sim.Plan{}, usage("want either --seed or --plan")
+		return sim.Plan{}, usage("pass either --seed or --plan")
 	case file != "":
 		p, err := readPlan(io, file)
 		if err != nil {

@@ -21,7 +21,7 @@ func parseSeeds(text string) (seedSet, error) {
 		from, errA := strconv.ParseUint(a, 10, 64)
 		to, errB := strconv.ParseUint(b, 10, 64)
 		if errA != nil || errB != nil || to < from {
-			return nil, usage("--seeds=%s: want a seed, a range or several, such as 7 or 0-299 or 1-5,9", text)
+			return nil, usage("--seeds=%s: pass a seed, a range or a list, such as 7, 0-299 or 1-5,9", text)
 		}
 		set = append(set, seedRange{from, to})
 	}

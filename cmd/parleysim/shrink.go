@@ -44,9 +44,9 @@ simulation still fails.`,
 	}
 	c.common(cmd)
 	f := cmd.Flags()
-	f.StringVar(&c.out, "out", "", "write the shrunk plan to `FILE` (default without --json: a temporary file)")
+	f.StringVar(&c.out, "out", "", "write the shrunk plan to `FILE` (default: a temporary file)")
 	f.StringVar(&c.html, "html", "", "write an HTML timeline of the shrunk run to `FILE`")
-	f.BoolVar(&c.json, "json", false, "print the size of the shrunk plan as JSON")
+	f.BoolVar(&c.json, "json", false, "print the size and path of the shrunk plan as JSON")
 	f.IntVar(&c.most, "most", 0, mostHelp)
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), jobsHelp)
 	return cmd
@@ -88,7 +88,7 @@ func (c *shrinkCommand) common(cmd *cobra.Command) {
 
 func (c *shrinkCommand) run(ctx context.Context, small bool) error {
 	if len(c.noCheckers) > 0 || c.twin {
-		return usage("--no-checker and --twin mean nothing here")
+		return usage("--no-checker and --twin apply only to run, fleet, replay and crashes")
 	}
 	p, err := await(ctx, func() (sim.Plan, error) { return c.chosen(c.stdio, c.seed, c.plan) })
 	if err != nil {
@@ -108,18 +108,16 @@ func (c *shrinkCommand) run(ctx context.Context, small bool) error {
 func (c *shrinkCommand) shrinkPlan(ctx context.Context, p sim.Plan) error {
 	s := shrink(ctx, p, c.jobs, c.most)
 	if s.Signature == "" {
-		return cmp.Or(ctx.Err(), fmt.Errorf("nothing is wrong in this world: %s", s.Was.String()))
+		return cmp.Or(ctx.Err(), fmt.Errorf("nothing to shrink, because the run of seed %d passes", p.Seed))
 	}
-	if c.out == "" && !c.json {
+	if c.out == "" {
 		name, _ := s.Keep()
 		c.out = filepath.Join(os.TempDir(), name)
 	}
-	if c.out != "" {
-		if err := os.WriteFile(c.out, s.Now.Plan.Encode(), 0o666); err != nil {
-			return fmt.Errorf("write the plan: %w", err)
-		}
+	if err := os.WriteFile(c.out, s.Now.Plan.Encode(), 0o666); err != nil {
+		return fmt.Errorf("write the plan: %w", err)
 	}
-	told := c.record(s.Now.Plan, cmp.Or(c.out, c.plan))
+	told := c.record(s.Now.Plan, c.out)
 	told.Was = &s
 	return c.tell(told)
 }
@@ -148,18 +146,15 @@ func (c *shrinkCommand) tell(told *sim.Case) error {
 	switch {
 	case c.json:
 		return c.sizes(told.Was)
-	case told.Result.Failure == nil && isTerminal(c.stdio.out):
+	case told.Result.Failure == nil:
 		picture := c.picture(&told.Result.Plan, c.plan)
 		if c.html != "" {
 			picture = "open " + c.html + " in a browser"
 		}
 		fmt.Fprint(c.stdio.out, sim.PassReport(&told.Result, picture))
 		return nil
-	case told.Result.Failure == nil:
-		fmt.Fprintln(c.stdio.out, told.Result.String())
-		return nil
 	}
-	printCard(c.stdio.out, told)
+	fmt.Fprint(c.stdio.out, sim.Card(told))
 	return said(exitNo)
 }
 
@@ -190,7 +185,8 @@ func (c *shrinkCommand) sizes(s *sim.Shrunk) error {
 		Was       size   `json:"was"`
 		Now       size   `json:"now"`
 		Tried     int    `json:"tried"`
-	}{1, "shrunk", s.Signature, sizeOf(&s.Was.Plan), sizeOf(&s.Now.Plan), s.Tried})
+		Plan      string `json:"plan"`
+	}{1, "shrunk", s.Signature, sizeOf(&s.Was.Plan), sizeOf(&s.Now.Plan), s.Tried, c.out})
 	return said(exitNo)
 }
 

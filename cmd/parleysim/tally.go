@@ -194,22 +194,22 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 		}
 	}
 	if t.Seeds >= enoughSeeds {
-		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d worlds answer less than a fifth of what clients try", t.Low, t.Seeds)
-		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d worlds show the judge no answer", t.Nothing, t.Seeds)
-		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were refused for reasons that the judge has no model of", t.Unmodelled, t.Judged)
+		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d runs respond to under 20%% of client attempts", t.Low, t.Seeds)
+		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d runs give the linearizability checker no response to check", t.Nothing, t.Seeds)
+		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were rejected for reasons that the linearizability checker does not model", t.Unmodelled, t.Judged)
 	}
 	if t.Seeds >= 10*enoughSeeds { // in a smaller fleet, one large conversation that is not decided weighs too much
-		t.hole(t.Porcupine.Percent() < 95, "Porcupine has decided only %d %% of the acknowledged sends, or of the pages", t.Porcupine.Percent())
+		t.hole(t.Porcupine.Percent() < 95, "Porcupine reached a verdict on only %d%% of the acknowledged sends or page reads", t.Porcupine.Percent())
 	}
 	if t.Seeds >= manySeeds {
 		for _, m := range t.Never {
-			t.hole(true, "no world reached the mark %q", m)
+			t.hole(true, "no run reached the coverage point %q", m)
 		}
 		for _, name := range sim.Checkers() {
-			t.hole(t.Checks[name] == 0, "the checker %q never looked", name)
+			t.hole(t.Checks[name] == 0, "the checker %q never ran", name)
 		}
 		for _, k := range sim.FaultKinds() {
-			t.hole(t.Faults[k] == 0 && !slices.Contains(t.conditions.noFaults, string(k)), "no fault %q struck", k)
+			t.hole(t.Faults[k] == 0 && !slices.Contains(t.conditions.noFaults, string(k)), "no fault %q was injected", k)
 		}
 	}
 }

@@ -52,20 +52,20 @@ func (c *conditions) flags(f *pflag.FlagSet, profile string) {
 // check refuses what no world could be run under.
 func (c *conditions) check() error {
 	if !slices.Contains([]string{mixed, string(plan.Lite), string(plan.Std), string(plan.Long), string(plan.UnderLoad)}, c.profile) {
-		return usage("--profile=%s: want lite, std, long, load or mixed", c.profile)
+		return usage("--profile=%s: use lite, std, long, load or mixed", c.profile)
 	}
 	if c.codec != "copy" && c.codec != "wire" {
-		return usage("--codec=%s: want copy or wire", c.codec)
+		return usage("--codec=%s: use copy or wire", c.codec)
 	}
 	checkers := append(append(sim.Checkers(), sim.Refusals()...), sim.Certificate, failover)
 	for _, name := range c.noCheckers {
 		if !slices.Contains(checkers, name) {
-			return usage("--no-checker=%s: want one of %s", name, strings.Join(checkers, ", "))
+			return usage("--no-checker=%s: use one of %s", name, strings.Join(checkers, ", "))
 		}
 	}
 	if c.only != "" {
 		if !slices.Contains(sim.Checkers(), c.only) || len(c.noCheckers) > 0 {
-			return usage("--only-checker=%s: want one of %s, and no --no-checker", c.only, strings.Join(sim.Checkers(), ", "))
+			return usage("--only-checker=%s: use one of %s, and leave out --no-checker", c.only, strings.Join(sim.Checkers(), ", "))
 		}
 		c.noCheckers = slices.DeleteFunc(checkers, func(name string) bool { return name == c.only || name == sim.Certificate })
 	}
@@ -105,7 +105,7 @@ func (c *conditions) world(p sim.Plan, o sim.Options) sim.Result {
 	if c.twin && r.Failure == nil {
 		if again := guarded(p, sim.Options{Without: c.noCheckers}); again.Trace != r.Trace {
 			r.Failure = &sim.Failure{Checker: twin, Rule: "one plan, two runs", At: r.Stats.Virtual, Event: r.Stats.Events,
-				Text: fmt.Sprintf("one plan, two runs: trace %016x, then %016x", r.Trace, again.Trace)}
+				Text: fmt.Sprintf("two runs of the same plan differ: trace %016x, then %016x", r.Trace, again.Trace)}
 		}
 	}
 	return r

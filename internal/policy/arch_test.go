@@ -403,7 +403,7 @@ var rooms = []room{
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
 		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/revision internal/simnames internal/watchdog",
-		modules: "github.com/spf13 golang.org/x/term google.golang.org/protobuf",
+		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +
 		"realnet realnet/client realnet/loopback realnet/wire", modules: "golang.org/x/sys"},

@@ -183,7 +183,7 @@ func TestReleasedPlans(t *testing.T) {
 			names = append(names, "daily-limit", "held-changes", "random-seed")
 		}
 		for _, name := range names {
-			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "nothing found")
+			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "no failures")
 		}
 		log := filepath.Join(t.TempDir(), "log")
 		proctest.Output(t, today.command(t, "parleysim", "replay", plan("played"), "--log", log))

@@ -55,7 +55,7 @@ func entriesOfPlan(t *testing.T, text []byte, flags ...string) int {
 	cmd := today.command(t, "parleysim", append([]string{"run", "--plan", "-"}, flags...)...)
 	cmd.Stdin = bytes.NewReader(text)
 	out := proctest.Output(t, cmd)
-	count := regexp.MustCompile(`(\d+) entries, .*: nothing found`).FindStringSubmatch(out)
+	count := regexp.MustCompile(`committed (\d+) log entries`).FindStringSubmatch(out)
 	if count == nil {
 		t.Fatalf("parleysim run has printed no count of entries:\n%s", out)
 	}

@@ -128,34 +128,6 @@ func DiskWrite(s *replica.Save) string {
 	return strings.Join(parts, ", ")
 }
 
-// Save is like DiskWrite, in the fixed wording of the state that parleysim replay writes to a pipe.
-func Save(s *replica.Save) string {
-	var parts []string
-	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
-	if h := s.Hard; h != nil {
-		say("term %d, vote %v, commit %d", h.Term, h.Vote, h.Commit)
-	}
-	if s.Install != nil {
-		say("installs a snapshot at %d", s.Install.Mark.Index)
-	}
-	if s.CutFrom > 0 {
-		say("cuts from %d", s.CutFrom)
-	}
-	switch n := len(s.Append); {
-	case n == 1:
-		say("appends %d", s.Append[0].Index)
-	case n > 1:
-		say("appends %d…%d", s.Append[0].Index, s.Append[n-1].Index)
-	}
-	if s.Applied > 0 {
-		say("applied %d", s.Applied)
-	}
-	if s.Compact > 0 {
-		say("drops up to %d", s.Compact)
-	}
-	return strings.Join(parts, ", ")
-}
-
 // FileJob describes a file job that a replica requests.
 func FileJob(j *replica.FileJob) string {
 	switch id := j.Key.ID; j.Kind {
@@ -300,8 +272,8 @@ func Remark(m *replica.PeerMessage) string {
 		return " (the entries were compacted)"
 	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
-	case m.Clock != nil:
-		return ifElse(m.Clock.Answer, " (its wall clock shows "+date(m.Clock.Date)+")", " (asks for the wall clock)")
+	case m.Clock != nil && m.Clock.Answer:
+		return " (its wall clock shows " + date(m.Clock.Date) + ")"
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
 		return " (leadership transfer)"
 	}

@@ -40,8 +40,8 @@ type absence struct {
 
 // reconnectStats summarises completed absences for the run's story.
 type reconnectStats struct {
-	tabs, connections int
-	visible, hidden   time.Duration // the longest absence of a visible and of a hidden tab
+	tabs            int
+	visible, hidden time.Duration // the longest absence of a visible and of a hidden tab
 }
 
 const checkEvery = 50 * time.Millisecond
@@ -163,7 +163,6 @@ func (k *checker) recordReconnection(p *browserTab) {
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
 	r.tabs++
-	r.connections += a.connections
 	p.absence = absence{}
 	switch {
 	case p.latency == phoneLatency:
@@ -187,13 +186,13 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 			left = &k.transfersAllowed
 			how = "a transfer"
 		}
-		k.narrate("n%d leads term %d, after %s", p.id, role.Term, how)
+		k.narrate("n%d becomes leader in term %d, after %s", p.id, role.Term, how)
 		*left--
 		if *left < 0 {
 			k.fail("n%d became the leader of term %d after %s that no fault explains", p.id, role.Term, how)
 		}
 	case p.role.Kind == raft.Leader:
-		k.narrate("n%d leads no more", p.id)
+		k.narrate("n%d is no longer the leader", p.id)
 	}
 }
 
@@ -246,8 +245,8 @@ func (k *checker) checkDeadlines() {
 	if stopping := k.watchServers(); k.majorityLostAt != 0 || k.checkTabDeadlines() > 0 || stopping {
 		k.calmSince = k.now()
 	} else if r := k.reconnections; r.tabs > 0 {
-		k.narrate("%d pages are back, with %d connections. Phones apart, visible ones were away for up to %v, hidden ones for %v",
-			r.tabs, r.connections, rounded(r.visible), rounded(r.hidden))
+		k.narrate("%d tabs have reconnected: visible desktop tabs within %v, hidden ones within %v",
+			r.tabs, rounded(r.visible), rounded(r.hidden))
 		k.reconnections = reconnectStats{}
 	}
 	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+requiredStablePeriod) {

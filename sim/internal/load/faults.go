@@ -48,7 +48,8 @@ func (s *server) injectFault(f plan.Fault) {
 	p := s.process
 	f.On = plan.Target(tape.Node(s.id).String())
 	s.host.Struck(f)
-	s.narrate("%s of n%d for %v, which is a %v and has %d feeds", f.Kind, s.id, f.For, p.role.Kind, p.feeds)
+	s.narrate("fault: %s of n%d for %v (a %v that serves %d tabs)",
+		f.Kind, s.id, time.Duration(f.For).Round(time.Millisecond), p.role.Kind, p.feeds)
 	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), affectedTabs: p.feeds}
 	s.checker.faultStarting(s)
 	switch f.Kind {
@@ -77,7 +78,7 @@ func (p *process) stopped() {
 
 func (s *server) healLater(heal func()) {
 	s.host.After(s.fault.lasts, "heal", uint64(s.id), func() {
-		s.narrate("n%d is back", s.id)
+		s.narrate("n%d recovers", s.id)
 		s.checker.faultEnding(s)
 		s.fault = nil
 		heal()

@@ -1,14 +1,12 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
-	"parley/sim/internal/result"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -77,28 +75,17 @@ func Card(c *Case) string {
 	top.lastLines("related", past, most-reserved)
 	// The last lines matter most, as in a restore scenario's story.
 	top.lastLines("state", c.statesThatFit(most-len(top.lines)), most)
-	return c.alignLabels(append(top.lines, end...))
+	return alignLabels(append(top.lines, end...))
 }
 
-// pipedLabels holds the labels that scripts expect in a failure report with KeepIDs.
-var pipedLabels = map[string]string{"run": "was", "shrunk": "now", "rule": "want", "expected": "want", "actual": "got",
-	"detail": "got", "repeats": "again", "earlier": "before", "related": "past", "state": "then", "impact": "people",
-	"clients": "outside", "timeline": "report"}
-
 // alignLabels joins the lines of a failure report, and pads their labels to one width.
-func (c *Case) alignLabels(lines []string) string {
+func alignLabels(lines []string) string {
 	var b strings.Builder
 	for _, line := range lines {
-		label, text, _ := strings.Cut(line, " ")
-		text = strings.TrimLeft(text, " ")
-		switch {
-		case !isLabel(label):
-			b.WriteString(line + "\n")
-		case c.KeepIDs:
-			fmt.Fprintf(&b, "%-7s %s\n", cmp.Or(pipedLabels[label], label), text)
-		default:
-			fmt.Fprintf(&b, "%-8s %s\n", label, text)
+		if label, text, _ := strings.Cut(line, " "); isLabel(label) {
+			line = fmt.Sprintf("%-8s %s", label, strings.TrimLeft(text, " "))
 		}
+		b.WriteString(line + "\n")
 	}
 	return b.String()
 }
@@ -111,7 +98,7 @@ func isLabel(word string) bool {
 func (c *Case) cardEnd(withImpact bool) []string {
 	end := cardText{c: c}
 	story := c.Story()
-	if len(story) > 0 && !c.KeepIDs {
+	if len(story) > 0 {
 		end.line("events", "that led to the failure, with their simulated time in seconds:")
 	}
 	for i, l := range story {
@@ -187,23 +174,17 @@ func (c *Case) headline() (string, []string) {
 // rawHeadline is like headline, but keeps the IDs instead of replacing them with users' names.
 func (c *Case) rawHeadline() (string, []string) {
 	f := c.Result.Failure
-	r := &c.Result.Report
-	if f.Checker != "history" || len(r.Findings) == 0 {
-		head, rest, _ := strings.Cut(f.Text, "\n")
-		var more []string
-		for _, l := range strings.Split(rest, "\n") {
-			if l = strings.TrimSpace(l); l != "" {
-				more = append(more, l)
-			}
+	if r := &c.Result.Report; f.Checker == "history" && len(r.Findings) > 0 {
+		return historyFailure(r)
+	}
+	head, rest, _ := strings.Cut(f.Text, "\n")
+	var more []string
+	for l := range strings.Lines(rest) {
+		if l = strings.TrimSpace(l); l != "" {
+			more = append(more, l)
 		}
-		return head, more[:min(len(more), 9)]
 	}
-	var rest []string
-	if r.Core != nil {
-		rest = append(rest, r.Core.Text[:min(len(r.Core.Text), 8)]...)
-	}
-	gravest := result.Gravest(r)
-	return gravest.Rule + ": " + gravest.Text, rest
+	return head, more[:min(len(more), 9)]
 }
 
 // sizes writes the size of the plan, and its original size if it was shrunk.
@@ -226,7 +207,7 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 		return
 	}
 	// Porcupine fails at the end of the run, when no fault looks relevant.
-	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
+	if failedBy(&c.Result, check.Porcupine) {
 		return
 	}
 	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), parseMentionedNumbers(c.Result.Failure.Text))

@@ -19,22 +19,9 @@ type Case struct {
 	Log    string         // path of the log; empty if there is none
 	Build  string         // commit and Go version; empty if unknown
 
-	// KeepIDs makes the failure report use c0 for the first client and u0 for its account, as plans and histories do.
-	// Otherwise both are called ada.
-	KeepIDs bool
-
 	// unchecked is the same run with the checkers disabled, or the case itself. It is nil until SetUnchecked is called.
 	unchecked *Case
 }
 
 // withNames replaces the IDs in a text about the run with readable names.
-func (c *Case) withNames(text string) string { return c.withNamesOf(c, text) }
-
-// withNamesOf is like withNames for a text about another run of the same plan, which may have more devices and
-// accounts.
-func (c *Case) withNamesOf(run *Case, text string) string {
-	if c.KeepIDs {
-		return run.Tape.WithClientNames(text)
-	}
-	return tape.Named(run.Tape, text)
-}
+func (c *Case) withNames(text string) string { return tape.Named(c.Tape, text) }

@@ -2,14 +2,11 @@ package report
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	lin "parley/linearizability"
+	"parley/sim/internal/result"
 )
-
-// The linearizability checker's findings are also the output of `parley check`, on which scripts depend. This file
-// rewords them for failure reports.
 
 // historyViolations says what it means to violate each rule of the linearizability checker.
 var historyViolations = map[string]string{
@@ -39,34 +36,18 @@ var historyViolations = map[string]string{
 	lin.RuleFeedComplete:  "an event was never pushed to a client",
 }
 
-var historyRewordings = []rewording{
-	{regexp.MustCompile(`^line (\d+) +(.*), called at (\d+), answered at (\d+)$`),
-		"got: $2 (sent at step $3, response at step $4; history line $1)"},
-	{regexp.MustCompile(`^line (\d+) +(.*)`), "got: $2 (history line $1)"},
-	{regexp.MustCompile(`^with +line (\d+): (.*)`), "with: $2 (history line $1)"},
-	{regexp.MustCompile(`^but +line (\d+): (.*)`), "conflict: $2 (history line $1)"},
-	{regexp.MustCompile(`^and +line (\d+): (.*)`), "evidence: $2 (history line $1)"},
-	{regexp.MustCompile(`, answered at (\d+), before that was called`),
-		", which completed at step $1, before the failing operation began"},
-	{regexp.MustCompile(`never answered, but the answers before need it`),
-		"which got no response, but must have taken effect"},
-	{regexp.MustCompile(`^so +the answer was true until then; from then on it is (.*)`),
-		"expected: $1, because the response was valid only before the conflicting operation"},
-	{regexp.MustCompile(`^so +the answer was true at no moment before; it would be (.*)`),
-		"expected: $1, and the actual response was not valid at any earlier point either"},
-	{regexp.MustCompile(`^so +in no order do all of these come true: the answer to the first would be (.*)`),
-		"expected: $1, and no order of these operations explains all their responses"},
-	{regexp.MustCompile(`^core +(\d+) of (\d+) operations.*`), "the violation was narrowed down to $1 of $2 operations"},
-	{regexp.MustCompile(`^(?:so|but|and|with|core)  +`), ""},
-	{regexp.MustCompile(`\[(\d+) (\d+)\] seq (\d+)`), "message $3 of the conversation of accounts $1 and $2"},
-	{regexp.MustCompile(`\b(of|reads) \[(\d+) (\d+)\]`), "$1 the conversation of accounts $2 and $3"},
-}
+// maxCoreLines limits how much of the linearizability checker's explanation a failure report shows.
+const maxCoreLines = 8
 
-// rewordHistoryFailure rewords the headline and the details of a violation of the given rule.
-func rewordHistoryFailure(rule, head string, rest []string) (string, []string) {
-	var details []string
-	for _, text := range append([]string{strings.TrimPrefix(head, rule+": ")}, rest...) {
-		details = append(details, reword(text, historyRewordings))
+// historyFailure returns the headline and the labelled details for the most serious finding of a report.
+func historyFailure(r *lin.Report) (head string, details []string) {
+	gravest := result.Gravest(r)
+	details = []string{gravest.Text}
+	if r.Core != nil {
+		for _, line := range r.Core.Text[:min(len(r.Core.Text), maxCoreLines)] {
+			label, text, _ := strings.Cut(line, " ")
+			details = append(details, label+": "+strings.TrimSpace(text))
+		}
 	}
-	return cmp.Or(historyViolations[rule], `the clients' history violates the rule "`+rule+`"`), details
+	return cmp.Or(historyViolations[gravest.Rule], `the clients' history violates the rule "`+gravest.Rule+`"`), details
 }

@@ -8,6 +8,7 @@ import (
 	lin "parley/linearizability"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
+	"parley/sim/internal/tape"
 )
 
 // completedCall is a successful call in a history, with its response.
@@ -122,7 +123,7 @@ func Losses(c *Case) (lines []string) {
 	l := readMessages(seen.Result.History)
 	for i := range l.sends {
 		if text := l.lossOf(i); text != "" {
-			lines = append(lines, c.withNamesOf(seen, describe.OneLine(text)))
+			lines = append(lines, tape.Named(seen.Tape, describe.OneLine(text)))
 		}
 	}
 	return lines

@@ -93,7 +93,7 @@ func (d *picturing) overview() {
 		p.Struck = fmt.Sprintf("%d (%s)", total, list)
 	}
 	p.UnderLoad = r.Plan.Load != nil
-	p.LoadStory = loadStory(r)
+	p.LoadStory = append([]string{}, r.Story...)
 	p.End = max(int64(r.Stats.Virtual), d.times[len(d.times)-1])
 	p.Chaos = int64(r.Plan.Chaos)
 	for i, phase := range o.Phases {

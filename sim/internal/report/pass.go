@@ -29,7 +29,7 @@ func (t *passText) line(label, text string) {
 func PassReport(r *result.Result, timeline string) string {
 	var top, end passText
 	top.line("cluster", clusterSize(r))
-	for _, text := range skippedParts(r) {
+	for _, text := range SkippedParts(r) {
 		end.line("skipped", simnames.Replace(text))
 	}
 	if r.Plan.Load == nil {

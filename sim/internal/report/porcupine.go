@@ -63,30 +63,21 @@ func Porcupine(c *Case) Opinion {
 	if !ok {
 		return Opinion{"Skipped", notRun}
 	}
-	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
-		if !c.KeepIDs {
-			return Opinion{"Fail", c.withNamesOf(seen, report.WithNames(simnames.Replace).Explanation())}
-		}
-		text := strings.Replace(report.Findings[i].Text, "after 1 operations", "after 1 operation", 1)
-		return Opinion{"Fail", c.withNamesOf(seen, text)}
+	if slices.ContainsFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }) {
+		return Opinion{"Fail", tape.Named(seen.Tape, report.WithNames(simnames.Replace).Explanation())}
 	}
 	return opinionOf(report.Counts)
 }
 
-// shownFailure is like rawHeadline, but rewords the findings of Parley's linearizability checker, and replaces
-// Porcupine's finding with its explanation unless KeepIDs is set.
+// shownFailure is like rawHeadline, but replaces Porcupine's finding with its explanation.
 func (c *Case) shownFailure() (head string, rest []string) {
-	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
+	if failedBy(&c.Result, check.Porcupine) {
 		if o := Porcupine(c); o.Word == "Fail" {
 			object, why, _ := strings.Cut(o.Why, ": ")
 			return object + " is not linearizable", []string{why}
 		}
 	}
-	head, rest = c.rawHeadline()
-	if failedBy(&c.Result, "history") {
-		return rewordHistoryFailure(c.Result.Failure.Rule, head, rest)
-	}
-	return head, rest
+	return c.rawHeadline()
 }
 
 // porcupinePage returns Porcupine's HTML visualisation of the history.
@@ -153,9 +144,9 @@ func (c *Case) stampAt(at time.Duration) uint64 {
 }
 
 // leadsWithImpact reports whether a failure report starts with the bug's effect on clients. A checker often fires long
-// before that, on an unrelated entry. Reports for scripts (KeepIDs) keep their released order.
+// before that, on an unrelated entry.
 func (c *Case) leadsWithImpact() bool {
-	return !c.KeepIDs && c.unchecked != nil && Porcupine(c).Word == "Fail"
+	return c.unchecked != nil && Porcupine(c).Word == "Fail"
 }
 
 // writeClientImpact writes the lines of a failure report that describe the bug's effect on clients.

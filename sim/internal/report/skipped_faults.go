@@ -61,8 +61,8 @@ func whySkipped(r *result.Result, f plan.Fault) string {
 	return ""
 }
 
-// skippedParts describes the faults and timed operations of a passing run's plan that were not carried out.
-func skippedParts(r *result.Result) (lines []string) {
+// SkippedParts describes the faults and timed operations of a passing run's plan that were not carried out.
+func SkippedParts(r *result.Result) (lines []string) {
 	if len(r.Plan.Faults) <= maxListedSkips || r.Plan.Seed == 0 {
 		for _, f := range r.Plan.Faults {
 			if text := whySkipped(r, f); text != "" {
@@ -73,7 +73,7 @@ func skippedParts(r *result.Result) (lines []string) {
 	if len(lines) == 0 || len(lines) > maxListedSkips {
 		lines = countSkippedFaults(r)
 	}
-	ops := skippedOps(r, "faults end")
+	ops := skippedOps(r)
 	if len(ops) > maxListedSkips {
 		ops = []string{describe.Count(len(ops), "timed operation")}
 	}
@@ -99,12 +99,12 @@ func countSkippedFaults(r *result.Result) []string {
 	return []string{fmt.Sprintf("%s (%s)", describe.Count(total, "planned fault"), strings.Join(reasons, ", or "))}
 }
 
-// skippedOps describes each timed operation that did not happen. phaseEnds is the phrase for the end of the fault phase.
-func skippedOps(r *result.Result, phaseEnds string) (lines []string) {
+// skippedOps describes each timed operation that did not happen.
+func skippedOps(r *result.Result) (lines []string) {
 	for _, op := range r.Plan.Ops {
 		why := result.WhySkipped(r, op)
 		if op.At > r.Plan.Chaos {
-			why = fmt.Sprint(phaseEnds, " at ", r.Plan.Chaos)
+			why = fmt.Sprint("faults end at ", r.Plan.Chaos)
 		}
 		switch {
 		case why == "" || !op.IsTimed():

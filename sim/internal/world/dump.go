@@ -7,16 +7,6 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// dumpWording converts a client's state to the fixed wording that parleysim replay writes to a pipe.
-var dumpWording = strings.NewReplacer(
-	"has finished all its operations", "has done all its operations",
-	"is waiting for the response to: ", "waits for the answer to: ",
-	"is waiting for an upload", "waits for an upload",
-	"cannot sign in", "cannot log in",
-	"; its last response was ", "; the last answer that it heard was ",
-	" (cached response to a retry)", ", as before",
-)
-
 // dump returns a human-readable description of all servers and clients.
 func (w *World) dump() string {
 	var b strings.Builder
@@ -25,7 +15,7 @@ func (w *World) dump() string {
 		s.dump(&b)
 	}
 	for _, c := range w.Clients {
-		state := dumpWording.Replace(c.state())
+		state := c.state()
 		fmt.Fprintf(&b, "c%d: %s\n", c.Number, strings.TrimPrefix(state, string(c.Name)+" "))
 		for _, l := range c.box.Lines {
 			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
@@ -45,12 +35,12 @@ func (s *Server) dump(b *strings.Builder) {
 	case s.Up:
 		state = "up"
 	}
-	fmt.Fprintf(b, "n%d %s, life %d\n", s.ID, state, s.Life)
-	fmt.Fprintf(b, "   disk   term %d, vote %v, commit %d, log %d…%d, applied %d, save %d\n",
+	fmt.Fprintf(b, "n%d %s, incarnation %d\n", s.ID, state, s.Life)
+	fmt.Fprintf(b, "   disk   term %d, vote %v, commit %d, log %d…%d, applied %d, disk write %d\n",
 		d.Hard.Term, d.Hard.Vote, d.Hard.Commit,
 		d.Compact.Index+1, d.Last(), d.Applied, d.Seq)
 	if d.InFlight != nil {
-		fmt.Fprintf(b, "   save %d is in flight: %s\n", d.InFlight.Seq, describe.Save(d.InFlight))
+		fmt.Fprintf(b, "   disk write %d is in flight: %s\n", d.InFlight.Seq, describe.DiskWrite(d.InFlight))
 	}
 	if !s.Up {
 		return
@@ -61,7 +51,7 @@ func (s *Server) dump(b *strings.Builder) {
 		r.Role, r.Vote, r.Commit,
 		r.Compact.Index+1, r.Last.Index, r.Saved, st.Applied, st.Feeds)
 	for _, p := range r.Progress {
-		fmt.Fprintf(b, "   %v has %d, gets %d next, snapshot %t\n", p.Peer, p.Match, p.Next, p.Snapshot)
+		fmt.Fprintf(b, "   %v: match index %d, next index %d, snapshot %t\n", p.Peer, p.Match, p.Next, p.Snapshot)
 	}
 	for _, e := range d.Log[max(0, len(d.Log)-3):] {
 		fmt.Fprintf(b, "   entry  %d/%d %s\n", e.Index, e.Term, describe.Entry(e))

@@ -68,7 +68,7 @@ func (h *Hunk) locate(tree fs.FS) error {
 	}
 	before, _, found := strings.Cut("\n"+string(source), "\n"+original.String())
 	if !found {
-		return fmt.Errorf("%s has changed where the bug is planted. Undo that change, or write the patch anew", h.File)
+		return fmt.Errorf("%s has changed where the bug is planted. Undo that change, or update the patch", h.File)
 	}
 	h.Line = strings.Count(before, "\n") + 1 + firstChange
 	return nil
