@@ -93,7 +93,7 @@ func TestPage(t *testing.T) {
 	if !strings.Contains(theirs, "IntersectionObserver") {
 		t.Error("porcupine's page has changed: it draws itself unseen")
 	}
-	if !strings.Contains(theirs, "reads [11 12] after 0") {
+	if !strings.Contains(theirs, "reads the conversation of accounts 11 and 12 after message 0") {
 		t.Error("porcupine does not show the read")
 	}
 }

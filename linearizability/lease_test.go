@@ -43,14 +43,14 @@ func TestLeaseByClusterTime(t *testing.T) {
 	const then = "; entry @13 d1 2 2000; expire @20 d1 31000"
 	for text, want := range map[string]string{
 		"expire @20 d1 31000": "PASS",
-		"expire @20 d1 30999": "line 7     d1 loses its lease",
+		"expire @20 d1 30999": "d1 loses its lease (log index 20, cluster time 30.999s; history line 7)",
 		"expire @20 d1":       "PASS",
 
-		"d1 send bob m1 = 11,12#1 @13" + then:        "line 8: d1 sends m1",
+		"d1 send bob m1 = 11,12#1 @13" + then:        "(log index 13, cluster time 2s; history line 8)",
 		"d1 send cat m1 ! E_NO_SUCH_USER @13" + then: "ended 29s after",
 		"d1 login cat ! E_NO_SUCH_USER @13" + then:   "PASS",
 
-		"renew @13 d1 1 2000; expire @20 d1 31000":                              "line 7: d1 is attached",
+		"renew @13 d1 1 2000; expire @20 d1 31000":                              "d1 is attached to a server (log index 13, cluster time 2s; history line 7)",
 		"renew @13 d2 1 2000; d1 list - - 9 = ann Bob @13; expire @20 d1 31000": "PASS",
 		"expire @20 d1 31000; renew @21 d1 1 31000":                             "PASS",
 		"d1 login ann = 11 2 0 @13; renew @14 d1 1 2000; expire @20 d1 31000":   "PASS",

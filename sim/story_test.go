@@ -48,7 +48,7 @@ func TestSummaryAccountsForAllFaults(t *testing.T) {
 	t.Parallel()
 	r := Run(readPlan(t, "testdata/lost-message.json"))
 	text := PassReport(&r, "how")
-	wantAll(t, text, "The disk of n1 hangs", "The disk of n3 hangs", "n1 crashes", "n2 crashes", "n3 crashes")
+	wantAll(t, text, "n1's disk hangs", "n3's disk hangs", "n1 crashes", "n2 crashes", "n3 crashes")
 	if strings.Contains(text, "more") {
 		t.Errorf("a fault is skipped:\n%s", text)
 	}

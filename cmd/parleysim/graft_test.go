@@ -30,8 +30,8 @@ func TestWhatCanBeGrafted(t *testing.T) {
 		{"x.n + n +", "x.n - twice(n) +", `more ...string) int { if planted == "M1" { return x.add_M1(n, more...) };  return x.n + n`,
 			"package a\n\nimport \"strings\"\n\nfunc (x *t) add_M1(n int, more ...string) int { return x.n - twice(n) +", ""},
 		{"{ fmt.Println(n) }", "{}", `func say(n int) { if planted == "M1" { say_M1(n); return };  fmt.Println(n) }`, "package a\n\nfunc say_M1(n int) {}\n", ""},
-		{"say(n int)", "say(n int64)", "", "", "takes or gives something else"},
-		{"n int }", "n int8 }", "", "", "types, constants or variables change"},
+		{"say(n int)", "say(n int64)", "", "", "changes the signature"},
+		{"n int }", "n int8 }", "", "", "changes types, constants or variables"},
 	} {
 		now, err := parsed([]byte(strings.Replace(ungrafted, c.from, c.to, 1) + "\nfunc twice(n int) int { return 2 * n }\n"))
 		if err != nil {

@@ -38,10 +38,10 @@ func TestMutantsHaveHeaders(t *testing.T) {
 		t.Errorf("%+v, title %q", m, m.title())
 	}
 	for _, c := range []struct{ from, to, says string }{
-		{"expects:  durable-ack\n", "", "lacks something"},
+		{"expects:  durable-ack\n", "", "must have the fields"},
 		{"source:", "sauce:", "header line"},
-		{"id:       M99", "id:       M98", "not called after its id"},
-		{"+++ b/core/raft/log.go\n", "", "changes nothing"},
+		{"id:       M99", "id:       M98", "must start with its ID"},
+		{"+++ b/core/raft/log.go\n", "", "changes no files"},
 	} {
 		if _, err := parseMutant("M99-x.patch", strings.Replace(goodHeader, c.from, c.to, 1)); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q: %v, want %q", c.to, err, c.says)
@@ -56,8 +56,8 @@ func TestPatchesNeedNoHeader(t *testing.T) {
 		{"late-ack.patch", diff, "late-ack", "own", ""},
 		{"M99-x.patch", goodHeader, "M99", "replication", ""},
 		{"mail.patch", "From 1234 Mon Sep 17\nSubject: a bug\n---\n core/raft/log.go | 2 +-\n\n" + diff, "mail", "own", ""},
-		{"two words.patch", diff, "", "", "name of a program"},
-		{"x.patch", "hello\n", "", "", "no patch"},
+		{"two words.patch", diff, "", "", "program name"},
+		{"x.patch", "hello\n", "", "", "not a patch"},
 	} {
 		m, err := parsePatch(c.file, c.text)
 		if c.says != "" {

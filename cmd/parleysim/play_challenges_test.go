@@ -176,10 +176,10 @@ func TestPlayStaticRefusesWrongUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, flags := range map[string][]string{
-		"has other files":  {"--static=" + dir},
-		"needs a folder":   {"--static="},
-		"leave out --port": {"--static=" + t.TempDir(), "--port=1"},
-		"--no-checker":     {"--static=" + t.TempDir(), "--no-checker=raft"},
+		"has other files": {"--static=" + dir},
+		"needs a folder":  {"--static="},
+		"with --port":     {"--static=" + t.TempDir(), "--port=1"},
+		"--no-checker":    {"--static=" + t.TempDir(), "--no-checker=raft"},
 	} {
 		if r := parleysim(t, append([]string{"play"}, flags...)...); r.code != exitUsage ||
 			!strings.Contains(r.err, want) {

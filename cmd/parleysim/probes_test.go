@@ -37,7 +37,7 @@ func TestRareConditionsAreListed(t *testing.T) {
 f.go:2: never false: b
 f.go:3: never true: c
 f.go:4: true in 1, false in 2: d
-Of 5 conditions, 2 worlds saw 3 never both ways, and 1 seldom.
+Checked 5 conditions in 2 runs: 3 never took both values, and 1 rarely did.
 `
 	if out.String() != want {
 		t.Errorf("got\n%swant\n%s", &out, want)
