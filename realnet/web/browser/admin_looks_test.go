@@ -13,7 +13,7 @@ import (
 )
 
 // troubledCluster is what /api/cluster says of files, backups and certificates in trouble. The dates are filled in.
-const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 10, "problems": ["n3 does not answer at 10.0.0.3:2056"],
+const troubledCluster = `{"health": "degraded", "up": 2, "size": 3, "leader": "n1", "feature_level": 12, "problems": ["n3 does not answer at 10.0.0.3:2056"],
 	"verdict": {"state": "degraded", "summary": "Degraded: the cluster accepts messages, but has no spare server", "findings": [
 		{"cause": "down", "text": "n3 is not running", "next": "start the servers that are down", "in_problems": true},
 		{"cause": "slow-link", "text": "the link between n1 and n2 is slow: a round trip takes 700 ms"}]},

@@ -25,7 +25,7 @@ import (
 )
 
 // Three people use every feature of a conversation while leaders are killed: Zoë in a wide window with the keyboard
-// alone, Bob on a phone with a finger, and Cy at a terminal. Dora sits in their room with the client of 0.2. In the end
+// alone, Bob on a phone with a finger, and Cy at a terminal. Dora sits in their room with the last release's client. In the end
 // all have the same messages and reactions, each once. With -v the log tells the story:
 //
 //	go test -tags nightly ./realnet/web/browser -v -run TestEveryFeatureWhileLeadersAreKilled

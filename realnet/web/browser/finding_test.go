@@ -97,10 +97,6 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.submit("words", "before:lunch")
 	ada.sees(".error", "before: needs a date")
 	ada.lookIfAsked("wrong-filter")
-	// a server of 0.2 would ignore the filter
-	ada.until("Object.assign((await import('/lib/state.js')).state.hello, { level: 6, levelInForce: 0 }).level")
-	ada.submit("words", "plan from:me")
-	ada.sees(".error", "older version")
 	ada.click("Close")
 
 	ada.openConversation("#dev-ops")
@@ -109,7 +105,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 	ada.sees("[aria-current] .badge", "1")
 	ada.act("the plan", "Quote")
 	ada.keys("@")
-	ada.offers("*bob,ada") // a server of 0.2 knows no @here
+	ada.offers("*bob,ada,here,channel,everyone")
 	ada.keys(kb.Escape)
 	ada.offers("")
 	ada.composes("@", "Replying to bob")

@@ -228,23 +228,3 @@ func TestTeamEmojiRankFirstAndShrink(t *testing.T) {
 	ada.write("#text", ":ship")
 	ada.until("texts('[role=option]')[0].endsWith(':ship:') && texts('[role=option]')[1].endsWith(':shipit:')")
 }
-
-// Version 0.2 reports no level in force, and its #parley is an ordinary room that a demoted administrator stays in.
-func TestDemotionLeavesOnlyTheWarningRoom(t *testing.T) {
-	tier.Nightly(t, "page")
-	_, ada := startTeam(t, 1)
-	ada.until("await (await importFile('chat/people.js')).directory()")
-	const removes = `await (async ({ state }, { dismissFromWarnings }, send) => {
-		let removes = false;
-		WebSocket.prototype.send = function (frame) { removes ||= frame.includes('ROOM_OP_REMOVE'); send.call(this, frame); };
-		state.hello.levelInForce = $[0] || undefined;
-		await dismissFromWarnings('bob');
-		WebSocket.prototype.send = send;
-		return removes;
-	})(await importFile('lib/state.js'), await importFile('parts/directory/departure.js'), WebSocket.prototype.send)`
-	for level, want := range map[int]bool{0: false, 6: false, 8: true, 9: false} {
-		if got := value[bool](ada, removes, level); got != want {
-			t.Errorf("level %d: removes is %v", level, got)
-		}
-	}
-}

@@ -191,7 +191,7 @@ func TestSendLaterInThreadsView(t *testing.T) {
 }
 
 // A first message to somebody is scheduled for a picked date, after the composer's usual questions. A change swaps a
-// file. Below feature level 10, nothing of this is offered.
+// file.
 func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)
@@ -221,16 +221,6 @@ func TestScheduledTextIsTreatedAsASentOne(t *testing.T) {
 	ada.hasScheduled("/remind @bob\n[file: kept.txt]\n[file: added.txt]")
 	ada.makeDue("/remind")
 	ada.hasSent(fmt.Sprint("/remind @bob ", kept, " ", added))
-
-	ada.click("Close")
-	ada.is(`await importFile('lib/state.js').then(({ state, emit }) =>
-		(Object.defineProperty(state.hello, 'levelInForce', { get: () => 9, set() {} }), emit('upgraded'), true))`)
-	ada.seesNo("#later, .send-later")
-	ada.say("now")
-	ada.act("now", "More actions")
-	ada.is("texts('.sheet button').includes('Save message') && !texts('.sheet button').includes('Remind me')")
-	ada.clicks("Close", "Settings", "Edit profile")
-	ada.until("all('[name=status]').length && !all('.when').length")
 }
 
 // A reminder notifies, can be snoozed, and shows its message only while its owner may read that.

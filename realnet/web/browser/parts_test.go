@@ -224,19 +224,3 @@ func TestSignOutWithoutStorage(t *testing.T) {
 	ada.sees(".card", "Sign in")
 	ada.is("!JSON.stringify(localStorage).includes('secret')")
 }
-
-// A page that was told of level 7 does not advise taking a webhook over, which needs level 8.
-func TestSuspensionAdviceBelowLevel8(t *testing.T) {
-	tier.Nightly(t, "page")
-	c, ada := startTeam(t, 1)
-	c.awaitLevel()
-	lea := c.named("lea", "Lea Brandt")
-	lea.createRoom("#ops")
-	lea.do(chat.CreateHook{Room: chat.Where{Name: "#ops"}, Name: "alerts", Hash: chat.InviteHash{1}})
-	ada.clicks("Administration", "Lea Brandt")
-	ada.sees("dialog button", "Offboard")
-	ada.believesLevel(7)
-	ada.click("Suspend")
-	ada.sees(".consequences", "until lea is reactivated: alerts")
-	ada.look("parts-suspend")
-}

@@ -150,10 +150,8 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clickAmong("button.row", "deploy bot")
 	ada.sees("dialog p", "for webhook in #general")
 	ada.clicks("Bot settings")
-	ada.clickAmong("dialog label", "As in Parley 0.4")
 	ada.clickAmong("dialog label", "Mentions of the bot")
 	ada.clickAmong("dialog label", "indefinitely")
-	ada.clickAmong("dialog label", "keep retrying")
 	ada.look("bot-settings")
 	ada.submit("repeat", "600")
 	ada.until("!document.querySelector('dialog[open]')")
@@ -168,9 +166,9 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clicks("Administration")
 	ada.clickAmong("button.row", "deploy bot")
 	ada.clicks("Bot settings")
-	ada.until("document.querySelector('dialog[open] [name=legacy]')?.checked")
+	ada.until("document.querySelector('dialog[open] [name=forever]')?.checked")
 	ada.until("[...document.querySelectorAll('dialog [type=checkbox]:not(:checked)')].map((c) => c.name).join() === $[0]",
-		"edits,mentions,app_mention")
+		"edits,app_mention")
 }
 
 // Replacing a bot's token offers to hold its scheduled messages, and still shows the new token.

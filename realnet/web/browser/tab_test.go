@@ -145,17 +145,16 @@ func (p *tab) beginReload() {
 const hasReloaded = "!window.isOld"
 
 // prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a
-// file of a part, and for steps that also run in the pages of 0.2 and 0.3. Those have no folders: the name of a part
-// begins the names of its files.
+// file that is bundled: it imports the bundle.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)]
 		.filter((e) => (e.matches('.lists > ul') ? e.parentNode : e).checkVisibility()); // in releases, those lists have no box
 	const texts = (css) => all(css).map((e) => e.textContent);
 	const importFile = (path) => {
-		const root = document.querySelector('script[src$="/main.js"]').src, hasFolders = document.querySelector('script[src*="/net/"]');
-		if (hasFolders && !path.startsWith('parts/')) path = 'parts/shared/exports.js';
+		const root = document.querySelector('script[src$="/main.js"]').src;
+		if (!path.startsWith('parts/')) path = 'parts/shared/exports.js';
 		const isOwnFile = document.querySelector('#on-demand')?.content.querySelector('[href$="/' + path + '"]');
-		if (hasFolders && !isOwnFile) path = path.replace(/^(parts\/(\w+)\/).*/, '$1$2.js');
-		return import(new URL(hasFolders ? path : path.split('/').slice(1).join('_'), root));
+		if (!isOwnFile) path = path.replace(/^(parts\/(\w+)\/).*/, '$1$2.js');
+		return import(new URL(path, root));
 	};`
 
 // evaluate runs an expression in which $ is args.

@@ -65,9 +65,4 @@ func TestSearchForgives(t *testing.T) {
 	ada.lookIfAsked("forgiving")
 	ada.submit("words", "invoice has:pin")
 	ada.sees(".error", "has:pin is no filter")
-	ada.until("(await import('/lib/state.js')).state.hello.level = 8")
-	ada.submit("words", "invoice -draft")
-	ada.sees(".error", "older version")
-	ada.submit("words", "invoice")
-	ada.sees(".results", "only matches whole words")
 }

@@ -46,7 +46,7 @@ func (p *tab) opensEveryPart(text string) {
 	p.act(text, "Add a reaction")
 	p.sees(".picker h3", "")
 	p.clicks("Close", "Mentions")
-	p.until("/No mentions yet|Nobody has mentioned you yet/.test(texts('*').join())") // the latter up to 0.6
+	p.sees("*", "No mentions yet")
 	p.clicks("Close", "Search")
 	p.sees("small", "from:")
 	p.clicks("Close", "Settings", "Notifications")
@@ -54,25 +54,20 @@ func (p *tab) opensEveryPart(text string) {
 	p.click("Close")
 	p.act(text, "Reply in thread")
 	p.sees("#thread .body", text)
-	p.clickAmong("#thread .close", "Close") // its label differs between versions
+	p.clickAmong("#thread .close", "Close")
 	p.click("Administration")
 	p.sees(".tabs", "Accounts")
 	p.click("Close")
-	if value[bool](p, "Boolean(document.querySelector('#lists .more'))") { // released versions have neither of these
-		p.chooseFor("#general", "Close")
-		draft := value[string](p, "all('textarea')[0].value")
-		p.write("textarea", "/")
-		p.sees("[role=option]", "/dm")
+	p.chooseFor("#general", "Close")
+	draft := value[string](p, "all('textarea')[0].value")
+	p.write("textarea", "/")
+	p.sees("[role=option]", "/dm")
+	p.write("textarea", draft)
+	p.say("/poll ")
+	p.sees("dialog h2", "New poll")
+	p.click("Cancel")
+	if draft != "" {
 		p.write("textarea", draft)
-	}
-	if value[bool](p, "Boolean(document.querySelector('.formats'))") { // versions up to 0.7 have no polls
-		draft := value[string](p, "all('textarea')[0].value")
-		p.say("/poll ")
-		p.sees("dialog h2", "New poll")
-		p.click("Cancel")
-		if draft != "" {
-			p.write("textarea", draft)
-		}
 	}
 	// The app never loads exports.js, which is for the console and for tests.
 	p.until(`[...document.getElementById('on-demand').content.children].map((link) => link.getAttribute('href'))

@@ -126,11 +126,6 @@ func TestQuestionsAboutUserGroups(t *testing.T) {
 	ada.click("Send a copy")
 	ada.openConversation("#general")
 	ada.sees(".body", "for ＠staff only")
-
-	ada.until("(await import('/lib/state.js')).state.hello.levelInForce = 9")
-	ada.click("Directory")
-	ada.sees(".rows", "Dev Patel")
-	ada.until("!texts('button').includes('User groups')")
 }
 
 // A name may end in punctuation. The page asks before such a group, does not say that its name reached

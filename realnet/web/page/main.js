@@ -185,8 +185,7 @@ function listen() {
   setInterval(() => document.hidden || checkRole(), 30000);
 }
 
-// catchUp reloads the conversation list after every connect. If the cluster's feature level doesn't support rooms, the
-// request fails and the banner shows the server's instructions.
+// catchUp reloads the conversation list after every connect.
 async function catchUp() {
   renderAccount();
   try {

@@ -6,8 +6,8 @@
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /**
- * Page is a fetched index.html, with the app version and the files that it lists. version is empty for release 0.2 and
- * for a page that isn't Parley's.
+ * Page is a fetched index.html, with the app version and the files that it lists. version is empty for a page that
+ * isn't Parley's.
  * @typedef {{version: string, files: PageFile[], response: Response}} Page
  */
 /**

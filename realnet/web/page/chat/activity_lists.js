@@ -1,6 +1,5 @@
 // The buttons that open the message lists in parts/lists and parts/later, such as Mentions, Saved and Later.
 
-import { supports } from '../lib/capabilities.js';
 import { $, el, fill, icon, load } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { listing, scheduling } from './on_demand.js';
@@ -29,13 +28,9 @@ export function showLater() {
 }
 
 function offer() {
-  $('threads').hidden = !supports('threads');
-  $('mentions').hidden = !supports('mentionList');
-  $('saved').hidden = !supports('choices');
-  $('later').hidden = !supports('scheduledMessages');
   const isClosed = !state.open?.id || state.open.gone;
-  $('pins').hidden = !supports('pins') || isClosed;
-  files.hidden = !supports('fileList') || isClosed;
+  $('pins').hidden = isClosed;
+  files.hidden = isClosed;
 }
 
 /**
@@ -54,5 +49,5 @@ $('read-all').onclick = async () => (await listing()).offerReadAll();
 $('pins').onclick = () => open('Pinned messages', 'showPins');
 $('pins').after(files);
 
-for (const event of /** @type {const} */ (['opened', 'listed', 'upgraded'])) on(event, offer);
+for (const event of /** @type {const} */ (['opened', 'listed'])) on(event, offer);
 on('changed', (c) => c === state.open && offer());

@@ -7,7 +7,7 @@ import { REMINDER_AUTHOR, labelOf } from './people.js';
 import { dateAndTime, renderPlain } from './text.js';
 
 /**
- * The content fields of a message. Version 0.2 servers omit files.
+ * The content fields of a message.
  * @typedef {{
  *   body: string,
  *   name?: string,

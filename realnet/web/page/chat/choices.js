@@ -8,8 +8,7 @@
 //   - answered is the ID:SEQ of the last call that the user joined or dismissed.
 //   - only-unread hides read conversations in the sidebar. Below feature level 8, the browser stores it.
 
-import { supports } from '../lib/capabilities.js';
-import { emit, on, state, store, stored } from '../lib/state.js';
+import { emit, on, state } from '../lib/state.js';
 import { ask, askAhead } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { joined } from './conversations.js';
@@ -35,8 +34,7 @@ let sections = [];
 const wishes = new Map();
 
 /** @param {string} key */
-export const choiceOf = (key) =>
-  key === 'only-unread' && !supports('choices') ? stored(key) : (wishes.get(key)?.value ?? choices.get(key) ?? '');
+export const choiceOf = (key) => wishes.get(key)?.value ?? choices.get(key) ?? '';
 
 export const allChoices = () => [...choices];
 
@@ -55,7 +53,7 @@ export function restoreChoices(all, sidebar) {
 
 export async function refreshChoices() {
   // If this fails, the next connection retries.
-  const reply = supports('choices') && (await ask({ listChoices: {} }).catch(() => null));
+  const reply = await ask({ listChoices: {} }).catch(() => null);
   if (reply && reply.index >= choicesIndex) {
     choices = new Map(reply.choices.list.map(({ key, value }) => [key, value]));
     sections = reply.choices.sections ?? [];
@@ -86,10 +84,6 @@ function sweep() {
  * @param {string} value
  */
 export async function choose(key, value) {
-  if (!supports('choices')) {
-    store(key, value);
-    return emit('chosen');
-  }
   const wish = { value };
   wishes.set(key, wish);
   emit('chosen');
@@ -128,5 +122,5 @@ export const savedMessages = () =>
     return seq && choiceOf(key) ? { conversation, seq } : [];
   });
 
-on('returning', () => supports('choices') && askAhead({ listChoices: {} }));
-for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refreshChoices);
+on('returning', () => askAhead({ listChoices: {} }));
+for (const event of /** @type {const} */ (['online', 'notifyChanged'])) on(event, refreshChoices);

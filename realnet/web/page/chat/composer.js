@@ -491,8 +491,7 @@ export class Composer {
     const place = root
       ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
       : { replyTo: replyTo?.seq };
-    // A message with attachments waits in the outbox for its uploads, and a tab running version 0.5 may send it without
-    // filling in the attachment IDs. The placeholder ID 0 makes servers reject it in that case.
+    // A message with attachments waits in the outbox for its uploads, which replace the placeholder ID 0.
     /** @type {(fields: Sent.Send) => Command} */
     const commandOf = (fields) =>
       due ? { schedule: { ...fields, kind: 'SCHEDULED_KIND_MESSAGE', due, files: files && [0] } } : { send: fields };

@@ -1,11 +1,10 @@
 // Caches the conversation summaries that servers send, and looks up conversations by ID or name.
 
-import { supports } from '../lib/capabilities.js';
+/** @import { Refusal } from '../net/refusals.js' */
 import { toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { emit, isGroup, isRoom, on, state, stored } from '../lib/state.js';
 import { ask, askAhead, askNow } from '../net/connection.js';
-import { Refusal } from '../net/refusals.js';
 import { unsentTexts } from '../net/sender.js';
 import { erasing } from './on_demand.js';
 import { REMINDER_AUTHOR, askAbout, hasAccount, labelOf, othersIn, personOf } from './people.js';
@@ -139,7 +138,6 @@ function take(summary, index) {
   const name = summary.name || known?.name || '#';
   const c = {
     ...summary,
-    added: summary.added && supports('addedBadge'),
     index,
     name,
     group: isGroup({ name }),
@@ -151,7 +149,7 @@ function take(summary, index) {
 }
 
 /** @param {number} [after] */
-const listQuery = (after) => ({ listConversations: { after, groups: supports('groupConversations') || undefined } });
+const listQuery = (after) => ({ listConversations: { after, groups: true } });
 
 export async function loadConversations() {
   const missing = new Set(joined().map((c) => c.id));
@@ -222,12 +220,10 @@ async function findNamed(name) {
 async function findGroup(list) {
   const refusal = await findNamed(list).catch((/** @type {Refusal} */ error) => error);
   if (!(refusal instanceof Error)) return refusal;
-  if (refusal.code !== 'E_NO_SUCH_MESSAGE' && refusal.code !== 'E_NO_SUCH_USER') throw refusal;
+  if (refusal.code !== 'E_NO_SUCH_MESSAGE') throw refusal;
   const keys = [...new Set(`${list},${state.me.name}`.toLowerCase().split(','))].sort();
   // Fetch the accounts, because the group's name uses their canonical spelling.
   await askAbout(keys, askNow);
-  // Below feature level 7, servers treat the list as a single account name.
-  if (refusal.code === 'E_NO_SUCH_USER') throw keys.every(personOf) ? new Refusal('E_OLDER_SERVER') : refusal;
   return {
     ...NO_CONVERSATION,
     name: keys.map((key) => personOf(key)?.name ?? key).join(),

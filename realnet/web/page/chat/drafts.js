@@ -41,8 +41,8 @@ export const targetOf = (draft) => draft.edit?.message ?? draft.replyTo;
 export const isConfirmed = (m) => Boolean(m.pending) || confirmed.has(identity(m));
 
 /**
- * asMessage converts a pending outbox message to a Message, so that it can be the target of an edit. A tab of version
- * 0.5 or earlier may find it in a draft and query its sequence number, so seq is valid and index matches no message.
+ * asMessage converts a pending outbox message to a Message, so that it can be the target of an edit. Its seq is valid,
+ * and its index matches no message.
  * @param {Line} line
  */
 export const asMessage = ({ id, added, conversation = 0, text, words, files }) =>
@@ -90,7 +90,7 @@ const roots = new Map();
 export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), identity(m));
 
 /**
- * nameOf returns the name under which a draft is stored. Version 0.2 uses the conversation's name. A draft keeps the
+ * nameOf returns the name under which a draft is stored. That is the conversation's name. A draft keeps the
  * name that it started with, so it follows a renamed room and doesn't pass to the next room with the old name. #general
  * is an exception, because an import replaces it.
  * @param {Conversation} c
@@ -126,7 +126,7 @@ export const encodeTargets = ({ replyTo, ...rest }) =>
   JSON.stringify({ ...rest, replyTo: replyTo && { ...replyTo, body: '', files: [], activity: undefined } });
 
 /**
- * saveDraft stores a draft and its origin. The text has its own key, for compatibility with version 0.2.
+ * saveDraft stores a draft and its origin. The text has its own key.
  * @param {Conversation} c
  * @param {number} root
  * @param {Draft} draft

@@ -1,7 +1,6 @@
 // Warns that guests from outside the team can read a conversation, both above the composer and before a guest is added.
 
 /** @import { Conversation } from './conversations.js' */
-import { supports } from '../lib/capabilities.js';
 import { button, confirm, fill, thisDialog } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { isRoom, state } from '../lib/state.js';
@@ -38,10 +37,9 @@ export async function admit(room, name, add) {
   await askAbout([name], askNow);
   if (!personOf(name)?.guest) return grant(name, label, add);
   if (!isShown()) throw new Error(`${labelOf(name)} is a guest. Nothing was changed.`);
-  const who = supports('guestRemovalWithoutOwner') || room.owner ? 'You' : 'Only someone who manages the room';
   return confirm(
     'Add a guest?',
-    `${guestWarning(room, name)} ${who} can remove them later in Details.`,
+    `${guestWarning(room, name)} You can remove them later in Details.`,
     'Add guest',
     () => grant(name, label, add),
     '.primary',

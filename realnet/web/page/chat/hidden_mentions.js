@@ -6,7 +6,6 @@
 // which jumping to the end would skip.
 
 /** @import { Conversation } from './conversations.js' */
-import { supports } from '../lib/capabilities.js';
 import { $, button, el, reconcile } from '../lib/dom.js';
 import { emit, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
@@ -72,7 +71,7 @@ async function fetchUnread(c) {
  * @param {Conversation} c
  */
 async function unreadMentions(c) {
-  if (!c.member || !c.mentions || !supports('mentionList')) return [];
+  if (!c.member || !c.mentions) return [];
   const key = [c.id, c.read, c.mentions, c.mentions >= COUNTED && c.last].join();
   if (asked?.key !== key) asked = { key, unread: fetchUnread(c).catch(() => []) };
   return asked.unread;

@@ -1,7 +1,6 @@
 // Renders @name mentions and #room links in message text. Each appears as plain text until the app knows that the user
 // or room exists.
 
-import { supports } from '../lib/capabilities.js';
 import { el } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { askNow } from '../net/connection.js';
@@ -40,7 +39,7 @@ const keyOf = (typed) => typed.normalize().toLowerCase();
  * isBroadcast reports whether @name is a broadcast mention, such as @channel.
  * @param {string} name
  */
-export const isBroadcast = (name) => supports('broadcasts') && BROADCASTS.includes(name.toLowerCase());
+export const isBroadcast = (name) => BROADCASTS.includes(name.toLowerCase());
 
 /**
  * punctuatedName handles a mention followed by punctuation, as in "@ops-". It returns the name including the
@@ -121,8 +120,7 @@ function endAtRoom(node) {
 function mark(node) {
   endAtRoom(node);
   const name = punctuatedName(node) || (node.dataset.name?.replace('@', '') ?? '');
-  // An older server has no directory, so assume that the user exists.
-  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !supports('profiles');
+  const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name);
   const isMe = mine.has(node) || (exists && name === state.me.name?.toLowerCase());
   node.className = isMe ? 'named me' : exists ? 'named' : '';
   if (exists) node.setAttribute('href', userGroupOf(name) ? '' : `#/to/${encodeURIComponent(name)}`);

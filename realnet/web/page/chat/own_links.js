@@ -2,7 +2,6 @@
 // cmd/parley/internal/tui also parses these links.
 
 /** @import { Line } from './markup.js' */
-import { supports } from '../lib/capabilities.js';
 import { state } from '../lib/state.js';
 import { knownServers } from '../net/servers.js';
 
@@ -18,12 +17,10 @@ const clusterMark = () =>
 
 /**
  * wholeLink returns the absolute URL for a fragment. It includes the cluster's ID, because a reader can't know all of
- * the cluster's addresses. Below feature level 10 the ID is omitted, because an older web app would treat such a link
- * as external.
+ * the cluster's addresses.
  * @param {string} hash
  */
-export const wholeLink = (hash) =>
-  new URL(supports('clusterLinks') ? `/?cluster=${clusterMark()}${hash}` : `/${hash}`, state.url).href;
+export const wholeLink = (hash) => new URL(`/?cluster=${clusterMark()}${hash}`, state.url).href;
 
 /** @param {string} address */
 const originOf = (address) =>

@@ -2,12 +2,10 @@
 // users opens. At other times, only the users on screen are refreshed. Elements from nameOf and avatarOf update
 // automatically.
 
-import { supports } from '../lib/capabilities.js';
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
 import { isGroup, isRoom, on, state } from '../lib/state.js';
 import { ask, askAhead } from '../net/connection.js';
 import { Refusal } from '../net/refusals.js';
-import { runNow } from '../net/sender.js';
 import { loader, withViews } from './on_demand.js';
 import { isDoubtful, skeleton } from './people_alike.js';
 
@@ -59,16 +57,6 @@ let timer = 0;
 
 /** @param {string} name */
 const keyOf = (name) => name.toLowerCase();
-
-/**
- * runIfSupported runs a command if the cluster supports a capability. Otherwise it rejects with E_BAD_REQUEST, as a
- * version 0.2 server would.
- * @param {import('../lib/capabilities.js').Capability} capability
- * @param {Command} command
- * @param {About} [about]
- */
-export const runIfSupported = (capability, command, about) =>
-  supports(capability) ? runNow(command, null, about) : Promise.reject(new Refusal('E_BAD_REQUEST'));
 
 /**
  * oneLine normalises a typed or pasted name, removing invisible characters that servers reject.
@@ -279,7 +267,7 @@ function changed() {
  * @param {string[]} names
  */
 export async function askAbout(names, query = ask) {
-  const keys = supports('profiles') ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
+  const keys = names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key));
   for (const key of keys) asked.set(key, performance.now());
   for (let i = 0; i < keys.length; i += PER_QUERY) {
     const some = keys.slice(i, i + PER_QUERY);
@@ -334,8 +322,7 @@ export function restorePeople(all, isWhole) {
  * @param {typeof ask} query
  */
 export async function updateDirectory(query) {
-  if (supports('profiles') && (isDirectoryShort() || performance.now() - readAt > REREAD_MS))
-    await readDirectory(query);
+  if (isDirectoryShort() || performance.now() - readAt > REREAD_MS) await readDirectory(query);
 }
 
 // refresh refetches the stale profiles of displayed users, starting with those in the viewport. A failure is retried at
@@ -402,12 +389,11 @@ export function showFromDirectory(title, show) {
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
 // Prefetch the directory last, because its response is large and nothing waits for it.
-on('returning', () => supports('profiles') && queueMicrotask(() => askAhead({ listPeople: {} })));
+on('returning', () => queueMicrotask(() => askAhead({ listPeople: {} })));
 on('online', () => {
-  if (supports('profiles'))
-    reading ??= readDirectory().catch(() => {
-      reading = null;
-    });
+  reading ??= readDirectory().catch(() => {
+    reading = null;
+  });
   changed();
   refresh();
 });

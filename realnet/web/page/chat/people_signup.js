@@ -1,7 +1,6 @@
 // The name fields of the sign-up form. Input that is a valid account name is used as one. Any other input becomes the
 // display name, and the form suggests an account name for it.
 
-import { supports } from '../lib/capabilities.js';
 import { el, field, textFields, toast } from '../lib/dom.js';
 import { fold } from '../lib/fold.js';
 import { on, state } from '../lib/state.js';
@@ -48,7 +47,7 @@ export function signupNames() {
     'Name',
     'name',
     { autocomplete: 'username', maxLength: 80 },
-    supports('profiles') ? 'Your full name in any language, or a short name such as ada.' : NAME_RULE,
+    'Your full name in any language, or a short name such as ada.',
   );
   const why = el('span');
   const second = field('Account name', 'account', { autocomplete: 'username', maxLength: 64, disabled: true }, [
@@ -62,7 +61,7 @@ export function signupNames() {
 
   function update() {
     const typed = oneLine(name.value);
-    second.hidden = account.disabled = !supports('profiles') || !typed || isAccountName(typed);
+    second.hidden = account.disabled = !typed || isAccountName(typed);
     name.autocomplete = second.hidden ? 'username' : 'name';
     const base = propose(typed);
     if (account.value === proposed || !account.value) account.value = proposed = taken ? nextName(taken) : base;
@@ -108,7 +107,7 @@ let isSetting = false;
 
 on('listed', async () => {
   const [name, displayName] = JSON.parse(localStorage.getItem(WISH) ?? '[]');
-  if (name !== state.me.name || isSetting || !supports('profiles')) return;
+  if (name !== state.me.name || isSetting) return;
   isSetting = true;
   await run({ setProfile: { parts: 1, displayName } }).catch((error) =>
     toast(`Your account name is ${name}, but your display name was not saved: ${error.message}`),

@@ -1,7 +1,6 @@
 // Confirmation prompts for messages that may not do what the author expects.
 
 /** @import { Conversation } from './conversations.js' */
-import { supports } from '../lib/capabilities.js';
 import { afterClose, button, closeDialog, dialog, el, isolated } from '../lib/dom.js';
 import { broadcastIn } from './markup.js';
 import { commanding } from './on_demand.js';
@@ -62,7 +61,7 @@ export const offerChoice = (title, text, ...labels) =>
  */
 export async function mayPost(c, text, correct) {
   if (SLASH_COMMAND.test(text) && !(await (await commanding()).isMeantAsText(text, c, correct))) return false;
-  const name = c.members > SMALL_ROOM && supports('broadcasts') && broadcastIn(text);
+  const name = c.members > SMALL_ROOM && broadcastIn(text);
   const others = `${(c.members - 1).toLocaleString()} other members of ${titleOf(c)}`;
   if (name)
     return offerChoice(

@@ -7,7 +7,6 @@
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
-import { supports } from '../lib/capabilities.js';
 import { $, confirm, showError } from '../lib/dom.js';
 import { emit, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
@@ -62,7 +61,7 @@ export async function route(keepsList) {
   routed = location.hash;
   lookup = null;
   const section = adminSection();
-  const lists = address() === THREADS && supports('threads') && (await listing().catch(showError));
+  const lists = address() === THREADS && (await listing().catch(showError));
   if (lists && address() !== THREADS) return; // the user navigated away during loading
   if (lists) panes.threads ??= new lists.ThreadsView();
   else if (!section) return openConversation();

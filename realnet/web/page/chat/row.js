@@ -6,7 +6,6 @@
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Linked } from './linked.js' */
 /** @import { Action } from './row_actions.js' */
-import { supports } from '../lib/capabilities.js';
 import { avatar, el, icon, redraw } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { isRoom, state } from '../lib/state.js';
@@ -118,7 +117,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     edited: m.edited > 0,
     mention: m.mention,
     mentionedAs: m.mentionedAs,
-    mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, supports('broadcasts'), quotesMe),
+    mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, true, quotesMe),
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
     linked,
     alsoIn: inThread && m.placement === 'PLACEMENT_BOTH' ? (isRoom(c) ? c.name : 'the conversation') : '',
@@ -170,21 +169,21 @@ function actionsFor(c, m, inThread, isPinned) {
   /** @type {Action[]} */
   const actions = [];
   const attaches = isWritable(c) && m.body;
-  if (attaches && supports('reactions')) actions.push('react');
+  if (attaches) actions.push('react');
   const hasThread = !inThread && (rootOf(m) || m.seq) >= c.first;
-  if (attaches && hasThread && supports('threads')) actions.push('thread');
+  if (attaches && hasThread) actions.push('thread');
   if (isWritable(c) && m.body && !inThread && !c.repliesOnly) actions.push('reply');
-  if (attaches && supports('pins')) actions.push(isPinned ? 'unpin' : 'pin');
-  const hasMark = !inThread || (supports('markThreadUnread') && inThread >= c.first && m.seq > inThread);
+  if (attaches) actions.push(isPinned ? 'unpin' : 'pin');
+  const hasMark = !inThread || (inThread >= c.first && m.seq > inThread);
   if (c.member && m.body && !isMine(m) && hasMark) actions.push('markUnread');
   if (m.body) actions.push('forward', 'copyLink');
   if (textOf(m)) actions.push('copyText');
-  if (m.body && supports('choices')) actions.push(isSaved(m) ? 'unsave' : 'save');
-  if (m.body && supports('reminders')) actions.push('remind');
+  if (m.body) actions.push(isSaved(m) ? 'unsave' : 'save');
+  if (m.body) actions.push('remind');
   if (isWritable(c) && isEditable(m)) actions.push('edit');
   const isOwn = isMine(m) && m.body && !m.notice;
   if (c.member && isOwn && (isRecent(m) || state.takesBackAlways)) actions.push('unsend');
-  else if (supports('erasure') && m.body && m.author) {
+  else if (m.body && m.author) {
     if (!isMine(m)) actions.push('report');
     if (isRoom(c) && (c.owner || state.me.admin)) actions.push('remove');
   }

@@ -2,7 +2,6 @@
 // On a touch screen the menu opens as a bottom sheet, because a toolbar would cover the text.
 
 /** @import { Act, Row } from './row.js' */
-import { supports } from '../lib/capabilities.js';
 import {
   afterClose,
   button,
@@ -92,8 +91,7 @@ function perform(row, action, act) {
 export const takeBack = (m, agreed) =>
   confirm(
     'Delete this message?',
-    'The message and its files will be deleted for everyone. This cannot be undone. ' +
-      `Copies may remain in ${supports('erasure') ? '' : 'server logs and '}backups.`,
+    'The message and its files will be deleted for everyone. This cannot be undone. Copies may remain in backups.',
     'Delete',
     () => {
       agreed?.();

@@ -1,6 +1,5 @@
 // The account's sidebar sections (core/chat/sidebar.go). They are fetched together with the preferences in choices.js.
 
-import { supports } from '../lib/capabilities.js';
 import { emit, isRoom, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { refreshChoices, storedSections } from './choices.js';
@@ -35,8 +34,8 @@ const toggling = new Map();
 export const sectionListID = (id) => BUILT_IN[id]?.[0] ?? `section${id}`;
 
 /**
- * localKey returns the storage key of a built-in section's collapsed state, which the browser stores below feature
- * level 11.
+ * localKey returns the storage key of a built-in section's collapsed state, which versions before 0.7 kept in
+ * the browser.
  * @param {number} id
  */
 const localKey = (id) => `folded ${sectionListID(id)}`;
@@ -77,12 +76,11 @@ export async function changeSidebar(change, send = run) {
  */
 export async function setCollapsed(id, collapsed) {
   const wish = { collapsed };
-  store(localKey(id), collapsed && !supports('sections') ? '1' : '');
+  store(localKey(id), '');
   toggling.set(id, wish);
   emit('chosen');
   try {
-    if (supports('sections'))
-      await changeSidebar({ op: collapsed ? 'SIDEBAR_OP_COLLAPSE' : 'SIDEBAR_OP_EXPAND', section: id });
+    await changeSidebar({ op: collapsed ? 'SIDEBAR_OP_COLLAPSE' : 'SIDEBAR_OP_EXPAND', section: id });
   } finally {
     if (toggling.get(id) === wish) toggling.delete(id);
     emit('chosen');

@@ -3,7 +3,6 @@
 
 /** @import { Section } from './sections.js' */
 /** @import { Sign } from './signs.js' */
-import { supports } from '../lib/capabilities.js';
 import { $, button, el, fill, focusKeeper, icon, reconcile, redraw, toast } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { firstScreen, isGroup, isRoom, on, state } from '../lib/state.js';
@@ -165,7 +164,6 @@ function renderHeading({ id, name, collapsed }) {
   if ($(`fold-${key}`).textContent !== name) fill($(`fold-${key}`), el('bdi.name', name));
   Object.assign($(`fold-${key}`), { ariaExpanded: `${!collapsed}`, onclick: () => setCollapsed(id, !collapsed) });
   Object.assign($(`menu-${key}`), {
-    hidden: !supports('sections'),
     ariaLabel: `Options for the section ${name}`,
     onclick: async () => (await sidebarMenus()).showSectionMenu(id),
   });
@@ -322,7 +320,7 @@ function render() {
   document.title = `${signs.title}${place ? `${place} · ` : ''}Parley`;
   $('threads').ariaCurrent = place && !state.open ? 'page' : null;
   $('only-unread').ariaPressed = `${Boolean(choiceOf('only-unread'))}`;
-  Object.assign($('star'), { hidden: !sign || !supports('choices'), ariaPressed: `${Boolean(sign?.starred)}` });
+  Object.assign($('star'), { hidden: !sign, ariaPressed: `${Boolean(sign?.starred)}` });
   // On a phone, these buttons lead back to the sidebar, so they show its unread count.
   const { waits, personal } = signs.elsewhere;
   for (const node of [$('open-menu'), $('close-admin'), $('thread').querySelector('.close')]) {
@@ -373,7 +371,7 @@ list.onclick = list.oncontextmenu = showRowMenu;
 // parts/sections/dragging.js handles the rest of a drag.
 list.ondragstart = ({ target, dataTransfer }) => {
   const id = target instanceof HTMLAnchorElement && target.id.slice(1);
-  if (!supports('sections') || !(Number(id) > 0)) return;
+  if (!(Number(id) > 0)) return;
   dataTransfer?.setData(DRAG_TYPE + id, '1');
   sidebarMenus();
 };

@@ -3,7 +3,6 @@
 // only from and to show whether any message is missing.
 
 /** @import { Conversation, Message } from './conversations.js' */
-import { supports } from '../lib/capabilities.js';
 import { ask } from '../net/connection.js';
 import { takeActivity } from './activity.js';
 import { threadMessages } from './conversations.js';
@@ -48,15 +47,12 @@ export const emptySpan = (from) => ({ messages: [], from, to: from - 1 });
 
 /** @param {number} conversation @param {number} root @param {Range} range */
 export const spanQuery = (conversation, root, range) => ({
-  history: { conversation, ...range, ...(root ? { root } : supports('threads') && { withoutReplies: true }) },
+  history: { conversation, ...range, ...(root ? { root } : { withoutReplies: true }) },
 });
 
 /** @param {Conversation} c @param {number} root @param {Range} range @returns {Promise<Span>} */
 export async function fetchSpan(c, root, range) {
-  const knowsThreads = supports('threads');
   const { thread } = await ask(spanQuery(c.id, root, range));
-  // Retry if a server of another version responded, because the query was built for the previous one.
-  if (knowsThreads !== supports('threads')) return fetchSpan(c, root, range);
   return spanIn(thread, c, root, range);
 }
 
@@ -73,7 +69,7 @@ export function spanIn(thread, c, root, range) {
   const all = threadMessages(thread);
   for (const m of all) takeActivity(m, true);
   const page = all.filter((m) => m.seq !== root);
-  const more = page.length > 0 && (!supports('threads') || thread.more);
+  const more = page.length > 0 && thread.more;
   const isForward = range.after !== undefined;
   const from = isForward ? Number(range.after) + 1 : more ? page[0].seq : firstOf(c, root);
   const to = isForward && more ? page[page.length - 1].seq : Math.min(thread.last, (range.before ?? Infinity) - 1);

@@ -83,7 +83,6 @@ export class Timeline {
     on('opened', () => this.#cameBack()); // a thread may have been covering the timeline
     onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
     onPeople(() => this.#renderSoon());
-    on('upgraded', () => this.#renderSoon());
     on('zoneChanged', () => this.#renderSoon());
     on('chosen', () => this.#renderSoon());
     this.#list.onfullscreenchange = () => this.#renderSoon();

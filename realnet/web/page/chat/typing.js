@@ -1,6 +1,5 @@
 // Typing indicators. They never enter the log and may be lost, so they bypass the outbox.
 
-import { supports } from '../lib/capabilities.js';
 import { el, fill } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
 import { call, send } from '../net/connection.js';
@@ -56,7 +55,7 @@ document.addEventListener('visibilitychange', tellScreen);
 
 on('typed', (c, root) => {
   const [place, at] = [placeOf(c.id, root), performance.now()];
-  if (!c.id || !state.online || !supports('typing') || (told.place === place && at - told.at < EVERY_MS)) return;
+  if (!c.id || !state.online || (told.place === place && at - told.at < EVERY_MS)) return;
   told = { place, at };
   call({ typing: { in: { id: c.id }, root } });
 });

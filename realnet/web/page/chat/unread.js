@@ -31,12 +31,11 @@ const MENTION_PAGES = 5;
 export const streamKey = (conversation, root) => `${conversation}/${root}`;
 
 /**
- * markOf returns a conversation's read mark and unread count, excluding replies that appear only in threads. A 0.2
- * server reports no such replies.
+ * markOf returns a conversation's read mark and unread count, excluding replies that appear only in threads.
  * @param {Received.Summary} c
  * @returns {Mark}
  */
-export const markOf = (c) => ({ read: Math.max(c.read, c.first - 1), unread: c.unread - (c.unreadReplies || 0) });
+export const markOf = (c) => ({ read: Math.max(c.read, c.first - 1), unread: c.unread - c.unreadReplies });
 
 /**
  * countsAll reports whether all messages count as unread at a notification level, and not just mentions.

@@ -50,7 +50,7 @@ let pauseMs = MIN_PAUSE_MS;
 let dueTimer = 0;
 let wake = () => {};
 
-/** @returns {string[]} the versions that tabs have updated from, and the empty version of 0.2 */
+/** @returns {string[]} the versions that tabs have updated from, and the empty one of a foreign page */
 const earlierVersions = () => ['', ...(localStorage.getItem('earlier versions')?.split(' ') ?? [])];
 
 /** @param {Response | undefined} index */
@@ -95,8 +95,8 @@ async function keep(page, replace) {
   await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 
-// forget clears the cached app files when the server runs version 0.2, whose web app would never replace them. A
-// proxy's own page looks like version 0.2 too, so a service worker that may have a push subscription stays registered:
+// forget clears the cached app files when the address serves a page that isn't Parley's, such as a proxy's sign-in form,
+// which the cache would otherwise mask. A service worker that may have a push subscription stays registered, because
 // unregistering would cancel it. With an empty cache, the worker passes every request through.
 async function forget() {
   if (!workers) return;

@@ -1,7 +1,6 @@
 // Caches the user groups. They are fetched after the first screen, and again when the feed reports a change. Their
 // dialogs are in parts/directory/usergroup_dialogs.js.
 
-import { supports } from '../lib/capabilities.js';
 import { emit, firstScreen, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { mentionedNames } from './markup.js';
@@ -47,7 +46,7 @@ export async function readUserGroups(query = ask) {
   const mine = ++readsBegun;
   /** @type {UserGroup[]} */
   const all = [];
-  for (let more = supports('userGroups'); more;) {
+  for (let more = true; more;) {
     const page = (await query({ listUserGroups: { after: all.at(-1)?.name } })).userGroups;
     all.push(...page.list);
     ({ more } = page);
@@ -75,7 +74,6 @@ function readSoon() {
 }
 
 on('online', readSoon);
-on('upgraded', readSoon);
 on('userGroupsChanged', readSoon);
 // A guest sees only the user groups of users in the same rooms, so refetch when a room's membership changes.
 on('changed', (c) => {

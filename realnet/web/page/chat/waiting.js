@@ -2,7 +2,6 @@
 // unread indicator reads it from here after the "counted" event.
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
-import { supports } from '../lib/capabilities.js';
 import { emit, on, sleep, state } from '../lib/state.js';
 import { afterRush, ask } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
@@ -40,9 +39,6 @@ let timer = 0;
  */
 let phase = 'idle';
 let hasListed = false;
-// A pagination cursor in the list of followed threads. The last scan found no unread threads older than this, so the
-// next scan can stop here.
-let readBelow = 0;
 /**
  * The threads that loadMentionedThreads has already queried.
  * @type {Set<string>}
@@ -100,7 +96,7 @@ export function recount() {
   timer = 0;
   decide();
   if (phase !== 'idle') phase = 'outdated';
-  else if (supports('mentionList')) askForTheRest();
+  else askForTheRest();
 }
 
 function recountSoon() {
@@ -134,43 +130,32 @@ function note(m) {
   const thread = following ? { conversation: m.conversation, root: m.seq, read, unread: n, lastReply } : undefined;
   if (JSON.stringify(thread) === JSON.stringify(threads.get(key))) return;
   unconfirmed.delete(key);
-  // The thread was marked as unread, so the next scan for unread threads must not stop before it.
-  if (n && read < (threads.get(key)?.read ?? 0)) readBelow = 0;
   if (thread) threads.set(key, thread);
   else threads.delete(key);
   recountSoon();
 }
 
-/**
- * @param {number} before
- * @param {boolean} [onlyUnread] whether to return only unread threads. Older servers ignore the filter, so it is also
- *   applied here
- */
-async function pageOfThreads(before, onlyUnread) {
-  const filter = onlyUnread && supports('unreadThreads') && { unread: true };
-  const { found } = await ask({ listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before, limit: PAGE, ...filter } });
-  const roots = found.hits.flatMap(({ message: m }) => (m && (!onlyUnread || m.activity?.unread) ? m : []));
+/** @param {number} before */
+async function pageOfThreads(before, onlyUnread = false) {
+  const { found } = await ask({
+    listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before, limit: PAGE, unread: onlyUnread },
+  });
+  const roots = found.hits.flatMap(({ message }) => message ?? []);
   roots.forEach(note);
   return { roots, next: found.next };
 }
 
 /**
- * olderUnread returns the unread followed threads that are older than the first page. A server without a thread index
- * must read every followed thread for this, so a tab requests a full scan only once. Later calls stop after the oldest
- * thread that was unread then.
+ * olderUnread returns the unread followed threads that are older than the first page.
  * @param {number} before
  */
 async function olderUnread(before) {
   const all = [];
-  let oldest = Infinity;
   while (before) {
     const { roots, next } = await pageOfThreads(before, true);
     all.push(...roots);
     before = next;
-    if (roots.length > 0) oldest = next;
-    else if (next <= readBelow && !supports('threadIndex')) break;
   }
-  readBelow = oldest;
   return all;
 }
 
@@ -196,7 +181,6 @@ async function loadMentionedThreads() {
 }
 
 async function loadThreads() {
-  if (!supports('threads')) return;
   const mine = (unconfirmed = new Set(threads.keys()));
   const answer = await followedThreads().catch(() => null);
   if (!answer || mine !== unconfirmed) return;

@@ -4,7 +4,6 @@
 /** @import { EventPush, Hello } from '../lib/state.js' */
 /** @import { Watch } from './failover.js' */
 import { base64, utf8 } from '../lib/bytes.js';
-import { supports } from '../lib/capabilities.js';
 import { emit, forgetVisit, position, sleep, state } from '../lib/state.js';
 import {
   RUSH_RETURNS,
@@ -83,11 +82,6 @@ const ACK_EVENTS = 32;
 // PROBE is the call ID that is reserved for health checks, which are sent as whoami queries.
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_OFFLINE' });
-const OLDER = /** @type {Received.Reply} */ ({
-  class: 'CLASS_NOT_APPLIED',
-  code: 'E_OLDER_SERVER',
-  why: 'Threads will be available once this server is upgraded.',
-});
 // LEVEL is the newest feature level whose events the web app understands. A tab that stays open during an upgrade
 // receives newer kinds of event as plain messages.
 export const LEVEL = 13;
@@ -520,9 +514,8 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
 function takePushes(pushes) {
   const settled = feed.n === feed.acked;
   // mayWait is the number of events that may remain unacknowledged. It is at most a quarter of the server's delivery
-  // queue, because room events stop when that queue is half full. It is 0 for a version 0.2 server, which doesn't
-  // report the queue's size.
-  let mayWait = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
+  // queue, because room events stop when that queue is half full.
+  let mayWait = Math.min(ACK_EVENTS, state.hello.policy.maxQueue / 4);
   /** @type {Map<number, number>} */
   const marks = new Map();
   for (const push of pushes) {
@@ -578,8 +571,6 @@ addEventListener('pageshow', () => {
  */
 export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
-  // A 0.2 server would silently ignore the thread fields.
-  if (!supports('threads') && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
   return new Promise((resolve) => {
     const id = ++lastID;
     const late = setTimeout(timedOut, performance.now() < slowUntil ? 2 * ANSWER_MS : ANSWER_MS);

@@ -7,7 +7,7 @@
 // ---- Failure detection. An unresponsive server is only suspected at first, and its socket stays open during the
 // search for another server.
 //
-// Servers newer than 0.4 send heartbeats ("beats"), which replace most probes. When a heartbeat is late, the tab asks a
+// Servers send heartbeats ("beats"), which replace most probes. When a heartbeat is late, the tab asks a
 // standby whether the cluster has lost the server. The tab therefore leaves a frozen server quickly, but stays with a
 // healthy server on a slow connection.
 
@@ -247,7 +247,7 @@ export function watchStep(watch, now) {
  * @property {string[]} outdated the hosts whose cookie isn't known to belong to device
  */
 /**
- * A response from /api/session. Version 0.2 omits ready and servers.
+ * A response from /api/session.
  * @typedef {{code: string, ready?: boolean, device?: string, servers?: string[]}} Answer
  */
 
@@ -256,9 +256,6 @@ export const hostOf = (address) => address.replace(/:\d+$/, '');
 
 /** @param {string} code */
 export const isSignedOut = (code) => code === 'E_NO_SESSION' || code === 'E_FENCED';
-
-/** @param {Answer} answer */
-const isReady = (answer) => answer.ready ?? (!answer.code || isSignedOut(answer.code));
 
 /**
  * setDevice records that the host of address has this device's cookie, and marks all other hosts as outdated.
@@ -389,7 +386,7 @@ export function answered(search, address, answer, asked, now) {
     address,
     answer,
     tripMs: now - asked,
-    ready: isReady(answer),
+    ready: Boolean(answer.ready),
     trusted: atHome || (answer.device ?? '') === memory.device,
   };
   if (!search.best || rank(found, memory) > rank(search.best, memory)) search.best = found;

@@ -404,8 +404,7 @@ const Outbox = (() => {
 
     const line = box.lines[0];
     if (!line || line.id !== sent.id || line.dseq !== sent.call.dseq) return [];
-    // A version 0.2 server doesn't verify log checksums, so a gap in the device's sequence numbers is the only sign of
-    // a rollback.
+    // The servers have forgotten commands that they confirmed, so they were rolled back.
     if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity);
     if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);

@@ -1,22 +1,12 @@
 // User-facing messages for the error codes of the servers and of outbox.js. A Refusal is an Error that carries such a
 // code.
 
-import { supports } from '../lib/capabilities.js';
 import { count } from '../lib/numbers.js';
 import { state } from '../lib/state.js';
 
 export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - between them. No spaces.';
 
 /** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'> & {result: Partial<Received.Result> & {label: string}}>} Details */
-
-/**
- * needsUpgrade reports whether an error means that the servers don't support the call yet. Version 0.2 reports an
- * unknown call as malformed.
- * @param {unknown} error
- */
-export const needsUpgrade = (error) =>
-  error instanceof Refusal &&
-  (error.code === 'E_OLDER_SERVER' || (error.code === 'E_BAD_REQUEST' && !supports('olderServerError')));
 
 /** @param {Details} reply */
 const again = (reply) =>
@@ -93,10 +83,7 @@ const TEXTS = {
   E_BAD_EMAIL: 'Enter an email address like ada@example.com, without accented or non-Latin letters.',
   E_BAD_NAME: 'That name is not valid. Check the requirements below the field.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'Incorrect account name or password.' : 'Incorrect password.'),
-  E_BAD_REQUEST: (reply) =>
-    !supports('olderServerError')
-      ? 'This server runs an older version of Parley. This feature will be available once it is upgraded.'
-      : `The server rejected this request as invalid${reply.why ? `: ${reply.why}` : ''}.`,
+  E_BAD_REQUEST: (reply) => `The server rejected this request as invalid${reply.why ? `: ${reply.why}` : ''}.`,
   E_BAD_SCHEDULE: 'That action is not available for this message or reminder.',
   E_BAD_TEXT: limited('The text contains characters that cannot be stored.'),
   E_BAD_TIME: limited('That time is not valid.'),

@@ -6,7 +6,7 @@ import { button, confirm, dialog, el, form, formDialog, field, load, thisDialog,
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
-import { Refusal, needsUpgrade } from '../../net/refusals.js';
+import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame, grant } from '../../chat/namesake.js';
 import { signingIn } from '../../chat/on_demand.js';
@@ -114,11 +114,11 @@ export function accountsSection() {
   const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
   const forDeleted = el(
     'div.buttons',
-    supports('offboarding') && button('Offboard a deleted account', offboardDeleted, '.destructive'),
-    supports('erasure') && button('Erase a deleted account', eraseDeleted, '.destructive'),
+    button('Offboard a deleted account', offboardDeleted, '.destructive'),
+    button('Erase a deleted account', eraseDeleted, '.destructive'),
     supports('reservedNames') && button('Release a deleted name', releaseName),
   );
-  return { content: [supports('bots') && button('Create a bot', createBot), content, forDeleted], update };
+  return { content: [button('Create a bot', createBot), content, forDeleted], update };
 }
 
 function releaseName() {
@@ -144,21 +144,15 @@ export function showAccount(name, uid) {
 }
 
 /**
- * findAccount fetches an account. It returns null if the server is too old to list accounts, and throws if the account
- * was deleted.
+ * findAccount fetches an account. It throws if the account was deleted.
  * @param {string} name
  * @param {number} uid
  */
 async function findAccount(name, uid) {
-  try {
-    const [found] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
-    if (found?.uid !== uid)
-      throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
-    return found;
-  } catch (error) {
-    if (needsUpgrade(error)) return null;
-    throw error;
-  }
+  const [found] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
+  if (found?.uid !== uid)
+    throw new Refusal(found?.name.toLowerCase() === name.toLowerCase() ? 'E_RECREATED' : 'E_NO_SUCH_USER');
+  return found;
 }
 
 /**
@@ -169,12 +163,6 @@ async function findAccount(name, uid) {
 async function manageAccount(name, uid) {
   const [a, rows] = await Promise.all([findAccount(name, uid), directory()]);
   const actions = uid === state.me.uid ? null : renderActions(name, uid, a, rows);
-  if (!a)
-    return [
-      el('p.hint', 'This server runs an older version that does not report roles, statuses or devices.'),
-      actions?.everyday,
-      actions?.destructive,
-    ];
   return [
     el(
       'div.partner',
@@ -232,7 +220,7 @@ async function change(name, uid, command, passwords) {
 /**
  * @param {string} name
  * @param {number} uid
- * @param {Account | null} a null if the account's state is unknown, in which case all actions are offered
+ * @param {Account} a
  * @param {Awaited<ReturnType<typeof directory>>} rows
  */
 function renderActions(name, uid, a, { dangerZone, setting }) {
@@ -260,30 +248,28 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
     grant(name, 'Make administrator', give({ setRole: { name, admin: true } }, 'is now an administrator'));
   const roles = el(
     'div.buttons',
-    !a?.admin &&
+    !a.admin &&
       offer(
         'Make administrator',
         `${name} will be able to invite and suspend people, change settings and reset any password.`,
         promote,
         '.primary',
       ),
-    (!a || a.admin) &&
+    a.admin &&
       demote(
         'demote',
         'Make member',
         `${name} will no longer be an administrator. Their invites and reset links will be revoked.`,
         'member',
       ),
-    a?.guest &&
+    a.guest &&
       offer(
         'Make member',
         `${name} will be able to see all people and public rooms, and create rooms.`,
         () => grant(name, 'Make member', give({ setRole: { name } }, 'is now a member')),
         '.primary',
       ),
-    a &&
-      !a.guest &&
-      supports('guests') &&
+    !a.guest &&
       demote(
         'guest',
         'Make guest',
@@ -305,14 +291,14 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
     give({ resume: { name } }, 'can sign in again'),
     '.primary',
   );
-  const hasPassword = !state.hello.policy.openAuth && !a?.bot && !a?.unclaimed && !a?.linked;
+  const hasPassword = !state.hello.policy.openAuth && !a.bot && !a.unclaimed && !a.linked;
   /** @param {string} title @param {string} text @param {string} label @param {() => unknown} action */
   const destructive = (title, text, label, action) => setting(title, text, button(label, action, '.destructive'));
   return {
     everyday: el(
       'div.section',
-      (!a || a.suspended) && setting('Suspension', 'A suspended account cannot sign in.', reactivate),
-      setting('Role', a && roleOf(a), roles),
+      a.suspended && setting('Suspension', 'A suspended account cannot sign in.', reactivate),
+      setting('Role', roleOf(a), roles),
       hasPassword &&
         setting(
           'Password',
@@ -321,15 +307,13 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
         ),
     ),
     destructive: dangerZone(
-      !a?.suspended && destructive('Suspend', 'Blocks sign-in until you reactivate the account.', 'Suspend', suspend),
-      supports('offboarding') &&
-        destructive('Offboard', 'Suspends the account and transfers what it owns.', 'Offboard', () =>
-          offboard(name, uid),
-        ),
-      supports('erasure') &&
-        destructive('Erase', 'Permanently deletes the account and its messages.', 'Erase account', () =>
-          eraseAccount(name, uid),
-        ),
+      !a.suspended && destructive('Suspend', 'Blocks sign-in until you reactivate the account.', 'Suspend', suspend),
+      destructive('Offboard', 'Suspends the account and transfers what it owns.', 'Offboard', () =>
+        offboard(name, uid),
+      ),
+      destructive('Erase', 'Permanently deletes the account and its messages.', 'Erase account', () =>
+        eraseAccount(name, uid),
+      ),
     ),
   };
 }

@@ -2,7 +2,6 @@
 // chat/on_demand.js loads this folder.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, el, fill, theDialog } from '../../lib/dom.js';
 import { on, sleep, state } from '../../lib/state.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
@@ -31,7 +30,7 @@ export { chooseRetention } from './retention.js';
  * @property {number} [everyMs]
  */
 
-const hasEmail = () => state.hello.policy.mail && supports('mailFailures');
+const hasEmail = () => state.hello.policy.mail;
 
 /**
  * The sections, keyed by their name in the URL.
@@ -42,7 +41,7 @@ const SECTIONS = new Map([
   ['invites', { title: 'Invites', make: invitesSection }],
   ['email', { title: 'Email', make: emailSection, isOffered: hasEmail }],
   ['rooms', { title: 'Rooms', make: roomsSection }],
-  ['usergroups', { title: 'User groups', make: userGroupsSection, isOffered: () => supports('userGroups') }],
+  ['usergroups', { title: 'User groups', make: userGroupsSection }],
   ['webhooks', { title: 'Webhooks', make: hooksSection }],
   ['reports', { title: 'Reports', make: reportsSection }],
   ['retention', { title: 'Retention', make: retentionSection }],

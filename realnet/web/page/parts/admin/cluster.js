@@ -74,9 +74,8 @@ import { duration, showRows, tag } from './elements.js';
 /**
  * @typedef {object} Cluster
  * @property {string[]} problems
- * @property {{state: string, summary: string, findings: Finding[]}} [verdict] missing up to version 0.6
- * @property {MachineLoss} [machine_loss] missing up to version 0.7, and while the cluster accepts no messages
- * @property {string} [health]
+ * @property {{state: string, summary: string, findings: Finding[]}} [verdict]
+ * @property {MachineLoss} [machine_loss] missing while the cluster accepts no messages
  * @property {number} [up]
  * @property {number} [size]
  * @property {string} [leader]
@@ -151,25 +150,14 @@ function riskOf({ members = [], machine_loss: loss }) {
  */
 const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
 
-/**
- * The cluster health summaries to show for each health value, if an older server sends no summary (verdict) of its own.
- * @type {Record<string, Cluster['verdict']>}
- */
-const OLDER_VERDICTS = {
-  ok: { state: 'healthy', summary: 'Healthy', findings: [] },
-  degraded: { state: 'degraded', summary: 'Degraded: the cluster works, but needs attention', findings: [] },
-  'no majority': { state: 'down', summary: 'Too few servers are up, so messages cannot be sent', findings: [] },
-  full: { state: 'down', summary: 'No disk space is left, so messages cannot be sent', findings: [] },
-};
-
 /** @param {Cluster} view */
 function describeHealth(view) {
-  const { verdict, health, up, size, leader, problems, older, members, feature_level: level = LEVEL } = view;
+  const { verdict, up, size, leader, problems, older, members, feature_level: level = LEVEL } = view;
   const waiting = older?.length
     ? `${older.join(', ')}: running an older version, or not yet reached`
     : level < LEVEL &&
       `The cluster is at feature level ${level}. Newer features are enabled automatically, and \`parleyd status --data DIR\` says when. To enable them now, run \`parleyd upgrade --data DIR\` on one of the servers.`;
-  const { state = '', summary = 'No response', findings = [] } = verdict ?? OLDER_VERDICTS[health ?? ''] ?? {};
+  const { state = '', summary = 'No response', findings = [] } = verdict ?? {};
   const risk = state === 'healthy' && riskOf(view);
   const causes = findings.filter((f) => !f.in_problems).map((f) => asSentence(f.text));
   const slow = findings.some((f) => f.cause === 'slow-disk') ? [] : (members ?? []).filter((m) => m.slow_disk);

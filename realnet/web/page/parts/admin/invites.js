@@ -1,7 +1,6 @@
 // The Invites section, which creates invites and lists the active ones.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -88,10 +87,9 @@ export function showInvite() {
       'fieldset',
       el('legend', 'Invite as'),
       checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
-      supports('guests') && checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
+      checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
       checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
-      supports('guests') &&
-        el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
+      el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
     ),
   ];
   dialog(
@@ -99,8 +97,7 @@ export function showInvite() {
     form([people, options], 'Create a link', async ({ uses, days, role }) => {
       const isShown = thisDialog();
       const { code, hash } = await drawCode();
-      // Send guest only when it is set, because a 0.2 server doesn't know the field.
-      const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' };
+      const rights = { guest: role === 'guest', admin: role === 'admin' };
       await runNow({
         createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights },
       }).catch((error) => {

@@ -79,15 +79,14 @@ const renderUnattended = (b, action) => [
 ];
 
 /**
- * renderHolds lists the bots' scheduled messages that offboarding pauses for review. Servers before version 0.8 don't
- * report them.
+ * renderHolds lists the bots' scheduled messages that offboarding pauses for review.
  * @param {Received.Belongings} b
  * @param {string} text
  */
 const renderHolds = (b, text) =>
   part(
     'Bots’ scheduled messages',
-    (b.botItems ?? []).map(({ bot, items }) => `${bot}: ${count(items, 'message')}`),
+    b.botItems.map(({ bot, items }) => `${bot}: ${count(items, 'message')}`),
     text,
   );
 
@@ -185,7 +184,7 @@ function renderPlan(b, botHooks) {
     part(
       'Bots',
       b.bots,
-      `${b.name} received these bots’ tokens, so the tokens will be revoked. Each bot stops until it gets a new token.${supports('holds') ? ' Its scheduled messages will be held for review.' : ''}`,
+      `${b.name} received these bots’ tokens, so the tokens will be revoked. Each bot stops until it gets a new token. Its scheduled messages will be held for review.`,
       checkbox('Keep the tokens instead', 'keepTokens'),
     ),
     renderHolds(b, 'These will be held for review, unless you keep the tokens.'),
@@ -257,7 +256,7 @@ async function showDone(b, did, replacements) {
         .map((r) => renderRoom(r, '')),
       'To transfer these rooms to a person, offboard the bots too.',
     ),
-    renderUnattended(b, b.reminders.some((r) => r.id) && supports('roomReminders') && button('Open Later', openLater)),
+    renderUnattended(b, b.reminders.some((r) => r.id) && button('Open Later', openLater)),
     // The user may already have been offboarded by an earlier attempt whose response was lost.
     b.suspended &&
       !b.admin &&
@@ -283,7 +282,7 @@ export async function offboard(name, uid) {
     throw new Error(
       `An account named ${b.name} exists. To offboard it, choose it from the list. For the deleted account, check Webhooks and the bots’ accounts.`,
     );
-  const { addressField, dismissFromWarnings, renderMembership, waysBack } = await directory();
+  const { addressField, renderMembership, waysBack } = await directory();
   const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b)]);
   if (!isShown()) return;
   dialog(
@@ -308,7 +307,6 @@ export async function offboard(name, uid) {
         const give = async () => {
           await runNow({ offboard: command }, null, aboutMessage(reply));
           await back.close();
-          if (b.admin) await dismissFromWarnings(name);
           // Refresh the user's profile and the conversation list. A failure is ignored, because the next refresh
           // updates them.
           Promise.all([askAbout([name]), loadConversations()]).catch(() => {});

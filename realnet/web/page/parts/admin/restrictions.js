@@ -81,8 +81,7 @@ function tokenChoice(name, b, losesAccess) {
 export async function confirmRestriction(name, { kind, label, text, done, give }) {
   dialog(`${label}?`, el('p.hint', 'Loading…'));
   const isShown = thisDialog();
-  const { dismissFromWarnings, findStopped, renderConsequences, showStopped, tryBelongings, waysBack } =
-    await directory();
+  const { findStopped, renderConsequences, showStopped, tryBelongings, waysBack } = await directory();
   const b = await tryBelongings(name);
   const back = b && kind !== 'demote' ? await waysBack(b) : undefined;
   if (!isShown()) return;
@@ -92,7 +91,6 @@ export async function confirmRestriction(name, { kind, label, text, done, give }
   async function restrict() {
     await give(rooms?.fields() ?? {});
     await back?.close();
-    if (kind !== 'suspend') await dismissFromWarnings(name);
     const notes = [...(await tokens.finish()), ...((await rooms?.finish()) ?? [])];
     // Below feature level 13 nothing is paused, and the dialog has already said what keeps working.
     const stopped = await findStopped(name, supports('pauses') ? b : undefined);

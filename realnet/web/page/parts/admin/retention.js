@@ -1,11 +1,9 @@
 // The Retention section, which sets how long the cluster and individual rooms keep messages.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
-import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { keptFor } from '../../chat/conversations.js';
 import { headingOf, titleOf } from '../../chat/people.js';
@@ -29,7 +27,6 @@ export const clusterRetention = async () =>
 export function retentionSection() {
   const [cluster, rooms] = [el('ul.entries'), el('ul.entries')];
   async function update() {
-    if (!supports('erasure')) throw new Refusal('E_OLDER_SERVER');
     showRows(cluster, [await clusterRetention()], (seconds) =>
       row('retention-cluster', () => chooseRetention(), {
         title: 'Team default',
@@ -84,7 +81,7 @@ const preview = (room, seconds) =>
       name: room && nameOfRoom(room),
       seconds,
       dateMs: Date.now(),
-      ...(supports('pinsInRetentionPreview') && { pins: true }),
+      pins: true,
     },
   });
 

@@ -2,7 +2,6 @@
 // that have no owner, but can't read a private room without being a member.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import { $, button, dialog, el, fill, load } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
@@ -83,7 +82,7 @@ async function renderClosed(id) {
       ),
     ];
   }
-  const retentionSec = supports('erasure') ? Math.max(r.retentionSec || (await clusterRetention()), 0) : 0;
+  const retentionSec = Math.max(r.retentionSec || (await clusterRetention()), 0);
   return [
     el('p', describe(r)),
     el(

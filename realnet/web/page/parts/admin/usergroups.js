@@ -1,11 +1,9 @@
 // The User groups section. The dialogs for viewing and editing a group are in parts/directory.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
-import { Refusal } from '../../net/refusals.js';
 import { showFromDirectory } from '../../chat/people.js';
 import { allUserGroups, readUserGroups } from '../../chat/usergroups.js';
 import { row, searchList } from './elements.js';
@@ -15,7 +13,6 @@ export function userGroupsSection() {
   const { content, update } = searchList({
     label: 'Search by name or member',
     async page() {
-      if (!supports('userGroups')) throw new Refusal('E_OLDER_SERVER');
       await readUserGroups(askNow);
       return { items: allUserGroups() };
     },
@@ -31,7 +28,7 @@ export function userGroupsSection() {
   return {
     content: [
       el('p.hint', 'User groups let you mention several people with one name, such as @oncall.'),
-      supports('userGroups') && el('div.buttons', button('Create a user group', create, '.primary')),
+      el('div.buttons', button('Create a user group', create, '.primary')),
       content,
     ],
     update,

@@ -1,7 +1,6 @@
 // Slash commands. The composer runs them, and parts/find lists them.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, closeDialog, el, fill, toast } from '../../lib/dom.js';
 import { isRoom, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -47,19 +46,19 @@ const COMMANDS = [
   {
     name: '/remind',
     help: 'Set a reminder: “me to … at 3pm”',
-    isOffered: () => supports('reminders'),
+    isOffered: () => true,
     run: async (words, c) => (await scheduling()).remind(words, c),
   },
   {
     name: '/status',
     help: 'Set your status: “At lunch for 1 hour”, “off”',
-    isOffered: () => supports('profiles'),
+    isOffered: () => true,
     run: setStatus,
   },
   {
     name: '/dnd',
     help: 'Pause notifications: “1 hour”, “off”',
-    isOffered: () => supports('notificationSettings'),
+    isOffered: () => true,
     run: pause,
   },
   { name: '/invite', help: 'Add @people to this room', isOffered: (c) => isRoom(c) && !state.me.guest, run: invite },
@@ -74,7 +73,7 @@ const COMMANDS = [
   {
     name: '/poll',
     help: 'Ask a question and let people vote',
-    isOffered: () => supports('reactions'),
+    isOffered: () => true,
     run: async (words, c, root) => (await richViews()).askForPoll(words, c, (body) => postTo(c, root, body)),
   },
   {
@@ -140,7 +139,7 @@ export const isMeantAsText = (text, c, correct) =>
 /** @param {string} words */
 async function setStatus(words) {
   if (!words) return showAccount();
-  const [people, ending] = await Promise.all([directory(), supports('statusExpiry') && endOfStatus(words)]);
+  const [people, ending] = await Promise.all([directory(), endOfStatus(words)]);
   if (!ending) return people.setStatus(/^(clear|off)$/i.test(words) ? '' : words);
   await people.setStatus(ending.status, ending.due);
   return toast(['Status set to “', renderPlain(ending.status), `”. It expires ${ending.dueText}.`]);

@@ -1,7 +1,6 @@
 // Adds a reaction from the composer. As in Slack, "+:eyes:" reacts to the last message.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { askNow } from '../../net/connection.js';
 import { isCustom, react } from '../../chat/activity.js';
 import { customKey } from '../../chat/custom_emoji.js';
@@ -19,7 +18,7 @@ import { emojiOf } from '../../chat/text.js';
 export async function reactWith(typed, c, root, m) {
   if (pendingIn(c).some((line) => !line.code && threadOf(line) === root))
     throw new Error('You can react once your last message has been sent.');
-  if (!m?.body || !supports('reactions')) throw new Error('There is no message to react to.');
+  if (!m?.body) throw new Error('There is no message to react to.');
   return react({ ...m, conversation: c.id }, isCustom(typed) ? await findEmoji(typed) : typed, false);
 }
 

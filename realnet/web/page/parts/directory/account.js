@@ -71,10 +71,10 @@ export function showAccount() {
       `${admin ? 'Administrator' : guest ? 'Guest' : 'Member'} of ${teamName()} · Device: `,
       el('bdi', state.me.label),
     ),
-    supports('profiles') && renderStatusPresets(),
+    renderStatusPresets(),
     el(
       'ul.rows.menu-rows',
-      supports('profiles') && entry('Edit profile', 'Your name, photo and status', editProfile),
+      entry('Edit profile', 'Your name, photo and status', editProfile),
       entry('Notifications', 'This device, do not disturb and quiet hours', () =>
         showPart('Notifications', notifying, (loaded) => loaded.showNotifications()),
       ),
@@ -87,7 +87,6 @@ export function showAccount() {
       !multiLogin && !guest && entry('Multiple devices', 'This team allows one at a time', offerSeveralDevices),
       !openAuth &&
         !bot &&
-        supports('signInMethods') &&
         entry(
           'Sign-in methods',
           linked || providerPage ? 'SSO and other methods' : 'Passkeys and two-factor authentication',
@@ -95,10 +94,9 @@ export function showAccount() {
         ),
       !openAuth && !bot && !linked && entry('Change password', 'The password you sign in with', changePassword),
       entry('Blocked people', 'People who cannot message you', showBlocked),
-      supports('customEmoji') &&
-        entry('Custom emoji', 'Add or remove your team’s emoji', () =>
-          showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
-        ),
+      entry('Custom emoji', 'Add or remove your team’s emoji', () =>
+        showPart('Custom emoji', picking, (loaded) => loaded.showTeamEmoji()),
+      ),
       entry('Help', 'Formatting and keyboard shortcuts', showHelp),
       el('li.destructive', button('Delete account', deleteAccount, '.quiet.destructive')),
     ),
@@ -202,24 +200,19 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   const isShown = thisDialog();
   const consequences = renderConsequences(await tryBelongings(state.me.name), 'delete');
   if (!isShown()) return;
-  const choice =
-    supports('erasure') &&
+  const choice = el(
+    'fieldset',
+    el('legend', 'Your messages'),
+    checkbox('Keep them', 'fate', { type: 'radio', value: 'keep', checked: true }),
+    checkbox('Erase them', 'fate', { type: 'radio', value: 'erase' }),
     el(
-      'fieldset',
-      el('legend', 'Your messages'),
-      checkbox('Keep them', 'fate', { type: 'radio', value: 'keep', checked: true }),
-      checkbox('Erase them', 'fate', { type: 'radio', value: 'erase' }),
-      el(
-        'small.meaning',
-        'Erasing removes all your messages, reactions and files for everyone. Your account name will still appear in their place, and backups may still contain them.',
-      ),
-    );
+      'small.meaning',
+      'Erasing removes all your messages, reactions and files for everyone. Your account name will still appear in their place, and backups may still contain them.',
+    ),
+  );
   const fields = [
     why && el('p', why),
-    el(
-      'p',
-      `This cannot be undone. ${choice ? 'Your profile will be deleted' : 'Your messages will be kept'}. ${nameAfterDeletion('Your account name')}`,
-    ),
+    el('p', `This cannot be undone. Your profile will be deleted. ${nameAfterDeletion('Your account name')}`),
     consequences,
     choice,
     proof.field,

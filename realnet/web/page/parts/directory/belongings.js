@@ -30,12 +30,11 @@ export function nameAfterDeletion(subject) {
 }
 
 /**
- * tryBelongings fetches the rooms, webhooks, bots and invites that an account owns. It returns undefined if the server
- * is too old or the request fails, so no change may depend on its result.
+ * tryBelongings fetches the rooms, webhooks, bots and invites that an account owns. It returns undefined if the
+ * request fails, so no change may depend on its result.
  * @param {string} name
  */
 export async function tryBelongings(name) {
-  if (!supports('belongings')) return undefined;
   // Also refresh the cluster's policy, because stepsElsewhere reads the SSO provider and support contact from it.
   const [reply] = await Promise.all([
     askNow({ listBelongings: { name } }).catch(() => undefined),
@@ -74,9 +73,9 @@ function describeHooks(b, change) {
   const hooks = hookNames(b.hooks);
   const deletes = change === 'delete' || change === 'erase';
   if (change === 'suspend')
-    return `These webhooks will stop until ${b.name} is reactivated${supports('webhookTakeover') ? ' or someone takes them over' : ''}: ${hooks}.`;
+    return `These webhooks will stop until ${b.name} is reactivated or someone takes them over: ${hooks}.`;
   if (deletes && b.suspended)
-    return `These webhooks will be revoked permanently${supports('webhookTakeover') ? ' unless someone takes them over first' : ''}: ${hooks}.`;
+    return `These webhooks will be revoked permanently unless someone takes them over first: ${hooks}.`;
   if (change !== 'demote' && supports('pauses'))
     return `These webhooks will be paused until someone resumes them or gets new URLs: ${hooks}.`;
   return b.suspended ? '' : `These webhooks will keep working with the same URLs: ${hooks}.`;
@@ -110,9 +109,7 @@ export function renderConsequences(b, change) {
     b.admin &&
       b.otherBots.length > 0 &&
       `There is no record of who received these bots’ tokens: ${nameList(b.otherBots)}.`,
-    deletes &&
-      b.userGroups?.length > 0 &&
-      `This removes the account from these user groups: ${nameList(b.userGroups)}.`,
+    deletes && b.userGroups.length > 0 && `This removes the account from these user groups: ${nameList(b.userGroups)}.`,
     b.invites.length > 0 && `This revokes ${count(b.invites.length, 'invite')}.`,
     change === 'erase' &&
       supports('pauses') &&

@@ -5,7 +5,7 @@ import { button, closeDialog, dialog, el, field, form, thisDialog, toast } from 
 import { NAME_RULE } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
-import { askAbout, runIfSupported } from '../../chat/people.js';
+import { askAbout } from '../../chat/people.js';
 import { drawToken, resumeBot, showSecret } from './programs.js';
 import { confirmRevocation } from './revocation.js';
 import { describeStopped, showStopped } from './stopped.js';
@@ -44,7 +44,7 @@ export function createBot() {
     'Create a bot',
     form(fields, 'Create bot', async (values) => {
       const name = values.name.trim();
-      await giveToken(name, async (hash) => void (await runIfSupported('bots', { createBot: { name, hash } })));
+      await giveToken(name, async (hash) => void (await runNow({ createBot: { name, hash } })));
       // Fetch the new bot's profile. If that fails, the next refresh of the user directory adds it.
       askAbout([name]).catch(() => {});
     }),

@@ -1,6 +1,5 @@
 // A user's profile card, and the form for editing one's own profile.
 
-import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import {
   button,
@@ -16,18 +15,9 @@ import {
 } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
 import { scheduling } from '../../chat/on_demand.js';
-import {
-  absenceOf,
-  askAbout,
-  avatarOf,
-  botMark,
-  isOnline,
-  oneLine,
-  onPeople,
-  personOf,
-  runIfSupported,
-} from '../../chat/people.js';
+import { absenceOf, askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
@@ -85,7 +75,7 @@ export function showCard(name, back) {
   (redraw = draw)();
   askAbout([name], askNow).then(
     () => {
-      isMissing = supports('profiles');
+      isMissing = true;
       draw();
     },
     (/** @type {Error} */ error) => isShown() && !personOf(name) && showError(error),
@@ -125,7 +115,7 @@ function renderCard(name, isMissing) {
 export async function editProfile() {
   const isShown = thisDialog();
   const [end] = await Promise.all([
-    supports('statusExpiry') && scheduling().then((loaded) => loaded.statusEndField()),
+    scheduling().then((loaded) => loaded.statusEndField()),
     askAbout([state.me.name], askNow),
   ]);
   if (!isShown()) return;
@@ -148,7 +138,7 @@ export async function editProfile() {
     [
       photoField(),
       fields,
-      end && end.element,
+      end.element,
       el('p.hint', `Your account name is still ${state.me.name}. It is used for signing in and for @mentions.`),
     ],
     'Save',
@@ -156,9 +146,9 @@ export async function editProfile() {
       const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
       let parts = PARTS.reduce((bits, { name }, i) => bits | (Number(values[name] !== (before?.[name] ?? '')) << i), 0);
       // Setting the status through setProfile clears its expiry, so a status with an expiry is saved separately.
-      if (end && (parts & STATUS_PART || end.isChanged()))
+      if (parts & STATUS_PART || end.isChanged())
         parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
-      if (parts) await runIfSupported('profiles', { setProfile: { parts, displayName, title, status } });
+      if (parts) await runNow({ setProfile: { parts, displayName, title, status } });
       toast('Profile saved.');
       askAbout([state.me.name]).catch(() => {}); // on failure, the next refresh updates the profile
     },

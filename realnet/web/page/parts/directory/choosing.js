@@ -1,6 +1,5 @@
 // The dialogs that list users: the directory, and the pickers for one or several users.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
@@ -26,7 +25,7 @@ export function showDirectory() {
     row: (name) => personButton(name, () => showCard(name, () => back(name))),
   });
   const showUserGroups = () => showFromDirectory('User groups', (loaded) => loaded.showUserGroups());
-  const groups = supports('userGroups') && el('div.buttons', button('User groups', showUserGroups));
+  const groups = el('div.buttons', button('User groups', showUserGroups));
   const show = () => dialog('Directory', groups, list.field, list.element);
   /** @param {string} name */
   function back(name) {
@@ -64,11 +63,9 @@ export const chooseRecipients = () =>
     take: writeTo,
     action: (n) => (n > 1 ? `Message ${n} people` : 'Message'),
     tickLabel: (name) => `Add ${labelOf(name)} to a group DM`,
-    mayTick: (name) => supports('groupConversations') && name !== state.me.name,
+    mayTick: (name) => name !== state.me.name,
     leaveOut: (name, n) => n > 0 && name === state.me.name,
-    help: supports('groupConversations')
-      ? `Add up to ${MAX_OTHERS} people. Press Enter after each name, and again to open the conversation.`
-      : '',
+    help: `Add up to ${MAX_OTHERS} people. Press Enter after each name, and again to open the conversation.`,
     isGroupDM: true,
   });
 

@@ -1,6 +1,5 @@
 // Dialogs for cleaning up after a user who created too many rooms or added others to too many.
 
-import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { isRoom } from '../../lib/state.js';
@@ -33,7 +32,7 @@ export function leaveRooms() {
   const fields = [
     el(
       'p.hint',
-      `You will stay in rooms where you have posted${supports('cleanupKeepsPrivateRooms') ? ', and in group DMs' : ''}. ` +
+      'You will stay in rooms where you have posted, and in group DMs. ' +
         'To rejoin a private room you need a new invitation, which may not restore its history.',
     ),
     alone.length > 0 &&
@@ -55,9 +54,7 @@ export function cleanRooms() {
     el(
       'p.hint',
       'People who were added by this account and never posted will be removed. ',
-      supports('cleanupKeepsPrivateRooms')
-        ? 'Private rooms keep their members, and group DMs stay open. For a colleague who is leaving, use Offboard under Accounts.'
-        : 'This cannot be undone.',
+      'Private rooms keep their members, and group DMs stay open. For a colleague who is leaving, use Offboard under Accounts.',
     ),
     // The creator's name is required, because the command would select a different set of rooms without it.
     field(
@@ -66,11 +63,10 @@ export function cleanRooms() {
       { maxLength: 33, pattern: '\\s*@?[^@\\s]+\\s*' },
       'You can also enter a deleted account.',
     ),
-    supports('cleanupKeepsPrivateRooms') &&
-      checkbox(
-        'This is spam: also close group DMs and remove people from private rooms. They lose the history permanently',
-        'spam',
-      ),
+    checkbox(
+      'This is spam: also close group DMs and remove people from private rooms. They lose the history permanently',
+      'spam',
+    ),
   ];
   formDialog('Archive all rooms created by an account', fields, 'Archive', async ({ name, spam }) => {
     const did = await repeat({ cleanRooms: { name: bare(name), ...(spam ? { spam: true } : {}) } });

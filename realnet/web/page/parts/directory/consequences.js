@@ -12,11 +12,10 @@ import { listed } from '../../chat/text.js';
 function later(find) {
   const node = el('b', { role: 'status' });
   // Errors are ignored, because the change itself reports a lost connection.
-  if (supports('changePreviews'))
-    find().then(
-      (text) => fill(node, text),
-      () => {},
-    );
+  find().then(
+    (text) => fill(node, text),
+    () => {},
+  );
   return node;
 }
 

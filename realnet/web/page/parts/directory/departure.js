@@ -2,13 +2,12 @@
 // rooms.
 
 import { supports } from '../../lib/capabilities.js';
-import { checkbox, el, field, toast } from '../../lib/dom.js';
+import { checkbox, el, field } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { personOf } from '../../chat/people.js';
-import { changeRoom } from '../../chat/rooms.js';
 
 /**
  * waysBack lists the ways in which a user could rejoin. The shared invites are revoked in any case, and the
@@ -50,7 +49,6 @@ export async function waysBack({ name, sharedInvites }) {
 
 /** @param {Received.Belongings} b */
 export const addressField = (b) =>
-  supports('refusedAddresses') &&
   state.hello.policy.providerPage &&
   !b.deleted &&
   field(
@@ -68,7 +66,7 @@ export const addressField = (b) =>
  */
 export function renderMembership(name, input) {
   const node = el('p.hint', { role: 'status' });
-  if (!input || !supports('successorPreview')) return '';
+  if (!input) return '';
   const named = () => input.value.normalize('NFKC').trim().replace(/^@/, '');
   const update = async () => {
     const to = named();
@@ -82,16 +80,4 @@ export function renderMembership(name, input) {
   input.addEventListener('input', update);
   update();
   return node;
-}
-
-/**
- * dismissFromWarnings removes a demoted administrator from #parley, the room in which servers post warnings. From
- * feature level 9, the servers do this themselves.
- * @param {string} name
- */
-export async function dismissFromWarnings(name) {
-  if (supports('demotionLeavesWarningRoom') || !supports('warningRoom')) return;
-  await changeRoom('REMOVE', { name: '#parley' }, { user: name }).catch((error) => {
-    if (error.code !== 'E_NO_SUCH_ROOM' && error.code !== 'E_NOT_MEMBER') toast(`${name} may still be in #parley.`);
-  });
 }

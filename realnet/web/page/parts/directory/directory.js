@@ -8,7 +8,7 @@ export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
 export { cleanRooms } from './cleanup.js';
 export { afterLeaving } from './consequences.js';
-export { addressField, dismissFromWarnings, renderMembership, waysBack } from './departure.js';
+export { addressField, renderMembership, waysBack } from './departure.js';
 export { renderDetails } from './details.js';
 export { listDevices, showDevices } from './devices.js';
 export { closeConversation } from './listing.js';

@@ -1,6 +1,5 @@
 // The controls for starring a conversation, or closing it to hide it from the sidebar.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, closeDialog, el, inputOf, showError, toast } from '../../lib/dom.js';
 import { isRoom } from '../../lib/state.js';
 import { choiceOf, choose, toggleChoice } from '../../chat/choices.js';
@@ -20,10 +19,7 @@ export function listChoice(c) {
         showError(error);
       }),
   });
-  return (
-    supports('choices') &&
-    el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => closeConversation(c)))
-  );
+  return el('div.setting.listing', star, !isRoom(c) && button('Close conversation', () => closeConversation(c)));
 }
 
 /**

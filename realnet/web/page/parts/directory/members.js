@@ -1,7 +1,6 @@
 // The list of a room's or group DM's members, and the actions on them.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, closeDialog, confirm, el, fill, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -38,8 +37,7 @@ export async function fetchMembers(id) {
  * hasOwner reports whether a room has an owner. Like the servers, it ignores suspended owners.
  * @param {Received.RoomMember[]} members
  */
-export const hasOwner = (members) =>
-  members.some((m) => m.owner && !(m.suspended && supports('suspendedOwnersIgnored')));
+export const hasOwner = (members) => members.some((m) => m.owner && !m.suspended);
 
 /** @param {Received.Listing} listing */
 export const isManager = ({ conversations: [c], members }) => c.owner || (state.me.admin && !hasOwner(members));

@@ -4,8 +4,9 @@
 import { button, clearErrors, el, fill, showError } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { runNow } from '../../net/sender.js';
 import { uploading } from '../../chat/on_demand.js';
-import { askAbout, avatarOf, personOf, runIfSupported } from '../../chat/people.js';
+import { askAbout, avatarOf, personOf } from '../../chat/people.js';
 
 const HINT = 'PNG, JPEG, GIF or WebP. Your photo is cropped to a square.';
 
@@ -24,11 +25,7 @@ export function photoField() {
     ariaLabel: 'Photo',
   });
   const choose = button('', () => input.click());
-  const remove = button(
-    'Remove',
-    () => change('Photo removed.', () => runIfSupported('profiles', { setPhoto: { file: 0 } })),
-    '.quiet',
-  );
+  const remove = button('Remove', () => change('Photo removed.', () => runNow({ setPhoto: { file: 0 } })), '.quiet');
 
   /** @param {string} text */
   function draw(text) {

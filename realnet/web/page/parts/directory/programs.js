@@ -23,9 +23,8 @@ import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { NAME_RULE, addRefusals } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { headingOf, personOf, runIfSupported, titleOf } from '../../chat/people.js';
+import { headingOf, personOf, titleOf } from '../../chat/people.js';
 import { dateAndTime, when } from '../../chat/text.js';
-import { offerHookSettings } from './bot_settings.js';
 
 /** @typedef {{id: number, name: string, archived: boolean}} Room */
 
@@ -213,14 +212,11 @@ export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
       pauseOf(hook) && el('small.stopped', ` Paused: ${pauseOf(hook)}`),
     ),
-    hook.paused
-      ? Object.assign(button('Resume', resume), { id: `resume-${id}`, ariaLabel: `Resume ${name}` })
-      : offerHookSettings(hook, listed, showAgain),
-    supports('webhookTakeover') &&
-      Object.assign(
-        button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)),
-        { id: `take-${id}`, ariaLabel: `${take}: ${name}` },
-      ),
+    hook.paused && Object.assign(button('Resume', resume), { id: `resume-${id}`, ariaLabel: `Resume ${name}` }),
+    Object.assign(
+      button(take, () => takeHook(hook, listed, showAgain ?? closeDialog)),
+      { id: `take-${id}`, ariaLabel: `${take}: ${name}` },
+    ),
     Object.assign(button('Revoke', revoke), { id: `hook-${id}`, ariaLabel: `Revoke ${name}` }),
   );
 }
@@ -327,7 +323,7 @@ function createHook(room) {
       const isShown = thisDialog();
       const name = values.name.trim() || 'webhook';
       const { token, hash } = await drawToken();
-      await runIfSupported('webhooks', { createHook: { room: { id: room.id }, name, hash } }, aboutMessage(state));
+      await runNow({ createHook: { room: { id: room.id }, name, hash } }, null, aboutMessage(state));
       if (!isShown())
         return toast(`The webhook ${name} was created, but its URL could not be shown. Revoke it and create another.`);
       showURL(name, room, token, () => showHooks(room));

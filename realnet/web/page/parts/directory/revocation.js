@@ -22,7 +22,6 @@ const [KEEP_CREATED, KEEP_ADDRESS] = [1, 2];
  * @param {string} name
  */
 export async function holdScheduled(name) {
-  if (!supports('holds')) return 0;
   const { result } = await runNow({ holdScheduled: { name } }).catch((error) => {
     throw new Error(`The change was saved, but scheduled messages may still be sent. ${error.message}`);
   });
@@ -56,7 +55,7 @@ function describeCreated(b, endsInvites) {
   return [
     supports('revocationPreview')
       ? b.scheduled > 0 && `${count(b.scheduled, 'scheduled item')} will be held for review.`
-      : supports('holds') && 'Any scheduled messages will be held for review.',
+      : 'Any scheduled messages will be held for review.',
     pauses && hooks.length > 0 && `These webhooks will be paused: ${hookNames(hooks)}.`,
     pauses && bots.length > 0 && `These bots will be paused: ${nameList(bots)}.`,
     pauses && endsInvites && b.invites.length > 0 && `${count(b.invites.length, 'invite')} will be revoked.`,

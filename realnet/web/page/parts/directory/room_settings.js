@@ -5,12 +5,11 @@
 import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
-import { NAME_RULE } from '../../net/refusals.js';
 import { askNow } from '../../net/connection.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { keptFor } from '../../chat/conversations.js';
 import { administration } from '../../chat/on_demand.js';
-import { oneLine, runIfSupported, titleOf } from '../../chat/people.js';
+import { oneLine, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 import { afterLeaving, stoppedHooks } from './consequences.js';
 import { isManager } from './members.js';
@@ -27,25 +26,18 @@ export const roomName = (typed) =>
 export const topicField = (value = '') =>
   field('Topic (optional)', 'topic', { required: false, maxLength: 512, value });
 
-export const roomNameField = (value = '') =>
-  field('Name', 'name', { maxLength: 161, value }, supports('longRoomNames') ? RULE : NAME_RULE);
+export const roomNameField = (value = '') => field('Name', 'name', { maxLength: 161, value }, RULE);
 
 /**
- * explainName returns an error handler that rethrows a rejected room name with a clearer message. Servers below feature
- * level 7 reject a valid long name without saying why.
+ * explainName returns an error handler that rethrows a rejected room name with a clearer message.
  * @param {string} name
  * @returns {(error: Error & {code?: string}) => never}
  */
 export const explainName = (name) => (error) => {
-  const needsLongNames = /^#[\p{L}\p{N}][\p{L}\p{N}._-]{0,79}$/u.test(name) && !/^#[\w.-]{1,32}$/.test(name);
-  const text =
-    (error.code === 'E_BAD_NAME' &&
-      needsLongNames &&
-      `Until the servers are upgraded, stricter rules apply: ${NAME_RULE}`) ||
-    (error.code === 'E_NOT_ALLOWED' &&
-      name.toLowerCase() === '#general' &&
-      'The name #general is reserved for the room that new members join.');
-  throw text ? Object.assign(new Error(text), { field: 'name' }) : error;
+  if (error.code !== 'E_NOT_ALLOWED' || name.toLowerCase() !== '#general') throw error;
+  throw Object.assign(new Error('The name #general is reserved for the room that new members join.'), {
+    field: 'name',
+  });
 };
 
 /** @param {string} title @param {Child} text @param {Child} control */
@@ -64,7 +56,6 @@ export const dangerZone = (...settings) => settings.some(Boolean) && el('div.dan
  * @param {Child} [control]
  */
 export const renderRetention = ({ retentionSec }, control) =>
-  supports('erasure') &&
   setting(
     'Retention',
     retentionSec
@@ -87,7 +78,7 @@ function adminButton(c, label, show) {
     const loaded = await administration();
     if (isShown()) await loaded[show](c);
   }
-  return supports('erasure') && state.me.admin && button(label, open, show === 'deleteRoom' ? '.destructive' : '');
+  return state.me.admin && button(label, open, show === 'deleteRoom' ? '.destructive' : '');
 }
 
 /** @param {Erasable} c */
@@ -131,7 +122,7 @@ export function renderRoomSettings(listing, showAgain) {
     el(
       'div.section',
       manages && setting('Topic', 'Shown below the room’s name.', button('Set topic', setTopic)),
-      supports('roomSettings') && renderSettings(listing, isManager(listing) && !state.me.guest, showAgain),
+      renderSettings(listing, isManager(listing) && !state.me.guest, showAgain),
     ),
     dangerZone(
       c.member && setting('Leave', leaving, button('Leave', leave, '.destructive')),
@@ -200,11 +191,7 @@ function renderSettings({ conversations: [c], members, oldNames }, manages, show
   async function configure(op, name) {
     const isShown = thisDialog();
     const room = { id: c.id };
-    await runIfSupported(
-      'roomSettings',
-      { configureRoom: { op: `CONFIGURE_OP_${op}`, room, name } },
-      aboutMessage(state),
-    );
+    await runNow({ configureRoom: { op: `CONFIGURE_OP_${op}`, room, name } }, null, aboutMessage(state));
     if (isShown()) await showAgain();
   }
   const title = titleOf(c);
@@ -277,7 +264,7 @@ function renderSettings({ conversations: [c], members, oldNames }, manages, show
           : 'Members can only read messages sent after they joined.',
         changes && c.member && (c.sharedHistory ? button('Hide history', hide) : button('Share history', share)),
       ),
-    supports('roomOptions') && !c.archived && renderOptions(c, changes, showAgain),
+    !c.archived && renderOptions(c, changes, showAgain),
     renderHooks(c, manages),
     renderRoomRetention(c),
   ];

@@ -1,7 +1,6 @@
 // The dialogs for browsing and creating rooms. Each opens immediately instead of waiting for a connection, because a
 // dialog that appeared later could interrupt the user's typing.
 
-import { supports } from '../../lib/capabilities.js';
 import {
   button,
   checkbox,
@@ -104,9 +103,7 @@ function listRooms(archived) {
     button('Leave multiple', leaveRooms),
     state.me.admin && button('Clean up', cleanRooms),
   ];
-  const others =
-    supports('archivedRoomList') &&
-    button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
+  const others = button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
   dialog(
     archived ? 'Archived rooms' : 'Rooms',
     filter,

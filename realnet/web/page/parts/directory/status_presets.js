@@ -1,6 +1,5 @@
 // The buttons in Settings that set or clear a status with one click.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, closeDialog, el, textFields, theDialog, thisDialog, toast } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
@@ -51,7 +50,7 @@ export function renderStatusPresets() {
     'div.buttons.statuses',
     { role: 'group', ariaLabel: 'Set a status' },
     PRESETS.map(([status, duration, end]) =>
-      end && supports('statusExpiry')
+      end
         ? button([status, el('small', ` ${duration}`)], () => setStatus(status, end()))
         : button(status, () => setStatus(status)),
     ),

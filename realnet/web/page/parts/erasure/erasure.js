@@ -8,7 +8,6 @@
 //   reports.js   reporting and removing a message, and the count of open reports
 
 /** @import { EventPush, IsErased } from '../../lib/state.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, fill, theDialog, toast } from '../../lib/dom.js';
 import { emit, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
@@ -33,7 +32,6 @@ function matcher({ conversations, rooms, accounts }) {
 
 async function dropErased() {
   isWaiting = false;
-  if (!supports('erasure')) return;
   const { erased, index } = await ask({ listErased: { after } });
   const { conversations, rooms, accounts, unsendAlways } = erased;
   after = index;
@@ -89,7 +87,7 @@ function catchUp() {
  */
 export async function tellRemoved({ room, event }) {
   const title = titleOf({ name: room });
-  const reply = supports('erasure') && (await ask({ listErased: { after: event.index - 1 } }).catch(() => null));
+  const reply = await ask({ listErased: { after: event.index - 1 } }).catch(() => null);
   toast(
     reply && reply.erased.rooms.includes(event.conversation)
       ? `${title} was deleted.`
@@ -115,7 +113,6 @@ export function heard() {
 }
 
 on('listed', catchUp);
-on('upgraded', catchUp);
 on('changed', followGeneral);
 
 // dropUnseen clears the screen reader announcements and the closed dialog, which are still in the document and may

@@ -87,7 +87,7 @@ export function showOpenReports(open) {
 // countReports updates the badges by requesting an empty page after the last report, which contains only the count.
 // After a failure, the old count remains.
 function countReports() {
-  isCounted = state.me.admin && supports('erasure');
+  isCounted = state.me.admin;
   if (!isCounted) showOpenReports(0);
   else if (state.online)
     ask({ listReports: { after: Number.MAX_SAFE_INTEGER } }).then(
@@ -99,7 +99,7 @@ function countReports() {
 on('listed', countReports);
 on('erased', countReports);
 // Update the badges if the user has become an administrator or stopped being one.
-on('counted', () => isCounted !== (state.me.admin && supports('erasure')) && countReports());
+on('counted', () => isCounted !== state.me.admin && countReports());
 // Recount when a message is removed, or when the servers (author 0) announce a report in #parley.
 on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports());
 setInterval(() => document.hidden || countReports(), COUNT_MS);

@@ -4,7 +4,6 @@
 
 /** @import { Message } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { supports } from '../../lib/capabilities.js';
 import { accountKey, on, sleep, state, store, stored } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
@@ -140,7 +139,6 @@ async function checkTargets() {
 // checkAll checks the message copies in drafts for erased text, and those in the outbox too unless they were checked
 // recently. A failed check is retried on the next connection.
 function checkAll() {
-  if (!supports('erasure')) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
   if (isDue) checkedAt = performance.now();
   Promise.all([checkTargets(), isDue && checkReceipts()]).catch(() => {
@@ -166,7 +164,7 @@ on('push', (push) => {
     dropReceipts((r) => isReplaced(r, m));
     revise(m, m);
   }
-  if (push.event.kind === 'EVENT_KIND_CATCH_UP' && supports('erasure'))
+  if (push.event.kind === 'EVENT_KIND_CATCH_UP')
     checkReceipts(push.event.conversation).catch(() => {
       checkedAt = -Infinity;
     });

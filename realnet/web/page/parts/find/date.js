@@ -1,7 +1,6 @@
 // Jumps to a date in a conversation or thread.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, closeDialog, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
 import { askNow } from '../../net/connection.js';
 import { linkTo } from '../../chat/conversations.js';
@@ -103,7 +102,7 @@ async function firstSince(c, root, since) {
  * @param {number} since
  */
 async function searchDay(c, since) {
-  if (!supports('searchFilters') || since <= 0) return undefined;
+  if (since <= 0) return undefined;
   const search = { in: `#room:${c.id}`, since, until: midnight(since, 1), limit: 100, before: 0 };
   let first;
   for (let page = 0; page === 0 || (search.before && page < MAX_PAGES); page++) {

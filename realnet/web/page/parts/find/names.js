@@ -3,7 +3,6 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
-import { supports } from '../../lib/capabilities.js';
 import { el, isolated } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { isRoom, sleep, state } from '../../lib/state.js';
@@ -95,7 +94,7 @@ const roomOption = (c, fit) => ({
  * @param {Conversation} c
  */
 const broadcasts = (typed, c) =>
-  Object.entries(supports('broadcasts') && (isRoom(c) || c.group) ? BROADCASTS : {})
+  Object.entries(isRoom(c) || c.group ? BROADCASTS : {})
     .map(([name, note], i) => ({
       text: `@${name}`,
       label: name,
@@ -265,7 +264,7 @@ export class Directory {
    * @param {string} typed
    */
   #formerly(typed) {
-    if (!supports('formerRoomNames') || !/^[^\s,]{1,80}$/u.test(typed)) return undefined;
+    if (!/^[^\s,]{1,80}$/u.test(typed)) return undefined;
     return this.#ask(this.#answers, `old ${typed}`, async () => {
       const { listing } = await askNow({ listConversations: { only: { name: `#${typed}` } } });
       return { items: listing.conversations.filter((c) => !c.archived), more: false };

@@ -1,7 +1,6 @@
-// Converts search input into a query that the connected server supports.
+// Converts search input into a query.
 
 import { utf8 } from '../../lib/bytes.js';
-import { supports } from '../../lib/capabilities.js';
 import { askNow, request } from '../../net/connection.js';
 import { explain } from '../../net/refusals.js';
 import { joined } from '../../chat/conversations.js';
@@ -9,16 +8,12 @@ import { everybody, personOf } from '../../chat/people.js';
 import { listed } from '../../chat/text.js';
 import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js';
 
-// These patterns detect filters, so that most searches need no request to parse them. realnet/internal/searchtext has the
+// This pattern detects filters, so that most searches need no request to parse them. realnet/internal/searchtext has the
 // exact rules.
-const BASIC_FILTER = /(from|in|before|after)[:：]/i;
-const NEWER_FILTER = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
+const FILTER = /(from|in|before|after|(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type))[:：]/i;
 
 const AUTHOR_WITHOUT_SIGN = /(?<=(?:^|\s)[-−－]?from[:：])(?=\p{L})/giu;
 const MAX_ALIAS_BYTES = 1024;
-
-const olderServer = () =>
-  new Error('This server runs an older version of Parley. Filters will work once it is upgraded.');
 
 /** @param {Sent.Search} query */
 const excludes = ({ words = '' }) => /(^|\s)[-−－][^\s>-]/.test(words.replace(/"[^"]*"/g, '""'));
@@ -59,9 +54,7 @@ export async function readQuery(typed) {
     .split('"')
     .map((part, i) => (i % 2 ? part : withAccounts(part)))
     .join('"');
-  const isNew = NEWER_FILTER.test(words);
-  if (!isNew && !BASIC_FILTER.test(words)) return { words };
-  if (isNew ? !supports('moreSearchFilters') : !supports('searchFilters')) throw olderServer();
+  if (!FILTER.test(words)) return { words };
   // The server resolves dates in UTC, so shift now into local time and convert the results back.
   const now = Date.now() - new Date().getTimezoneOffset() * 60000;
   const answer = await request('POST', '/api/filters', { words, now, forgiving: true });
@@ -87,31 +80,13 @@ const isDeletedPartner = (name = '') =>
   joined().some((c) => c.name.toLowerCase() === `${name.toLowerCase()} (deleted)`);
 
 /**
- * checkServer throws if the connected server would silently ignore part of the query.
- * @param {Sent.Search} query
- */
-function checkServer(query) {
-  if (!supports('searchFilters') && (query.from || query.since || query.until)) throw olderServer();
-  if (!supports('moreSearchFilters') && (query.with || query.without || excludes(query))) throw olderServer();
-  if (!supports('negatedSearchFilters') && (query.notFrom || query.notIn)) throw olderServer();
-}
-
-/**
  * askFor runs a search. It tries names as typed before resolving them as display names, because the directory doesn't
  * contain deleted accounts or webhooks.
  * @param {Sent.Search} query
  */
 export async function askFor(query) {
-  checkServer(query);
-  /** @type {Sent.Search} */
-  const search = {
-    ...query,
-    ...(supports('forgivingSearch') && { forgiving: true }),
-    ...(supports('excludedForms') && { excludeForms: true }),
-    ...(supports('partialSearch') && { partial: true }),
-    ...(supports('searchAliases') && { aliases: aliasesOf(query.words) }),
-  };
-  const reply = await askNow({ search }).catch((error) => {
+  const search = { ...query, forgiving: true, excludeForms: true, partial: true, aliases: aliasesOf(query.words) };
+  return askNow({ search }).catch((error) => {
     if (!['E_BAD_SEARCH', 'E_BAD_NAME', 'E_NO_SUCH_USER'].includes(error.code)) throw error;
     const again = { ...search };
     for (const filter of /** @type {const} */ (['from', 'in', 'notFrom', 'notIn']))
@@ -120,9 +95,6 @@ export async function askFor(query) {
     if (JSON.stringify(again) === JSON.stringify(search)) throw error;
     return askNow({ search: again });
   });
-  // Check again, because after a failover an older server may have sent the response.
-  checkServer(query);
-  return reply;
 }
 
 /**
@@ -131,8 +103,6 @@ export async function askFor(query) {
  * @param {number} hits
  */
 export function adviceOn(query, hits) {
-  if (!supports('forgivingSearch'))
-    return ' This server runs an older version of Parley that only matches whole words.';
   if (hits) return '';
   const { words = '', ...filters } = query;
   if (excludes(query))

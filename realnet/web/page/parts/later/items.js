@@ -2,7 +2,6 @@
 // are refetched when the cluster signals a change.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { toast } from '../../lib/dom.js';
 import { isGroup, isRoom, on, sleep, state } from '../../lib/state.js';
 import { afterRush, ask } from '../../net/connection.js';
@@ -122,7 +121,6 @@ async function dropReceipts() {
 
 export async function refreshItems() {
   const isReading = phase !== 'idle';
-  if (!supports('scheduledMessages')) return;
   phase = 'outdated';
   if (isReading) return;
   while (phase === 'outdated') {
@@ -170,5 +168,4 @@ on('outbox', ({ receipts }) => {
   refreshItems();
 });
 on('notifyChanged', refreshItems);
-on('upgraded', refreshItems);
 on('listed', () => afterRush(refreshItems));

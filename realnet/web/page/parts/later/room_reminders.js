@@ -2,7 +2,6 @@
 // list a reminder's text. It is read from the last posted message, so it respects edits, deletions and permissions.
 
 /** @import { Item } from './items.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, dialog, el, fill, form, offerCancel, reconcile, toast } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -35,7 +34,7 @@ export async function readRoomReminders() {
   const all = [];
   let trouble = '';
   try {
-    for (let more = supports('roomReminders'); more;) {
+    for (let more = true; more;) {
       const { scheduled } = await askNow({ listRoomReminders: { after: all.at(-1)?.id, limit: PAGE } });
       all.push(...scheduled.list);
       ({ more } = scheduled);
@@ -68,7 +67,7 @@ const manage = ({ id, to }, op, fields) =>
  * and the user's own.
  * @param {Item} item
  */
-export const maySkip = (item) => supports('roomReminders') && Boolean(item.repeat) && item.due > 0;
+export const maySkip = (item) => Boolean(item.repeat) && item.due > 0;
 
 /** @param {Item} item */
 export function skip(item) {

@@ -4,7 +4,6 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, el, fill, icon, showError, theDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { on } from '../../lib/state.js';
@@ -41,7 +40,6 @@ export class SendLater {
       this.#offer();
     });
     onItems(() => this.#render());
-    on('upgraded', () => this.#render());
     on('zoneChanged', () => this.#render());
   }
 
@@ -63,7 +61,7 @@ export class SendLater {
     const text = stuck
       ? `${count(stuck, 'scheduled message was', 'scheduled messages were')} not sent.`
       : next && `${count(waiting.length, 'message')} scheduled${waiting[1] ? ', the next' : ''} for ${next}.`;
-    this.#button.hidden = !supports('scheduledMessages') || Boolean(this.#draft.edit);
+    this.#button.hidden = Boolean(this.#draft.edit);
     this.#line.hidden = !text;
     this.#line.classList.toggle('trouble', stuck > 0);
     if (this.#words.textContent !== (text || '')) fill(this.#words, text);

@@ -1,7 +1,6 @@
 // The time picker: a free-text field that previews the parsed time, and buttons for preset times.
 
 /** @import { Context, Zone } from './times.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, el, field, fill, reconcile, textFields } from '../../lib/dom.js';
 import { explain } from '../../net/refusals.js';
 import { dateFormat } from '../../chat/text.js';
@@ -144,10 +143,6 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   }
   const { due, repeat } = parseTime(text, context);
   if (repeat && !mayRepeat) throw new Error('This cannot repeat. Enter a single time, such as “mon 2pm”.');
-  if (repeat?.interval && !supports('repeatIntervals'))
-    throw new Error(
-      'This schedule needs upgraded servers. Until then, write “every mon 10:00” or “every month on the 1st”.',
-    );
   if (due > Date.now() + MAX_AHEAD_MS) throw new Error(explain('E_BAD_TIME', { result: { label: 'max-ahead=366d' } }));
   return { due, repeat };
 }

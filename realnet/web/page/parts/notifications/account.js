@@ -1,17 +1,15 @@
-// The account's notification settings. From feature level 7, the cluster stores them and signals changes.
+// The account's notification settings. The cluster stores them and signals changes.
 //
 // alertsOf in chat/conversations.js reads a conversation's notification level from localStorage, so that it works
 // offline. The keys are:
 //
 //   - "level ID" is a copy of the account's setting.
-//   - "alerts ID" and "all ID" are the browser's own setting, below feature level 7. Version 0.2 knows only the first
-//     key and doesn't accept 'all' in it.
+//   - "alerts ID" and "all ID" are the browser's own setting from an earlier version, which carryOver migrates.
 
 /** @import { Alerts } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { accountKey, on, state, store, stored } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
-import { Refusal, needsUpgrade } from '../../net/refusals.js';
+import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, run, runNow } from '../../net/sender.js';
 import { joined } from '../../chat/conversations.js';
 import { recount } from '../../chat/waiting.js';
@@ -31,8 +29,7 @@ const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone:
 const TICK_MS = 15000;
 
 /**
- * The account's notification settings and push subscription, as last fetched. It is null if they haven't arrived or the
- * cluster's feature level is below 7.
+ * The account's notification settings and push subscription, as last fetched. It is null until they have arrived.
  * @type {Received.NotifyState | null}
  */
 let account = null;
@@ -76,11 +73,10 @@ export function refresh() {
   return whenFresh();
 }
 
-async function read() {
-  if (!supports('notificationSettings')) return null;
+function read() {
   return ask({ showNotify: {} }).then(
     (reply) => reply.notify,
-    (error) => (needsUpgrade(error) ? null : account),
+    () => account,
   );
 }
 
@@ -108,10 +104,10 @@ function copyLevels() {
   recount();
 }
 
-/** @param {number} id @param {Alerts} alerts */
-function storeOwn(id, alerts) {
-  store(`alerts ${id}`, alerts === 'all' ? '' : alerts);
-  store(`all ${id}`, alerts === 'all' ? alerts : '');
+/** @param {number} id */
+function forgetOwn(id) {
+  store(`alerts ${id}`, '');
+  store(`all ${id}`, '');
 }
 
 // carryOver migrates the browser's own notification levels to the account, unless it already has one for that
@@ -128,7 +124,7 @@ async function carryOver() {
         await run({ setNotifyLevel: { in: { id }, level: LEVELS[own] } }, null, aboutMessage(state));
         await refresh();
       }
-      storeOwn(id, '');
+      forgetOwn(id);
       recount();
     }
   } catch (error) {
@@ -145,11 +141,9 @@ async function carryOver() {
  * @param {Alerts} alerts
  */
 export async function setAlerts(id, alerts) {
-  const isShared = supports('notificationSettings');
-  storeOwn(id, isShared ? '' : alerts);
-  store(`level ${id}`, isShared ? alerts : '');
+  forgetOwn(id);
+  store(`level ${id}`, alerts);
   recount();
-  if (!isShared) return;
   const wish = { alerts };
   wishes.set(id, wish);
   try {
@@ -198,6 +192,6 @@ export function isSilent() {
   return Boolean(quietDays & (1 << day)) || (from <= to ? from <= now && now < to : from <= now || now < to);
 }
 
-for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, refresh);
+for (const event of /** @type {const} */ (['online', 'notifyChanged'])) on(event, refresh);
 setInterval(settingsChanged, TICK_MS);
 refresh();

@@ -5,7 +5,6 @@
 // can't cause a loop.
 
 import { base64 } from '../../lib/bytes.js';
-import { supports } from '../../lib/capabilities.js';
 import { on, sleep, state, store, stored } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
@@ -72,8 +71,6 @@ export function hasWebPush() {
 
 // obstacle returns the reason why this device can't use Web Push at all, or an empty string.
 export function obstacle() {
-  if (!supports('notificationSettings'))
-    return 'To enable notifications while Parley is closed, an operator must upgrade the servers.';
   if (notifyState()?.off) return new Refusal('E_PUSH_OFF').message;
   if (!workers) return NO_WORKER;
   return window.PushManager ? '' : 'This browser does not support push notifications.';
@@ -167,16 +164,14 @@ function countRepair() {
 async function reconcile(asked, gone) {
   if (isOver || !workers || !window.PushManager) return;
   const wanted = choice() === 'on' && permission() === 'granted';
-  // Keep the subscription, because this server may just be lagging behind the cluster's feature level.
-  if (wanted && !supports('notificationSettings')) return;
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
   const held = manager && (await inTime(manager.getSubscription(), NO_SERVICE));
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
   // Fetch the cluster's state afresh, because another tab may just have changed it.
-  const cluster = supports('notificationSettings') ? (await askNow({ showNotify: {} })).notify : null;
-  if (wanted && cluster) return cluster.off || keepSubscribed(manager, held, cluster, asked, gone);
+  const cluster = (await askNow({ showNotify: {} })).notify;
+  if (wanted) return cluster.off || keepSubscribed(manager, held, cluster, asked, gone);
 
-  const isOurs = cluster?.endpoint && [held?.endpoint, memory().endpoint].includes(cluster.endpoint);
+  const isOurs = cluster.endpoint && [held?.endpoint, memory().endpoint].includes(cluster.endpoint);
   // The subscription exists but localStorage has lost the setting, so restore it.
   if (isOurs && held && isOn() && !choice()) return store('notify', 'on');
   if (isOurs) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
@@ -318,7 +313,7 @@ navigator.permissions?.query({ name: 'notifications' }).then(
   () => {},
 );
 addEventListener('storage', ({ key }) => (key === MEMORY || key?.endsWith('/notify')) && settingsChanged());
-for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, reconcileSoon);
+for (const event of /** @type {const} */ (['online', 'notifyChanged'])) on(event, reconcileSoon);
 // A failure is harmless, because the cluster doesn't push to a signed-out device.
 on('ended', () => forgetDevice().catch(() => {}));
 reconcileSoon();

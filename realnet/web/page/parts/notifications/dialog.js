@@ -2,7 +2,6 @@
 // indicator.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -126,23 +125,19 @@ export function showNotifications() {
         ),
     ),
     email && section('email', 'By email', email),
-    supports('notificationSettings')
-      ? [
-          section('pause', 'Pause notifications on all devices', part(el('div.notify'), describePause, renderPause)),
-          section(
-            'quiet',
-            'Quiet hours',
-            part(el('div.notify'), describeHours, renderHours),
-            part(el('p.hint', { role: 'status' }), describeQuiet, String),
-            supports('quietDays') && renderDays(),
-          ),
-          section(
-            'text',
-            'Privacy',
-            part(el('div'), () => settings().hideText, renderHideText),
-          ),
-        ]
-      : el('p.hint', 'Pausing, quiet hours and hiding message previews also require upgraded servers.'),
+    section('pause', 'Pause notifications on all devices', part(el('div.notify'), describePause, renderPause)),
+    section(
+      'quiet',
+      'Quiet hours',
+      part(el('div.notify'), describeHours, renderHours),
+      part(el('p.hint', { role: 'status' }), describeQuiet, String),
+      renderDays(),
+    ),
+    section(
+      'text',
+      'Privacy',
+      part(el('div'), () => settings().hideText, renderHideText),
+    ),
   );
   // Focus the title. The dialog would otherwise focus its first text field, which is far below in Quiet hours.
   $('dialog-title').focus();

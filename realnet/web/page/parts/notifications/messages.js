@@ -5,7 +5,6 @@
 // is notified about those that are still unread.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
-import { supports } from '../../lib/capabilities.js';
 import { count } from '../../lib/numbers.js';
 import { isGroup, isRoom, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
@@ -91,18 +90,16 @@ async function worthTelling(c, messages) {
 }
 
 /**
- * mentioning returns the messages that mention the user. An older server doesn't flag each message, so for `@here` and
- * quoted replies this function consults the server's list of mentions.
+ * mentioning returns the messages that mention the user. Imported and old messages carry no flag, so for
+ * `@here` and quoted replies this function consults the server's list of mentions.
  * @param {{id: number, name: string}} c
  * @param {Message[]} messages
  */
 async function mentioning(c, messages) {
   const isUnsure = (/** @type {Message} */ m) =>
-    !isTold(m) && supports('broadcasts') && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
+    !isTold(m) && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
   // Author 0 marks a warning from the servers, which always counts.
-  const named = messages.filter(
-    (m) => m.author === 0 || mentionsReader(m, state.me, supports('broadcasts') && isShared(c) && !isUnsure(m)),
-  );
+  const named = messages.filter((m) => m.author === 0 || mentionsReader(m, state.me, isShared(c) && !isUnsure(m)));
   const others = messages.filter((m) => !named.includes(m) && isUnsure(m));
   const before = (others.at(-1)?.index ?? 0) + 1;
   const reply =

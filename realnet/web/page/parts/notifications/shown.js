@@ -1,7 +1,6 @@
 // Shows the tab's own notifications, and closes both those and pushed ones when their messages are read. It also
 // updates the app icon's badge.
 
-import { supports } from '../../lib/capabilities.js';
 import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run } from '../../net/sender.js';
@@ -131,7 +130,7 @@ async function closeAll(matches) {
 // closeErased closes the notifications of erased messages. It asks the server, because a notification doesn't record
 // its author's account and the app may have been closed during the erasure.
 async function closeErased() {
-  for (const [notification, { conversation, seq }] of supports('erasure') ? await allShown() : []) {
+  for (const [notification, { conversation, seq }] of await allShown()) {
     if (!conversation || !seq) continue;
     // This can fail, because the room may have been deleted.
     const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null);

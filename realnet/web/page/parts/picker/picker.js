@@ -1,7 +1,6 @@
 // The emoji picker. It opens next to its button, or as a bottom sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, closeDialog, dialog, el, fill, icon, placeDialog, showError } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state, store, stored } from '../../lib/state.js';
@@ -58,7 +57,7 @@ class Picker {
     this.#input,
     this.#tabs,
     this.#grid,
-    el('footer', this.#preview, this.#tones, supports('customEmoji') && !state.me.guest && addButton()),
+    el('footer', this.#preview, this.#tones, !state.me.guest && addButton()),
     this.#status,
   );
 

@@ -2,7 +2,6 @@
 
 /** @import { Section } from '../../chat/sections.js' */
 /** @import { Sign } from '../../chat/signs.js' */
-import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -74,12 +73,10 @@ export function showConversationMenu(id) {
   const isUnread = sign.waits || sign.threads.length > 0;
   showMenu(`c${id}`, titleOf(c), [
     isUnread && ['Mark as read', async () => (await listing()).markAsRead(sign)],
-    supports('sections') && ['Move to…', () => showDestinations(sign)],
-    supports('choices') && [starred ? 'Unstar' : 'Star', () => toggleChoice(`star:${id}`)],
+    ['Move to…', () => showDestinations(sign)],
+    [starred ? 'Unstar' : 'Star', () => toggleChoice(`star:${id}`)],
     [muted ? 'Unmute' : 'Mute', async () => (await notifying()).setAlerts(id, muted ? '' : 'mute')],
-    isRoom(c)
-      ? ['Leave room', () => offerLeaving(c), true]
-      : supports('choices') && ['Close conversation', () => closeRow(c)],
+    isRoom(c) ? ['Leave room', () => offerLeaving(c), true] : ['Close conversation', () => closeRow(c)],
   ]);
 }
 

@@ -139,8 +139,7 @@ function greet({ invited, from, signIn }, { result }, enter) {
     enter();
   };
   noteUnlinked('');
-  // The new account's name may differ from the requested one, because an older leader doesn't ask for a name or it was
-  // taken at the last moment.
+  // The new account's name may differ from the requested one, if that was taken at the last moment.
   if (result?.sent && name !== signIn?.name) {
     showCard(
       `Welcome to ${teamName()}`,

@@ -158,7 +158,8 @@ export async function transfer(blob, name, key, watcher) {
       throw new Error(
         'A proxy in front of Parley rejected this file because of its size. Ask an operator to raise the proxy’s limit.',
       );
-    if (status === 404 || status === 405) throw new Error(explain('E_OLDER_SERVER'));
+    if (status === 404 || status === 405)
+      throw new Error('A proxy in front of Parley does not forward uploads. Ask an operator to check its routes.');
     await blob
       .slice(-1)
       .arrayBuffer()

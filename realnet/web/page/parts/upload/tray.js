@@ -3,11 +3,9 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, el, fill, icon, isolated, reconcile, speak, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
-import { explain } from '../../net/refusals.js';
 import { request } from '../../net/servers.js';
 import { CLIP } from '../../chat/attachments.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
@@ -160,7 +158,6 @@ export class Tray {
   // whyClosed returns the reason why files can't be attached right now, or an empty string.
   whyClosed() {
     if (this.#form.hidden || !this.#conversation.name) return 'You cannot post here.';
-    if (!supports('uploads')) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
     return this.#draft.edit ? 'You cannot attach files while editing. Save or cancel your edit first.' : '';
   }
 

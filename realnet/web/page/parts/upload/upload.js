@@ -3,11 +3,9 @@
 // are stored.
 
 /** @import { Watcher } from './transfer.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, el, fill, isolated, theDialog } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
 import { awaitFailover } from '../../net/outage.js';
-import { Refusal } from '../../net/refusals.js';
 import { titleOf } from '../../chat/people.js';
 import { panes } from '../../chat/routes.js';
 import { withoutLocation } from './location.js';
@@ -162,7 +160,6 @@ function dropped(event) {
  * @param {Watcher} watcher
  */
 export async function setPhoto(picture, watcher = {}) {
-  if (!supports('uploads')) throw new Refusal('E_OLDER_SERVER');
   await awaitFailover();
   const square = await drawSquare(picture, PHOTO_PX);
   /** @type {Blob | null} */

@@ -1,6 +1,5 @@
 // The help dialog for formatting and keyboard shortcuts.
 
-import { supports } from '../../lib/capabilities.js';
 import { dialog, el } from '../../lib/dom.js';
 
 export const isApple = /Mac|iP/.test(navigator.platform);
@@ -56,8 +55,6 @@ export const showHelp = () =>
     el('h3', 'Keyboard shortcuts'),
     el(
       'dl.help.keys',
-      KEYS.filter(([what]) => what !== 'Send later' || supports('scheduledMessages')).map(([what, keys]) =>
-        el('div', el('dt', what), el('dd', el('small', renderKeys(keys)))),
-      ),
+      KEYS.map(([what, keys]) => el('div', el('dt', what), el('dd', el('small', renderKeys(keys))))),
     ),
   );
