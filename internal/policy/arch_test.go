@@ -38,9 +38,10 @@ var layers = map[string]int{
 	"internal":        3,
 	"realnet":         4,
 	"sim":             4,
-	"internal/backup": 5,
-	"internal/daemon": 6,
-	"cmd":             7,
+	"internal/health": 5,
+	"internal/backup": 6,
+	"internal/daemon": 7,
+	"cmd":             8,
 
 	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
@@ -287,6 +288,17 @@ var rooms = []room{
 		"core/chat core/raft core/replica core/row internal/disk internal/durable internal/backup/logtap " +
 		"realnet/backup realnet/progress realnet/sqlite",
 		tests: "filippo.io/age internal/disk/platter realnet realnet/realnettest " + rapid},
+	{name: "internal/remembered", ours: "internal/durable"},
+	{name: "internal/textformat"},
+	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/host realnet"},
+	{name: "internal/backup/schedule", ours: "core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
+		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
+		"internal/backup/objstore/bucket internal/health internal/host internal/remembered " +
+		"internal/textformat realnet realnet/backup realnet/trust realnet/wire",
+		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest pgregory.net/rapid"},
+	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/remembered realnet/sqlite"},
+	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
+		modules: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
@@ -349,19 +361,18 @@ var rooms = []room{
 			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
-	{name: "cmd/parleyd/internal/servertest", ours: "internal/backup/objstore/bucket",
-		modules: "github.com/johannesboyne/gofakes3"},
+	{name: "cmd/parleyd/internal/servertest"},
 	{name: "cmd/parleyd/internal/wording", ours: "cmd/internal/overview cmd/internal/plaintext",
 		tests: "cmd/internal/plaintext/plaintexttest core/chat realnet google.golang.org/grpc"},
-	{name: "cmd/parleyd/internal/cli", ours: "cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
+	{name: "cmd/parleyd/internal/cli", ours: "internal/textformat cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		inParleyd("wording") + "core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "cmd/parleyd/internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: inParleyd("cli health") + "internal/adminsocket internal/exposure " +
+	{name: "internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
+	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered " + inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
@@ -369,24 +380,31 @@ var rooms = []room{
 		"internal/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: inParleyd("cli health status setup") + "internal/adminsocket internal/longtask " +
-		"internal/durable internal/host internal/backup/logtap internal/backup/backuplog internal/backup/backupcrypt internal/backup/backupfiles internal/backup/objstore/bucket internal/junkfiles internal/backup/objstore " +
-		"cmd/internal/shell core/chat core/raft core/replica core/row realnet " +
-		"realnet/backup realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
-		modules: "github.com/spf13 golang.org/x/term", tests: inParleyd("servertest") + rapid},
+	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
+		"core/chat core/raft core/replica core/row internal/adminsocket internal/backup/backupcrypt " +
+		"internal/backup/backupfiles internal/backup/backuplog internal/backup/localdisk " +
+		"internal/backup/logtap internal/backup/objstore internal/backup/objstore/bucket " +
+		"internal/backup/schedule internal/durable internal/host internal/longtask internal/remembered " +
+		"internal/textformat realnet realnet/backup realnet/client realnet/progress realnet/sqlite " +
+		"realnet/trust realnet/web realnet/wire",
+		modules: "github.com/spf13",
+		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/bootstrapio", ours: inParleyd("cli health") +
+	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/health " + inParleyd("cli") +
 		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "internal/adminsocket internal/exposure internal/host internal/latency " +
-		"internal/textfile " + inParleyd("cli health status setup storage sample bootstrapio") +
-		"cmd/internal/shell core/chat core/raft core/replica realnet realnet/diary realnet/monitor realnet/progress " +
-		"realnet/client realnet/sqlite realnet/trust realnet/web realnet/wire",
-		modules: "github.com/spf13", tests: inParleyd("servertest") + "realnet/realnettest"},
+	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
+		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
+		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/adminsocket " +
+		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/host " +
+		"internal/latency internal/textfile realnet realnet/client realnet/diary realnet/monitor " +
+		"realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
+		modules: "github.com/spf13",
+		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
 	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
 		"cmd/internal/suggest realnet realnet/progress",
 		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
@@ -395,6 +413,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
+			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest " +
 			"filippo.io/age internal/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
@@ -454,6 +473,6 @@ var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
 	"cmd/internal/plaintext/plaintexttest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
-	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest core/replica/storagetest " +
+	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest internal/backup/objstore/bucket/buckettest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -27,7 +27,7 @@ func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	s3 := newSeaweed(t)
 	recipient, key := newBackupKey(t)
 	s3.shell("s3.bucket.versioning -name chat -enable")
-	servertest.GiveCredentials(t, a.s.Dirs[0], servertest.BucketSecret)
+	buckettest.GiveCredentials(t, a.s.Dirs[0], buckettest.BucketSecret)
 	a.send(9 << 20)
 	a.s.on(0, "set", "backup-recipient", recipient)
 	a.restartWith("--backups", s3.url+"/backups")

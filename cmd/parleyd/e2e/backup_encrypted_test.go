@@ -13,8 +13,8 @@ import (
 	"filippo.io/age"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 )
@@ -99,7 +99,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
 	dir := t.TempDir()
-	url := servertest.NewFakeS3(t).URL + "/backups"
+	url := buckettest.NewFakeS3(t).URL + "/backups"
 	recipient, key := newBackupKey(t)
 	data := a.s.Dirs[0]
 	f := a.send(100_000)
@@ -117,7 +117,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	a.mustHide(dir)
 	says(t, cli.ExitNo, "needs --identity FILE", "files", "import", dir, "--data", data)
 
-	servertest.GiveCredentials(t, data, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 	a.restartWith("--backups", url)
 	a.until(0, " --former-folders", "status")
 	says(t, cli.ExitOK, "deleted "+dir, "backup", "delete", "--former-folders", "--yes", "--data", data)
@@ -132,7 +132,7 @@ func (a *album) restoreFromBucket(url, key string) {
 	latest := regexp.MustCompile(`parley-\S+\.backup`).FindString(a.until(0, "  good\n", "backup", "schedule"))
 	a.s.Kill(0)
 	data := a.t.TempDir()
-	servertest.GiveCredentials(a.t, data, servertest.BucketSecret)
+	buckettest.GiveCredentials(a.t, data, buckettest.BucketSecret)
 	says(a.t, cli.ExitOK, "new backups do not go to this bucket",
 		"backup", "restore", url+"/"+latest, "--identity", key,
 		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -56,8 +56,8 @@ func TestBackupNowToS3(t *testing.T) {
 	for range *attachmentCount {
 		a.send(100)
 	}
-	s3 := servertest.NewFakeS3(t)
-	servertest.GiveCredentials(t, data, servertest.BucketSecret)
+	s3 := buckettest.NewFakeS3(t)
+	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 	a.restartWith("--backups", s3.URL+"/backups?region=test", "--backup-keep", "1")
 	a.s.AwaitText(0, "backup made")
 	says(t, cli.ExitOK, "", "backup", "now", "--data", data)

@@ -18,12 +18,12 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/status"
-	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet"
@@ -42,7 +42,7 @@ type seaweed struct {
 func newSeaweed(t *testing.T) *seaweed {
 	s := &seaweed{t: t, dir: t.TempDir()}
 	identities := fmt.Sprintf(`{"identities": [{"name": "parley", "actions": ["Admin", "Read", "Write", "List"],
-		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, servertest.BucketKey, servertest.BucketSecret)
+		"credentials": [{"accessKey": %q, "secretKey": %q}]}]}`, buckettest.BucketKey, buckettest.BucketSecret)
 	if err := os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(identities), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -102,8 +102,8 @@ func (s *seaweed) open(prefix string) *bucket.Bucket {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	keys := map[string]string{"AWS_ACCESS_KEY_ID": servertest.BucketKey,
-		"AWS_SECRET_ACCESS_KEY": servertest.BucketSecret}
+	keys := map[string]string{"AWS_ACCESS_KEY_ID": buckettest.BucketKey,
+		"AWS_SECRET_ACCESS_KEY": buckettest.BucketSecret}
 	return bucket.Open(at, bucket.Credentials{Getenv: func(name string) string { return keys[name] }})
 }
 
@@ -147,8 +147,8 @@ func (u *bucketUser) serve(i int, flags ...string) {
 func (u *bucketUser) runs(code int, want string, args ...string) string {
 	u.t.Helper()
 	cmd := parleyd(args...)
-	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+servertest.BucketKey,
-		"AWS_SECRET_ACCESS_KEY="+servertest.BucketSecret)
+	cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID="+buckettest.BucketKey,
+		"AWS_SECRET_ACCESS_KEY="+buckettest.BucketSecret)
 	said, _ := cmd.CombinedOutput() // the code says it
 	fmt.Fprintf(u.said, "%s", said)
 	if cmd.ProcessState.ExitCode() != code || !bytes.Contains(said, []byte(want)) {
@@ -237,14 +237,14 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("a wrong secret is refused, and servers without credentials are named")
 	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.Dirs[0]}
-	servertest.GiveCredentials(t, u.Dirs[0], servertest.BucketSecret+"wrong")
+	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret+"wrong")
 	u.runs(cli.ExitNo, "the secret key is wrong", choose...)
-	servertest.GiveCredentials(t, u.Dirs[0], servertest.BucketSecret)
+	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret)
 	u.runs(cli.ExitOK, "all need credentials", choose...)
 	u.until("n3 to miss its credentials", func(v *status.View) bool { return v.Members[2].Files.BucketError != "" })
 	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.Dirs[0])
-	servertest.GiveCredentials(t, u.Dirs[1], servertest.BucketSecret)
-	servertest.GiveCredentials(t, u.Dirs[2], servertest.BucketSecret)
+	buckettest.GiveCredentials(t, u.Dirs[1], buckettest.BucketSecret)
+	buckettest.GiveCredentials(t, u.Dirs[2], buckettest.BucketSecret)
 
 	t.Log("files move, the caches stay bounded, and evicted files can be downloaded")
 	files = append(files, u.send(700<<10))
@@ -258,7 +258,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	u.until("small caches again", small)
 	for _, dir := range u.Dirs {
 		realnettest.Until(t, "a small folder of files", func() bool {
-			return storage.DirSize(filepath.Join(dir, "files")) <= testCache
+			return localdisk.DirSize(filepath.Join(dir, "files")) <= testCache
 		})
 	}
 	u.until("no server to complain", func(v *status.View) bool { return v.PrintBucket(u.said) })
@@ -290,7 +290,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	backupsBefore := s3.objects("backups")
 	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers",
 		"n1="+r.Addresses[0])
-	servertest.GiveCredentials(t, r.Dirs[0], servertest.BucketSecret)
+	buckettest.GiveCredentials(t, r.Dirs[0], buckettest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
 	r.downloads(files...)
@@ -341,8 +341,8 @@ func TestWithSeaweedFS(t *testing.T) {
 	for _, server := range append(u.Servers, r.Servers...) {
 		all = append(all, server.Log.String()...)
 	}
-	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(servertest.BucketSecret)) ||
-		bytes.Contains(all, []byte(servertest.BucketKey)) {
+	if all = append(all, u.said.String()...); err != nil || bytes.Contains(all, []byte(buckettest.BucketSecret)) ||
+		bytes.Contains(all, []byte(buckettest.BucketKey)) {
 		t.Errorf("the credentials were shown, or there is no backup: %v", err)
 	}
 }

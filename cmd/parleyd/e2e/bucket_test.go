@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -26,9 +26,9 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 	} {
 		var said bytes.Buffer
 		args := strings.Fields(strings.NewReplacer("URL",
-			"http://key:"+servertest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
+			"http://key:"+buckettest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
 		code := run(args, cli.Stdio{In: strings.NewReader(""), Out: &said, Err: &said})
-		if code != cli.ExitUsage || strings.Contains(said.String(), servertest.BucketSecret[:5]) ||
+		if code != cli.ExitUsage || strings.Contains(said.String(), buckettest.BucketSecret[:5]) ||
 			!strings.Contains(said.String(), "must not hold credentials") {
 			t.Errorf("%s: exit %d: %s", command, code, &said)
 		}
@@ -38,15 +38,15 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 // A bucket is chosen only if the server can use it. A cluster that has inherited it asks first, also after off.
 func TestFilesBucketCommand(t *testing.T) {
 	t.Parallel()
-	s3 := servertest.NewFakeS3(t)
+	s3 := buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	o := operator{t: t, dir: c.Dir(0)}
 	choose := "files bucket " + s3.URL + "?region=test"
-	servertest.GiveCredentials(t, credentials, "")
+	buckettest.GiveCredentials(t, credentials, "")
 	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
-	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
 	o.sees("files bucket "+s3.URL+"ter?region=test", cli.ExitNo, "there is no such bucket")
 	s3.Refuses.Store("DELETE")
 	o.sees(choose, cli.ExitNo, "access is denied")
@@ -81,9 +81,9 @@ func TestFilesBucketCommand(t *testing.T) {
 // uploads work, and clear it.
 func TestRefusedUploadShowsInStatus(t *testing.T) {
 	t.Parallel()
-	s3 := servertest.NewFakeS3(t)
+	s3 := buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
-	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")

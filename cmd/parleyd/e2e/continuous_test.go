@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -31,7 +31,7 @@ func newContinuousSite(t *testing.T, servers int, location string) *continuousSi
 	c := &continuousSite{album: newAlbum(t, servers), location: location}
 	c.recipient, c.key = newBackupKey(t)
 	for i, data := range c.s.Dirs {
-		servertest.GiveCredentials(t, data, servertest.BucketSecret)
+		buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 		c.s.Stop(i, syscall.SIGTERM)
 		c.s.Launch(i, parleyd("serve", "--data", data, "--ballast", "0", "--backups", location))
 	}
@@ -65,7 +65,7 @@ func (c *continuousSite) say(text string) string {
 func (c *continuousSite) restore(flags ...string) {
 	c.t.Helper()
 	data := c.t.TempDir()
-	servertest.GiveCredentials(c.t, data, servertest.BucketSecret)
+	buckettest.GiveCredentials(c.t, data, buckettest.BucketSecret)
 	s := serversIn(c.t, data)
 	says(c.t, cli.ExitOK, "replayed to index", append([]string{"backup", "restore", c.location, "--identity", c.key,
 		"--name", "n1", "--peers", "n1=" + s.Addresses[0], "--data", data}, flags...)...)
@@ -116,7 +116,7 @@ func (c *continuousSite) segments() []string {
 // attachments from a bucket. The restored cluster has a history of its own.
 func TestContinuousBackupInABucket(t *testing.T) {
 	tier.Slow(t)
-	c := newContinuousSite(t, 1, servertest.NewFakeS3(t).URL+"/backups")
+	c := newContinuousSite(t, 1, buckettest.NewFakeS3(t).URL+"/backups")
 	data := c.s.Dirs[0]
 	says(t, cli.ExitNo, "cannot be off", "set", "backup-recipient", "off", "--data", data)
 	c.flush()
@@ -153,7 +153,7 @@ func TestContinuousBackupInABucket(t *testing.T) {
 
 func credentialsOnly(t *testing.T) string {
 	data := t.TempDir()
-	servertest.GiveCredentials(t, data, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 	return data
 }
 

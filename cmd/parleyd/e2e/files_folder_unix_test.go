@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -109,11 +109,11 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 // bucketAlbum is a cluster of one in this process, with a file in a bucket.
 func bucketAlbum(
 	t *testing.T, tuning replica.Config,
-) (a *album, c *realnettest.Cluster, s3 *servertest.FakeS3, f chat.File) {
+) (a *album, c *realnettest.Cluster, s3 *buckettest.FakeS3, f chat.File) {
 	t.Parallel()
-	s3 = servertest.NewFakeS3(t)
+	s3 = buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
-	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
 	c = realnettest.Start(t,
 		realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
@@ -154,7 +154,7 @@ func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	outside, err := realnet.ReadOutside(patient(t), c.Dir(0))
 	a.must(err)
 	credentials := t.TempDir()
-	servertest.GiveCredentials(t, credentials, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
 	folder, err := storage.BucketOpener(credentials)(outside.Bucket.Place())
 	a.must(err)
 	objects := func() int {

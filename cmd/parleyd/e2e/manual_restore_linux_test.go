@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -61,7 +61,7 @@ func TestManualRestore(t *testing.T) {
 	}
 
 	for from, backups := range map[string]string{
-		"a folder": t.TempDir(), "a bucket": servertest.NewFakeS3(t).URL + "/backups",
+		"a folder": t.TempDir(), "a bucket": buckettest.NewFakeS3(t).URL + "/backups",
 	} {
 		t.Run("from "+from, func(t *testing.T) {
 			t.Parallel()
@@ -107,7 +107,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
-	servertest.GiveCredentials(t, r.Dirs[oldMachine], servertest.BucketSecret)
+	buckettest.GiveCredentials(t, r.Dirs[oldMachine], buckettest.BucketSecret)
 	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
 		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
 		echo the plan | parley --profile ada send '#general' --file - --name plan.txt

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 )
@@ -14,7 +14,7 @@ import (
 // Without credentials, every way of reading a bucket names the file to create, even before its directory exists.
 func TestMissingCredentialsHintHasThePath(t *testing.T) {
 	t.Parallel()
-	url := servertest.NewFakeS3(t).URL + "/backups"
+	url := buckettest.NewFakeS3(t).URL + "/backups"
 	_, key := newBackupKey(t)
 	data := filepath.Join(t.TempDir(), "new")
 	o := operator{t: t, dir: data}
@@ -33,14 +33,14 @@ func TestMissingCredentialsHintHasThePath(t *testing.T) {
 // Pipes get the released output.
 func TestRestoreAdviceWorks(t *testing.T) {
 	tier.Slow(t)
-	c := newContinuousSite(t, 1, servertest.NewFakeS3(t).URL+"/backups")
+	c := newContinuousSite(t, 1, buckettest.NewFakeS3(t).URL+"/backups")
 	says(t, cli.ExitOK, "after the last restorable point", "backup", "history", "--identity", c.key,
 		"--data", c.s.Dirs[0])
 	c.s.Kill(0)
 	s := serversIn(t, t.TempDir())
 	data := s.Dirs[0]
 	restoreInto := func(data string) []string {
-		servertest.GiveCredentials(t, data, servertest.BucketSecret)
+		buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 		return []string{"backup", "restore", c.location, "--at", "latest", "--identity", c.key,
 			"--name", "n1", "--peers", "n1=" + s.Addresses[0], "--data", data}
 	}

@@ -364,3 +364,9 @@ func TestBaseIsPrunedDuringAnUnchangedBackup(t *testing.T) {
 		t.Error("no backup was made")
 	}
 }
+
+func (m memory) Rename(context.Context, objstore.Entry, string) error { return errors.ErrUnsupported }
+
+func (m memory) Path(name string) string { return name }
+
+func (m memory) Traits() objstore.Traits { return objstore.Traits{} }

@@ -4,15 +4,7 @@ package objstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
-
-	"parley/internal/durable"
-	"parley/internal/junkfiles"
 )
 
 // A Store stores files under slash-separated names. It is safe for concurrent use, including from several machines.
@@ -23,11 +15,51 @@ type Store interface {
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
 	// Get opens a file, or returns fs.ErrNotExist if there is none.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
-	// List returns the direct children of a folder, where "" is the root. A missing folder is treated as empty. Junk
-	// files are omitted, such as the ._NAME.backup that macOS creates next to a backup.
+	// List returns the direct children of a folder, where "" is the root. A missing subfolder is treated as empty.
+	// Junk files are omitted, such as the ._NAME.backup that macOS creates next to a backup.
 	List(ctx context.Context, folder string) ([]Entry, error)
 	// Remove deletes a file. It succeeds if the file doesn't exist.
 	Remove(ctx context.Context, name string) error
+	// Rename gives a file another name in the same folder. After a crash, the file may have both.
+	Rename(ctx context.Context, from Entry, to string) error
+	// Path returns the path or URL that users know a file by.
+	Path(name string) string
+	// Traits describes the storage.
+	Traits() Traits
+}
+
+// Traits are the properties of a Store that affect how it should be used.
+type Traits struct {
+	// Directory is where the files are in this machine's file system, or empty if they aren't. Such a disk can be full,
+	// unmounted or hung, and a file on it can be written in place.
+	Directory string
+	// IsMetered is true if requests and downloads cost money.
+	IsMetered bool
+	// IsLoopback is true if a service on this machine has the files.
+	IsLoopback bool
+	// KeepsDeleted is true if removed files are known to remain as old versions.
+	KeepsDeleted bool
+}
+
+// ServiceError is a failed request to a storage service. It says nothing about the contents of a file, whereas a file
+// that can't be read from a disk is corrupt.
+type ServiceError struct{ Err error }
+
+func (e *ServiceError) Error() string { return e.Err.Error() }
+
+func (e *ServiceError) Unwrap() error { return e.Err }
+
+// IsServiceError reports whether err wraps a ServiceError.
+func IsServiceError(err error) bool { return errors.As(err, new(*ServiceError)) }
+
+// Copy copies a file within a Store.
+func Copy(ctx context.Context, s Store, from, to string, size int64) error {
+	r, err := s.Get(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return s.Put(ctx, to, size, r)
 }
 
 // A TreeLister is a Store that can list a folder with all its subfolders more cheaply than one subfolder at a time.
@@ -41,103 +73,6 @@ type Entry struct {
 	Name   string // base name
 	Size   int64
 	Folder bool
-}
-
-// Dir is a Store backed by a local directory. It creates subfolders but never the directory itself, whose absence may
-// mean that a disk isn't mounted.
-type Dir string
-
-// tempFileMarker appears in the name of the temporary file that Put writes before renaming it.
-const tempFileMarker = ".part-"
-
-// Draft reports whether entry is one of Put's temporary files, and returns the file's intended name. Only a crash
-// leaves such a file behind.
-func Draft(entry string) (name string, is bool) {
-	name, _, is = strings.Cut(strings.TrimPrefix(entry, "."), tempFileMarker)
-	return name, is && entry[0] == '.'
-}
-
-func (d Dir) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }
-
-// Put implements Store.
-func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) error {
-	if err := d.makeFolder(filepath.Dir(name)); err != nil {
-		return err
-	}
-	path := d.path(name)
-	return durable.ReplaceShared(path, "."+filepath.Base(path)+tempFileMarker+"*", func(draft *os.File) error {
-		n, err := io.Copy(draft, contextReader{ctx, r})
-		if err == nil && n != size {
-			return fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
-		}
-		return err
-	})
-}
-
-func (d Dir) makeFolder(folder string) error {
-	if _, err := os.Stat(d.path(folder)); folder == "." || !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if err := d.makeFolder(filepath.Dir(folder)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(d.path(folder), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return durable.SyncDir(filepath.Dir(d.path(folder)))
-}
-
-// Get implements Store.
-func (d Dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
-	// Opening a FIFO would block forever.
-	if info, err := os.Stat(d.path(name)); err == nil && !info.Mode().IsRegular() {
-		return nil, &fs.PathError{Op: "open", Path: d.path(name), Err: fs.ErrNotExist}
-	}
-	f, err := os.Open(d.path(name))
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
-}
-
-// List implements Store. It follows symbolic links and returns only regular files and directories.
-func (d Dir) List(_ context.Context, folder string) (list []Entry, err error) {
-	entries, err := os.ReadDir(d.path(folder))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	for _, e := range entries {
-		if junkfiles.Is(e.Name()) {
-			continue
-		}
-		switch info, err := os.Stat(filepath.Join(d.path(folder), e.Name())); {
-		case errors.Is(err, fs.ErrNotExist):
-		case err != nil:
-			return nil, err
-		case info.IsDir() || info.Mode().IsRegular():
-			list = append(list, Entry{e.Name(), info.Size(), info.IsDir()})
-		}
-	}
-	return list, err
-}
-
-// Remove implements Store.
-func (d Dir) Remove(_ context.Context, name string) error {
-	if err := os.Remove(d.path(name)); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return nil
-}
-
-// contextReader is a reader that fails once ctx is done.
-type contextReader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (u contextReader) Read(b []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
-		return 0, err
-	}
-	return u.r.Read(b)
+	// Version changes when the file is written. It is an ETag or a modification time, or empty if there is neither.
+	Version string
 }

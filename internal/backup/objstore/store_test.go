@@ -5,7 +5,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -25,7 +24,7 @@ func TestPutIsAllOrNothing(t *testing.T) {
 			t.Error("a wrong file was taken")
 		}
 	}
-	if list, err := d.List(ctx, "a/b"); err != nil || !slices.Equal(list, []Entry{{Name: "c", Size: 3}}) {
+	if list, err := d.List(ctx, "a/b"); err != nil || len(list) != 1 || list[0].Name != "c" || list[0].Size != 3 {
 		t.Errorf("the folder has %v, %v", list, err)
 	}
 	r, err := d.Get(ctx, "a/b/c")
@@ -54,7 +53,7 @@ func TestListLeavesOutLitter(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if list, err := d.List(t.Context(), ""); err != nil || !slices.Equal(list, []Entry{{Name: "a.backup", Size: 1}}) {
+	if list, err := d.List(t.Context(), ""); err != nil || len(list) != 1 || list[0].Name != "a.backup" || list[0].Size != 1 {
 		t.Errorf("the folder has %v, %v", list, err)
 	}
 }

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/internal/bootstrap"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

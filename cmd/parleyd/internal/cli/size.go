@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"parley/internal/textformat"
 )
 
 // Size is a number of bytes as people write it: 64MiB, 512KiB, 0. It is a pflag.Value.
@@ -25,14 +27,7 @@ func (b Size) String() string {
 }
 
 // Rounded is b with as many digits as people read.
-func (b Size) Rounded() string {
-	for _, u := range units {
-		if b >= u.bytes && u.bytes > 1 {
-			return fmt.Sprintf("%.1f %s", float64(b)/float64(u.bytes), u.name)
-		}
-	}
-	return fmt.Sprintf("%d B", int64(b))
-}
+func (b Size) Rounded() string { return textformat.Bytes(int64(b)) }
 
 // Set reads a size such as 64MiB.
 func (b *Size) Set(text string) error {

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
+	"parley/internal/daemon"
+	"parley/internal/health"
 	"parley/internal/host"
 	"parley/internal/latency"
 	"parley/realnet"
@@ -27,7 +28,7 @@ type monitoring struct {
 	address  string
 	profiles bool
 	server   atomic.Pointer[realnet.Server] // nil while no server is open
-	verdict  atomic.Pointer[health.Verdict] // the latest result from status.Watch, or nil
+	verdict  atomic.Pointer[health.Verdict] // the latest verdict of the health check, or nil
 
 	latencies latency.Set // kept across restarts within this process
 }
@@ -52,7 +53,7 @@ func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), 
 	if err != nil {
 		return nil, cli.Usage("--metrics wants HOST:PORT or off: %v", err)
 	}
-	return background(ctx, func(ctx context.Context) {
+	return daemon.Background(ctx, func(ctx context.Context) {
 		if l := m.listen(ctx, log); l != nil {
 			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 			profiles := m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()
@@ -103,23 +104,4 @@ func (m *monitoring) clusterVerdict() *monitor.Verdict {
 		metrics.Causes[string(f.Cause)] = true
 	}
 	return metrics
-}
-
-// background runs work in a goroutine until stop is called, even if ctx is cancelled. stop waits for work to
-// return, but only for a limited time, in case a disk hangs.
-func background(ctx context.Context, work func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	ended := make(chan struct{})
-	// If work hangs, this goroutine lives until the process exits.
-	go func() {
-		defer close(ended)
-		work(ctx)
-	}()
-	return func() {
-		cancel()
-		select {
-		case <-ended:
-		case <-time.After(5 * openGrace):
-		}
-	}
 }

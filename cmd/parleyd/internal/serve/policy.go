@@ -13,6 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/internal/backup/schedule"
 	"parley/internal/exposure"
 	"parley/realnet"
 )
@@ -167,7 +168,7 @@ func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 		}
 	}
 	cli.Printf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
-	if plan, _ := storage.LastKnownPlan(dir, nil); plan.Dir != "" {
+	if plan, _ := schedule.LastKnownPlan(storage.DataDir(dir), nil); plan.Dir != "" {
 		cli.Printf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.Dir)
 	}
 }

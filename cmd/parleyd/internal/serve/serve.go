@@ -20,8 +20,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/cmd/parleyd/internal/storage"
-	"parley/core/replica"
-	"parley/internal/host"
+	"parley/internal/daemon"
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/progress"
@@ -47,7 +46,7 @@ type serveFlags struct {
 	purgeAfter                      time.Duration
 	web                             webFlags
 	monitoring                      monitoring
-	backups                         storage.Schedule
+	backups                         storage.ScheduleFlags
 	memory                          addressMemory
 	flags                           *pflag.FlagSet
 }
@@ -278,34 +277,22 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 		defer cancel()
 		go endWith(io.In, cancel) // ends with the process at the latest
 	}
-	var restarts replica.Restarts
-	releasePort := func() {}
-	defer func() { releasePort() }()
-	for tries := 1; ; tries++ {
-		begin := time.Now()
-		err := realnet.Judged(f.live(ctx, io, logger, releasePort))
-		releasePort()
-		if missing, ok := errors.AsType[*realnet.MissingAddressError](err); ok {
+	err = daemon.Run(ctx, daemon.Config{
+		DataDir: f.data, Log: logger, Backups: f.backups.Service(f.data),
+		Health: daemon.Health{Inspect: status.Inspect, Publish: f.monitoring.verdict.Store, WarnAfter: f.warnAfter},
+		Server: func() (realnet.ServerConfig, func()) { return f.serverConfig(logger) },
+		Opened: func(server *realnet.Server) func() { return f.opened(ctx, io, server, logger) },
+		AwaitAddress: func(ctx context.Context, missing *realnet.MissingAddressError) error {
 			if remedy := f.memory.listenRemedy(); remedy != "" {
 				logger.Error(remedy)
 			}
-			if err := f.addressWait(logger).await(ctx, missing); err != nil || ctx.Err() != nil {
-				return err
-			}
-			continue
-		}
-		pause, again := restarts.Next(err, time.Since(begin))
-		if !again {
-			if replica.EndingOf(err) == replica.TryAgain {
-				err = fmt.Errorf("the disk did not answer after %d starts: %w", tries, err)
-			}
-			return f.exitFor(err)
-		}
-		releasePort = f.reportDiskFailure(ctx, err)
-		if !realnet.AwaitAgain(ctx, f.data, err, pause, logger) {
-			return nil
-		}
+			return f.addressWait(logger).await(ctx, missing)
+		},
+	})
+	if _, isExplained := errors.AsType[*cli.Error](err); isExplained {
+		return err
 	}
+	return f.exitFor(err)
 }
 
 // noDirectoryRemedy names the server that is here, if there is one: a second init would begin another cluster.
@@ -316,27 +303,18 @@ func noDirectoryRemedy() string {
 	return "create a data directory with parleyd init, or try a local cluster with parleyd dev"
 }
 
-// live is one life of the server. When a disk does not answer, or something has run out, there is another.
-func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger, releasePort func()) error {
-	cfg := realnet.ServerConfig{Dir: f.data, Listen: f.listen, Insecure: f.insecure, Logger: logger, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
-	on := host.From(ctx)
-	cfg.BeforeListen = releasePort
-	cfg.Network = on.Network
-	cfg.Disk = on.Disk
-	cfg.WallDate = on.Date
-	cfg.Advertise, cfg.Peer, cfg.Backups = f.advertise, f.peer, f.backups.Status
+// serverConfig implements daemon.Config.Server.
+func (f *serveFlags) serverConfig(logger *slog.Logger) (cfg realnet.ServerConfig, done func()) {
+	cfg = realnet.ServerConfig{Listen: f.listen, Insecure: f.insecure, Ballast: int64(f.ballast), Limits: f.limits, Password: f.password}
+	cfg.Advertise, cfg.Peer = f.advertise, f.peer
 	cfg.PublicAddresses, cfg.ClientSecretFile = f.public, f.clientSecret
 	cfg.MailPasswordFile = f.mailPassword
 	cfg.Latencies = &f.monitoring.latencies
-	cfg.LogTap = f.backups.LogTap(f.data)
 	cfg.PublicWeb = f.web.isPublic()
 	cfg.FollowsBackupSchedule = f.followsBackupSchedule()
-	cfg.BackUpNow = f.backups.BackUpNow
-	cfg.LeftoverBackups = f.backups.LeftoverBackups
 	cfg.Tuning.AnswerBytes, cfg.Tuning.OpenCalls = int(f.answers), f.requests
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), f.recordPauses
-	cfg.TracePauses = !on.SharesProcess
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
 	cfg.Tuning.NoLegacy = f.noLegacy.LegacySet
 	cfg.Tuning.RaiseAfter = f.upgradeAfter.resolve(f.data, logger)
@@ -345,13 +323,14 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	cfg.Tuning.FileGrace, cfg.OpenBucket = f.fileGrace, storage.BucketOpener(f.data)
 	if f.diary != "" {
 		d := diary.New(f.diary)
-		defer d.Close()
 		cfg.Diary = d
+		return cfg, func() { d.Close() }
 	}
-	server, err := open(ctx, cfg)
-	if server == nil {
-		return err
-	}
+	return cfg, func() {}
+}
+
+// opened implements daemon.Config.Opened.
+func (f *serveFlags) opened(ctx context.Context, io cli.Stdio, server *realnet.Server, logger *slog.Logger) (closed func()) {
 	if givenByDev := f.attached && (f.flags.Changed("web") || f.flags.Changed("metrics")); !givenByDev {
 		f.memory.keep(ctx, server, logger)
 	}
@@ -363,51 +342,11 @@ func (f *serveFlags) live(ctx context.Context, io cli.Stdio, logger *slog.Logger
 	}
 	notifyOpened(ctx, server)
 	f.monitoring.server.Store(server)
-	defer f.monitoring.server.Store(nil)
-	defer background(ctx, f.backups.OpenShipper(ctx, f.data, cfg.LogTap, logger))()
-	// The scheduler ends as soon as the server begins to stop, because the server then rejects requests for a backup.
-	scheduling, endScheduling := context.WithCancel(ctx)
-	defer background(ctx, func(context.Context) { f.backups.Run(scheduling, f.data, server, logger) })()
-	defer endScheduling()
-	defer background(ctx, func(ctx context.Context) {
-		status.Watch(ctx, f.data, server.Addr(), f.warnAfter, f.monitoring.verdict.Store, logger)
-	})()
 	fmt.Fprintln(io.Out, "Starting server. Listening...")
-	defer announce(ctx, server, f.progress, logger)()
-	return server.Serve(ctx)
-}
-
-// openGrace is how long a server that is told to stop may take until it is open: then it closes in order. A disk that hangs
-// is not waited for, as a server may be killed at any time.
-const openGrace = time.Second
-
-// slowOpen is how long a server may take to open its data before it says so. A hung mount blocks it without any error.
-const slowOpen = 30 * time.Second
-
-// open opens a server; none and no error: it was told to stop before.
-func open(ctx context.Context, cfg realnet.ServerConfig) (*realnet.Server, error) {
-	var server *realnet.Server
-	opened := make(chan error, 1)
-	warning := time.AfterFunc(slowOpen, func() {
-		cfg.Logger.Warn("the server is still opening its data. If this continues, check that the disks with its database "+
-			"and attachments respond", "data", cfg.Dir, "after", slowOpen)
-	})
-	defer warning.Stop()
-	go func() { // ends with the process at the latest
-		s, err := realnet.OpenServer(cfg)
-		server = s
-		opened <- err
-	}()
-	select {
-	case err := <-opened:
-		return server, err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-opened:
-		return server, err
-	case <-time.After(openGrace):
-		return nil, nil
+	end := announce(ctx, server, f.progress, logger)
+	return func() {
+		end()
+		f.monitoring.server.Store(nil)
 	}
 }
 

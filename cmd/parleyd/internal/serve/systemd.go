@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"parley/internal/daemon"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/wire"
@@ -22,7 +23,7 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		log.Warn("cannot tell systemd that the server is ready", "err", err)
 	}
 	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // informational, so errors are ignored
-	return background(ctx, func(open context.Context) {
+	return daemon.Background(ctx, func(open context.Context) {
 		serving, cancel := context.WithCancel(ctx)
 		context.AfterFunc(open, cancel)
 		if server.JoinProgress(serving).Joining {

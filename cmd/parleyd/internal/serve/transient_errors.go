@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"net"
 	"syscall"
@@ -33,17 +31,6 @@ func (f *serveFlags) exitFor(err error) error {
 			"the server is started again, and goes on by itself if this passes. If not: "+exit.Hint)
 	}
 	return explained
-}
-
-// reportDiskFailure tells parleyd status that the server is waiting for its disk, until stop is called. That period
-// includes the next attempt to open the store, which can take a long time on a failing disk.
-func (f *serveFlags) reportDiskFailure(ctx context.Context, err error) (stop func()) {
-	home, unreadable := realnet.LoadHome(f.data)
-	if unreadable != nil {
-		return func() {}
-	}
-	listen := cmp.Or(f.listen, home.ListenFor(home.Address(home.ID)))
-	return background(ctx, func(ctx context.Context) { realnet.ReportDiskFailure(ctx, listen, err) })
 }
 
 // errNoRoute means that none of a join token's servers has a route or a name that resolves.

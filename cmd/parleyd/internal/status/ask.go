@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/parleyd/internal/health"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/internal/health"
 	"parley/realnet/wire"
 )
 

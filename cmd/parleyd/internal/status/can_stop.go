@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

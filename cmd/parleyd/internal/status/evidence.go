@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/cmd/parleyd/internal/health"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -168,11 +169,9 @@ func (v *View) printFiles(w io.Writer) {
 }
 
 const (
-	// KeptVersionsRemedy is the hint for a bucket that keeps deleted objects as old versions.
-	KeptVersionsRemedy = "At the service, turn versioning off, or make sure that a lifecycle rule deletes old versions"
 	// KeptFilesWarning is the warning for an attachment bucket that keeps deleted objects.
 	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " +
-		KeptVersionsRemedy
+		bucket.KeptVersionsRemedy
 )
 
 func (v *View) printKeptVersions(w io.Writer) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/internal/health"
 )
 
 // This file reports the progress of an upgrade: which servers support the newest feature level, and which don't support

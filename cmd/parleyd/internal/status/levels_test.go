@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/health"
 	"parley/realnet/wire"
 )
 

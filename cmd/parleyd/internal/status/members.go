@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/internal/adminsocket"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

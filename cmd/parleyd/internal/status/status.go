@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
 	"parley/internal/adminsocket"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/trust"

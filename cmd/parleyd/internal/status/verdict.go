@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/raft"
+	"parley/internal/health"
 	"parley/realnet"
 )
 

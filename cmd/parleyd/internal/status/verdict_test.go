@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/internal/health"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )

@@ -3,21 +3,17 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
-	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
+	"parley/internal/health"
 	"parley/realnet"
 )
 
-// This file sends persistent problems from parleyd status to administrators as chat messages. chat.WarningWatch decides
-// when.
+// This file turns the problems from parleyd status into warnings, which package daemon sends to the administrators.
 
 // problem is something that is wrong with one server.
 type problem struct {
@@ -25,45 +21,15 @@ type problem struct {
 	text  string
 }
 
-const warnTimeout = 10 * time.Second // per warning command; the next check retries
-
-// healthCheckInterval is the polling interval of Watch when warnings to administrators are turned off.
-const healthCheckInterval = 15 * time.Second
-
-// Watch periodically evaluates the health of the cluster until ctx ends. data is the local server's directory, and
-// listen is its listening address. Watch passes each verdict to publish, or nil if there is none. Unless after is 0, it
-// warns administrators of problems that last that long.
-func Watch(
-	ctx context.Context, data, listen string, after time.Duration, publish func(*health.Verdict), logger *slog.Logger,
-) {
-	defer publish(nil)
-	watch := chat.WarningWatch{After: after}
-	began := time.Now()
-	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
-	defer looks.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-looks.C:
-		}
-		v, self := askFromServer(ctx, data, listen)
-		look, ok := v.warningLook(self)
-		look.Now = time.Since(began)
-		if !ok {
-			publish(nil)
-			continue
-		}
-		publish(&v.healthVerdict)
-		if after == 0 {
-			continue
-		}
-		for _, warn := range watch.Look(look) {
-			if err := sendWarning(ctx, data, warn); err != nil && ctx.Err() == nil {
-				logger.Warn("the administrators were not told of a problem", "topic", warn.Topic, "err", err)
-			}
-		}
+// Inspect evaluates the health of the cluster from the server in data, whose listening address is listen. The verdict is
+// nil if that server doesn't respond.
+func Inspect(ctx context.Context, data, listen string) (*health.Verdict, chat.WarningLook) {
+	v, self := askFromServer(ctx, data, listen)
+	look, ok := v.warningLook(self)
+	if !ok {
+		return nil, look
 	}
+	return &v.healthVerdict, look
 }
 
 // askFromServer collects the same view as parleyd status, and also returns the name of the server in data. It also
@@ -156,15 +122,4 @@ func truncateWarning(text string) string {
 		return strings.ToValidUTF8(text[:chat.MaxWarning-len(more)], "") + more
 	}
 	return text
-}
-
-func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
-	ctx, stop := context.WithTimeout(ctx, warnTimeout)
-	defer stop()
-	warn.Date = time.Now().UnixMilli()
-	_, err := realnet.Operate(ctx, data, warn)
-	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
-		return errors.New("the cluster has none: parleyd user role NAME admin makes one")
-	}
-	return err
 }

@@ -1,5 +1,4 @@
 // Package storage has the commands that work on a server's data: backup, recover, confirm-restore, verify, condemn, log and files.
-// It also makes the scheduled backups of a running server.
 package storage
 
 import (
@@ -20,7 +19,10 @@ import (
 	"parley/core/replica"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/localdisk"
+	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
 	"parley/internal/longtask"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -169,7 +171,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 // toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
 func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
 	dir := filepath.Dir(c.file)
-	work := filepath.Join(dir, "."+backupPrefix(home)+"work")
+	work := filepath.Join(dir, "."+schedule.Prefix(home)+"work")
 	_ = os.RemoveAll(work) // if that fails, the next steps tell why
 	if err := os.MkdirAll(work, 0o700); err != nil {
 		return fmt.Errorf("cannot write in %s: %w", dir, cmp.Or(errors.Unwrap(err), err))
@@ -179,7 +181,8 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 	create := func(own string) error {
 		return c.create(ctx, io, home, own, func(draft string, b *backup.Backup) error {
 			full = dir
-			return c.share(ctx, b, draft, work, c.sharedDirectory(dir, home, b), filepath.Base(c.file), c.publish)
+			shared := schedule.SharedFolder(objstore.Dir(dir), c.data, home, b.Head.Settings, c.base)
+			return c.share(ctx, b, draft, work, shared, filepath.Base(c.file), c.publish)
 		})
 	}
 	var err error
@@ -241,7 +244,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 	}
 	defer done()
 	if err := trialRestore(ctx, b, scratch); err != nil {
-		return scratchError(err, scratch, DirSize(own)+roomToRestore(int64(b.Head.Size)))
+		return scratchError(err, scratch, localdisk.DirSize(own)+roomToRestore(int64(b.Head.Size)))
 	}
 	if err := deliver(draft, b); err != nil {
 		return err

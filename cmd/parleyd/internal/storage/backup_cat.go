@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/schedule"
 	"parley/realnet/backup"
 )
 
@@ -75,24 +76,24 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 		return err
 	}
 	cli.OutliveBrokenPipes()
-	manifest, err := backupfiles.Folder{Store: found.folder.Store()}.CheckEncrypted(ctx, found.name)
+	manifest, err := backupfiles.Folder{Store: found.Store}.CheckEncrypted(ctx, found.Name)
 	encrypted := manifest != nil || errors.Is(err, backupfiles.ErrNoManifest)
 	switch {
 	case err != nil && !errors.Is(err, backupfiles.ErrNoManifest):
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", found.path(), err), otherBackupRemedy)
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", found.Path(), err), otherBackupRemedy)
 	case manifest != nil && len(manifest.Files) == 0 && c.recipients == nil:
 		err = catUnchanged(ctx, std.Out, found)
 	case encrypted && accessOf(ctx).identities == nil:
 		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("%s is encrypted, so only its key can join it with its files", found.path()),
+			fmt.Errorf("%s is encrypted, so only its key can join it with its files", found.Path()),
 			"add  --identity - < FILE  with the file that age-keygen wrote")
 	default:
-		err = c.catWithFiles(ctx, std, found.path(), encrypted)
+		err = c.catWithFiles(ctx, std, found.Path(), encrypted)
 	}
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cli.Remarks(std), "wrote %s\n", found.path())
+	fmt.Fprintf(cli.Remarks(std), "wrote %s\n", found.Path())
 	return c.reportCat(std)
 }
 
@@ -107,8 +108,8 @@ func (c *creation) reportCat(std cli.Stdio) error {
 
 const otherBackupRemedy = "parleyd backup list shows the others"
 
-func catUnchanged(ctx context.Context, out io.Writer, found listedBackup) error {
-	r, err := found.folder.Store().Get(ctx, found.name)
+func catUnchanged(ctx context.Context, out io.Writer, found schedule.Listed) error {
+	r, err := found.Store.Get(ctx, found.Name)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func catUnchanged(ctx context.Context, out io.Writer, found listedBackup) error 
 func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, path string, encrypted bool) error {
 	if encrypted && c.recipients == nil {
 		remembered, _ := setup.Recall(c.data) // on error, the operator must pass --recipient
-		c.recipients, _ = parseRecipients(remembered[clusterRecipientKey])
+		c.recipients, _ = schedule.ParseRecipients(remembered[schedule.RecipientKey])
 		if c.recipients == nil {
 			return cli.Fail(cli.ExitUsage,
 				fmt.Errorf("%s is encrypted, but the server has no key to encrypt it again",

@@ -4,25 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/schedule"
 )
 
 // deleteFlags holds the flags of parleyd backup delete.
 type deleteFlags struct {
 	data  string
-	kinds map[*leftoverKind]*bool
+	kinds map[*schedule.LeftoverKind]*bool
 	yes   bool
 }
 
 func newBackupDelete(io cli.Stdio) *cobra.Command {
-	d := deleteFlags{kinds: map[*leftoverKind]*bool{}}
+	d := deleteFlags{kinds: map[*schedule.LeftoverKind]*bool{}}
 	cmd := &cobra.Command{
 		Use:   "delete --data DIR",
 		Short: "List or delete backups that are not pruned automatically",
@@ -37,19 +35,19 @@ remain.`,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context(), io) },
 	}
 	cli.DataFlag(cmd.Flags(), &d.data, cli.ThisServer)
-	for _, kind := range leftoverKinds {
-		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, "select "+kind.description)
+	for _, kind := range schedule.LeftoverKinds {
+		d.kinds[kind] = cmd.Flags().Bool(kind.Flag, false, "select "+kind.Description)
 	}
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete the selected backups instead of only listing them")
 	return cmd
 }
 
 func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
-	named := slices.ContainsFunc(leftoverKinds, func(k *leftoverKind) bool { return *d.kinds[k] })
+	named := slices.ContainsFunc(schedule.LeftoverKinds, func(k *schedule.LeftoverKind) bool { return *d.kinds[k] })
 	if d.yes && !named {
 		return cli.Usage("say which backups to delete, such as --removed-servers. Without --yes, all kinds are listed")
 	}
-	if d.yes && *d.kinds[leftoverBeforeRestore] {
+	if d.yes && *d.kinds[schedule.LeftoverBeforeRestore] {
 		if err := d.checkRestoreConfirmed(ctx); err != nil {
 			return err
 		}
@@ -61,22 +59,22 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	found := 0
 	otherHistory := false
 	for _, f := range folders {
-		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftoverBackup) bool {
+		f.Leftovers = slices.DeleteFunc(f.Leftovers, func(l schedule.Leftover) bool {
 			stays, why := d.shouldKeep(ctx, f, l, named)
 			if why != "" {
-				fmt.Fprintln(io.Err, "warning:", cli.OneLine(f.path(l.name)+" stays: "+why))
+				fmt.Fprintln(io.Err, "warning:", cli.OneLine(f.Path(l.Name)+" stays: "+why))
 			}
 			return stays
 		})
-		found += len(f.leftovers)
+		found += len(f.Leftovers)
 		if d.yes {
-			err = errors.Join(err, f.deleteLeftovers(ctx, io))
+			err = errors.Join(err, deleteLeftovers(ctx, io, f))
 			continue
 		}
-		for _, l := range f.leftovers {
-			otherHistory = otherHistory || l.kind == leftoverBeforeRestore
-			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)),
-				cli.Either(l.isUnencrypted, "  unencrypted", ""))
+		for _, l := range f.Leftovers {
+			otherHistory = otherHistory || l.Kind == schedule.LeftoverBeforeRestore
+			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.Kind.Flag, cli.OneLine(f.Path(l.Name)),
+				cli.Either(l.IsUnencrypted, "  unencrypted", ""))
 		}
 	}
 	if found == 0 {
@@ -112,92 +110,52 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 
 // shouldKeep reports whether "backup delete" skips a leftover backup, with a reason if the operator might expect it to
 // be deleted. named is true if the flags select at least one kind of leftover.
-func (d *deleteFlags) shouldKeep(ctx context.Context, f *backupFolder, l leftoverBackup,
+func (d *deleteFlags) shouldKeep(ctx context.Context, f *schedule.Folder, l schedule.Leftover,
 	named bool) (stays bool, why string) {
 	switch {
-	case named && !*d.kinds[l.kind]:
-		return true, cli.Either(l.isUnencrypted && *d.kinds[leftoverUnencrypted],
-			"it is unencrypted too, but needs --"+l.kind.flag, "")
-	case l.kind == leftoverRenamed && !f.isOfThisCluster(ctx, l.name):
+	case named && !*d.kinds[l.Kind]:
+		return true, cli.Either(l.IsUnencrypted && *d.kinds[schedule.LeftoverUnencrypted],
+			"it is unencrypted too, but needs --"+l.Kind.Flag, "")
+	case l.Kind == schedule.LeftoverRenamed && !f.IsOfThisCluster(ctx, l.Name):
 		return true, "nothing shows that it is a backup of this cluster. If nobody needs it, delete it yourself"
 	}
 	return false, ""
 }
 
-// isOfThisCluster reports whether a file's header or manifest identifies this cluster. Other clusters and programs may
-// share the folder, and their files can also end in .backup.
-func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
-	entries, _ := f.entries(ctx) // on error, the file is kept
-	i := slices.IndexFunc(entries, func(e fs.FileInfo) bool { return e.Name() == name })
-	if i < 0 {
-		return false
-	}
-	b := &backupFile{name: name, info: entries[i]}
-	f.verify(ctx, b, time.Now())
-	return b.head.Cluster == f.clusterByPrefix[f.prefix]
-}
-
 // findFolders returns the server's current and former backup folders, with their leftovers.
-func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
+func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*schedule.Folder, error) {
 	home, plan, err := loadHomeAndPlan(d.data, "backup delete")
 	if err != nil {
 		return nil, err
 	}
-	folders, unlisted := formerFolders(ctx, d.data, home, plan)
-	for _, text := range unlisted {
+	found, err := schedule.TakeInventory(ctx, DataDir(d.data), home, plan, d.yes)
+	for _, text := range found.Unlisted {
 		fmt.Fprintln(io.Err, "warning:", cli.OneLine(text))
 	}
-	if plan.Dir == "" {
+	switch {
+	case err != nil:
+		return nil, err
+	case plan.Dir == "":
 		fmt.Fprintln(io.Err, "warning: this server makes no new backups")
-		return folders, nil
-	}
-	f := newBackupFolder(plan.Dir, d.data, home)
-	if err := f.listAndVerify(ctx, d.yes); err != nil {
-		return nil, err
-	}
-	if _, err := f.surveyLog(ctx); err != nil {
-		return nil, err
-	}
-	f.findLeftovers(ctx, plan.recipient != "")
-	b := f.newestGood(time.Now())
-	// Skip a former backup folder that is really the current one under another path.
-	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool {
-		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
-	})
-	if d.yes && (b == nil || (*d.kinds[leftoverUnencrypted] && f.isUnencrypted[b.name])) {
+	case d.yes && (!found.HasGood || (*d.kinds[schedule.LeftoverUnencrypted] && found.IsUnencrypted)):
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"),
 			"run parleyd status to see why, and try again after the next backup")
 	}
-	return append(folders, f), nil
+	return found.Folders, nil
 }
 
-// deleteLeftovers deletes the folder's leftover backups, and the attachments that no other backup needs.
-func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error {
-	if len(f.leftovers) == 0 {
+// deleteLeftovers deletes a folder's leftover backups, and the attachments that no other backup needs.
+func deleteLeftovers(ctx context.Context, io cli.Stdio, f *schedule.Folder) error {
+	if len(f.Leftovers) == 0 {
 		return nil
 	}
-	for _, l := range f.leftovers {
-		if l.name == backupfiles.FolderName {
-			continue
-		}
-		if err := f.deleteLeftover(ctx, l.name); err != nil {
-			return err
-		}
-		fmt.Fprintln(io.Out, "deleted", cli.OneLine(f.path(l.name)))
-	}
-	owner := f.prefix
-	// The server may be writing a backup here, so clean up under a different owner name, which leaves the server's
-	// claim on its attachments in place.
-	if !f.isFormer {
-		owner = "delete-" + owner
-	}
-	if err := f.deleteUnusedFiles(ctx, owner); err != nil {
-		return fmt.Errorf("delete the files of these backups: %w", err)
+	if err := f.DeleteLeftovers(ctx, func(path string) { fmt.Fprintln(io.Out, "deleted", cli.OneLine(path)) }); err != nil {
+		return err
 	}
 	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n",
-		cli.Either(f.inBucket(), "; parleyd status follows within ten minutes", ""))
-	if f.keepsDeleted() {
-		fmt.Fprintln(io.Err, "warning:", keptBackupsWarning)
+		cli.Either(f.Traits().IsMetered, "; parleyd status follows within ten minutes", ""))
+	if f.Traits().KeepsDeleted {
+		fmt.Fprintln(io.Err, "warning:", schedule.KeptBackupsWarning)
 	}
 	return nil
 }

@@ -10,32 +10,16 @@ import (
 	"slices"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/schedule"
 	"parley/realnet/backup"
 )
 
 // An encrypted backup is an ordinary backup wrapped in an age file. The server can't decrypt it, so it verifies the
 // rows and hashes each attachment before encryption, and compares ciphertext checksums afterwards. No plaintext is
 // written to the backup destination.
-
-// parseRecipients parses the backup-recipient setting. It returns nil if backups are not encrypted.
-func parseRecipients(value string) (*backupcrypt.Recipients, error) {
-	if value == "" || value == setup.Off {
-		return nil, nil
-	}
-	if value == chat.UnconfirmedRecipient {
-		return nil, fmt.Errorf("the encryption key may have been lost when this cluster's data was salvaged: "+
-			"run parleyd set %s KEY, or set it to off for unencrypted backups", backupcrypt.Setting)
-	}
-	r, err := backupcrypt.ParseRecipients(value)
-	if err != nil {
-		return nil, fmt.Errorf("the setting %s: %w", backupcrypt.Setting, err)
-	}
-	return r, nil
-}
 
 // mustFollowSetting fails if c.recipients differs from the backup-recipient setting as read from a majority. The
 // scheduler uses the locally applied setting, so a server that has just joined or restarted could otherwise write an
@@ -46,7 +30,7 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	if i < 0 {
 		return err
 	}
-	want, err := parseRecipients(list[i].Value)
+	want, err := schedule.ParseRecipients(list[i].Value)
 	if err == nil && want.String() != c.recipients.String() {
 		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed; the next attempt follows it",
 			backupcrypt.Setting), "")

@@ -8,21 +8,18 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/adminsocket"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/objstore"
+	"parley/internal/backup/localdisk"
 	"parley/realnet"
 	"parley/realnet/backup"
-	"parley/realnet/sqlite"
 )
 
 // This file adds attachments to backups and restores them. A backup is first written with only its database rows, as a
@@ -113,10 +110,10 @@ var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read ba
 func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own string) (whole string, err error) {
 	whole = filepath.Join(own, "whole")
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
-	if onServersDisk(own, c.data) {
-		needed += minServerFreeBytes
+	if localdisk.OnServersDisk(own, c.data) {
+		needed += localdisk.MinServerFreeBytes
 		if adminsocket.IsOpen(ctx, c.data) && len(b.Files) > 0 { // leave space for an upload
-			needed += minServerFreeBytes + spaceForUploads(own, b.Head.Settings.LargestFile())
+			needed += localdisk.MinServerFreeBytes + localdisk.SpaceForUploads(own, b.Head.Settings.LargestFile())
 		}
 	}
 	noRoom := func(free int64) error {
@@ -203,63 +200,6 @@ func (c *creation) share(
 	// Ignore the list of missing attachments, because the scheduler detects them itself.
 	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) })
 	return err
-}
-
-// recheckDays is the interval at which each attachment copy in a backup directory is hashed again. It is prime, so that
-// any schedule eventually covers every day of the cycle.
-const recheckDays = 31
-
-// sharedDirectory returns the shared attachment folder in dir. Copies leave enough free space for the next backup's
-// rows, and for a server on the same disk.
-func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
-	reserved := reservedSpace(dir, c.data, b.Head.Settings)
-	day := uint64(time.Now().Unix() / (24 * 60 * 60))
-	return backupfiles.Folder{
-		Store: objstore.Dir(dir), Prefix: backupPrefix(home),
-		Fits: func(size int64) bool {
-			free, known := realnet.FreeSpace(dir)
-			return !known || size <= free-reserved
-		},
-		Recheck: func(copies []chat.File) []chat.File {
-			return slices.DeleteFunc(copies, func(f chat.File) bool { return (uint64(f.ID)+day)%recheckDays != 0 })
-		},
-	}
-}
-
-// reservedSpace returns the number of bytes that attachment copies must leave free on the disk of dir.
-func reservedSpace(dir, data string, settings chat.Settings) int64 {
-	room := 5 * DirSize(filepath.Join(data, "store"))
-	// A server rejects uploads with less than 2*minServerFreeBytes free, and its cache may use half of the remainder.
-	if onServersDisk(dir, data) {
-		room += 2*minServerFreeBytes + spaceForUploads(dir, max(4*settings.LargestFile(), 1<<30))
-	}
-	return room
-}
-
-// spaceForUploads caps wanted at a quarter of the size of dir's disk, so that backups still fit on a small disk.
-func spaceForUploads(dir string, wanted int64) int64 {
-	_, total, _ := sqlite.DiskSpace(dir) // if this fails, the free space is unknown too
-	return min(wanted, total/4)
-}
-
-// onServersDisk reports whether dir is on the same disk as the database or attachments in the data directory.
-func onServersDisk(dir, data string) bool {
-	disk, err := os.Stat(mountPoint(dir))
-	return err == nil && slices.ContainsFunc([]string{"store", "files"}, func(name string) bool {
-		own, err := os.Stat(mountPoint(filepath.Join(data, name)))
-		return err == nil && sameDisk(disk, own)
-	})
-}
-
-// sampleForRecheck picks random copies to verify in a bucket, where downloads cost money: at most 256, totalling about
-// 64 MiB.
-func sampleForRecheck(copies []chat.File) []chat.File {
-	rand.Shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
-	n := 0
-	for left := int64(64 << 20); n < min(len(copies), 256) && left > 0; n++ {
-		left -= copies[n].Size
-	}
-	return copies[:n]
 }
 
 // reportFiles prints the attachments missing from a finished backup. It returns an error if any aren't known to be
@@ -353,9 +293,9 @@ func restoreWithFiles(
 func checkSpaceForFiles(b *backup.Backup, dir string) error {
 	stored := slices.DeleteFunc(slices.Clone(b.Files), func(f chat.File) bool { return f.State == chat.FileLost })
 	folder := filepath.Join(dir, "files")
-	needed := backupfiles.Bytes(stored) + 2*minServerFreeBytes
+	needed := backupfiles.Bytes(stored) + 2*localdisk.MinServerFreeBytes
 	nearest := folder
-	if mountPoint(folder) == mountPoint(dir) {
+	if localdisk.MountPoint(folder) == localdisk.MountPoint(dir) {
 		needed += 2 * int64(b.Head.Size)
 	}
 	for !cli.Exists(nearest, "") && nearest != filepath.Dir(nearest) {
@@ -435,73 +375,4 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	}
 	return "the new cluster " + strings.Join(waits, " and ") + " until you confirm that it replaces the old one:  " +
 		cli.DirOf(dir).Command("parleyd confirm-restore") + "\n"
-}
-
-// attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
-type attachmentCheck struct {
-	backupName string    // the latest backup at the time of the check
-	readAt     time.Time // when that backup had last been verified
-	problem    string
-
-	retryAt time.Time // when the result expires
-}
-
-// checkAttachments checks that the shared folder has the attachments of the backups. It runs whenever the latest backup
-// has been reread or the previous result has expired.
-func (s *scheduler) checkAttachments(ctx context.Context) {
-	last := s.folder.find(s.plan.last)
-	if !last.isIntact(s.now()) {
-		s.lastFileCheck = attachmentCheck{}
-		return
-	}
-	if last.name == s.lastFileCheck.backupName && last.readAt.Equal(s.lastFileCheck.readAt) &&
-		s.now().Before(s.lastFileCheck.retryAt) {
-		return
-	}
-	defer s.warnIfSlow(last.info.Size(), s.plan.Dir+" does not answer")()
-	err := s.folder.checkFiles(ctx, nil, s.now())
-	if ctx.Err() != nil {
-		return
-	}
-	known := attachmentCheck{backupName: last.name, readAt: last.readAt, retryAt: s.now().Add(attachmentCheckInterval)}
-	if err != nil {
-		known.problem = "the files of the latest backup cannot be listed: " + err.Error()
-		known.retryAt = s.now().Add(bucketRetryInterval)
-	} else if l := last.missingFiles; l.Files > 0 {
-		known.problem = fmt.Sprintf("the latest backup lacks %s: %s",
-			cli.AmountOfFiles(l.Files, l.Bytes), s.explainMissingFiles(l.Bytes))
-	}
-	if known.problem != "" && known.problem != s.lastFileCheck.problem {
-		s.log.Warn(known.problem)
-	}
-	s.lastFileCheck = known
-}
-
-// explainMissingFiles returns the likely reason why attachments totalling the given size are missing from the folder,
-// and the remedy.
-func (s *scheduler) explainMissingFiles(bytes int64) string {
-	const elsewhere = "Make room, or start the server once with --backups DIR on another disk, or with --backups URL of a bucket"
-	free, known := s.freeSpace(s.plan.Dir)
-	reserved := reservedSpace(s.plan.Dir, s.data, s.settings())
-	switch {
-	case s.folder.inBucket() || !known || bytes <= free-reserved:
-		return s.plan.Dir +
-			" had no room or has lost them, or no server with a copy answered. The next backup tries again"
-	case onServersDisk(s.plan.Dir, s.data):
-		return s.plan.Dir + " is on the server's own disk, and the chat needs the room that is left there. " + elsewhere
-	}
-	return s.plan.Dir + " has no room for them. " + elsewhere
-}
-
-// sweepFiles deletes the attachments that only the pruned backups needed.
-func (s *scheduler) sweepFiles(ctx context.Context) {
-	var bytes int64
-	for _, b := range s.folder.files {
-		bytes += b.info.Size()
-	}
-	defer s.warnIfSlow(bytes, s.plan.Dir+" does not answer")()
-	if err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
-		s.lastErr = fmt.Errorf("the files of old backups pile up: %w", err)
-		s.log.Error("the files of old backups cannot be deleted", "err", err)
-	}
 }

@@ -16,9 +16,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
 	"parley/realnet"
 )
 
@@ -27,7 +31,7 @@ import (
 
 // scheduledBackups lists the backups in every folder that the server uses or has used, newest first. Folders may be
 // shared, so backups of other clusters are omitted if the data directory still identifies its own cluster.
-func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]listedBackup, error) {
+func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]schedule.Listed, error) {
 	if data == "" {
 		return nil, cli.ErrNoData
 	}
@@ -35,18 +39,14 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 		return nil, cli.Misconfigured(err, "specify the server's data directory with --data DIR")
 	}
 	remembered, unread := setup.Recall(data)
-	dirs := []string{remembered["backups"], remembered["last-backup-folder"], defaultBackupFolder(data)}
-	dirs = append(dirs, loadFormerFolders(data)...)
-	var found []listedBackup
+	dirs := []string{remembered["backups"], remembered["last-backup-folder"], DataDir(data).DefaultFolder}
+	dirs = append(dirs, schedule.FormerLocations(data)...)
+	var found []schedule.Listed
 	for i, dir := range dirs {
 		if dir == "" || dir == setup.Off || slices.Contains(dirs[:i], dir) {
 			continue
 		}
-		var folder backupStorage = backupDirectory(dir)
-		if at, err := bucket.Parse(dir); err == nil {
-			folder = backupBucket{bucket.Open(at, bucket.CredentialsOf(data))}
-		}
-		list, err := listBackups(ctx, folder)
+		list, err := schedule.List(ctx, bucket.OpenStore(dir, data))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			unread = errors.Join(unread, fmt.Errorf("list %s: %w", dir, err))
 		}
@@ -54,14 +54,14 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 	}
 	if home, err := realnet.LoadHome(data); err == nil {
 		own := historyOf(data, home)
-		found = slices.DeleteFunc(found, func(b listedBackup) bool { return !own.has(b.cluster) })
+		found = slices.DeleteFunc(found, func(b schedule.Listed) bool { return !own.has(b.Cluster) })
 	}
 	if unread != nil && len(found) == 0 {
 		return nil, unread
 	} else if unread != nil {
 		fmt.Fprintln(warnings, "warning: there may be newer backups:", cli.OneLine(unread.Error()))
 	}
-	sortNewestFirst(found)
+	schedule.SortNewestFirst(found)
 	return found, nil
 }
 
@@ -89,21 +89,21 @@ func (h history) has(id string) bool {
 }
 
 // findScheduled returns the scheduled backup with the given name or path, or the newest one if name is empty.
-func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (listedBackup, error) {
+func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (schedule.Listed, error) {
 	list, err := scheduledBackups(ctx, warnings, data)
 	if err != nil {
-		return listedBackup{}, err
+		return schedule.Listed{}, err
 	}
 	for _, b := range list {
-		if name == "" || name == b.name || name == b.path() {
+		if name == "" || name == b.Name || name == b.Path() {
 			return b, nil
 		}
 	}
 	if name == "" {
-		return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
+		return schedule.Listed{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
 			"to see why, run parleyd backup schedule")
 	}
-	return listedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
+	return schedule.Listed{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
 		"to see the names, run parleyd backup list")
 }
 
@@ -140,11 +140,10 @@ The backups are not checked. To check them, run parleyd backup schedule.`,
 	return cmd
 }
 
-func printBackups(std cli.Stdio, list []listedBackup, asJSON bool) error {
+func printBackups(std cli.Stdio, list []schedule.Listed, asJSON bool) error {
 	views := []backupView{}
 	for _, b := range list {
-		taken, _ := time.Parse(backupTimeLayout, b.date) // generated names always have a valid date
-		views = append(views, backupView{b.name, b.path(), taken, b.index, b.size})
+		views = append(views, backupView{b.Name, b.Path(), b.Taken, b.Index, b.Size})
 	}
 	if asJSON {
 		return json.NewEncoder(std.Out).Encode(map[string]any{"v": 1, "backups": views})
@@ -157,7 +156,25 @@ func printBackups(std cli.Stdio, list []listedBackup, asJSON bool) error {
 	fmt.Fprintln(t, "NAME\tTAKEN\tSIZE\tFOLDER")
 	for i, v := range views {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", v.Name, v.Taken.Format(time.RFC3339), cli.Size(v.Size).Rounded(),
-			cli.OneLine(list[i].dir()))
+			cli.OneLine(list[i].Store.Path("")))
 	}
 	return t.Flush()
+}
+
+// newestBackups returns a hint that lists a folder's newest backups, for a user who passed the folder instead of a
+// backup. It returns "" if there are no scheduled backups.
+func newestBackups(ctx context.Context, folder objstore.Store) (string, error) {
+	found, err := schedule.List(ctx, folder)
+	if err != nil || len(found) == 0 {
+		return "", err
+	}
+	schedule.SortNewestFirst(found)
+	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
+	for _, b := range found[:min(len(found), 10)] {
+		hint += "\n  " + shell.Path(b.Path()) + cli.Either(b.IsInFuture(), "  # dated in the future", "")
+	}
+	if owners, _ := backuplog.Servers(ctx, folder); len(owners) > 0 { // the hint is optional
+		hint = "this location has continuous backup: add  --at latest  to include every change.\nFor a full backup only, " + hint
+	}
+	return hint, nil
 }

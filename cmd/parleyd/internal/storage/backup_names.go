@@ -8,6 +8,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
 )
 
 // locateBackup turns a name that backup list prints into the backup's path or URL. The returned context has the
@@ -16,7 +17,7 @@ import (
 // It searches the server in --data, and then the servers in the usual places, because --data may be the target of a
 // restore or a guess among several servers. A name identifies its cluster and server, so any match is the right backup.
 func locateBackup(ctx context.Context, name string) (context.Context, string) {
-	if !backupName.MatchString(name) || cli.Exists(".", name) {
+	if !schedule.IsBackupName(name) || cli.Exists(".", name) {
 		return ctx, name
 	}
 	access := accessOf(ctx)
@@ -26,17 +27,17 @@ func locateBackup(ctx context.Context, name string) (context.Context, string) {
 		if err != nil {
 			continue
 		}
-		if bucket.IsURL(found.path()) {
+		if bucket.IsURL(found.Path()) {
 			access.credentialsDir = data
 		}
-		return context.WithValue(ctx, backupAccessKey{}, access), found.path()
+		return context.WithValue(ctx, backupAccessKey{}, access), found.Path()
 	}
 	return ctx, name
 }
 
 // addNotFoundHint adds a hint to the error for a scheduled backup that locateBackup did not find.
 func addNotFoundHint(file string, err error) error {
-	if !errors.Is(err, fs.ErrNotExist) || !backupName.MatchString(file) {
+	if !errors.Is(err, fs.ErrNotExist) || !schedule.IsBackupName(file) {
 		return err
 	}
 	return cli.Fail(cli.ExitNo, err,

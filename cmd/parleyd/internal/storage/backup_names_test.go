@@ -5,17 +5,17 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/objstore/bucket/buckettest"
 )
 
 // The name of a backup in a bucket leads to its URL, and to the credentials of the server that lists it.
 func TestBackupInABucketIsLocatedByName(t *testing.T) {
 	const name = "parley-0123abcd-n1-20260101T000000Z.backup"
-	folder := servertest.NewFakeS3(t).URL + "/backups?region=test"
+	folder := buckettest.NewFakeS3(t).URL + "/backups?region=test"
 	data := t.TempDir()
 	t.Setenv(cli.DataVariable, data)
-	servertest.GiveCredentials(t, data, servertest.BucketSecret)
+	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 	b, err := openBucket(data, folder)
 	if err != nil {
 		t.Fatal(err)

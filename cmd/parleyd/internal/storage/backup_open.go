@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -16,7 +17,7 @@ import (
 // openBackup opens and validates a backup file, and returns a function that closes it. name is used in error messages.
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		hint, _ := newestBackups(ctx, backupDirectory(file)) // the hint is optional
+		hint, _ := newestBackups(ctx, objstore.Dir(file)) // the hint is optional
 		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed",
 			name), cmp.Or(hint, "name the backup's file"))
 	}

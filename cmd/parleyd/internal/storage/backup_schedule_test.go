@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/schedule"
 )
 
 // Each flag changes its own part of what is remembered, and what others remember stays.
@@ -25,7 +26,7 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 	}
 	start := func(want string, flags ...string) {
 		t.Helper()
-		var s Schedule
+		var s ScheduleFlags
 		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: func(
 			cmd *cobra.Command, _ []string,
 		) error {
@@ -37,9 +38,9 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		s.AddFlags(cmd)
 		cmd.SetArgs(append([]string{}, flags...))
 		err := cmd.Execute()
-		plan, damaged := loadPlan(data, nil)
+		plan, damaged := schedule.LoadPlan(DataDir(data), nil)
 		if got := fmt.Sprint(
-			cmp.Or(err, damaged), " [", plan.Dir, "] ", plan.every, " ", plan.keep,
+			cmp.Or(err, damaged), " [", plan.Dir, "] ", plan.Every, " ", plan.Keep,
 		); !strings.Contains(got, want) {
 			t.Errorf("%q: %s, want %s", flags, got, want)
 		}
@@ -64,17 +65,5 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		write(text)
 		start("is damaged")
 		start("<nil> ["+a+"] 1d 7", "--backups", a)
-	}
-}
-
-// Of two backups of one second, that from after a recover is the newer, whichever name comes first.
-func TestBackupsOfOneSecond(t *testing.T) {
-	a := &backupFile{name: "a-1", prefix: "a-"}
-	b := &backupFile{name: "b-1", prefix: "b-"}
-	for present, earlier := range map[*backupFile]*backupFile{a: b, b: a} {
-		f := &backupFolder{prefix: present.prefix}
-		if f.newestFirst(present, earlier) >= 0 || f.newestFirst(earlier, present) <= 0 {
-			t.Errorf("%s counts as older than %s", present.name, earlier.name)
-		}
 	}
 }

@@ -47,17 +47,3 @@ func CopyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
 		return ctx.Err()
 	}
 }
-
-// DirSize returns the total size of the regular files under a directory.
-func DirSize(data string) (n int64) {
-	// Unreadable entries are ignored.
-	_ = filepath.WalkDir(data+"/", func(_ string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() {
-			if info, err := e.Info(); err == nil {
-				n += info.Size()
-			}
-		}
-		return nil
-	})
-	return n
-}

@@ -26,6 +26,7 @@ import (
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -90,7 +91,7 @@ func parsePoint(cmd *cobra.Command, std cli.Stdio) (*pointInTime, error) {
 // backupLocation is a directory or bucket with full backups and segments.
 type backupLocation struct {
 	*backuplog.Archive
-	backupStorage
+	store   objstore.Store
 	ctx     context.Context // has the location's credentials
 	cluster string          // the abbreviated ID of the cluster in --data; may be empty
 	skipped []skippedBackup // sorted by name
@@ -113,7 +114,7 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 		}
 		access.credentialsDir = access.dataDir
 	}
-	l = &backupLocation{ctx: context.WithValue(ctx, backupAccessKey{}, access), backupStorage: backupDirectory(dir)}
+	l = &backupLocation{ctx: context.WithValue(ctx, backupAccessKey{}, access), store: objstore.Dir(dir)}
 	if strings.HasSuffix(dir, ".backup") || cli.IsStandardInput(dir) {
 		return nil, cli.Fail(cli.ExitUsage, fmt.Errorf("a point in time cannot be read from the single backup %s", dir),
 			locationRemedy)
@@ -122,7 +123,7 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 		if err != nil {
 			return nil, cli.Usage("%v", err)
 		}
-		l.backupStorage = backupBucket{b}
+		l.store = b.Store()
 	}
 	if access.identities == nil {
 		return nil, keyError("continuous backup in "+dir, backupcrypt.ErrNoKey)
@@ -152,17 +153,19 @@ func ownLocation(data string) (string, error) {
 	if dir == setup.Off {
 		dir = ""
 	}
-	return cmp.Or(dir, remembered["last-backup-folder"], defaultBackupFolder(data)), err
+	return cmp.Or(dir, remembered["last-backup-folder"], DataDir(data).DefaultFolder), err
 }
+
+func (l *backupLocation) path(name string) string { return l.store.Path(name) }
 
 // list reads the headers of the full backups and surveys the segments. Clusters may share a location, so it omits
 // those that are unrelated to the server in --data, unless there are no others.
 func (l *backupLocation) list(ctx context.Context) error {
-	entries, err := l.entries(ctx)
+	entries, err := l.store.List(ctx, "")
 	if err != nil {
 		return err
 	}
-	place := l.Store()
+	place := l.store
 	if p := accessOf(ctx).point; p != nil {
 		place = p.unshipped.AddTo(place)
 	}
@@ -173,14 +176,14 @@ func (l *backupLocation) list(ctx context.Context) error {
 	ownerOf := map[string]backuplog.ServerID{}
 	var names []string
 	for _, e := range entries {
-		if parts := anyBackupName.FindStringSubmatch(e.Name()); parts != nil {
-			names = append(names, e.Name())
-			ownerOf[e.Name()] = backuplog.ServerOf(parts[1])
+		if parts := anyBackupName.FindStringSubmatch(e.Name); parts != nil {
+			names = append(names, e.Name)
+			ownerOf[e.Name] = backuplog.ServerOf(parts[1])
 		}
 	}
 	data := accessOf(ctx).dataDir
 	if home, err := realnet.LoadHome(data); err == nil && data != "" {
-		l.cluster = backuplog.ServerOf(backupPrefix(home)).Cluster()
+		l.cluster = backuplog.ServerOf(schedule.Prefix(home)).Cluster()
 		own := historyOf(data, home)
 		isOther := func(name string) bool { return !own.has(ownerOf[name].Cluster()) }
 		if related := slices.DeleteFunc(slices.Clone(names), isOther); len(related) > 0 {
@@ -190,9 +193,9 @@ func (l *backupLocation) list(ctx context.Context) error {
 	}
 	var backups []backuplog.Backup
 	for _, name := range names {
-		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, preRollbackSuffix)}
-		if b.Point, err = peekPoint(ctx, l.Store(), name); err != nil {
-			b.Index, _ = backupfiles.Folder{Store: l.Store()}.IndexOf(ctx, name) // 0 on error
+		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
+		if b.Point, err = peekPoint(ctx, l.store, name); err != nil {
+			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // 0 on error
 			l.skipped = append(l.skipped, skippedBackup{b, err})
 			continue
 		}
@@ -312,7 +315,7 @@ func (l *backupLocation) addSources(s *fileSources, b *backup.Backup) error {
 	}
 	keys := accessOf(l.ctx).identities
 	name := l.path(backupfiles.FolderName)
-	s.list = append(shipped, backupfiles.EncryptedInFolder(name, l.Store(), backupfiles.FolderName, keys),
-		backupfiles.Remote(name, backupfiles.InFolder(name, l.Store(), backupfiles.FolderName).Get))
+	s.list = append(shipped, backupfiles.EncryptedInFolder(name, l.store, backupfiles.FolderName, keys),
+		backupfiles.Remote(name, backupfiles.InFolder(name, l.store, backupfiles.FolderName).Get))
 	return nil
 }

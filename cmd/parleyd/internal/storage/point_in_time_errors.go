@@ -14,7 +14,9 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/textformat"
 	"parley/realnet/backup"
 )
 
@@ -60,7 +62,7 @@ func (l *backupLocation) explainSkipped(b skippedBackup, remedy string) error {
 // describeSkipped names the full backups that could not be read, of which there must be at least one.
 func (l *backupLocation) describeSkipped() string {
 	b := l.skipped[len(l.skipped)-1]
-	return cli.OneLine(fmt.Sprintf("skipped the full backup %s%s: %v", b.Name, andMore(len(l.skipped)-1), b.err))
+	return cli.OneLine(fmt.Sprintf("skipped the full backup %s%s: %v", b.Name, textformat.AndMore(len(l.skipped)-1), b.err))
 }
 
 func (l *backupLocation) warnOfSkipped(w io.Writer) {
@@ -153,18 +155,18 @@ func warnOfLaterChanges(ctx context.Context, w io.Writer, file string, b *backup
 	if access.point != nil || cli.IsStandardInput(file) {
 		return
 	}
-	var in backupStorage = backupDirectory(filepath.Dir(file))
+	var in objstore.Store = objstore.Dir(filepath.Dir(file))
 	if at, err := bucket.Parse(file); err == nil {
 		folder, _ := at.Split()
-		in = backupBucket{bucket.Open(folder, bucket.CredentialsOf(access.credentialsDir))}
+		in = bucket.Open(folder, bucket.CredentialsOf(access.credentialsDir)).Store()
 	}
-	owners, _ := backuplog.Servers(ctx, in.Store()) // the warning is optional
+	owners, _ := backuplog.Servers(ctx, in) // the warning is optional
 	owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool {
 		return !strings.HasPrefix(b.Head.Cluster, o.Cluster())
 	})
-	a, err := backuplog.OpenArchive(ctx, in.Store(), nil, owners, nil)
+	a, err := backuplog.OpenArchive(ctx, in, nil, owners, nil)
 	if err == nil && len(a.Chains) > 0 && a.Chains[0].End.Index > b.Head.Index {
 		fmt.Fprintf(w, "warning: continuous backup has later changes, up to %v. To include them, restore again with  %s --at latest  instead of this backup\n",
-			a.Chains[0].End, shell.Path(strings.TrimSuffix(in.path(""), "/")))
+			a.Chains[0].End, shell.Path(strings.TrimSuffix(in.Path(""), "/")))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"parley/internal/backup/localdisk"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"
@@ -12,10 +13,10 @@ import (
 // ShowSnapshotProgress shows the progress of a snapshot by polling the growth of dir. The final size is unknown, so it
 // uses the database size, which is an overestimate because it includes the log.
 func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
-	before := DirSize(dir)
+	before := localdisk.DirSize(dir)
 	total := sqlite.DatabaseSize(filepath.Join(data, "store"))
 	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 {
-		return DirSize(dir) - before
+		return localdisk.DirSize(dir) - before
 	})
 }
 

@@ -21,6 +21,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/backup/schedule"
 	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -254,12 +255,12 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	if !isCopy && !r.damaged && r.from == "" {
 		return nil
 	}
-	changes := setup.Remembered{keepEarlierBackupsKey: "yes"}
+	changes := setup.Remembered{schedule.KeepEarlierBackupsKey: "yes"}
 	// A test recovery's status must not offer to delete the original's backups.
 	if r.trial {
-		_ = os.Remove(filepath.Join(r.data, formerFoldersFile))
+		_ = os.Remove(filepath.Join(r.data, schedule.FormerFoldersFile))
 	}
-	if plan, _ := loadPlan(r.data, nil); isCopy && plan.Dir != "" && plan.fromFlags.dir != "" &&
+	if plan, _ := schedule.LoadPlan(DataDir(r.data), nil); isCopy && plan.Dir != "" && plan.FlagDir() != "" &&
 		!replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
 		fmt.Fprintf(&r.report,

@@ -11,6 +11,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
+	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -34,12 +35,12 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 		}
 	}
 	file := r.from
-	if backupName.MatchString(file) && !cli.Exists(".", file) {
+	if schedule.IsBackupName(file) && !cli.Exists(".", file) {
 		found, err := findScheduled(ctx, warnings, r.data, file)
 		if err != nil {
 			return err
 		}
-		file = found.path()
+		file = found.Path()
 	}
 	r.useSpools(ctx, warnings)
 	return withBackup(ctx, file, filepath.Dir(next), func(b *backup.Backup) error {

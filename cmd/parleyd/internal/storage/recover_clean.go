@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/localdisk"
 	"parley/realnet"
 )
 
@@ -45,7 +46,7 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 	}
 	if !yes {
 		for _, d := range dirs {
-			fmt.Fprintf(std.Out, "%s  %s\n", d.Path, cli.Size(DirSize(d.Path)).Rounded())
+			fmt.Fprintf(std.Out, "%s  %s\n", d.Path, cli.Size(localdisk.DirSize(d.Path)).Rounded())
 		}
 		cli.Println(std.Err, "nothing was deleted; add --yes to delete them for good")
 		return nil

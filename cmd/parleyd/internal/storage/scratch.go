@@ -14,6 +14,7 @@ import (
 
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/localdisk"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -65,7 +66,7 @@ func roomToRestore(snapshot int64) int64 { return emptyStoreBytes + 4*snapshot }
 
 // RoomForCopies returns the disk space needed for n copies of the data directory's store.
 func RoomForCopies(data string, n int64) int64 {
-	return emptyStoreBytes + n*DirSize(filepath.Join(data, "store"))
+	return emptyStoreBytes + n*localdisk.DirSize(filepath.Join(data, "store"))
 }
 
 // scratchError converts a disk-full error into one that names dir and the space required. need is the total that the
@@ -77,7 +78,7 @@ func scratchError(err error, dir string, need int64) error {
 	free, _ := realnet.FreeSpace(dir)
 	// A scratch directory will have been removed by the time the error is shown, so report its parent.
 	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) {
-		free += DirSize(dir)
+		free += localdisk.DirSize(dir)
 		dir = filepath.Dir(dir)
 	}
 	amounts := fmt.Sprintf("about %s are needed, and %s are free", cli.Size(need).Rounded(), cli.Size(free).Rounded())

@@ -11,6 +11,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/adminsocket"
+	"parley/internal/backup/localdisk"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -84,7 +85,7 @@ func (s StreamBuffer) create(ctx context.Context) (w *bufferWriter, err error) {
 	var choices []*bufferWriter
 	for _, dir := range s.Dirs {
 		choices = append(choices,
-			&bufferWriter{dir: dir, onServerDisk: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
+			&bufferWriter{dir: dir, onServerDisk: serves && localdisk.OnServersDisk(dir, s.Data), free: realnet.FreeSpace})
 	}
 	slices.SortStableFunc(choices, func(a, b *bufferWriter) int { return cmp.Compare(b.capacity(), a.capacity()) })
 	for _, w := range choices {
@@ -105,7 +106,7 @@ type bufferWriter struct {
 }
 
 // bufferReserve is the space kept free on a server's disk. With less, the server rejects uploads.
-const bufferReserve = 2 * minServerFreeBytes
+const bufferReserve = 2 * localdisk.MinServerFreeBytes
 
 // capacity returns the size of the largest stream that fits. On the server's disk a stream counts twice, because the
 // server will also store its contents.

@@ -16,7 +16,8 @@ import (
 // Every entry rewords a message that the source code still contains.
 func TestNoWordingIsOrphaned(t *testing.T) {
 	plaintexttest.Check(t, catalog(sourceWordings), "../..", "../../../internal", "../../../../realnet", "../../../../core",
-		"../../../../internal/backup")
+		"../../../../internal/backup", "../../../../internal/daemon", "../../../../internal/health",
+		"../../../../internal/remembered")
 }
 
 // Every composed entry matches the error that the real code returns.

@@ -8,11 +8,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"math/rand/v2"
 	"net/http"
-	"path"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,7 +19,6 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"parley/internal/backup/objstore"
-	"parley/internal/junkfiles"
 )
 
 // Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
@@ -127,7 +123,7 @@ func (b *Bucket) wrap(doing string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s bucket %s at %s: %w", doing, b.location.bucket, b.location.host, err)
+	return &objstore.ServiceError{Err: fmt.Errorf("%s bucket %s at %s: %w", doing, b.location.bucket, b.location.host, err)}
 }
 
 // Get reads an object.
@@ -182,11 +178,11 @@ func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) err
 	if f, is := errors.AsType[*requestError](err); !is || f.code != minio.NoSuchKey {
 		return err
 	}
-	sizes, err := b.list(ctx, name, true)
+	objects, err := b.list(ctx, name, true)
 	if err != nil {
 		return err
 	}
-	if _, listed := sizes[name]; listed {
+	if _, listed := objects[name]; listed {
 		return fmt.Errorf("it lists %s, but does not find it", name)
 	}
 	return fmt.Errorf("%s: %w", name, fs.ErrNotExist)
@@ -194,16 +190,23 @@ func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) err
 
 // List returns the sizes of all objects whose names begin with prefix, including those in subfolders.
 func (b *Bucket) List(ctx context.Context, prefix string) (map[string]int64, error) {
-	sizes, err := b.list(ctx, prefix, true)
-	return sizes, b.wrap("list", err)
+	objects, err := b.list(ctx, prefix, true)
+	if err != nil {
+		return nil, b.wrap("list", err)
+	}
+	sizes := make(map[string]int64, len(objects))
+	for name, o := range objects {
+		sizes[name] = o.Size
+	}
+	return sizes, nil
 }
 
-// list returns object sizes by name. Unless recursive is set, it returns subfolders, with a trailing slash, instead of
+// list returns objects by name. Unless recursive is set, it returns subfolders, with a trailing slash, instead of
 // their contents.
-func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[string]int64, error) {
-	sizes := map[string]int64{}
+func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[string]objstore.Entry, error) {
+	objects := map[string]objstore.Entry{}
 	err := b.request(ctx, func(c *minio.Core) error {
-		clear(sizes)
+		clear(objects)
 		for o := range c.ListObjectsIter(ctx, b.location.bucket, minio.ListObjectsOptions{
 			Prefix: b.location.key(prefix), Recursive: recursive, FetchOwner: new(false),
 		}) {
@@ -212,7 +215,7 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 			}
 			if name, inside := strings.CutPrefix(o.Key, b.location.key("")); inside &&
 				!(recursive && strings.HasSuffix(name, "/")) {
-				sizes[name] = o.Size
+				objects[name] = objstore.Entry{Size: o.Size, Version: strings.Trim(o.ETag, `"`)}
 			}
 		}
 		return ctx.Err() // the library ends a cancelled listing without an error
@@ -220,33 +223,5 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 	if err != nil {
 		return nil, err
 	}
-	return sizes, nil
-}
-
-// Store adapts b to objstore.Store, for storing backups.
-func (b *Bucket) Store() objstore.Store { return storeAdapter{b} }
-
-type storeAdapter struct{ *Bucket }
-
-func (p storeAdapter) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
-	return p.entries(ctx, folder, false)
-}
-
-// ListTree implements objstore.TreeLister, with one request per thousand objects.
-func (p storeAdapter) ListTree(ctx context.Context, folder string) ([]objstore.Entry, error) {
-	return p.entries(ctx, folder, true)
-}
-
-func (p storeAdapter) entries(
-	ctx context.Context, folder string, recursive bool,
-) (entries []objstore.Entry, err error) {
-	prefix := strings.TrimPrefix(folder+"/", "/")
-	sizes, err := p.list(ctx, prefix, recursive)
-	for _, key := range slices.Sorted(maps.Keys(sizes)) {
-		name, isFolder := strings.CutSuffix(strings.TrimPrefix(key, prefix), "/")
-		if name != "" && !junkfiles.Is(path.Base(name)) {
-			entries = append(entries, objstore.Entry{Name: name, Size: sizes[key], Folder: isFolder})
-		}
-	}
-	return entries, p.wrap("list", err)
+	return objects, nil
 }

@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"slices"
@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
+	"parley/internal/textformat"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -60,12 +60,12 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 		}
 	}
 	b := &wire.BackupStatus{EveryMs: time.Duration(r.every).Milliseconds(), AgeMs: -1, Location: r.location,
-		Error: cli.OneLine(strings.Join(problems, "; ")), Continuous: continuous}
+		Error: textformat.OneLine(strings.Join(problems, "; ")), Continuous: continuous}
 	if !r.newest.IsZero() {
 		b.AgeMs = max(0, now.Sub(r.newest).Milliseconds())
 	}
 	for _, note := range r.notes {
-		b.Notes = append(b.Notes, cli.OneLine(note))
+		b.Notes = append(b.Notes, textformat.OneLine(note))
 	}
 	return b
 }

@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"bytes"
@@ -13,41 +13,46 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/textformat"
 	"parley/realnet"
 )
 
-// A leftoverBackup is a backup that an operator may assume to be gone, but that still contains data erased since.
+// Leftover is a backup that an operator may assume to be gone, but that still contains data erased since.
 // parleyd status reports it, and parleyd backup delete removes it. Servers never delete one automatically, because it
 // may hold the only copy of some data.
-type leftoverBackup struct {
-	kind          *leftoverKind
-	name          string
-	isUnencrypted bool // unencrypted, although new backups are encrypted
+type Leftover struct {
+	Kind          *LeftoverKind
+	Name          string
+	IsUnencrypted bool // unencrypted, although new backups are encrypted
 }
 
-type leftoverKind struct{ flag, description string }
+// LeftoverKind is a reason why no schedule prunes a backup.
+type LeftoverKind struct {
+	Flag        string // of parleyd backup delete
+	Description string
+}
 
+// The kinds of leftover backups.
 var (
-	leftoverRemovedServer = &leftoverKind{"removed-servers", "backups of servers that were removed or replaced"}
-	leftoverFormerFolder  = &leftoverKind{"former-folders", "backups in a folder that this server no longer uses"}
-	leftoverBeforeRestore = &leftoverKind{"before-restore", "backups from before a restore, recover or rollback"}
-	leftoverRenamed       = &leftoverKind{"renamed", "backups that were renamed or made by hand"}
-	leftoverUnchecked     = &leftoverKind{"unchecked", "encrypted backups without a valid manifest"}
-	leftoverUnencrypted   = &leftoverKind{"unencrypted", "backups from before backup-recipient was set"}
+	LeftoverRemovedServer = &LeftoverKind{"removed-servers", "backups of servers that were removed or replaced"}
+	LeftoverFormerFolder  = &LeftoverKind{"former-folders", "backups in a folder that this server no longer uses"}
+	LeftoverBeforeRestore = &LeftoverKind{"before-restore", "backups from before a restore, recover or rollback"}
+	LeftoverRenamed       = &LeftoverKind{"renamed", "backups that were renamed or made by hand"}
+	LeftoverUnchecked     = &LeftoverKind{"unchecked", "encrypted backups without a valid manifest"}
+	LeftoverUnencrypted   = &LeftoverKind{"unencrypted", "backups from before backup-recipient was set"}
 
-	leftoverKinds = []*leftoverKind{leftoverRemovedServer, leftoverFormerFolder, leftoverBeforeRestore,
-		leftoverRenamed, leftoverUnchecked, leftoverUnencrypted}
+	LeftoverKinds = []*LeftoverKind{LeftoverRemovedServer, LeftoverFormerFolder, LeftoverBeforeRestore,
+		LeftoverRenamed, LeftoverUnchecked, LeftoverUnencrypted}
 )
 
 // removedServers returns a predicate for names that start with the prefix of a server that was removed from the
 // cluster.
-func (f *backupFolder) removedServers() func(name string) bool {
+func (f *Folder) removedServers() func(name string) bool {
 	// Reload the configuration, because the cached one has the membership from when the server started.
-	home, unknown := realnet.LoadHome(f.dataDir)
+	home, unknown := realnet.LoadHome(f.data.Path)
 	return func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
@@ -59,8 +64,8 @@ func (f *backupFolder) removedServers() func(name string) bool {
 
 // findLeftovers determines which of the listed backups no schedule will prune, and why. encrypts is true if new backups
 // are encrypted.
-func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
-	f.leftovers = nil
+func (f *Folder) findLeftovers(ctx context.Context, encrypts bool) {
+	f.Leftovers = nil
 	spared := f.protectedPrefixes()
 	removed := f.removedServers()
 	known := f.isUnencrypted
@@ -74,97 +79,98 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 		return f.isUnencrypted[name]
 	}
 	for _, name := range f.names {
-		var kind *leftoverKind
+		var kind *LeftoverKind
 		switch b := f.find(name); {
 		case slices.Contains(f.inherited, name) || (b != nil && spared[b.prefix]):
-			kind = leftoverBeforeRestore
+			kind = LeftoverBeforeRestore
 		case removed(name):
-			kind = leftoverRemovedServer
-		case !backupName.MatchString(strings.Replace(name, preRollbackSuffix, ".backup", 1)):
-			kind = leftoverRenamed
+			kind = LeftoverRemovedServer
+		case !backupName.MatchString(strings.Replace(name, PreRollbackSuffix, ".backup", 1)):
+			kind = LeftoverRenamed
 		case b == nil:
 			// This is another server's backup, which that server prunes.
 		case f.isFormer:
-			kind = leftoverFormerFolder
+			kind = LeftoverFormerFolder
 		case errors.Is(b.readErr, backupfiles.ErrNoManifest):
-			kind = leftoverUnchecked
+			kind = LeftoverUnchecked
 		case encrypts && !b.isForeign && isPlain(name):
-			kind = leftoverUnencrypted
+			kind = LeftoverUnencrypted
 		}
 		if kind != nil {
-			f.leftovers = append(f.leftovers, leftoverBackup{kind, name, encrypts && isPlain(name)})
+			f.Leftovers = append(f.Leftovers, Leftover{kind, name, encrypts && isPlain(name)})
 		}
 	}
 	f.findLogLeftovers(removed)
 	if f.isFormer && len(f.names) == 0 && f.attachmentFolder().HasFiles(ctx) {
-		f.leftovers = append(f.leftovers, leftoverBackup{kind: leftoverFormerFolder, name: backupfiles.FolderName})
+		f.Leftovers = append(f.Leftovers, Leftover{Kind: LeftoverFormerFolder, Name: backupfiles.FolderName})
 	}
 }
 
 // leftoverNotes returns one status note for each kind of leftover in the folder.
-func (f *backupFolder) leftoverNotes() (notes []string) {
-	for _, kind := range leftoverKinds {
-		list := slices.DeleteFunc(slices.Clone(f.leftovers), func(l leftoverBackup) bool { return l.kind != kind })
+func (f *Folder) leftoverNotes() (notes []string) {
+	for _, kind := range LeftoverKinds {
+		list := slices.DeleteFunc(slices.Clone(f.Leftovers), func(l Leftover) bool { return l.Kind != kind })
 		if len(list) == 0 {
 			continue
 		}
-		names := f.path(list[0].name) + andMore(len(list)-1)
-		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.description, names)
-		if kind == leftoverUnencrypted {
+		names := f.Path(list[0].Name) + textformat.AndMore(len(list)-1)
+		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.Description, names)
+		if kind == LeftoverUnencrypted {
 			text = "unencrypted backups remain until they are pruned: " + names
-		} else if plain := slices.DeleteFunc(list, func(l leftoverBackup) bool { return !l.isUnencrypted }); len(plain) > 0 {
+		} else if plain := slices.DeleteFunc(list, func(l Leftover) bool { return !l.IsUnencrypted }); len(plain) > 0 {
 			text += fmt.Sprintf(", %d of them unencrypted", len(plain))
 		}
 		notes = append(notes,
-			text+". To list and delete them:  "+cli.DirOf(f.dataDir).Command("parleyd backup delete")+" --"+kind.flag)
+			text+". To list and delete them:  "+f.data.Command("parleyd backup delete")+" --"+kind.Flag)
 	}
 	return notes
 }
 
-// formerFoldersFile is a file in the data directory that lists, one per line, the directories and buckets that the
+// FormerFoldersFile is a file in the data directory that lists, one per line, the directories and buckets that the
 // server used to write backups to.
-const formerFoldersFile = "former-backup-folders"
+const FormerFoldersFile = "former-backup-folders"
 
-func loadFormerFolders(data string) []string {
-	text, _ := os.ReadFile(filepath.Join(data, formerFoldersFile)) // most servers have no such file
+// FormerLocations returns the directories and buckets that a server used to write backups to.
+func FormerLocations(data string) []string {
+	text, _ := os.ReadFile(filepath.Join(data, FormerFoldersFile)) // most servers have no such file
 	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
 }
 
-func saveFormerFolder(data, dir string) error {
-	dirs := loadFormerFolders(data)
+func saveFormerFolder(data DataDir, dir string) error {
+	dirs := FormerLocations(data.Path)
 	// Don't record the default folder, which is always checked and moves with the data directory.
-	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) {
+	if slices.Contains(dirs, dir) || dir == data.DefaultFolder {
 		return nil
 	}
 	text := strings.Join(append(dirs, dir), "\n") + "\n"
-	return objstore.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
+	return objstore.Dir(data.Path).Put(context.Background(), FormerFoldersFile, int64(len(text)), strings.NewReader(text))
 }
 
 // formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning
 // for each folder that can't be read.
 func formerFolders(
-	ctx context.Context, data string, home *realnet.Home, plan BackupPlan,
-) (folders []*backupFolder, unlisted []string) {
+	ctx context.Context, data DataDir, home *realnet.Home, plan Plan,
+) (folders []*Folder, unlisted []string) {
 	// Until the new folder has a backup, the old backups are the only ones and don't count as leftovers.
 	if plan.Dir != "" && plan.last == "" {
 		return nil, nil
 	}
-	for i, dir := range append([]string{defaultBackupFolder(data)}, loadFormerFolders(data)...) {
+	for i, dir := range append([]string{data.DefaultFolder}, FormerLocations(data.Path)...) {
 		if dir == plan.Dir {
 			continue
 		}
-		f := newBackupFolder(dir, data, home)
+		f := newFolder(dir, data, home)
 		if err := f.list(ctx); err != nil {
 			if i > 0 && !errors.Is(err, fs.ErrNotExist) {
 				unlisted = append(unlisted,
 					fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s",
-						dir, err, filepath.Join(f.dataDir, formerFoldersFile)))
+						dir, err, filepath.Join(f.data.Path, FormerFoldersFile)))
 			}
 			continue
 		}
 		inUse := func(b *backupFile) bool {
 			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
-				!f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
+				!f.differsFrom(ctx, newFolder(plan.Dir, data, home), b.name)
 		}
 		// This is the current backup folder under another path.
 		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) {
@@ -180,10 +186,10 @@ func formerFolders(
 // differsFrom reports whether two folders certainly hold different backups under the same name, which happens if both
 // were made in the same second. Paths and inodes are unreliable, because one folder may be mounted twice. It compares
 // the files' first bytes instead, since each backup starts with a random key.
-func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, name string) bool {
+func (f *Folder) differsFrom(ctx context.Context, other *Folder, name string) bool {
 	var starts [2][]byte
-	for i, folder := range []*backupFolder{f, other} {
-		r, err := folder.Store().Get(ctx, name)
+	for i, folder := range []*Folder{f, other} {
+		r, err := folder.store.Get(ctx, name)
 		if err != nil {
 			return false
 		}
@@ -197,16 +203,17 @@ func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, nam
 
 // watchFormerFolders keeps LeftoverBackups up to date. It runs separately from the scheduler, so that a hung old disk
 // doesn't delay backups.
-func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
-	var lookedWith BackupPlan
+func (s *Service) watchFormerFolders(ctx context.Context) {
+	data := s.cfg.Data
+	var lookedWith Plan
 	var lookAt time.Time
-	for home, err := realnet.LoadHome(data); err == nil; {
+	for home, err := realnet.LoadHome(data.Path); err == nil; {
 		select {
 		case <-time.After(2 * time.Second):
 		case <-ctx.Done():
 			return
 		}
-		plan, damaged := loadPlan(data, nil)
+		plan, damaged := LoadPlan(data, nil)
 		if damaged != nil || (plan == lookedWith && time.Now().Before(lookAt)) {
 			continue
 		}
@@ -215,18 +222,18 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 			notes = append(notes, f.leftoverNotes()...)
 		}
 		for i := range notes {
-			notes[i] = cli.OneLine(notes[i])
+			notes[i] = textformat.OneLine(notes[i])
 		}
 		s.leftovers.Store(&notes)
 		lookedWith = plan
-		if slices.ContainsFunc(loadFormerFolders(data), bucket.IsURL) {
+		if slices.ContainsFunc(FormerLocations(data.Path), bucket.IsURL) {
 			lookAt = time.Now().Add(bucketScanInterval)
 		}
 	}
 }
 
 // LeftoverBackups returns the status notes about backups in former folders. It implements ServerConfig.LeftoverBackups.
-func (s *Schedule) LeftoverBackups() []string {
+func (s *Service) LeftoverBackups() []string {
 	if notes := s.leftovers.Load(); notes != nil {
 		return *notes
 	}

@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"cmp"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/internal/backup/objstore/bucket"
 )
 
 // A server keeps its newest backup-keep regular backups. An extra backup, which was taken on request while none was
@@ -46,11 +48,11 @@ func selectExpired(backups []pruneCandidate, keep int) (expired []int) {
 	return expired
 }
 
-func (p BackupPlan) isExtra(name string) bool { return name != "" && strings.Contains(p.extra, name) }
+func (p Plan) isExtra(name string) bool { return name != "" && strings.Contains(p.extra, name) }
 
-// extraNames returns the value of BackupPlan.extra for an attempt to create the backup named next. It forgets the
+// extraNames returns the value of Plan.extra for an attempt to create the backup named next. It forgets the
 // backups that no longer exist.
-func (f *backupFolder) extraNames(plan BackupPlan, next string, isExtra bool) string {
+func (f *Folder) extraNames(plan Plan, next string, isExtra bool) string {
 	names := slices.DeleteFunc(strings.Fields(plan.extra), func(name string) bool {
 		return f.find(name) == nil && name != plan.last
 	})
@@ -62,8 +64,8 @@ func (f *backupFolder) extraNames(plan BackupPlan, next string, isExtra bool) st
 
 // prune deletes the backups that have expired, and calls beforeDelete for each. The plan's latest backup must be the
 // one that was just created.
-func (f *backupFolder) prune(
-	ctx context.Context, plan BackupPlan, now time.Time, beforeDelete func(name string),
+func (f *Folder) prune(
+	ctx context.Context, plan Plan, now time.Time, beforeDelete func(name string),
 ) (err error) {
 	if err := f.renamePreRollback(ctx, plan); err != nil {
 		return err
@@ -80,7 +82,7 @@ func (f *backupFolder) prune(
 		candidates[i] = pruneCandidate{isLatest: b.name == plan.last, isExtra: plan.isExtra(b.name),
 			isIntact: b.isIntact(now) || f.hasComparableIndex(b), isNeeded: slices.Contains(f.needed, b.name)}
 	}
-	for _, i := range selectExpired(candidates, plan.keep) {
+	for _, i := range selectExpired(candidates, plan.Keep) {
 		beforeDelete(prunable[i].name)
 		if failed := f.expire(ctx, prunable[i]); failed != nil {
 			err = cmp.Or(err, failed)
@@ -92,7 +94,7 @@ func (f *backupFolder) prune(
 }
 
 // expire deletes a backup, or turns it into a leftover if an abandoned branch of continuous backup starts from it.
-func (f *backupFolder) expire(ctx context.Context, b *backupFile) error {
+func (f *Folder) expire(ctx context.Context, b *backupFile) error {
 	if slices.Contains(f.pinned, b.name) {
 		return f.keepAsLeftover(ctx, b)
 	}
@@ -109,11 +111,11 @@ func (s *scheduler) trustedBase(isExtra bool) string {
 	age := s.now().Sub(s.inspectedAt)
 	limit := inspectionInterval
 	if !isExtra {
-		limit -= time.Duration(s.plan.every) // the regular backup after this one would be too late
+		limit -= time.Duration(s.plan.Every) // the regular backup after this one would be too late
 	}
 	isComplete := s.lastFileCheck.backupName == s.plan.last && s.lastFileCheck.problem == ""
 	isRecent := age >= 0 && age < limit
-	if s.folder.inBucket() && isComplete && isRecent && s.lastErr == nil {
+	if s.folder.isMetered() && isComplete && isRecent && s.lastErr == nil {
 		return s.plan.last
 	}
 	return ""
@@ -151,4 +153,17 @@ func (s *scheduler) cleanUp(ctx context.Context, base string) {
 		s.sweepFiles(ctx)
 	}
 	s.checkAttachments(ctx)
+}
+
+// KeptBackupsWarning is the warning for a backup bucket that keeps deleted objects.
+const KeptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " +
+	bucket.KeptVersionsRemedy
+
+// probeDeletion writes and deletes a small object to find out whether the bucket keeps deleted versions, long before
+// the first backup is pruned.
+func (f *Folder) probeDeletion(ctx context.Context) {
+	if name := "parley-probe-" + f.prefix + "delete"; f.directory() == "" &&
+		f.store.Put(ctx, name, 1, strings.NewReader("x")) == nil {
+		_ = f.store.Remove(ctx, name) // pruning will report a missing delete permission
+	}
 }

@@ -90,3 +90,11 @@ func (p *memoryStore) names(suffix string) []string {
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.objects)), func(s string) bool { return !strings.HasSuffix(s, suffix) })
 }
+
+func (p *memoryStore) Rename(context.Context, objstore.Entry, string) error {
+	return errors.ErrUnsupported
+}
+
+func (p *memoryStore) Path(name string) string { return name }
+
+func (p *memoryStore) Traits() objstore.Traits { return objstore.Traits{} }

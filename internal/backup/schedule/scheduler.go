@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"cmp"
@@ -8,31 +8,29 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"parley/cmd/internal/shell"
-	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/health"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/host"
+	"parley/internal/backup/localdisk"
+	"parley/internal/backup/objstore"
+	"parley/internal/health"
+	"parley/internal/textformat"
 	"parley/realnet"
 )
 
-// scheduler executes a BackupPlan. Every second it scans the folder, creates a backup if one is due and publishes its
+// scheduler executes a Plan. Every second it scans the folder, creates a backup if one is due and publishes its
 // status. A backup counts only after the scheduler has read and verified it.
 type scheduler struct {
-	data      string
-	plan      BackupPlan
-	folder    *backupFolder
+	data      DataDir
+	plan      Plan
+	folder    *Folder
 	state     *backupState
 	log       *slog.Logger
 	now       func() time.Time
-	create    func(ctx context.Context, file, base string) error // base is as in backupfiles.Folder
+	create    func(context.Context, Order) error
 	freeSpace func(path string) (bytes int64, known bool)
 
 	// catchUp fetches the cluster's latest settings, and ends the scheduler's context if they change the plan.
@@ -42,10 +40,10 @@ type scheduler struct {
 	recipients *backupcrypt.Recipients // parsed from the plan; nil for no encryption
 	sameDisk   bool                    // the folder is on the server's own disk
 
-	savedPlan BackupPlan // the plan as last persisted
-	saveErr   error      // why the current plan couldn't be persisted
-	lastErr   error      // from the last attempt, or the pruning after it
-	blockedBy error      // why no attempt is possible; nil if one is
+	savedPlan Plan  // the plan as last persisted
+	saveErr   error // why the current plan couldn't be persisted
+	lastErr   error // from the last attempt, or the pruning after it
+	blockedBy error // why no attempt is possible; nil if one is
 
 	// lostBackup records that the latest backup went missing or became corrupt. It is reported until the next regular
 	// backup, not just until its replacement.
@@ -80,8 +78,6 @@ const (
 	bucketRetryInterval     = 30 * time.Second // time until the next listing after a failure
 	attachmentCheckInterval = 6 * time.Hour    // each check lists the attachments in the bucket
 
-	minServerFreeBytes = 64 << 20 // free space that a server needs on its disk
-
 	minDiskRate     = 256 << 10        // bytes per second; a slower disk is reported as hung
 	diskTimeoutBase = 10 * time.Second // time allowed for any disk operation, regardless of size
 	rereadRate      = 64 << 10         // bytes per second reread to detect bit rot
@@ -89,13 +85,12 @@ const (
 	maxBytesPerScan = 64 << 20
 )
 
-func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
-	s := &scheduler{data: data, plan: plan, folder: newBackupFolder(plan.Dir, data, home), state: state, log: log,
+func newScheduler(data DataDir, home *realnet.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
+	s := &scheduler{data: data, plan: plan, folder: newFolder(plan.Dir, data, home), state: state, log: log,
 		now: time.Now, freeSpace: realnet.FreeSpace}
-	s.create = s.runCreate
 	s.catchUp = func(context.Context) {}
 	s.settings = chat.DefaultSettings
-	s.recipients, _ = parseRecipients(plan.recipient) // validated by runPlan
+	s.recipients, _ = ParseRecipients(plan.recipient) // validated by runPlan
 	return s
 }
 
@@ -118,7 +113,7 @@ func (s *scheduler) step(ctx context.Context) {
 	if requests > 0 {
 		s.nextScanAt = time.Time{}
 	}
-	if s.folder.inBucket() {
+	if s.folder.isMetered() {
 		s.scanBucketIfDue(ctx)
 	} else {
 		s.scanFolder(ctx)
@@ -150,7 +145,7 @@ func (s *scheduler) step(ctx context.Context) {
 
 // isCurrent reports whether a backup, which may be nil, is recent and follows the plan.
 func (s *scheduler) isCurrent(b *backupFile, now time.Time) bool {
-	return b.isIntact(now) && b.prefix == s.folder.prefix && now.Sub(b.nameTime) < time.Duration(s.plan.every) &&
+	return b.isIntact(now) && b.prefix == s.folder.prefix && now.Sub(b.nameTime) < time.Duration(s.plan.Every) &&
 		b.recipients == s.recipients.Fingerprint()
 }
 
@@ -178,7 +173,7 @@ func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 	if s.blockedBy != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool { return b.readAt.IsZero() }) {
 		pause = bucketRetryInterval
 	}
-	s.nextScanAt = s.now().Add(min(pause, time.Duration(s.plan.every)))
+	s.nextScanAt = s.now().Add(min(pause, time.Duration(s.plan.Every)))
 }
 
 // scanFolder lists and verifies the folder's backups, and detects whether the latest one has been lost.
@@ -187,7 +182,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	done := s.warnIfSlow(0, s.plan.Dir+" does not answer")
 	listed := s.folder.list(ctx)
 	done()
-	if listed != nil && s.folder.inBucket() && ctx.Err() == nil {
+	if objstore.IsServiceError(listed) && ctx.Err() == nil {
 		s.setBlocked(listed)
 		return
 	}
@@ -197,11 +192,11 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	}
 	defer s.warnIfSlow(0, s.plan.Dir+" does not answer")()
 	s.folder.findLeftovers(ctx, s.recipients != nil)
-	s.sameDisk = onServersDisk(s.plan.Dir, s.data)
+	s.sameDisk = localdisk.OnServersDisk(s.plan.Dir, s.data.Path)
 	now := s.now()
 	for _, b := range before {
 		if why := s.folder.find(b.name).fileProblem(now); why != "" && b.name != s.plan.last {
-			s.log.Warn("an earlier backup is lost", "file", s.folder.path(b.name), "why", why)
+			s.log.Warn("an earlier backup is lost", "file", s.folder.Path(b.name), "why", why)
 		}
 	}
 	if slices.Contains(s.folder.inherited, s.plan.last) { // it still exists, but predates a recover
@@ -211,7 +206,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" {
 		s.plan.last = b.name
 	}
-	mount := mountPoint(s.plan.Dir)
+	mount := localdisk.MountPoint(s.plan.Dir)
 	var blocked error
 	if why := s.folder.find(s.plan.last).fileProblem(now); why == "" {
 		s.plan.lastMountPoint = mount
@@ -224,7 +219,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 		if s.plan.last != "" && s.lostBackup.name != s.plan.last {
 			s.lostBackup = backupLoss{s.plan.last, why,
 				s.lostBackup.wholeFolder || listed != nil || mount != s.plan.lastMountPoint}
-			s.log.Warn("the latest backup is lost", "file", s.folder.path(s.plan.last), "why", why)
+			s.log.Warn("the latest backup is lost", "file", s.folder.Path(s.plan.last), "why", why)
 		}
 	}
 	s.setBlocked(blocked)
@@ -243,17 +238,17 @@ func (s *scheduler) setBlocked(why error) {
 func (s *scheduler) verifyDueBackups(ctx context.Context) {
 	var total, read int64
 	for _, b := range s.folder.files {
-		total += max(b.info.Size(), rereadRate)
+		total += max(b.info.Size, rereadRate)
 	}
 	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
 	for _, b := range s.folder.files {
 		now := s.now()
-		if due := b.readAt.IsZero() || (!s.folder.inBucket() && now.Sub(b.readAt) > period); due &&
+		if due := b.readAt.IsZero() || (!s.folder.isMetered() && now.Sub(b.readAt) > period); due &&
 			(read < maxBytesPerScan || b.name == s.plan.last) {
-			done := s.warnIfSlow(b.info.Size(), "reading "+s.folder.path(b.name)+" does not end")
+			done := s.warnIfSlow(b.info.Size, "reading "+s.folder.Path(b.name)+" does not end")
 			s.folder.verify(ctx, b, now)
 			done()
-			read += b.info.Size()
+			read += b.info.Size
 		}
 	}
 }
@@ -285,7 +280,7 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
 		return fmt.Errorf(
 			"%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s",
-			dir, shell.Path(dir),
+			dir, s.data.Quote(dir),
 		)
 	}
 	return nil
@@ -298,11 +293,11 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, isExtra bool
 	base := s.trustedBase(isExtra)
 	s.plan.extra = s.folder.extraNames(s.plan, name, isExtra)
 	s.savePlan() // after a crash, an extra backup must not count as a regular one
-	done := s.warnIfSlow(3*DirSize(filepath.Join(s.data, "store"))+DirSize(filepath.Join(s.data, "files")),
+	done := s.warnIfSlow(3*localdisk.DirSize(filepath.Join(s.data.Path, "store"))+localdisk.DirSize(filepath.Join(s.data.Path, "files")),
 		"the backup into "+s.plan.Dir+" does not end")
 	err := s.checkFreeSpace()
 	if err == nil {
-		err = s.create(ctx, s.folder.path(name), base)
+		err = s.create(ctx, Order{Path: s.folder.Path(name), Base: base, Recipients: s.recipients})
 	}
 	if err == nil {
 		err = s.verifyNewBackup(ctx, name)
@@ -312,8 +307,8 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, isExtra bool
 		return ctx.Err()
 	}
 	defer s.publishStatus()
-	s.retryDelay = min(max(2*s.retryDelay, time.Second), time.Duration(s.plan.every), maxRetryDelay)
-	if exit := new(cli.Error); errors.As(err, &exit) && exit.Code == cli.ExitNobody {
+	s.retryDelay = min(max(2*s.retryDelay, time.Second), time.Duration(s.plan.Every), maxRetryDelay)
+	if lacksMajority(err) {
 		s.retryDelay = min(s.retryDelay, maxNoQuorumRetryDelay)
 	}
 	s.retryAt = s.now().Add(s.retryDelay)
@@ -330,34 +325,37 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, isExtra bool
 	}
 	defer s.warnIfSlow(0, s.plan.Dir+" does not answer")()
 	s.plan.last = name
-	s.plan.lastMountPoint = mountPoint(s.plan.Dir)
+	s.plan.lastMountPoint = localdisk.MountPoint(s.plan.Dir)
 	s.lastErr = nil
 	s.plan.futureDated = s.folder.futureDatedNames(s.plan)
 	s.savePlan() // persist the new name before pruning the previous backup
 	s.directShipper()
 	s.cleanUp(ctx, base)
 	s.publishStatus()
-	s.log.Info("backup made and verified", "file", s.folder.path(name))
+	s.log.Info("backup made and verified", "file", s.folder.Path(name))
 	return nil
 }
 
 // checkFreeSpace fails if a backup would fill the server's own disk, which would make the server reject uploads and
 // then messages. Encrypted and bucket backups are also staged and verified on that disk.
 func (s *scheduler) checkFreeSpace() error {
-	free, known := s.freeSpace(s.data)
-	needed := 4*DirSize(filepath.Join(s.data, "store")) + minServerFreeBytes
-	if (s.folder.inBucket() || s.recipients != nil) && known && free < needed {
-		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Make room",
-			s.data, cli.Size(free).Rounded(), cli.Size(needed).Rounded(),
-			cli.Either(s.folder.inBucket(), "goes to the bucket", "is encrypted"))
+	free, known := s.freeSpace(s.data.Path)
+	needed := 4*localdisk.DirSize(filepath.Join(s.data.Path, "store")) + localdisk.MinServerFreeBytes
+	nextStep := "is encrypted"
+	if s.folder.directory() == "" {
+		nextStep = "goes to the bucket"
 	}
-	free, known = s.freeSpace(mountPoint(s.plan.Dir))
-	if needed += minServerFreeBytes; !known || free >= needed || !s.sameDisk {
+	if (s.folder.directory() == "" || s.recipients != nil) && known && free < needed {
+		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Make room",
+			s.data.Path, textformat.Bytes(free), textformat.Bytes(needed), nextStep)
+	}
+	free, known = s.freeSpace(localdisk.MountPoint(s.plan.Dir))
+	if needed += localdisk.MinServerFreeBytes; !known || free >= needed || !s.sameDisk {
 		return nil
 	}
 	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
-		"or start the server with --backups DIR on another disk", s.plan.Dir, cli.Size(free).Rounded(),
-		cli.Size(needed).Rounded())
+		"or start the server with --backups DIR on another disk", s.plan.Dir, textformat.Bytes(free),
+		textformat.Bytes(needed))
 }
 
 // verifyNewBackup reads a new backup back under its final name.
@@ -370,54 +368,15 @@ func (s *scheduler) verifyNewBackup(ctx context.Context, name string) error {
 		s.folder.verify(ctx, b, s.now())
 	}
 	if why := b.fileProblem(s.now()); why != "" {
-		return fmt.Errorf("%s was written, but %s", s.folder.path(name), why)
+		return fmt.Errorf("%s was written, but %s", s.folder.Path(name), why)
 	}
 	return nil
-}
-
-// runCreate runs backup create in a child process, so that its memory is separate from the server's and a hung write
-// can't prevent the server from exiting.
-func (s *scheduler) runCreate(ctx context.Context, file, base string) error {
-	args := []string{"backup", "create", "--data=" + s.data, "--scheduled"}
-	if s.recipients != nil {
-		args = append(args, "--recipient="+s.recipients.String())
-	}
-	if base != "" {
-		args = append(args, "--base="+base)
-	}
-	run := host.From(ctx).RunSelf
-	if run == nil {
-		run = runSelf
-	}
-	said, code := run(ctx, append(args, "--", file))
-	if code == 0 {
-		return nil
-	}
-	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
-	return &cli.Error{Code: code, Err: errors.New(why)}
-}
-
-// runSelf is the default implementation of host.Host.RunSelf. If the child fails without output, the error's text is
-// returned as the output.
-func runSelf(ctx context.Context, args []string) (output []byte, code int) {
-	self, err := os.Executable()
-	if err != nil {
-		return []byte(err.Error()), -1
-	}
-	cmd := exec.CommandContext(ctx, self, args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let the child remove its temporary files
-	cmd.WaitDelay = time.Second
-	output, err = cmd.CombinedOutput()
-	if err == nil {
-		return output, 0
-	}
-	return []byte(cmp.Or(string(output), err.Error())), cmp.Or(cmd.ProcessState.ExitCode(), -1)
 }
 
 // warnIfSlow starts a watchdog for a disk operation on the given number of bytes. If done isn't called in time, the
 // warning is logged and shown in the status.
 func (s *scheduler) warnIfSlow(bytes int64, what string) (done func()) {
-	if s.folder.inBucket() { // bucket requests have their own timeouts
+	if s.folder.directory() == "" { // bucket requests have their own timeouts
 		return func() {}
 	}
 	limit := diskTimeoutBase + time.Duration(bytes/minDiskRate)*time.Second
@@ -434,10 +393,8 @@ func (s *scheduler) warnIfSlow(bytes int64, what string) (done func()) {
 // newFolderFails reports whether the folder was first specified at this start and can't accept a backup, which suggests
 // a typo.
 func (s *scheduler) newFolderFails() bool {
-	exit, _ := errors.AsType[*cli.Error](s.lastErr)
-	noMajority := exit != nil && exit.Code == cli.ExitNobody
 	isNewFolder := s.plan.fromFlags.dir != "" && s.plan.fromFlags.dir != s.plan.formerDir && s.plan.last == ""
-	return isNewFolder && (s.blockedBy != nil || (s.lastErr != nil && !noMajority))
+	return isNewFolder && (s.blockedBy != nil || (s.lastErr != nil && !lacksMajority(s.lastErr)))
 }
 
 func (s *scheduler) savePlan() {
@@ -448,7 +405,7 @@ func (s *scheduler) savePlan() {
 	if plan == s.savedPlan {
 		return
 	}
-	err := plan.save(s.data)
+	err := plan.Save(s.data.Path)
 	if err == nil {
 		s.savedPlan = plan
 	} else if s.saveErr == nil {
@@ -459,11 +416,10 @@ func (s *scheduler) savePlan() {
 
 // location classifies the folder by whether it would survive this machine. It returns "" before the first scan.
 func (s *scheduler) location() string {
-	b, inBucket := s.folder.backupStorage.(backupBucket)
-	switch {
-	case inBucket && b.Location().IsLoopback():
+	switch traits := s.folder.Traits(); {
+	case traits.IsLoopback:
 		return health.BackupsOnThisMachine
-	case inBucket:
+	case traits.Directory == "":
 		return health.BackupsInBucket
 	case s.sameDisk:
 		return health.BackupsOnDataDisk
@@ -480,7 +436,7 @@ func (s *scheduler) location() string {
 func (s *scheduler) publishStatus() {
 	s.savePlan()
 	now := s.now()
-	r := &backupReport{every: s.plan.every, location: s.location(), notes: s.folder.statusNotes(now)}
+	r := &backupReport{every: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
 	last := s.folder.find(s.plan.last)
 	if last.isGood(now) && last.prefix == s.folder.prefix {
 		r.newest = last.nameTime
@@ -491,13 +447,13 @@ func (s *scheduler) publishStatus() {
 		r.problems = append(r.problems, err.Error())
 		if s.newFolderFails() {
 			r.notes = append(r.notes,
-				"--backups "+shell.Path(s.plan.Dir)+" is not remembered until it has taken a backup")
+				"--backups "+s.data.Quote(s.plan.Dir)+" is not remembered until it has taken a backup")
 		} else if s.plan.fromFlags.dir != "" {
-			r.notes = append(r.notes, "--backups "+shell.Path(s.plan.Dir)+
+			r.notes = append(r.notes, "--backups "+s.data.Quote(s.plan.Dir)+
 				" is remembered; a start with --backups default or --backups off ends that")
 		}
 	}
-	switch lost := s.folder.path(s.lostBackup.name) + " is lost: " + s.lostBackup.why; {
+	switch lost := s.folder.Path(s.lostBackup.name) + " is lost: " + s.lostBackup.why; {
 	case s.lostBackup.name == "":
 	case !last.isIntact(now):
 		r.problems = append(r.problems, lost)
@@ -513,7 +469,7 @@ func (s *scheduler) publishStatus() {
 	if s.sameDisk {
 		r.notes = append(r.notes,
 			"they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
-	} else if s.folder.inBucket() && s.recipients == nil {
+	} else if s.folder.directory() == "" && s.recipients == nil {
 		r.notes = append(r.notes,
 			"whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
 	}

@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"bytes"
@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/backup/localdisk"
 	"parley/internal/proctest"
+	"parley/internal/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -41,7 +41,7 @@ const day = 24 * time.Hour
 func newNights(t *testing.T) *nights {
 	n := &nights{t: t, home: homeOf(1, 1), dir: filepath.Join(t.TempDir(), "disk", "backups"),
 		clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)}
-	n.start(t.TempDir(), setup.Remembered{"backups": n.dir, "backup-keep": "3"})
+	n.start(t.TempDir(), remembered.Settings{"backups": n.dir, "backup-keep": "3"})
 	n.pass(0)
 	return n
 }
@@ -50,15 +50,17 @@ func homeOf(cluster byte, id raft.ID) *realnet.Home {
 	return &realnet.Home{Birth: realnet.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
 }
 
-func (n *nights) start(data string, flags setup.Remembered) {
-	plan, err := loadPlan(data, flags)
+func (n *nights) start(data string, flags remembered.Settings) {
+	dir := DataDir{Path: data, DefaultFolder: filepath.Join(data, "backups"), Quote: func(path string) string { return path },
+		Command: func(line string) string { return line + " --data " + data }}
+	plan, err := LoadPlan(dir, flags)
 	n.must(err)
-	n.scheduler = newScheduler(data, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
+	n.scheduler = newScheduler(dir, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
 	n.now = func() time.Time { return n.clock }
-	n.create = func(_ context.Context, file, _ string) error {
+	n.create = func(_ context.Context, o Order) error {
 		n.tries++
 		if n.fails == nil {
-			n.write(file, n.home, n.clock, 10)
+			n.write(o.Path, n.home, n.clock, 10)
 		}
 		return n.fails
 	}
@@ -80,7 +82,7 @@ func (n *nights) write(file string, h *realnet.Home, at time.Time, index raft.In
 
 // put writes a backup as another server's schedule does.
 func (n *nights) put(h *realnet.Home, at time.Time, index raft.Index) string {
-	file := filepath.Join(n.dir, newBackupFolder(n.dir, n.data, h).nameAt(at))
+	file := filepath.Join(n.dir, newFolder(n.dir, n.data, h).nameAt(at))
 	n.write(file, h, at, index)
 	return file
 }
@@ -92,7 +94,7 @@ func (n *nights) pass(times ...time.Duration) {
 	}
 }
 
-func (n *nights) latest() string { return n.folder.path(n.plan.last) }
+func (n *nights) latest() string { return n.folder.Path(n.plan.last) }
 
 func (n *nights) files() []string {
 	files, _ := filepath.Glob(filepath.Join(n.dir, "parley-*"))
@@ -147,7 +149,7 @@ func TestLostBackupIsReplaced(t *testing.T) {
 			n.shows(0, "", "")
 			spoil(n)
 			if restart {
-				n.start(n.data, nil)
+				n.start(n.data.Path, nil)
 			}
 			n.fails = errors.New("not yet")
 			n.pass(time.Minute)
@@ -167,10 +169,10 @@ func TestLostBackupIsReplaced(t *testing.T) {
 func TestBackupIsDueByItsFile(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	n.start(n.data, nil)
+	n.start(n.data.Path, nil)
 	n.pass(time.Hour)
 	n.shows(time.Hour, "", "")
-	n.start(t.TempDir(), setup.Remembered{"backups": n.dir})
+	n.start(t.TempDir(), remembered.Settings{"backups": n.dir})
 	n.pass(time.Hour)
 	n.shows(2*time.Hour, "", "")
 	n.pass(365 * day)
@@ -203,7 +205,7 @@ func TestBackupFolderIsGone(t *testing.T) {
 
 	disk := filepath.Dir(n.dir)
 	n.must(os.Rename(disk, disk+".away"))
-	n.start(n.data, setup.Remembered{"backups": n.dir})
+	n.start(n.data.Path, remembered.Settings{"backups": n.dir})
 	n.pass(time.Hour)
 	n.shows(-1, "mkdir -p "+n.dir, "")
 	n.must(os.Symlink(disk+".none", disk))
@@ -265,18 +267,18 @@ func TestBackupsOfAnEarlierCluster(t *testing.T) {
 		n.must(err)
 		old := realnet.Home{Birth: birth, ID: 1}
 		if c.recovered {
-			n.must(realnet.CreateHome(filepath.Join(n.data, "before-recover-1"), old,
+			n.must(realnet.CreateHome(filepath.Join(n.data.Path, "before-recover-1"), old,
 				func(string, *realnet.Home) error { return nil }))
 		}
 		file := n.put(&old, n.clock.Add(c.after), c.index)
 		n.home.Epoch = uint64(n.clock.UnixMilli())
 		n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
-		n.start(n.data, nil)
+		n.start(n.data.Path, nil)
 		n.pass(day, day, day)
 		if slices.Contains(n.files(), file) != c.stays {
 			t.Errorf("%s: left are %q", name, n.files())
 		}
-		n.shows(0, "", cli.Either(c.stays, file, ""))
+		n.shows(0, "", map[bool]string{true: file}[c.stays])
 	}
 }
 
@@ -299,11 +301,11 @@ func TestHungBackupShowsInStatus(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
 	write := n.create
-	n.create = func(ctx context.Context, file, base string) error {
+	n.create = func(ctx context.Context, o Order) error {
 		n.shows(day, "", "")
 		n.clock = n.clock.Add(time.Minute)
 		n.shows(day+time.Minute, "does not end within 10s: is the machine slow, or does its disk hang?", "")
-		return write(ctx, file, base)
+		return write(ctx, o)
 	}
 	n.pass(day)
 	n.shows(time.Minute, "", "")
@@ -315,7 +317,7 @@ func TestBackupOfALostFutureStays(t *testing.T) {
 	n := newNights(t)
 	ahead := n.put(n.home, n.clock.Add(time.Hour), 300)
 	n.pass(day, day, day, day, day, 0)
-	kept := strings.TrimSuffix(ahead, ".backup") + preRollbackSuffix
+	kept := strings.TrimSuffix(ahead, ".backup") + PreRollbackSuffix
 	n.has(kept)
 	n.shows(0, "", kept)
 }
@@ -327,11 +329,11 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 	other := filepath.Join(t.TempDir(), "other")
 	remembers := func(want string) {
 		t.Helper()
-		if plan, err := loadPlan(n.data, nil); plan.Dir != want {
+		if plan, err := LoadPlan(n.data, nil); plan.Dir != want {
 			t.Errorf("it remembers %q (%v), want %q", plan.Dir, err, want)
 		}
 	}
-	n.start(n.data, setup.Remembered{"backups": other})
+	n.start(n.data.Path, remembered.Settings{"backups": other})
 	n.fails = errors.New("permission denied")
 	n.pass(time.Second)
 	n.shows(-1, "permission denied", "is not remembered")
@@ -349,7 +351,7 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 func TestDefaultFolderLeavesRoomForTheServer(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	free := int64(2*minServerFreeBytes - 1)
+	free := int64(2*localdisk.MinServerFreeBytes - 1)
 	n.start(t.TempDir(), clusterScheduleSettings(chat.Settings{BackupEverySec: 3600}))
 	n.freeSpace = func(string) (int64, bool) { return free, true }
 	n.pass(time.Second)

@@ -1,22 +1,19 @@
-package storage
+package schedule
 
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"parley/cmd/parleyd/internal/servertest"
-	"parley/cmd/parleyd/internal/setup"
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/objstore/bucket/buckettest"
+	"parley/internal/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -24,24 +21,24 @@ import (
 // bucketNights is nights with a bucket. It has made one backup, with --backup-keep 2.
 type bucketNights struct {
 	*nights
-	s3    *servertest.FakeS3
+	s3    *buckettest.FakeS3
 	index raft.Index // of the next backups
 }
 
 func newBucketNights(t *testing.T) *bucketNights {
 	n := &bucketNights{&nights{t: t, home: homeOf(1, 1), clock: time.Date(2030, 1, 1, 3, 0, 0, 0, time.UTC)},
-		servertest.NewFakeS3(t), 10}
+		buckettest.NewFakeS3(t), 10}
 	n.startIn(t.TempDir())
 	n.pass(0)
 	return n
 }
 
 func (n *bucketNights) startIn(data string) {
-	servertest.GiveCredentials(n.t, data, servertest.BucketSecret)
-	n.start(data, setup.Remembered{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
+	buckettest.GiveCredentials(n.t, data, buckettest.BucketSecret)
+	n.start(data, remembered.Settings{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
 	n.freeSpace = func(string) (int64, bool) { return 0, false }
-	n.create = func(ctx context.Context, url, _ string) error {
-		at, err := bucket.Parse(url)
+	n.create = func(ctx context.Context, o Order) error {
+		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		var b bytes.Buffer
 		n.must(backup.Write(&b, n.home, replica.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100},
@@ -51,7 +48,11 @@ func (n *bucketNights) startIn(data string) {
 	}
 }
 
-func (n *bucketNights) storage() backupBucket { return n.folder.backupStorage.(backupBucket) }
+func (n *bucketNights) storage() *bucket.Bucket {
+	at, err := bucket.Parse(n.plan.Dir)
+	n.must(err)
+	return bucket.Open(at, bucket.CredentialsOf(n.data.Path))
+}
 
 func (n *bucketNights) has(want ...string) {
 	n.t.Helper()
@@ -78,7 +79,7 @@ func TestBucketKeepsTheNewestBackupsAndTheAncestors(t *testing.T) {
 
 	n.home = homeOf(2, 1)
 	n.home.Ancestors = []realnet.Ancestor{{Cluster: "01000000000000000000000000000000", Index: 99}}
-	n.startIn(n.data)
+	n.startIn(n.data.Path)
 	n.pass(day, day, day)
 	n.has("01 day 02", "01 day 03.before-rollback", "01 day 04", "02 day 06", "02 day 07")
 }
@@ -114,7 +115,7 @@ func TestRefusingBucketLosesNoBackup(t *testing.T) {
 func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 	n := newBucketNights(t)
 	first := n.plan.last
-	n.startIn(n.data)
+	n.startIn(n.data.Path)
 	n.s3.Refuses.Store(".backup")
 	n.pass(time.Minute)
 	n.s3.Refuses.Store("")
@@ -126,33 +127,5 @@ func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 	n.pass(time.Hour)
 	if n.plan.last == first || !strings.Contains(n.said.String(), "cut short") {
 		t.Errorf("a damaged backup still counts: %s", n.said.String())
-	}
-}
-
-// Files are found in a bucket by the URL of a backup as by that of its folder, with the credentials in
-// the server's directory.
-func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
-	t.Parallel()
-	s3 := servertest.NewFakeS3(t)
-	data := t.TempDir()
-	servertest.GiveCredentials(t, data, servertest.BucketSecret)
-	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
-	b, err := openBucket(data, s3.URL+"/backups?region=test")
-	if err == nil {
-		err = b.Put(t.Context(), "parley-files/01/"+file.Key().String(), 1, strings.NewReader("x"))
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
-		from := fileSources{credentialsDir: data}
-		if err := from.addNamed(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
-			t.Fatal(err)
-		}
-		if missing, err := backupfiles.Copy(
-			t.Context(), "", []chat.File{file}, from.list, backupfiles.Discard,
-		); len(missing) > 0 || err != nil {
-			t.Errorf("backups%s: %v, %v", name, missing, err)
-		}
 	}
 }

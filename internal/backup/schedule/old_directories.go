@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
 )
 
@@ -15,13 +14,13 @@ import (
 // than a backup from the time of the recovery, and expire like one. Otherwise only parleyd recover clean deletes them.
 
 // retention returns how long the plan keeps a backup. A server without backups uses the default.
-func (p BackupPlan) retention() time.Duration {
+func (p Plan) retention() time.Duration {
 	if p.Dir == "" {
-		p = defaultPlan
+		p = DefaultPlan
 	}
 	const forever = 100 * 365 * 24 * time.Hour // keeps the product from overflowing
-	every := time.Duration(p.every)
-	return every * min(time.Duration(p.keep), forever/every)
+	every := time.Duration(p.Every)
+	return every * min(time.Duration(p.Keep), forever/every)
 }
 
 // expireOldDirectories must be called after a new backup and its pruning. It waits until the backups from before the
@@ -30,15 +29,15 @@ func (s *scheduler) expireOldDirectories() {
 	spared := s.folder.protectedPrefixes()
 	awaitsPruning := func(b *backupFile) bool { return b.prefix != s.folder.prefix && !spared[b.prefix] }
 	if !slices.ContainsFunc(s.folder.files, awaitsPruning) {
-		deleteOldDirectories(expiredDirectories(s.data, s.plan, s.now()), s.log)
+		deleteOldDirectories(expiredDirectories(s.data.Path, s.plan, s.now()), s.log)
 	}
 }
 
 // expireWithoutBackups deletes the expired directories of a server that takes no backups, until ctx is done.
-func expireWithoutBackups(ctx context.Context, data string, plan BackupPlan, log *slog.Logger) {
+func expireWithoutBackups(ctx context.Context, data string, plan Plan, log *slog.Logger) {
 	for {
 		if expired := expiredDirectories(data, plan, time.Now()); len(expired) > 0 {
-			if _, err := cli.ReadSettings(ctx, data); err == nil { // first make sure that the new cluster works
+			if awaitSettings(ctx, data) == nil { // first make sure that the new cluster works
 				deleteOldDirectories(expired, log)
 			}
 		}
@@ -50,7 +49,7 @@ func expireWithoutBackups(ctx context.Context, data string, plan BackupPlan, log
 	}
 }
 
-func expiredDirectories(data string, plan BackupPlan, now time.Time) []realnet.OldDirectory {
+func expiredDirectories(data string, plan Plan, now time.Time) []realnet.OldDirectory {
 	dirs, _ := realnet.OldDirectories(data) // on error, nothing expires
 	return slices.DeleteFunc(dirs, func(d realnet.OldDirectory) bool {
 		return !d.Expires || now.Sub(d.Recovered) < plan.retention()

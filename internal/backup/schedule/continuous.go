@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"cmp"
@@ -12,14 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/setup"
-	"parley/core/chat"
-	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/backuplog"
+	"parley/internal/backup/localdisk"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
 	"parley/internal/host"
+	"parley/internal/remembered"
+	"parley/internal/textformat"
 	"parley/realnet"
 )
 
@@ -27,8 +26,8 @@ import (
 // server does. The scheduler, which knows the full backups, prunes the segments and takes a full backup after a gap.
 
 // LogTap returns the value for ServerConfig.LogTap, which is nil if the server was told to take no backups.
-func (s *Schedule) LogTap(data string) *logtap.Tap {
-	if plan, _ := loadPlan(data, s.changedFlags); plan.fromFlags.dir == setup.Off {
+func (s *Service) LogTap() *logtap.Tap {
+	if plan, _ := LoadPlan(s.cfg.Data, s.cfg.Flags); plan.fromFlags.dir == remembered.Off {
 		return nil
 	}
 	return logtap.New()
@@ -36,9 +35,8 @@ func (s *Schedule) LogTap(data string) *logtap.Tap {
 
 // OpenShipper prepares continuous backup for a server that is open but not serving yet, and returns the function that
 // runs it.
-func (s *Schedule) OpenShipper(
-	ctx context.Context, data string, tap *logtap.Tap, log *slog.Logger,
-) (run func(context.Context)) {
+func (s *Service) OpenShipper(ctx context.Context, tap *logtap.Tap, log *slog.Logger) (run func(context.Context)) {
+	data := s.cfg.Data.Path
 	s.shipper.Store(nil)
 	disk := host.From(ctx).Store()
 	home, err := realnet.LoadHome(data) // the scheduler reports the error
@@ -49,31 +47,10 @@ func (s *Schedule) OpenShipper(
 		}
 		return func(context.Context) {}
 	}
-	shipper := backuplog.Open(backuplog.Config{Disk: disk, DataDir: data, Server: backuplog.ServerOf(backupPrefix(home)),
-		Tap: tap, Log: log, Sources: liveSources(data)})
+	shipper := backuplog.Open(backuplog.Config{Disk: disk, DataDir: data, Server: backuplog.ServerOf(Prefix(home)),
+		Tap: tap, Log: log, Sources: s.cfg.Sources})
 	s.shipper.Store(shipper)
 	return shipper.Run
-}
-
-// liveSources returns an implementation of backuplog.Config.Sources: the server's disk, its peers and the bucket.
-func liveSources(data string) func(url string) (backupfiles.Sources, func()) {
-	open := BucketOpener(data)
-	return func(url string) (backupfiles.Sources, func()) {
-		s := new(fileSources)
-		s.addServer(data)
-		s.addPeers(data)
-		if url == "" {
-			return s.list, s.close
-		}
-		get := func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-			b, err := open(url)
-			if err != nil {
-				return nil, err
-			}
-			return b.Get(ctx, f.Key().String())
-		}
-		return append(s.list, backupfiles.Remote("the bucket", get)), s.close
-	}
 }
 
 // A lag is a problem once it is far longer than a healthy destination would cause. A large attachment can take any time,
@@ -90,7 +67,7 @@ func shippingProblems(st backuplog.Status) (problems []string) {
 	}
 	if st.FileLag > maxFileLag && st.FileReason != "" {
 		problems = append(problems, fmt.Sprintf("continuous backup has not copied %s: %s",
-			cli.CountOfFiles(st.WaitingFiles), st.FileReason))
+			textformat.Files(st.WaitingFiles), st.FileReason))
 	}
 	return problems
 }
@@ -102,7 +79,7 @@ type mountedDirectory struct {
 }
 
 func (d mountedDirectory) Put(ctx context.Context, name string, size int64, r io.Reader) error {
-	if mountPoint(string(d.Dir)) != d.mount {
+	if localdisk.MountPoint(string(d.Dir)) != d.mount {
 		return fmt.Errorf("the disk that held the backups is not mounted at %s", d.mount)
 	}
 	return d.Dir.Put(ctx, name, size, r)
@@ -112,8 +89,8 @@ func (d mountedDirectory) Put(ctx context.Context, name string, size int64, r io
 func (s *scheduler) directShipper() {
 	switch shipper := s.state.shipper.Load(); {
 	case shipper == nil:
-	case s.folder.inBucket():
-		shipper.SetDestination(s.folder.Store(), nil)
+	case s.folder.directory() == "":
+		shipper.SetDestination(s.folder.store, nil)
 	case s.plan.last == "":
 		shipper.SetDestination(nil, errors.New("there is no full backup in "+s.plan.Dir+" yet"))
 	default:
@@ -174,7 +151,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		pause = bucketRetryInterval
 	case f.hasAbandoned: // notice when an operator deletes them
 		pause = bucketRetryInterval
-		if f.inBucket() {
+		if f.isMetered() {
 			pause = bucketScanInterval
 		}
 	}
@@ -194,7 +171,7 @@ var errSeriesChanged = errors.New("a new series has begun")
 
 func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (start uint64, err error) {
 	f := s.folder
-	survey, err := backuplog.TakeSurvey(ctx, f.Store(), f.logServer(), head)
+	survey, err := backuplog.TakeSurvey(ctx, f.store, f.logServer(), head)
 	if err != nil {
 		return unknownStart, err
 	}
@@ -212,7 +189,7 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 	if isGap && slices.ContainsFunc(survey.Spans, func(st backuplog.Span) bool { return st.To.Index < plan.Start }) {
 		s.log.Warn("continuous backup has a gap, so the server takes a full backup", "before index", plan.Start+1)
 	}
-	err = plan.Apply(ctx, f.Store(), survey)
+	err = plan.Apply(ctx, f.store, survey)
 	if f.hasAbandoned != survey.HasAbandoned() {
 		f.hasAbandoned = survey.HasAbandoned()
 		f.findLeftovers(ctx, s.recipients != nil)
@@ -234,10 +211,10 @@ func (s *scheduler) logNeedsBackup(now time.Time) bool {
 	return !isProtected
 }
 
-func (f *backupFolder) logServer() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
+func (f *Folder) logServer() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
 
 // logBases returns the server's full backups. The index of one that can't be verified is unknown.
-func (f *backupFolder) logBases(ctx context.Context) (bases []backuplog.Base) {
+func (f *Folder) logBases(ctx context.Context) (bases []backuplog.Base) {
 	for _, b := range f.files {
 		if f.hasComparableIndex(b) {
 			bases = append(bases, backuplog.Base{Name: b.name, Index: b.head.Index})
@@ -258,48 +235,48 @@ func (f *backupFolder) logBases(ctx context.Context) (bases []backuplog.Base) {
 const abandonedSuffix = " (abandoned branch)"
 
 // findLogLeftovers adds the folders of segments that no server will prune.
-func (f *backupFolder) findLogLeftovers(isRemoved func(name string) bool) {
+func (f *Folder) findLogLeftovers(isRemoved func(name string) bool) {
 	for _, owner := range f.logServers {
-		l := leftoverBackup{name: owner.Folder()}
+		l := Leftover{Name: owner.Folder()}
 		switch _, ofAncestor := f.ancestor(owner.Cluster()); {
 		case owner == f.logServer() && f.isFormer:
-			l.kind = leftoverFormerFolder
+			l.Kind = LeftoverFormerFolder
 		case owner == f.logServer() && f.hasAbandoned:
-			l.kind = leftoverBeforeRestore
-			l.name += abandonedSuffix
+			l.Kind = LeftoverBeforeRestore
+			l.Name += abandonedSuffix
 		case owner == f.logServer():
 		case ofAncestor || f.clusterByPrefix[owner.Prefix()] != "":
-			l.kind = leftoverBeforeRestore
+			l.Kind = LeftoverBeforeRestore
 		case isRemoved(owner.Prefix()):
-			l.kind = leftoverRemovedServer
+			l.Kind = LeftoverRemovedServer
 		}
-		if l.kind != nil {
-			f.leftovers = append(f.leftovers, l)
+		if l.Kind != nil {
+			f.Leftovers = append(f.Leftovers, l)
 		}
 	}
 }
 
 // surveyLog sets f.hasAbandoned, for a command.
-func (f *backupFolder) surveyLog(ctx context.Context) (*backuplog.Survey, error) {
+func (f *Folder) surveyLog(ctx context.Context) (*backuplog.Survey, error) {
 	if !slices.Contains(f.logServers, f.logServer()) {
 		return new(backuplog.Survey), nil
 	}
-	survey, err := backuplog.TakeSurvey(ctx, f.Store(), f.logServer(), backuplog.Head{})
+	survey, err := backuplog.TakeSurvey(ctx, f.store, f.logServer(), backuplog.Head{})
 	f.hasAbandoned = err == nil && survey.HasAbandoned()
 	return survey, err
 }
 
 // deleteLeftover deletes a leftover backup, or the segments that a leftover from findLogLeftovers stands for.
-func (f *backupFolder) deleteLeftover(ctx context.Context, name string) error {
+func (f *Folder) deleteLeftover(ctx context.Context, name string) error {
 	owner, isLog := strings.CutPrefix(name, backuplog.FolderName+"/")
 	if !isLog {
 		return f.delete(ctx, name)
 	} else if !strings.HasSuffix(owner, abandonedSuffix) {
-		return backuplog.DeleteAll(ctx, f.Store(), backuplog.ServerID(owner))
+		return backuplog.DeleteAll(ctx, f.store, backuplog.ServerID(owner))
 	}
 	survey, err := f.surveyLog(ctx)
 	if err != nil {
 		return err
 	}
-	return backuplog.DeleteAbandoned(ctx, f.Store(), survey)
+	return backuplog.DeleteAbandoned(ctx, f.store, survey)
 }

@@ -1,9 +1,7 @@
-package storage
+package schedule
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,9 +12,9 @@ import (
 
 // backUpAfter restarts the server with its clock moved, and returns the backup that it makes.
 func (n *nights) backUpAfter(moved time.Duration, index raft.Index) string {
-	n.start(n.data, nil)
-	n.create = func(_ context.Context, file, _ string) error {
-		n.write(file, n.home, n.clock, index)
+	n.start(n.data.Path, nil)
+	n.create = func(_ context.Context, o Order) error {
+		n.write(o.Path, n.home, n.clock, index)
 		return nil
 	}
 	n.pass(moved)
@@ -53,32 +51,17 @@ func TestRollbackWithItsClockKeepsTheBackup(t *testing.T) {
 	for i := range raft.Index(4) {
 		n.backUpAfter(day, 400+i)
 	}
-	n.has(strings.TrimSuffix(only, ".backup") + preRollbackSuffix)
+	n.has(strings.TrimSuffix(only, ".backup") + PreRollbackSuffix)
 }
 
-// Whoever names a folder sees the backup that holds most first, whatever the dates are.
-func TestNewestBackupsFollowTheLog(t *testing.T) {
-	t.Parallel()
-	n := newNights(t)
-	now := time.Now()
-	want := n.put(n.home, now.Add(-9*day), 40) + "\n  " + n.put(homeOf(1, 2), now.Add(-day), 30) + "\n  " +
-		n.put(n.home, now.Add(day), 20) + "  # dated in the future"
-	if hint, err := newestBackups(t.Context(), backupDirectory(n.dir)); !strings.Contains(hint, ":\n  "+want) {
-		t.Errorf("%s (%v), want %s", hint, err, want)
-	}
-}
-
-// A link to a backup on another disk is listed like the backup.
-func TestNewestBackupsListLinks(t *testing.T) {
-	t.Parallel()
-	n := newNights(t)
-	dir := t.TempDir()
-	file := n.put(n.home, time.Now().Add(-day), 40)
-	link := filepath.Join(dir, filepath.Base(file))
-	if err := os.Symlink(file, link); err != nil {
-		t.Fatal(err)
-	}
-	if hint, err := newestBackups(t.Context(), backupDirectory(dir)); !strings.Contains(hint, link) {
-		t.Errorf("%q (%v), want %s", hint, err, link)
+// Of two backups of one second, that from after a recover is the newer, whichever name comes first.
+func TestBackupsOfOneSecond(t *testing.T) {
+	a := &backupFile{name: "a-1", prefix: "a-"}
+	b := &backupFile{name: "b-1", prefix: "b-"}
+	for present, earlier := range map[*backupFile]*backupFile{a: b, b: a} {
+		f := &Folder{prefix: present.prefix}
+		if f.newestFirst(present, earlier) >= 0 || f.newestFirst(earlier, present) <= 0 {
+			t.Errorf("%s counts as older than %s", present.name, earlier.name)
+		}
 	}
 }

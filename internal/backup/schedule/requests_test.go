@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"bytes"
@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/remembered"
 	"parley/realnet/backup"
 	"parley/realnet/wire"
 )
@@ -41,7 +41,7 @@ func TestRequestedBackupsLeaveTheScheduleAlone(t *testing.T) {
 			if r := n.request(4 * time.Hour); r.GetPath() != n.latest() || r.GetTakenMs() != n.clock.UnixMilli() {
 				t.Fatalf("at %v, the result is %v", n.clock, r)
 			}
-			n.start(n.data, nil)
+			n.start(n.data.Path, nil)
 		}
 		n.pass(4 * time.Hour)
 		n.shows(0, "", "")
@@ -59,10 +59,10 @@ func TestRequestDuringABackupGetsTheNextOne(t *testing.T) {
 	n := newNights(t)
 	write := n.create
 	var results []<-chan *wire.BackupResult
-	n.create = func(ctx context.Context, file, base string) error {
+	n.create = func(ctx context.Context, o Order) error {
 		n.create = write
 		results = append(results, n.state.requests.add(), n.state.requests.add())
-		return write(ctx, file, base)
+		return write(ctx, o)
 	}
 	n.pass(day, 0)
 	if len(results[0]) > 0 {
@@ -99,16 +99,16 @@ func newAttachmentNights(t *testing.T, count int) *attachmentNights {
 	for id := range chat.FileID(count) {
 		n.attach(id + 1)
 	}
-	n.start(n.data, setup.Remembered{clusterRecipientKey: someKey, "backup-every": "1h"})
+	n.start(n.data.Path, remembered.Settings{RecipientKey: someKey, "backup-every": "1h"})
 	n.freeSpace = func(string) (int64, bool) { return 0, false }
 	source := backupfiles.Sources{{Name: "n1", Get: func(context.Context, chat.File) (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader("x")), nil
 	}}}
-	n.create = func(ctx context.Context, url, base string) error {
-		at, err := bucket.Parse(url)
+	n.create = func(ctx context.Context, o Order) error {
+		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		_, name := at.Split()
-		shared := (&creation{base: base}).sharedBucket(n.storage().Bucket, n.home)
+		shared := SharedFolder(n.folder.store, n.data.Path, n.home, chat.DefaultSettings(), o.Base)
 		shared.Recipients = n.recipients
 		shared.Manifest = backupfiles.Manifest{Cluster: n.folder.clusterByPrefix[n.folder.prefix], Node: "n1",
 			Taken: n.clock, Index: 10}

@@ -1,4 +1,4 @@
-package storage
+package schedule
 
 import (
 	"encoding/hex"
@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/realnet"
 )
@@ -22,21 +21,21 @@ func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
 	old := realnet.Home{Birth: birth, ID: 1}
 	n.home.Epoch = uint64(n.clock.UnixMilli())
 	n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
-	kept := filepath.Join(n.data, fmt.Sprint("before-recover-", n.home.Epoch))
+	kept := filepath.Join(n.data.Path, fmt.Sprint("before-recover-", n.home.Epoch))
 	n.must(realnet.CreateHome(kept, old, func(string, *realnet.Home) error { return nil }))
 	n.must(realnet.LetExpire(kept))
 	oldBackup := n.put(&old, n.clock.Add(-time.Hour), 10)
-	n.start(n.data, nil)
+	n.start(n.data.Path, nil)
 
 	n.fails = errors.New("the disk is full")
 	n.pass(10 * day)
 	n.fails = nil
 	n.pass(day)
-	if !cli.Exists(kept, "") || !cli.Exists(oldBackup, "") {
+	if !exists(kept, "") || !exists(oldBackup, "") {
 		t.Fatalf("the old files expired before their backup: %q", n.files())
 	}
 	n.pass(day)
-	if cli.Exists(kept, "") || cli.Exists(oldBackup, "") {
+	if exists(kept, "") || exists(oldBackup, "") {
 		t.Errorf("the old files or their backup remain: %q", n.files())
 	}
 
@@ -44,7 +43,7 @@ func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
 	n.must(realnet.LetExpire(kept))
 	recovered := time.UnixMilli(int64(n.home.Epoch))
 	for age, want := range map[time.Duration]int{6 * day: 0, 7 * day: 1} {
-		if got := expiredDirectories(n.data, BackupPlan{}, recovered.Add(age)); len(got) != want {
+		if got := expiredDirectories(n.data.Path, Plan{}, recovered.Add(age)); len(got) != want {
 			t.Errorf("without backups, after %v: %+v have expired", age, got)
 		}
 	}

@@ -1,11 +1,11 @@
-package storage
+package schedule
 
 import (
 	"syscall"
 	"testing"
 	"time"
 
-	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/remembered"
 	"parley/internal/tier"
 )
 
@@ -21,7 +21,7 @@ func TestBackupDiskIsNotMounted(t *testing.T) {
 	n.pass(time.Hour)
 	n.shows(0, "Check that this is the right disk", "")
 	n.must(syscall.Unmount(n.dir, syscall.MNT_DETACH))
-	n.start(n.data, setup.Remembered{"backups": n.dir})
+	n.start(n.data.Path, remembered.Settings{"backups": n.dir})
 	n.pass(day)
 	n.shows(day+time.Hour, "is not mounted at "+n.dir, "")
 	if len(n.files()) != 1 {

@@ -1,0 +1,138 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/objstore"
+)
+
+// The time in a backup's name comes from a clock that may have been wrong, so the backups of one cluster are ordered by
+// log index instead. A later time with a lower index indicates a rollback, unless the server saw its clock go
+// backwards: see Plan.futureDated.
+
+// hasComparableIndex reports whether b is a verified backup of the current cluster, regardless of its date.
+func (f *Folder) hasComparableIndex(b *backupFile) bool {
+	return b.prefix == f.prefix && b.readErr == nil && !b.readAt.IsZero()
+}
+
+func (p Plan) isFutureDated(b *backupFile) bool { return strings.Contains(p.futureDated, b.name) }
+
+// futureDatedNames returns the names of this server's backups that are dated later than one created after them, which
+// means that the clock was set back. Call it after creating a backup.
+func (f *Folder) futureDatedNames(plan Plan) string {
+	var names []string
+	for _, b := range f.files {
+		if b.prefix == f.prefix && (b.name > plan.last || plan.isFutureDated(b)) {
+			names = append(names, b.name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// renamePreRollback adds PreRollbackSuffix to each backup whose log index is higher than that of a later backup. The
+// log will eventually pass that index again, after which only the name protects the backup from pruning.
+func (f *Folder) renamePreRollback(ctx context.Context, plan Plan) (err error) {
+	lowest := f.find(plan.last).head.Index
+	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+		switch {
+		case !f.hasComparableIndex(b):
+		case b.head.Index > lowest:
+			err = errors.Join(err, f.keepAsLeftover(ctx, b))
+			return true
+		case !plan.isFutureDated(b):
+			lowest = b.head.Index
+		}
+		return false
+	})
+	return err
+}
+
+// keepAsLeftover adds PreRollbackSuffix to a backup's name.
+func (f *Folder) keepAsLeftover(ctx context.Context, b *backupFile) error {
+	name := strings.TrimSuffix(b.name, ".backup") + PreRollbackSuffix
+	f.inherited = append(f.inherited, name) // until the next listing, its segments must not appear to have no backup
+	return f.renameBackup(ctx, b, name)
+}
+
+// sortByLogIndex sorts the backups by descending log index. For equal indexes, a backup with a trusted date comes
+// first.
+func (f *Folder) sortByLogIndex(plan Plan) {
+	sortSubset(f.files, f.hasComparableIndex, func(a, b *backupFile) int {
+		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isFutureDated(a), plan.isFutureDated(b)))
+	})
+}
+
+// sortSubset stably sorts the elements for which chosen is true, and leaves the others in place.
+func sortSubset[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
+	sorted := slices.DeleteFunc(slices.Clone(list), func(e T) bool { return !chosen(e) })
+	slices.SortStableFunc(sorted, compare)
+	for i, e := range list {
+		if chosen(e) {
+			list[i] = sorted[0]
+			sorted = sorted[1:]
+		}
+	}
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// Listed is an unverified scheduled backup of any server.
+type Listed struct {
+	Store   objstore.Store
+	Name    string
+	Cluster string // the first digits of its ID
+	Taken   time.Time
+	Index   uint64 // log index; 0 if unknown
+	Size    int64
+}
+
+// Path returns the backup's path or URL.
+func (b Listed) Path() string { return b.Store.Path(b.Name) }
+
+// IsInFuture reports whether the backup's date is later than clock skew can explain.
+func (b Listed) IsInFuture() bool { return b.Taken.After(time.Now().Add(time.Minute)) }
+
+// List returns the scheduled backups of all servers in a location.
+func List(ctx context.Context, store objstore.Store) (found []Listed, err error) {
+	entries, err := store.List(ctx, "")
+	for _, e := range entries {
+		parts := backupName.FindStringSubmatch(e.Name)
+		if parts == nil {
+			continue
+		}
+		b := Listed{Store: store, Name: e.Name, Cluster: parts[2], Size: e.Size}
+		b.Taken, _ = time.Parse(backupTimeLayout, parts[3])                // generated names always have a valid date
+		b.Index, _ = backupfiles.Folder{Store: store}.IndexOf(ctx, b.Name) // on error, it is ordered by date
+		found = append(found, b)
+	}
+	return found, err
+}
+
+// SortNewestFirst sorts backups by log index within a cluster, and otherwise by date.
+func SortNewestFirst(found []Listed) {
+	slices.SortStableFunc(found, func(a, b Listed) int {
+		return cmp.Or(falseFirst(a.IsInFuture(), b.IsInFuture()), b.Taken.Compare(a.Taken))
+	})
+	clusters := map[string]bool{}
+	for _, b := range found {
+		clusters[b.Cluster] = true
+	}
+	for cluster := range clusters {
+		inLog := func(b Listed) bool { return b.Cluster == cluster && b.Index != 0 }
+		sortSubset(found, inLog, func(a, b Listed) int { return cmp.Compare(b.Index, a.Index) })
+	}
+}

@@ -1,0 +1,174 @@
+package schedule
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/remembered"
+	"parley/realnet"
+	"parley/realnet/trust"
+)
+
+// Plan specifies where and how often a server makes backups. It combines the cluster's settings with the server's
+// flags, which take precedence. The server persists both.
+type Plan struct {
+	Dir   string // absolute path or bucket URL; empty if backups are off
+	Every trust.Lifetime
+	Keep  int
+
+	recipient string // the backup-recipient setting; empty for no encryption
+
+	fromFlags, fromCluster scheduleSettings
+	// formerDir is the value of --backups before this start. It stays remembered for as long as the new folder can't
+	// accept a backup.
+	formerDir string
+
+	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
+	last           string // name of the latest backup
+	lastMountPoint string // mount point of the disk that holds it
+
+	// futureDated lists, separated by spaces, the backups whose date is later than that of a backup created after them.
+	futureDated string
+	// extra lists, separated by spaces, the backups that were taken on request while none was due.
+	extra string
+}
+
+// scheduleSettings is the schedule requested by a server or its cluster, in command-line syntax. An empty field is
+// unset.
+type scheduleSettings struct{ dir, every, keep string }
+
+// DefaultPlan has the interval and the number of backups that apply unless others are set.
+var DefaultPlan = Plan{Every: trust.Lifetime(24 * time.Hour), Keep: chat.DefaultBackupKeep}
+
+// RecipientKey is the remembered copy of the setting backup-recipient.
+const RecipientKey = "cluster-backup-recipient"
+
+// clusterScheduleSettings converts the cluster's backup settings into changes for LoadPlan. Continuous backup needs
+// full backups, so it implies the default schedule.
+func clusterScheduleSettings(s chat.Settings) remembered.Settings {
+	if s.ContinuousBackup && s.BackupEverySec == 0 {
+		s.BackupEverySec = int(time.Duration(DefaultPlan.Every) / time.Second)
+	}
+	changes := remembered.Settings{"cluster-backup-every": "", "cluster-backup-keep": ""}
+	if s.BackupEverySec != 0 {
+		changes["cluster-backup-every"] = fmt.Sprint(s.BackupEverySec, "s")
+	}
+	if s.BackupKeep != 0 {
+		changes["cluster-backup-keep"] = fmt.Sprint(s.BackupKeep)
+	}
+	return changes
+}
+
+// LoadPlan returns the server's plan, computed from its remembered settings with changes applied.
+func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
+	old, err := remembered.Load(data.Path)
+	r := old.With(changes)
+	p := DefaultPlan
+	p.fromFlags = scheduleSettings{r["backups"], r["backup-every"], r["backup-keep"]}
+	p.formerDir = old["backups"]
+	p.fromCluster = scheduleSettings{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	p.recipient = r[RecipientKey]
+	switch {
+	case p.fromFlags.dir == remembered.Off:
+	case p.fromFlags.dir != "":
+		p.Dir = p.fromFlags.dir
+	case p.fromCluster.every != "":
+		p.Dir = data.DefaultFolder
+	}
+	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
+		p.last = old["last-backup"]
+		p.lastMountPoint = old["backup-mount"]
+		p.futureDated = old["backups-ahead"]
+		p.extra = old["extra-backups"]
+	}
+	if text := cmp.Or(p.fromFlags.every, p.fromCluster.every); text != "" &&
+		(p.Every.Set(text) != nil || time.Duration(p.Every) < time.Second) {
+		p.Every = DefaultPlan.Every
+		p.fromFlags.every = ""
+		err = fmt.Errorf("%s is damaged: backup-every is %q", remembered.File(data.Path), text)
+	}
+	if text := cmp.Or(p.fromFlags.keep, p.fromCluster.keep); text != "" {
+		if p.Keep, _ = strconv.Atoi(text); p.Keep < 1 {
+			p.Keep = DefaultPlan.Keep
+			p.fromFlags.keep = ""
+			err = fmt.Errorf("%s is damaged: backup-keep is %q", remembered.File(data.Path), text)
+		}
+	}
+	if _, named := changes["backups"]; err != nil && !named {
+		return DefaultPlan,
+			fmt.Errorf("read the schedule: %w. Start the server with --backups DIR, --backups default or --backups off",
+				err)
+	}
+	return p, nil
+}
+
+// LastKnownPlan is like LoadPlan, but also works for a server that has never run, in which case it uses the cluster's
+// initial settings.
+func LastKnownPlan(data DataDir, changes remembered.Settings) (Plan, error) {
+	if home, err := realnet.LoadHome(data.Path); err == nil && !exists(data.Path, "lives") {
+		changes = changes.With(clusterScheduleSettings(home.Settings))
+	}
+	return LoadPlan(data, changes)
+}
+
+// Save persists the plan in a data directory.
+func (p Plan) Save(data string) error {
+	lastFolder := p.Dir
+	if p.last == "" {
+		lastFolder = ""
+	}
+	return remembered.Update(data, remembered.Settings{
+		"backups": p.fromFlags.dir, "backup-every": p.fromFlags.every, "backup-keep": p.fromFlags.keep,
+		"cluster-backup-every": p.fromCluster.every, "cluster-backup-keep": p.fromCluster.keep,
+		RecipientKey:  p.recipient,
+		"last-backup": p.last, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
+		"backups-ahead": p.futureDated, "extra-backups": p.extra,
+	})
+}
+
+// origin explains where the plan comes from and how to change it.
+func (p Plan) origin() string {
+	switch {
+	case p.fromFlags.dir == remembered.Off:
+		return "--backups off is remembered; --backups DIR schedules them, and --backups default follows the cluster"
+	case p.Dir == "":
+		return "--backups DIR schedules them, and parleyd set backup-every 1d does for all servers"
+	case p.fromFlags == scheduleSettings{}:
+		return "the cluster's settings say so; --backups off ends them here, and parleyd set backup-every off everywhere"
+	}
+	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
+}
+
+// ParseRecipients parses the backup-recipient setting. It returns nil if backups are not encrypted.
+func ParseRecipients(value string) (*backupcrypt.Recipients, error) {
+	if value == "" || value == remembered.Off {
+		return nil, nil
+	}
+	if value == chat.UnconfirmedRecipient {
+		return nil, fmt.Errorf("the encryption key may have been lost when this cluster's data was salvaged: "+
+			"run parleyd set %s KEY, or set it to off for unencrypted backups", backupcrypt.Setting)
+	}
+	r, err := backupcrypt.ParseRecipients(value)
+	if err != nil {
+		return nil, fmt.Errorf("the setting %s: %w", backupcrypt.Setting, err)
+	}
+	return r, nil
+}
+
+// FlagDir returns the server's own value of --backups, or "" if it follows the cluster.
+func (p Plan) FlagDir() string { return p.fromFlags.dir }
+
+// Recipients returns the keys for which backups are encrypted, or nil if they aren't.
+func (p Plan) Recipients() (*backupcrypt.Recipients, error) { return ParseRecipients(p.recipient) }
+
+// exists reports whether dir contains an entry called name.
+func exists(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return err == nil
+}

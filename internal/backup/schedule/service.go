@@ -1,0 +1,172 @@
+// Package schedule takes, checks and prunes the backups of a running server.
+//
+//	plan.go service.go                   what to do, from the flags and the cluster's settings, and when that changes
+//	scheduler.go requests.go status.go   the loop that follows a plan, backups on request, and what it reports
+//	folder.go names.go order.go          the full backups in a location
+//	attachments.go continuous.go         their attachments, and the segments of continuous backup
+//	prune.go leftovers.go                what expires, and what only an operator deletes
+package schedule
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
+	"parley/internal/remembered"
+	"parley/realnet"
+	"parley/realnet/wire"
+)
+
+// Service runs a server's scheduled backups. It outlives the restarts of the server within a process.
+type Service struct {
+	cfg Config
+	backupState
+	leftovers atomic.Pointer[[]string] // status notes about backups in former folders
+}
+
+// Config describes the server that a Service works for.
+type Config struct {
+	Data DataDir
+	// Flags has the values of --backups, --backup-every and --backup-keep that were passed.
+	Flags remembered.Settings
+	// Create writes a full backup, and restores it as a test. It returns a NoMajorityError if that is the cause.
+	Create func(context.Context, Order) error
+	// Sources implements backuplog.Config.Sources.
+	Sources func(bucket string) (from backupfiles.Sources, done func())
+}
+
+// DataDir is a server's data directory, with what depends on how the server is installed.
+type DataDir struct {
+	Path          string
+	DefaultFolder string // the absolute path of the backups of a server without another location
+	// Command completes a parleyd command line, so that it applies to this server.
+	Command func(line string) string
+	// Quote quotes a path for a shell.
+	Quote func(path string) string
+}
+
+// Order describes a full backup to write.
+type Order struct {
+	Path       string                  // or URL
+	Base       string                  // see backupfiles.Folder
+	Recipients *backupcrypt.Recipients // nil for no encryption
+}
+
+// NoMajorityError means that a backup was not taken because the server cannot reach a majority.
+type NoMajorityError struct{ Reason string }
+
+func (e *NoMajorityError) Error() string { return e.Reason }
+
+func lacksMajority(err error) bool { return errors.As(err, new(*NoMajorityError)) }
+
+// New returns a Service that has not started.
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
+
+// settingsTimeout limits a read of the cluster's settings.
+const settingsTimeout = 20 * time.Second
+
+// awaitSettings returns when the server has applied the cluster's latest settings, which needs a majority.
+func awaitSettings(ctx context.Context, data string) error {
+	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
+	defer cancel()
+	_, err := realnet.ReadSettings(ctx, data)
+	return err
+}
+
+// Run makes scheduled backups until ctx is done, and restarts the scheduler whenever the cluster's backup settings
+// change. It takes an open server, so that a failed start never changes the remembered plan.
+func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Logger) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { s.watchFormerFolders(ctx) })
+	wanted := func() remembered.Settings {
+		return clusterScheduleSettings(server.BackupSettings()).With(
+			remembered.Settings{RecipientKey: server.BackupRecipient()})
+	}
+	for ctx.Err() == nil {
+		cluster := wanted()
+		planned, end := context.WithCancel(ctx)
+		var following sync.WaitGroup
+		endIfChanged := func() {
+			if !maps.Equal(cluster, wanted()) {
+				end()
+			}
+		}
+		catchUp := func(ctx context.Context) {
+			_ = awaitSettings(ctx, s.cfg.Data.Path) // the backup itself reports a missing majority
+			endIfChanged()
+		}
+		following.Go(func() { s.runPlan(planned, s.cfg.Flags.With(cluster), server.Settings, catchUp, log) })
+		for ; planned.Err() == nil; endIfChanged() {
+			select {
+			case <-time.After(time.Second):
+			case <-planned.Done():
+			}
+		}
+		end()
+		following.Wait()
+	}
+}
+
+// runPlan runs the scheduler for one plan until ctx is done.
+func (s *Service) runPlan(
+	ctx context.Context, changes remembered.Settings, settings func() chat.Settings, catchUp func(context.Context),
+	log *slog.Logger,
+) {
+	data := s.cfg.Data
+	before, _ := LoadPlan(data, nil)
+	plan, err := LoadPlan(data, changes)
+	home, unknown := realnet.LoadHome(data.Path)
+	_, badKey := ParseRecipients(plan.recipient)
+	err = errors.Join(err, unknown, badKey)
+	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
+		if err := saveFormerFolder(data, before.Dir); err != nil {
+			log.Error("status will not name the backups that stay in this folder", "folder", before.Dir, "err", err)
+		}
+	}
+	if err == nil && plan.Dir == "" {
+		if err = plan.Save(data.Path); err != nil {
+			err = fmt.Errorf("they are off only until the next start: %w", err)
+		}
+	}
+	if before.Dir != "" && before.Dir != plan.Dir {
+		log.Warn("no more backups go to this folder; those in it stay", "folder", before.Dir)
+	}
+	switch {
+	case err != nil:
+		log.Error("this server makes no backups", "err", err)
+		s.report.Store(&backupReport{every: plan.Every, problems: []string{err.Error()}})
+		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: err.Error()})
+	case plan.Dir == "":
+		log.Info("this server makes no backups: " + plan.origin())
+		s.report.Store(nil)
+		var expiring sync.WaitGroup
+		defer expiring.Wait()
+		expiring.Go(func() { expireWithoutBackups(ctx, data.Path, plan, log) })
+		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: "backups are off", NoLocation: true})
+	default:
+		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every",
+			plan.Every.String(), "keep", plan.Keep)
+		scheduler := newScheduler(data, home, plan, &s.backupState, log)
+		scheduler.create = s.cfg.Create
+		scheduler.settings = settings
+		scheduler.catchUp = catchUp
+		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
+		if plan.fromFlags.dir == "" && plan.last == "" {
+			scheduler.publishStatus()
+			catchUp(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+		}
+		scheduler.run(ctx)
+	}
+}

@@ -1,0 +1,66 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/health"
+	"parley/realnet"
+)
+
+// Health configures the periodic check of the cluster's health.
+type Health struct {
+	// Inspect queries the cluster, including this server at its listening address. The verdict is nil if this server
+	// doesn't respond.
+	Inspect func(ctx context.Context, dataDir, listen string) (*health.Verdict, chat.WarningLook)
+	// Publish receives each verdict, or nil if there is none.
+	Publish func(*health.Verdict)
+	// WarnAfter is how long a problem must last before the administrators get a chat message, or 0 for never.
+	WarnAfter time.Duration
+}
+
+// watchHealth checks the cluster until ctx ends. chat.WarningWatch decides when to warn.
+func (c *Config) watchHealth(ctx context.Context, listen string) {
+	defer c.Health.Publish(nil)
+	watch := chat.WarningWatch{After: c.Health.WarnAfter}
+	began := time.Now()
+	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
+	defer looks.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-looks.C:
+		}
+		verdict, look := c.Health.Inspect(ctx, c.DataDir, listen)
+		c.Health.Publish(verdict)
+		if verdict == nil || watch.After == 0 {
+			continue
+		}
+		look.Now = time.Since(began)
+		for _, warn := range watch.Look(look) {
+			if err := sendWarning(ctx, c.DataDir, warn); err != nil && ctx.Err() == nil {
+				c.Log.Warn("the administrators were not told of a problem", "topic", warn.Topic, "err", err)
+			}
+		}
+	}
+}
+
+const warnTimeout = 10 * time.Second // per warning command; the next check retries
+
+// healthCheckInterval is the polling interval of watchHealth when warnings to administrators are turned off.
+const healthCheckInterval = 15 * time.Second
+
+func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
+	ctx, stop := context.WithTimeout(ctx, warnTimeout)
+	defer stop()
+	warn.Date = time.Now().UnixMilli()
+	_, err := realnet.Operate(ctx, data, warn)
+	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
+		return errors.New("the cluster has none: parleyd user role NAME admin makes one")
+	}
+	return err
+}
