@@ -73,10 +73,15 @@ func (s *State) revokeForeignPasskeys(x execution, a *account, keep Keep) {
 			s.dropPasskey(a, k)
 		}
 	}
-	if len(names) > 0 {
-		s.Schedules().queueNotice([]*account{a}, "The password change removed these passkeys, because they sign in without the password: "+
-			strings.Join(names, ", ")+". Add your own again in the web app.")
+	if len(names) == 0 {
+		return
 	}
+	text := "The password change removed these passkeys, because they sign in without the password: " +
+		strings.Join(names, ", ") + ". Add your own again in the web app."
+	if f := a.factors(); f.count() == 0 {
+		text += " Until you add a passkey or an authenticator app, signing in needs a recovery code."
+	}
+	s.Schedules().queueNotice([]*account{a}, text)
 }
 
 func (v *credentialDevice) columns(c *columns) {

@@ -96,7 +96,8 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
-	if a.uid != x.by() && len(x.out.Closed) > 0 {
+	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= SafeDefaults)
+	if a.uid != x.by() && revokes {
 		x.out.Name = a.name
 	}
 	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.

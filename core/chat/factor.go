@@ -337,6 +337,10 @@ type FactorList struct {
 	Recovery int // number of unused recovery codes
 }
 
+// IsOn reports whether signing in needs a second factor. Only recovery codes are left if a password change has removed
+// the last passkey.
+func (l FactorList) IsOn() bool { return len(l.List) > 0 || l.Recovery > 0 }
+
 // Factors lists the second factors of a live account.
 func (s *State) Factors(uid UID) FactorList {
 	f := s.byUID(uid).factors()

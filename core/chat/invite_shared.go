@@ -37,6 +37,15 @@ func (s *State) endSharedInvites(a *account) {
 	}
 }
 
+// announceSharedInvites tells the administrators that shared invites are about to be revoked, for a departure that none
+// of them has caused.
+func (s *State) announceSharedInvites(x execution, a *account) {
+	if s.level >= SafeDefaults && len(s.sharedInvites(a, x.at.Time)) > 0 {
+		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
+			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")
+	}
+}
+
 // sharedInvites lists the invites that endSharedInvites would revoke at cluster time now, except the account's own.
 func (s *State) sharedInvites(a *account, now int64) (list []OpenInvite) {
 	for _, open := range s.Invites(now) {

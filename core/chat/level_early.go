@@ -15,10 +15,10 @@ func (s *State) LevelToRefuse(uid UID, cmd Command, invite InviteHash) uint8 {
 func (s *State) isUnsafeBeforeSafeDefaults(caller *account, cmd Command, invite InviteHash) bool {
 	switch c := cmd.(type) {
 	case Signup: // a stranger without an invite must not learn which names were deleted
-		isAdmitted := !s.holdsNames() || s.findInvite(invite) >= 0
-		return isAdmitted && s.isNameOnlyFreeBeforeSafeDefaults(c.Name)
+		isInvited := s.findInvite(invite) >= 0
+		return (isInvited || !s.holdsNames()) && s.isNameOnlyFreeBeforeSafeDefaults(c.Name, isInvited)
 	case CreateBot:
-		return caller != nil && caller.admin && s.isNameOnlyFreeBeforeSafeDefaults(c.Name)
+		return caller != nil && caller.admin && s.isNameOnlyFreeBeforeSafeDefaults(c.Name, false)
 	case DismissReport:
 		return caller != nil && caller.admin && s.isReportedAuthor(caller, c.In, c.Seq)
 	case RemoveMessage:
@@ -27,8 +27,8 @@ func (s *State) isUnsafeBeforeSafeDefaults(caller *account, cmd Command, invite 
 	return false
 }
 
-func (s *State) isNameOnlyFreeBeforeSafeDefaults(name string) bool {
-	return s.refuseNewName(Oversight, name).Code == OK && s.refuseNewName(SafeDefaults, name).Code != OK
+func (s *State) isNameOnlyFreeBeforeSafeDefaults(name string, isInvited bool) bool {
+	return s.refuseNewName(Oversight, name).Code == OK && s.refuseSignupName(SafeDefaults, name, isInvited).Code != OK
 }
 
 func (s *State) isReportedAuthor(a *account, in Where, seq uint64) bool {

@@ -22,13 +22,32 @@ func IsMentionWord(name string) bool {
 
 // refuseNewName returns an error result unless a new account may have this name at the given feature level.
 func (s *State) refuseNewName(level uint8, name string) Result {
+	if !s.holdsNames() {
+		return s.refuseNameAfter(level, name, nil)
+	}
 	return s.refuseNameAfter(level, name, (*account).boreName)
+}
+
+// refuseNewcomersName is refuseNewName for a user who has an invite or signs in with SSO. Until someone chooses open
+// registration, those are the only ways to sign up from another machine, so names are held as if it weren't open.
+func (s *State) refuseNewcomersName(level uint8, name string) Result {
+	if s.Chosen("registration") {
+		return s.refuseNewName(level, name)
+	}
+	return s.refuseNameAfter(level, name, (*account).boreName)
+}
+
+func (s *State) refuseSignupName(level uint8, name string, isInvited bool) Result {
+	if isInvited {
+		return s.refuseNewcomersName(level, name)
+	}
+	return s.refuseNewName(level, name)
 }
 
 // refuseImportedName is like refuseNewName, but ignores the placeholders for an export's former users, because one of
 // the same export's current users may have taken over the name.
 func (s *State) refuseImportedName(level uint8, name string) Result {
-	if _, wasDeleted := s.deleted[fold(name)]; !wasDeleted { // spares each account of a large import the search
+	if _, wasDeleted := s.deleted[fold(name)]; !wasDeleted || !s.holdsNames() { // spares each account of a large import the search
 		return s.refuseNameAfter(level, name, nil)
 	}
 	return s.refuseNameAfter(level, name, (*account).lived)
@@ -59,7 +78,7 @@ func (s *State) holdsNames() bool { return s.settings.InviteOnly || s.settings.C
 // isHeld reports whether a name that no live account has is held by a former bearer. A release also covers the earlier
 // bearers.
 func (s *State) isHeld(key string, holds func(*account) bool) bool {
-	if holds == nil || !s.holdsNames() {
+	if holds == nil {
 		return false
 	}
 	for _, a := range slices.Backward(s.accounts) {

@@ -51,6 +51,20 @@ func TestReleasedNameIsTakenOnce(t *testing.T) {
 	equal(t, "second sign-up", w.join("lea", founding), NameTaken)
 }
 
+// If nobody chose open registration, people on other machines need an invite or SSO, and can't take a deleted name.
+func TestUnchosenOpenRegistrationHoldsNames(t *testing.T) {
+	w := administeredAt(t, Oversight)
+	w.operated(Set{Name: "registration", Value: "open"}, OK)
+	w.join("lea", founding)
+	w.deleteLea()
+	equal(t, "before the raise", w.s.LevelToRefuse(0, Signup{Name: "lea"}, founding), SafeDefaults)
+	w.at.Level = SafeDefaults
+	w.internal(Raise{Level: SafeDefaults})
+	equal(t, "with an invite", w.join("lea", founding), NameTaken)
+	equal(t, "SSO", w.s.pickAccountName(SafeDefaults, "lea", Claims{}), "lea2")
+	equal(t, "in the classroom", w.join("lea", InviteHash{}), OK)
+}
+
 // Open registration, as in the classroom, frees a name when its account is deleted.
 func TestOpenRegistrationHoldsNoName(t *testing.T) {
 	w := withDeletedLea(t, SafeDefaults)

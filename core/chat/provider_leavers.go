@@ -117,8 +117,17 @@ func (s *State) reviewReason(a *account, who admission, c Claims) string {
 		return "It may be somebody who is suspended and not linked: " + strings.Join(leavers, ", ") + "."
 	case a.recreated != 0 && !who.invited:
 		return "A deleted account had that name."
+	case s.level >= SafeDefaults && s.numbersDeletedName(a.key) && !who.invited:
+		return "A deleted account had that name, without the number."
 	}
 	return ""
+}
+
+// numbersDeletedName reports whether a key is what pickAccountName gives to someone whose deleted account holds the name.
+func (s *State) numbersDeletedName(key string) bool {
+	base := strings.TrimRight(key, "0123456789")
+	_, wasDeleted := s.deleted[base]
+	return base != key && wasDeleted
 }
 
 var refusedAddressTable = &row.Table{

@@ -153,6 +153,7 @@ func removalNotice(a *account, why string) string {
 func (s *State) markRemoved(x execution, a *account) {
 	s.markRejected(a)
 	s.endHeldTokens(x, a)
+	s.announceSharedInvites(x, a)
 	s.endSharedInvites(a)
 }
 

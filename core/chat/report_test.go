@@ -68,6 +68,15 @@ func TestSubjectCannotDestroyAReport(t *testing.T) {
 		"delete the room": func(w reportedAdmin) {
 			equal(t, "label", w.refused(dev("bob"), DeleteRoom{w.in.ID, "#ops"}, NotAllowed).Label, ReportedLabel)
 		},
+		"shorten retention": func(w reportedAdmin) {
+			w.must(dev("ada"), SetRetention{Cluster: true, Seconds: 9 * daySec})
+			for _, c := range []SetRetention{{Cluster: true, Seconds: daySec}, {Room: w.in.ID, Seconds: daySec}} {
+				equal(t, "label", w.refused(dev("bob"), c, NotAllowed).Label, ReportedLabel)
+			}
+			w.must(dev("bob"), SetRetention{Room: w.in.ID, Seconds: KeepForever})
+			w.must(dev("bob"), SetRetention{Cluster: true, Seconds: daySec})
+			w.refused(dev("bob"), SetRetention{Room: w.in.ID}, NotAllowed)
+		},
 	} {
 		w := withReportedAdmin(t, SafeDefaults)
 		attempt(w)

@@ -3,6 +3,7 @@ package chat
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"parley/core/row"
 )
@@ -60,6 +61,10 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
+	if x.at.Level >= SafeDefaults && s.shortensReported(x.by(), r, c.Seconds) {
+		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
+		return
+	}
 	x.out.Result.Conversation = c.Room
 	if s.putRetention(r, c.Seconds) {
 		x.out.Name = "the cluster"
@@ -69,6 +74,23 @@ func (c SetRetention) apply(s *State, x execution) {
 			x.out.Name = r.name
 		}
 	}
+}
+
+// shortensReported reports whether a new period for the target, which is nil for the cluster, would expire a reported
+// message of the caller sooner. That would close the report.
+func (s *State) shortensReported(caller UID, target *room, seconds int64) bool {
+	return slices.ContainsFunc(s.reports, func(open *report) bool {
+		in := s.roomByID(open.conversation)
+		before := cmp.Or(*s.ownRetention(in), s.erasure.retention)
+		after := before
+		if in == target || (target == nil && in.retention == 0) {
+			after = seconds
+		}
+		if target != nil {
+			after = cmp.Or(after, s.erasure.retention)
+		}
+		return !open.isShownTo(caller) && after > 0 && (before <= 0 || after < before)
+	})
 }
 
 func (c SetRetention) audit(out *Outcome) string {

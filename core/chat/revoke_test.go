@@ -254,3 +254,30 @@ func TestResetLinkRemovesPasskeys(t *testing.T) {
 	equal(t, "reset", w.try(dev("new"), reset, w.bestEvidence(reset, ByCode, linkCode)).Code, OK)
 	equal(t, "passkeys", w.s.HasPasskeys(), false)
 }
+
+// A user who loses an SSO group can't keep reading through a bot while the cause is unknown. Once the departure is
+// certain, the administrators learn that the shared invites are gone.
+func TestLosingAnSSOGroupStopsBots(t *testing.T) {
+	w := hire(t, Provider{Groups: []string{"a"}}, inGroups("a a")...)
+	w.must(dev("p0"), CreateBot{"digest", botHash})
+	w.operated(CreateInvite{Hash: InviteHash{40}, Uses: 2, LifeNs: dayNs}, OK)
+	lost := w.refreshOf("p0")
+	lost.Claims = w.claims[0]
+	lost.Claims.Groups = nil
+	w.answer(lost)
+	_, code := w.s.BotOf(botHash)
+	equal(t, "the bot", code, Paused)
+	w.renew(1)
+	told := w.deliverNotices()
+	equal(t, told, strings.Contains(told, "The invites for several people were revoked"), true)
+}
+
+// Signing out an account without devices still revokes what it created, so it is audited.
+func TestSignOutWithoutDevicesIsAudited(t *testing.T) {
+	w := withNewestLevel(t)
+	all := EndDevices{Name: "ada", All: true}
+	for range 2 {
+		w.operated(all, OK)
+		equal(t, "audit", Audit(all, &w.out), "ended all devices of ada")
+	}
+}

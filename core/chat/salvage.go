@@ -95,8 +95,8 @@ func (l Lost) String() string {
 	case LostRetention:
 		return "perhaps the retention of some rooms: the cluster's own is turned off, so check them before you set it again"
 	case LostRestriction:
-		return fmt.Sprintf("the account %[1]s may have lost %[2]s, so it is suspended. Check it, then run parleyd user resume %[1]s",
-			l.Account, l.Restriction)
+		return fmt.Sprintf("the account %[1]s may have lost %[2]s, so it is suspended. Check it, then run parleyd user resume %[1]s, "+
+			"and replace the shared invites with parleyd invite", l.Account, l.Restriction)
 	case LostBotPause:
 		return fmt.Sprintf("the bot %[1]s may have been paused, so it is paused now. To resume it, run parleyd bot resume %[1]s", l.Account)
 	case LostHookPause:

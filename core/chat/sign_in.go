@@ -201,7 +201,7 @@ func (s *State) admitIdentity(x execution, c SignIn, who admission) *account {
 func (s *State) pickAccountName(level uint8, wish string, c Claims) string {
 	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
-	for n := 2; s.refuseNewName(level, name).Code != OK; n++ {
+	for n := 2; s.refuseNewcomersName(level, name).Code != OK; n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}

@@ -31,10 +31,11 @@ type Speller func(words string) string
 // Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
 // account owned before the change, and may be nil. Webhooks and bots are mentioned only for a deletion, which can't be
 // undone. A Watch reports them after any change.
-func Consequences(b *chat.Belongings, change Change, command Speller) (lines []string) {
+func (c Cluster) Consequences(b *chat.Belongings, change Change) (lines []string) {
 	if b == nil {
 		return nil
 	}
+	command := c.Command
 	say := func(due bool, format string, args ...any) {
 		if due {
 			lines = append(lines, fmt.Sprintf(format, args...))
@@ -42,17 +43,23 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	}
 	offboard := command("user offboard " + b.Name + " --to NAME")
 	hooks := hookNames(b)
-	if b.Suspended {
+	switch {
+	case b.Suspended:
 		say(hooks != "" && change >= Deletion,
 			"these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
-	} else {
+	case c.pauses():
 		say(hooks != "" && change >= Deletion,
 			"these webhooks will be paused: %s. To give one a new owner and URL: parley hook take ROOM NAME --new-url", hooks)
+	default:
+		say(hooks != "" && change >= Deletion, "these webhooks will keep working: %s. To revoke them: %s", hooks, offboard)
+	}
+	tokens := "these bots will lose their tokens: %s. To issue a new token: %s"
+	if !c.pauses() {
+		tokens = "the tokens of these bots will keep working: %s. To replace one: %s"
 	}
 	say(change >= Suspension && ownerlessRooms(b) != "",
 		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
-	say(change >= Deletion && len(b.Bots) > 0, "these bots will lose their tokens: %s. To issue a new token: %s",
-		list(b.Bots), command("bot token NAME"))
+	say(change >= Deletion && len(b.Bots) > 0, tokens, list(b.Bots), command("bot token NAME"))
 	say(change == Suspension && len(b.UserGroups) > 0,
 		"%s stays in these user groups, but reads no mention of them: %s",
 		b.Name, list(b.UserGroups))

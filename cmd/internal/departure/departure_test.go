@@ -60,11 +60,11 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 // Whoever suspends, offboards or deletes somebody learns which user groups lose them.
 func TestUserGroupsAreNamed(t *testing.T) {
 	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
-	spell := func(words string) string { return words }
+	c := Cluster{Level: chat.SafeDefaults, Command: strings.Clone}
 	for want, lines := range map[string][]string{
 		"goes on without lea":                         Plan(b, chat.Offboard{}, strings.Clone),
-		"but reads no mention of them: oncall":        Consequences(b, Suspension, spell),
-		"these user groups go on without lea: oncall": Consequences(b, Erasure, spell),
+		"but reads no mention of them: oncall":        c.Consequences(b, Suspension),
+		"these user groups go on without lea: oncall": c.Consequences(b, Erasure),
 	} {
 		if got := strings.Join(lines, "\n"); !strings.Contains(got, want) {
 			t.Errorf("%q is missing from:\n%s", want, got)

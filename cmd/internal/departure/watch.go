@@ -99,6 +99,12 @@ func (w *Watch) revokeBelowLevel(ctx context.Context, keep chat.Keep) (held uint
 			return 0, fmt.Errorf("access is revoked, but scheduled messages may still be sent, so repeat the command: %w", err)
 		}
 		held = result.Discarded
+		if w.Before != nil {
+			err = w.revokeInvites(ctx, w.Before.Invites)
+		}
+		if err != nil {
+			return held, err
+		}
 	}
 	if keep&chat.KeepAddress == 0 && w.Before != nil && w.Before.Address != "" {
 		if _, err := c.Submit(ctx, chat.RemoveEmail{Name: w.name}); err != nil {
@@ -123,7 +129,11 @@ func (w *Watch) revokeSharedInvites(ctx context.Context) error {
 	if w.cluster.pauses() || w.Before == nil {
 		return nil
 	}
-	for _, v := range w.Before.SharedInvites {
+	return w.revokeInvites(ctx, w.Before.SharedInvites)
+}
+
+func (w *Watch) revokeInvites(ctx context.Context, invites []chat.OpenInvite) error {
+	for _, v := range invites {
 		if _, err := w.cluster.Submit(ctx, chat.RevokeInvite{Hash: v.Hash}); err != nil {
 			return fmt.Errorf("the account is changed, but the invite %s may still be open: %w", v.Hash.ID(), err)
 		}

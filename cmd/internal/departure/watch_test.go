@@ -77,10 +77,11 @@ func TestRevocationBelowTheLevel(t *testing.T) {
 	hold := chat.HoldScheduled{Name: "lea"}
 	remove := chat.RemoveEmail{Name: "lea"}
 	for keep, want := range map[chat.Keep][]chat.Command{
-		0: {hold, remove}, chat.KeepAddress: {hold}, chat.KeepCreated: {remove},
+		0: {hold, chat.RevokeInvite{}, remove}, chat.KeepAddress: {hold, chat.RevokeInvite{}}, chat.KeepCreated: {remove},
 	} {
 		b := lea(0)
 		b.Address = "lea@example.net"
+		b.Invites = []chat.OpenInvite{{Uses: 1}}
 		f := &fakeCluster{states: []*chat.Belongings{b, b}}
 		c := f.at(chat.Oversight)
 		s, err := c.Watch(t.Context(), "lea").Revoked(t.Context(), keep)
@@ -137,4 +138,14 @@ func TestUncheckedRevocation(t *testing.T) {
 	f := &fakeCluster{states: []*chat.Belongings{lea(0), nil}}
 	s, _ := f.at(chat.SafeDefaults).Watch(t.Context(), "lea").Revoked(t.Context(), 0)
 	wantNotes(t, s, "cannot list what was paused")
+}
+
+// The warning before a deletion says what the cluster's feature level will really do.
+func TestDeletionWarningFollowsTheLevel(t *testing.T) {
+	for level, want := range map[uint8]int{chat.Oversight: 2, chat.SafeDefaults: 0} {
+		got := strings.Join(new(fakeCluster).at(level).Consequences(lea(0), Deletion), "\n")
+		if strings.Count(got, "will keep working") != want {
+			t.Errorf("at level %d:\n%s", level, got)
+		}
+	}
 }

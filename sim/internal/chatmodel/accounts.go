@@ -159,7 +159,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	case d != nil:
 		return refusal(chat.DeviceInUse)
 	}
-	if r := m.refuseNewName(c.Name); r.Code != chat.OK {
+	if r := m.refuseNewName(c.Name, invited); r.Code != chat.OK {
 		return r
 	}
 	if r := m.refuseSignIn(e, &Account{guest: versioned[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {

@@ -245,7 +245,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 	if bearer, holder := m.Named(c.Name, Now), m.Holder(c.Hash, Now); holder != nil && holder.Account == bearer {
 		return chat.Result{UID: bearer.UID}
 	}
-	if r := cmp.Or(m.refuseNewName(c.Name), refusal(when(!m.isFreeToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
+	if r := cmp.Or(m.refuseNewName(c.Name, false), refusal(when(!m.isFreeToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
 		return r
 	}
 	a := m.addAccount(c.Name)

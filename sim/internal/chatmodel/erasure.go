@@ -54,7 +54,7 @@ func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation,
 	return v, when(!v.isRoom(pos), chat.NoSuchRoom)
 }
 
-func (m *Model) setRetention(c chat.SetRetention) chat.Result {
+func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 	v, code := m.retentionTarget(c, Now)
 	if code != chat.OK {
 		return refusal(code)
@@ -64,6 +64,15 @@ func (m *Model) setRetention(c chat.SetRetention) chat.Result {
 	if v != nil {
 		own = &v.retention
 		of = v.Name
+	}
+	shortens := func(r *report) bool {
+		in := m.Conversation(r.message.Conversation)
+		before := cmp.Or(in.retention.now(), m.retention.now())
+		after := cmp.Or(when(in == v, c.Seconds), when(in != v, in.retention.now()), when(v == nil, c.Seconds), when(v != nil, m.retention.now()))
+		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
+	}
+	if m.at.Level >= chat.SafeDefaults && first(m.openReports(Now), shortens) != nil {
+		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	}
 	if own.now() != c.Seconds {
 		own.set(m.at.Index, c.Seconds)

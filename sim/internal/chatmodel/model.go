@@ -301,7 +301,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.DeleteRoom:
 		return m.deleteRoom(by, c)
 	case chat.SetRetention:
-		return m.setRetention(c)
+		return m.setRetention(by, c)
 	case chat.ExpireMessages:
 		m.expireMessages(c)
 	case chat.AgeImports:

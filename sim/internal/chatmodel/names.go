@@ -25,9 +25,10 @@ func (m *Model) isReservedWord(name string) bool {
 }
 
 // refuseName returns the error for a valid name that a new account can't have. bearer is the account that the new one
-// could be mistaken for, or nil.
-func (m *Model) refuseName(name string, bearer *Account) chat.Result {
-	isGuarded := m.at.Level >= chat.SafeDefaults && m.settings.registration != "open"
+// could be mistaken for, or nil. isInvited is also true for SSO.
+func (m *Model) refuseName(name string, bearer *Account, isInvited bool) chat.Result {
+	isOpen := m.settings.registration == "open" && (m.settings.chosen || !isInvited)
+	isGuarded := m.at.Level >= chat.SafeDefaults && !isOpen
 	switch {
 	case m.isReservedWord(name):
 		return refusal(chat.BadName)
@@ -41,8 +42,8 @@ func (m *Model) refuseName(name string, bearer *Account) chat.Result {
 }
 
 // refuseNewName returns the error for the name of a new user or bot.
-func (m *Model) refuseNewName(name string) chat.Result {
-	return cmp.Or(refusal(when(!isName(name), chat.BadName)), m.refuseName(name, m.lastBearer(name)))
+func (m *Model) refuseNewName(name string, isInvited bool) chat.Result {
+	return cmp.Or(refusal(when(!isName(name), chat.BadName)), m.refuseName(name, m.lastBearer(name), isInvited))
 }
 
 // refuseImportedName is like refuseNewName, but skips the unreleased placeholders that imports have created.
@@ -53,7 +54,7 @@ func (m *Model) refuseImportedName(name string) chat.Result {
 			bearer = a
 		}
 	}
-	return m.refuseName(name, bearer)
+	return m.refuseName(name, bearer, false)
 }
 
 func (m *Model) releaseName(c chat.ReleaseName) chat.Result {

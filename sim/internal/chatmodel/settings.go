@@ -17,6 +17,7 @@ import (
 type settings struct {
 	passwords    bool
 	registration string
+	chosen       bool // whether registration was set at feature level SafeDefaults or later
 	multi        versioned[bool]
 	pageAccounts versioned[int]
 	pageMessages versioned[int]
@@ -117,6 +118,7 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		m.setLoginPolicy(c.Value == "multi")
 	case "registration":
 		s.registration = c.Value
+		s.chosen = m.Level() >= chat.SafeDefaults
 	case "send-rate":
 		s.sendRate = n
 	case "max-body":

@@ -214,7 +214,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 
 func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	name := wish
-	for n := 2; m.refuseName(name, m.lastBearer(name)).Code != chat.OK; n++ {
+	for n := 2; m.refuseName(name, m.lastBearer(name), true).Code != chat.OK; n++ {
 		name = fmt.Sprint(wish, n)
 	}
 	m.observer.Met(coverage.JoinedByProvider)

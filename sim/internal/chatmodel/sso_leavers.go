@@ -49,11 +49,14 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 		leavers = append(leavers[:10], fmt.Sprint("and ", n-10, " more"))
 	}
 	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
+	base := strings.TrimRight(a.Name, "0123456789")
+	numbersDeleted := base != a.Name && first(m.accountsEverNamed(base), func(o *Account) bool { return !o.Lives() }) != nil
 	why := cmp.Or(
 		when(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
 		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
-		when(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."))
+		when(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."),
+		when(isNew && !invited && m.revokes() && numbersDeleted, "A deleted account had that name, without the number."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
 	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
 		m.observer.Met(coverage.AdmissionAnnounced)

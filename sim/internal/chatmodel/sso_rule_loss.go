@@ -109,6 +109,7 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 	m.dropToken(a, true)
 	a.endGrants()
 	m.revokeResetLinks(a, true)
+	m.pauseAllHeldBy(a, chat.PausedBySuspension)
 }
 
 // countRuleWitnesses counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,

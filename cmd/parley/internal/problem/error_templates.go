@@ -478,7 +478,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s.hint = `choose another name, or ask an administrator to run "parley user release {bare}"`
 	}
 	if code == "E_NOT_ALLOWED" && d.Label == chat.ReportedLabel {
-		s.text = "you cannot delete {room} while one of your messages in it is reported"
+		s.text = "you cannot delete a conversation or shorten its retention while one of your messages in it is reported"
 		s.hint = "ask another administrator or the server operator"
 	}
 	if code == "E_NOT_ALLOWED" && d.Removes {

@@ -236,7 +236,11 @@ func consequences(ctx context.Context, s *cluster.Session, name string, change d
 }
 
 func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.Change) []string {
-	notes := departure.Consequences(b, change, parleyCommandLine)
+	access, err := s.Access(ctx)
+	if err != nil { // the change doesn't depend on its notes
+		return nil
+	}
+	notes := access.Consequences(b, change)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
 		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)
 	}

@@ -50,7 +50,7 @@ func queryFactors(ctx context.Context, s *cluster.Session) (*chat.FactorList, er
 
 func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	l, err := queryFactors(ctx, s)
-	if err != nil || len(l.List) == 0 {
+	if err != nil || !l.IsOn() {
 		return cluster.JobResult{Notes: []string{s.Complete(
 			"this account has no second factor; parley factor add adds an authenticator app",
 		)}}, err
@@ -72,6 +72,9 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 	}
 	r.Add(factorJSON{V: 1, T: "factor", Kind: "recovery", Left: &l.Recovery},
 		fmt.Sprintf("recovery codes left: %d", l.Recovery))
+	if len(l.List) == 0 {
+		r.Notes = []string{s.Complete(`Signing in needs a recovery code until you add an app with "parley factor add".`)}
+	}
 	return r, nil
 }
 
@@ -101,7 +104,7 @@ func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthentic
 		return r, err
 	}
 	r = recoveryResult(s, proof.Enrolment.Recovery)
-	if len(before.List) > 0 {
+	if before.IsOn() {
 		r.Notes = []string{
 			s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out"),
 		}

@@ -192,7 +192,7 @@ func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change
 	if b == nil {
 		return nil
 	}
-	notes := departure.Consequences(b, change, f.commandHint)
+	notes := c.Consequences(b, change)
 	if change == departure.Demotion {
 		return append(notes, f.warningRoomNotes(ctx, b)...)
 	}
