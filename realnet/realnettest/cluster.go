@@ -111,7 +111,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		t.Fatal(err)
 	}
 	c.Birth.Chosen = []string{"registration"} // open also for clients behind a proxy or on a simulated network
-	if o.Older != nil { // such a cluster was founded by an older version
+	if o.Older != nil {                       // such a cluster was founded by an older version
 		c.Birth.Level, c.Birth.TLS = 0, false
 		c.Birth.Chosen = nil
 	}

@@ -18,7 +18,6 @@ func peopleOf07(t *testing.T, s *servers, dir string, who func(home string) pers
 	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 4, 16, 10, 0, 0, time.UTC))
 }
 
-
 // storedSafeguards checks what releases have stored since 0.7.
 func storedSafeguards(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
 	sameObjects(t, who("home-wim").parley("outbox", "--json"), `{"withdrawn":true}`)

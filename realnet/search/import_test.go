@@ -53,7 +53,7 @@ func TestSearchInImportedConversations(t *testing.T) {
 		}
 		return r.Found
 	}
-	operate(chat.SetRole{Name: "gil", Guest: true})
+	operate(chat.SetRole{Name: "gil", Guest: true, Rooms: chat.General})
 	people["ada"].Say(t, chat.General, "word before")
 	gone := operate(chat.ImportAccount{Source: "U1", Name: "gone", Role: chat.AsDeleted}).UID
 	label := operate(chat.ImportAccount{Source: "B1", Name: "ci", Role: chat.AsLabel}).UID

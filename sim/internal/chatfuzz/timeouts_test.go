@@ -31,7 +31,7 @@ var otherTimeouts = map[string][]string{
 	"Degraded.Lasts":      {"raft.peakDecayTime", "raft.rateLifetime", "session.slownessLasts"},
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
 	"Config, which the simulator also sets to shorter values": {
-		"replica.DefaultAbsentAfter", "replica.DefaultSurveyWait", "replica.SaveLimit"},
+		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultSurveyWait", "replica.SaveLimit"},
 	"swarm.visitFuture": {"chat.clockJumpMs"},
 	"fuzzer.anyDue":     {"chat.maxAheadMs"},
 	"nothing, because these are units and bounds on values": {
@@ -49,7 +49,7 @@ var otherTimeouts = map[string][]string{
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
 	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "replica.maxRestartDelay"},
 	"FaultSpec.Lasting, for crashes and partitions": {
-		"files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
+		"autoraise.responseLife", "files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
 		"replica.splitEvery", "watch.attachTimeout"},
 	"the fault phase of a std run, in which this periodic timer fires repeatedly": {"replica.renewEvery"},
 	"the fault phase of a long run, because healing resets the backoff":           {"replica.stableRunTime"},
@@ -57,6 +57,7 @@ var otherTimeouts = map[string][]string{
 	// The simulator stays on the near side of the remaining timeouts.
 	"nothing, because the limits begin after 100 to 1,000 first contacts from one address": {
 		"replica.contactEvery", "replica.refusedEvery"},
+	"nothing, because no run waits ten minutes to raise its feature level":   {"autoraise.backupLife", "autoraise.maxRetryDelay"},
 	"nothing, because this cap applies only above 2,850 feeds on one server": {"replica.maxReconnectWindow"},
 	"nothing, because this takes seconds of one account's backlog, and rooms and schedules are small": {
 		"replica.maxBroadcastDebt", "replica.maxNotifyDelay"},
@@ -93,7 +94,7 @@ func TestEveryConfiguredTimeoutIsAccountedFor(t *testing.T) {
 	shortDefaults := []string{"HoldCalls", "Heartbeat", "Base", "Stagger"}
 	setByWorld := []string{"EffectDelay", "ScrubEvery", "TakeWithin", "KeepAway", "StaleFor", "CutOff", "FileGrace",
 		"FileWait", "PurgeAfter", "BusyDelay", "ShortDelay", "DrainEvery", "StallAfter", "SurveyWait", "AbsentAfter",
-		"SlowSave"}
+		"SlowSave", "RaiseAfter", "SupportedFor"}
 	for _, config := range []reflect.Type{reflect.TypeFor[replica.Config](), reflect.TypeFor[raft.Config]()} {
 		for _, field := range reflect.VisibleFields(config) {
 			isListed := slices.Contains(shortDefaults, field.Name) || slices.Contains(setByWorld, field.Name)

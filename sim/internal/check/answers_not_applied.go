@@ -113,7 +113,7 @@ func intentsOf(c *replica.Call) (w callInfo) {
 	case replica.Change:
 		// Membership changes are checked by checkRejectedChangeDropped instead.
 	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator,
-		replica.SurveyFiles:
+		replica.ReportsForOperator, replica.SurveyFiles:
 		// These calls are read-only.
 	}
 	return w

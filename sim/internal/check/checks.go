@@ -40,7 +40,8 @@ type Checks struct {
 	// liveCallsByIntent counts, for each requested effect (intent), the requests that did not get the response "not
 	// applied". It includes requests from before a restore.
 	liveCallsByIntent   map[intent]int
-	LevelProposed       uint8 // the highest feature level that a leader has proposed
+	LevelProposed       uint8                               // the highest feature level that a leader has proposed
+	readyToRaiseAt      [plan.MaxMachines + 1]time.Duration // the last call of ReadyToRaise for each server, or 0
 	operatorEvents      []OperatorCommand
 	operatorEventsTaken int
 

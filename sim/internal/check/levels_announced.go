@@ -149,10 +149,14 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 	}
 }
 
+// ReadyToRaise records that a server has run the newest version for the whole waiting period of an automatic upgrade,
+// and has a backup.
+func (k *Checks) ReadyToRaise(id raft.ID) { k.readyToRaiseAt[id] = k.w.Now() }
+
 // checkAutomaticRaise verifies that all members were ready for a raise that no operator has requested.
 func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at raft.Index) {
 	for _, id := range members.IDs() {
-		if readyAt := k.w.Servers()[id-1].ReadyToRaiseAt; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
+		if readyAt := k.readyToRaiseAt[id]; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
 			k.fail(ofLevels, "n%d raised the feature level automatically as entry %d, before n%d had run the new version "+
 				"for the whole waiting period and then taken a backup", s.ID, at, id)
 		}

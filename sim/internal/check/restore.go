@@ -35,6 +35,7 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	}
 	k.reset()
 	k.attempts = old.attempts
+	k.readyToRaiseAt = old.readyToRaiseAt
 	k.liveCallsByIntent = old.liveCallsByIntent
 	k.feed.shown = old.feed.shown
 	k.digest.memoryHashes[to] = old.digest.memoryHashes[to]

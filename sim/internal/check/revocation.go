@@ -41,23 +41,29 @@ func allAssetKinds() []assetKind {
 		resetLinkAsset, addressAsset, itemAsset}
 }
 
+// Coverage points that show that the revocation rule was put to the test. A correct leader rejects a removed passkey
+// without an entry, so the checker never sees that attempt.
+const (
+	deviceTriedAfterEnd     plan.Mark = "a device tried after its access ended"
+	signInCodeTriedAfterEnd plan.Mark = "a device approval or single-use password tried after its access ended"
+	botTokenTriedAfterEnd   plan.Mark = "a bot token tried after its access ended"
+	webhookTriedAfterEnd    plan.Mark = "a webhook tried after its access ended"
+	inviteTriedAfterEnd     plan.Mark = "an invite tried after its access ended"
+	resetLinkTriedAfterEnd  plan.Mark = "a reset link tried after its access ended"
+	addressTriedAfterEnd    plan.Mark = "an email address tried after its access ended"
+	itemTriedAfterEnd       plan.Mark = "a scheduled message tried after its access ended"
+	keptAssetUsed           plan.Mark = "something used that was kept when its access ended"
+)
+
 // triedAfterEnd is the coverage point for an attempt to use an asset that the rule forbids.
 func (kind assetKind) triedAfterEnd() plan.Mark {
 	return plan.Mark(kind + " tried after its access ended")
 }
 
-const keptAssetUsed plan.Mark = "something used that was kept when its access ended"
-
-// RevocationMarks returns the coverage points that show that the revocation rule was put to the test.
+// RevocationMarks returns the coverage points of the revocation checker.
 func RevocationMarks() []plan.Mark {
-	marks := []plan.Mark{keptAssetUsed}
-	for _, kind := range allAssetKinds() {
-		// A correct leader rejects a removed passkey without an entry, so the checker never sees that attempt.
-		if kind != passkeyAsset {
-			marks = append(marks, kind.triedAfterEnd())
-		}
-	}
-	return marks
+	return []plan.Mark{keptAssetUsed, deviceTriedAfterEnd, signInCodeTriedAfterEnd, botTokenTriedAfterEnd, webhookTriedAfterEnd,
+		inviteTriedAfterEnd, resetLinkTriedAfterEnd, addressTriedAfterEnd, itemTriedAfterEnd}
 }
 
 func revocationChecker() Checker {

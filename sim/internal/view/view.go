@@ -87,9 +87,6 @@ type Server struct {
 	Troubled time.Duration
 	// FirstCommit is the last term in which this incarnation committed an entry as leader.
 	FirstCommit raft.Term
-	// ReadyToRaiseAt is the time of its last step in which it had run the newest version for the whole waiting period of
-	// an automatic upgrade, and had a backup. It is 0 if there was no such step.
-	ReadyToRaiseAt time.Duration
 }
 
 // Leads returns the term that the server leads, or 0.

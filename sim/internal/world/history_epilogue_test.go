@@ -36,22 +36,26 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.failure)
 	}
 	for n, h := range w.epilogues {
-		var send *lin.Event
-		for i := range h.whole.Events {
-			if e := &h.whole.Events[i]; e.E == lin.OK && e.Conv != nil {
-				send = e
-			}
-		}
-		send.Seq += 100
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
+			checked := h.whole
+			if checker == "history" {
+				checked = h.certifiable
+			}
+			var send *lin.Event
+			for i := range checked.Events {
+				if e := &checked.Events[i]; e.E == lin.OK && e.Conv != nil {
+					send = e
+				}
+			}
+			send.Seq += 100
 			w.failure = nil
 			w.without = []string{other}
 			if w.checkEpilogueHistories() != h.whole {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
 			wantInFailure(t, w, checker, "in the history of the final phase")
+			send.Seq -= 100
 		}
-		send.Seq -= 100
 	}
 }
 
