@@ -66,6 +66,12 @@ function renderPeople(names) {
   return show([...first, el('button.link.roving', { onclick }, count(names.length - first.length, 'other'))]);
 }
 
+/**
+ * withCommands renders the commands that a notice suggests, which are in backticks, as code.
+ * @param {string} body
+ */
+const withCommands = (body) => body.split(/`(parley [^`]+)`/).map((text, i) => (i % 2 ? el('code', text) : text));
+
 /** @param {Row} row */
 export function renderNotice({ body, name, author, people }) {
   const [, verb, person] = body.match(MEMBERSHIP) ?? [];
@@ -74,5 +80,5 @@ export function renderNotice({ body, name, author, people }) {
   if (body === LEFT && people.length > 1) return [face, el('span', renderPeople(people), ` ${LEFT}`)];
   const subject = [face, author ? renderPerson(name) : el('b', nameOf(name)), ' '];
   if (verb) return [subject, `${verb} `, renderPeople(people.length > 0 ? people : [person])];
-  return [subject, topic ? [words, directed(el('bdi', renderLine(topic)))] : el('bdi', body)];
+  return [subject, topic ? [words, directed(el('bdi', renderLine(topic)))] : el('bdi', withCommands(body))];
 }

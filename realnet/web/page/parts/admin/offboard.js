@@ -229,7 +229,9 @@ async function showDone(b, did, replacements) {
     part(
       'Rooms',
       (after?.rooms ?? []).map((r) => renderRoom(r, 'no owner')),
-      'You can assign an owner to these rooms under Rooms.',
+      after?.rooms.some((r) => r.owners.length === 0)
+        ? 'You can assign the missing owners under Rooms.'
+        : 'These have other owners.',
     ),
     takesOver
       ? stopped.hooks.length > 0 &&

@@ -208,7 +208,7 @@ export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
       ' ',
       el(
         'small',
-        `Created by ${maker}, ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
+        `Owned by ${maker} · created ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
       ),
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
       pauseOf(hook) && el('small.stopped', ` Paused: ${pauseOf(hook)}`),
