@@ -16,7 +16,6 @@ import (
 // startRelay turns email on, with links to the first server.
 func (c *cluster) startRelay(options mailtest.Options) *mailtest.Relay {
 	relay := mailtest.Start(c.t, options)
-	c.awaitLevel()
 	c.operate(append(relay.SetArgs(), "--url", strings.TrimSuffix(c.pageOf(1), "/"), "--delay", "1s")...)
 	return relay
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/mailtest"
+	"parley/internal/proctest"
 	"parley/internal/tier"
 )
 
@@ -107,9 +109,10 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	postTo(t, hook, alert, http.StatusForbidden)
 
 	bob.openConversation("#ops")
-	bob.sees(".notice", "is paused")
+	bob.sees(".notice code", "parley hook resume")
 	bob.clicks("Details", "Manage webhooks")
 	bob.sees(".stopped", "Paused")
+	bob.sees(".hook", "Owned by bob")
 	bob.look("hook-paused")
 	bob.clicks("New URL: alerts", "Replace URL")
 	postTo(t, bob.shownSecret(), alert, http.StatusOK)
@@ -229,4 +232,115 @@ func TestFirstFactorSignsOutOtherDevices(t *testing.T) {
 	ada.submit("code", ada.shownApp()(0))
 	ada.sees("h2", "Save your recovery codes")
 	thief.sees("#signin", "two-factor authentication")
+}
+
+// After a reset link has removed an account's only passkey, the user is told that signing in needs a recovery code, and
+// can confirm their identity with one to add a passkey again.
+func TestResetLeavesOnlyRecoveryCodes(t *testing.T) {
+	tier.Nightly(t, "signin")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	site := strings.Replace(strings.TrimSuffix(c.pageOf(1), "/"), "127.0.0.1", "localhost", 1)
+	bob := open(t, site)
+	bob.addAuthenticator()
+	bob.signUp("bob").openWays("Add a passkey")
+	bob.submit("password", password)
+	bob.submit("label", "Laptop")
+	recovery := bob.savedCodes()
+
+	code, hash := newLinkCode()
+	c.give(chat.CreateReset{Name: "bob", Hash: hash, LifeNs: 3600e9})
+	check(t, bob.window.navigate(site+"/reset#bob."+code))
+	bob.submit("password", "a new password")
+	bob.submit("code", recovery[0])
+	bob.sees(".hint", "every sign-in now uses up a recovery code")
+	bob.sees(".ways", "9 of 10 left")
+	bob.look("ways-recovery-only")
+
+	ada.clicks("Administration", "bob", "Reset password")
+	ada.look("reset-password")
+	ada.click("reset their 2FA")
+	ada.submit("password", password)
+	ada.sees("h2", "Reset 2FA for bob")
+
+	bob.forgetProof()
+	bob.click("Add a passkey")
+	bob.submit("password", "a new password", "code", recovery[1])
+	bob.submit("label", "Laptop")
+	bob.savedCodes()
+	bob.sees(".hint", "You sign in with a passkey")
+}
+
+// Below level 13, the web app itself revokes the invites and removes the email address of an account that an
+// administrator signs out, unless they are kept. A new password always removes both.
+func TestSignOutRevokesInvitesBelowLevel13(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := openMade(t, proctest.Named("0.8"), "browser-star", nil) // stays at level 12 for a day
+	relay := c.startRelay(mailtest.Options{})
+	c.person(chat.Signup{Name: "lea"})
+	c.operate("set", "login-policy", "multi")
+	c.operate("user", "role", "ada", "admin")
+	c.operate("user", "role", "lea", "admin")
+	ada.reloadAndWait()
+	ada.sees("#administration", "")
+	ada.until("(await importFile('lib/state.js')).state.hello.levelInForce === 12")
+	lea := open(t, c.url).signIn("lea", password)
+	const has = `(await (await importFile('net/connection.js')).askNow({ listInvites: {} })).invites.open.length === $[0] &&
+		(await (await importFile('net/connection.js')).askNow({ listAccounts: { from: 'lea' } })).accounts.accounts[0].email === $[1]`
+	equip := func() {
+		lea.addAddress("lea@example.test")
+		lea.submit("link", relay.Next(t).Link())
+		lea.sees(".addresses", "Confirmed.")
+		lea.is(`await (await importFile('net/sender.js')).runNow({ createInvite: { hash: btoa('x'.repeat(32)), uses: 1, lifeNs: 3600e9 } })`)
+	}
+	equip()
+
+	ada.clicks("Administration", "lea", "Sign out all")
+	ada.sees(".consequences", "1 invite will be revoked")
+	ada.sees(".consequences", "lea@example.test")
+	ada.clicks("Keep these working", "Keep this address", "Sign out")
+	ada.sees(".hint", "lea is not signed in")
+	ada.is(has, 1, "lea@example.test")
+
+	lea = open(t, c.url).signIn("lea", password)
+	ada.click("Close")
+	ada.clickAmong("button.row", "lea")
+	ada.click("Sign out")
+	ada.sees(".consequences", "lea@example.test")
+	ada.click("Sign out")
+	ada.sees("p", "1 invite was revoked")
+	ada.sees("p", "was removed from the account")
+	ada.look("signed-out-level-12")
+	ada.is(has, 0, "")
+
+	relay.Next(t) // tells the address that it was removed
+	lea = open(t, c.url).signIn("lea", password)
+	equip()
+	ada.clicks("Done", "Reset password", "set a password yourself")
+	ada.submit("newPassword", "a new password")
+	ada.sees("p", "1 invite was revoked")
+	ada.is(has, 0, "")
+}
+
+// An administrator cannot erase a message of theirs that was reported, by deleting its room or by shortening retention.
+func TestReportedAdministratorCannotErase(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	bob := c.person(chat.Signup{Name: "bob"})
+	bob.createRoom("#ops", "ada")
+	ada.openConversation("#ops")
+	ada.say("an insult")
+	ada.shows("an insult")
+	seq := bob.say("#ops", "reported").Seq - 1
+	bob.do(chat.ReportMessage{In: chat.Where{Name: "#ops"}, Seq: seq})
+
+	ada.clicks("Details", "Delete room")
+	ada.submit("name", "ops")
+	ada.sees(".error", "You cannot erase these messages right now")
+	ada.visit("#/admin/retention")
+	ada.click("Team default")
+	ada.submit("days", "1")
+	ada.click("Save")
+	ada.sees(".error", "You cannot erase these messages right now")
 }

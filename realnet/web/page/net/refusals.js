@@ -69,7 +69,7 @@ const FIXED = {
  */
 const FORBIDDEN = {
   'owners-only': 'Only owners can post in this room. You can reply in threads.',
-  'reported': 'You cannot delete this room right now. Ask another administrator or an operator.',
+  'reported': 'You cannot erase these messages right now. Ask another administrator or an operator.',
 };
 
 /** @param {string} name */

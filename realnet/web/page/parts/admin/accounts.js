@@ -380,14 +380,23 @@ function offerReset(name, uid) {
     });
   };
   const text =
-    `Create a link that lets ${name} choose a new password. Using it signs out their other devices and revokes their invites. ` +
+    `Create a link that lets ${name} choose a new password. Using it signs out their other devices${supports('pauses') ? ', removes their passkeys' : ''} and revokes their invites. ` +
     `The link can be used once, expires in ${RESET_HOURS} hours and replaces any previous link.`;
+  // An account whose last passkey was removed still needs a recovery code, but is listed without any 2FA method.
+  const reset2FA = async () => (await signingIn()).helpWithLostPhone(name, uid);
+  const others = el(
+    'p.hint',
+    'You can also ',
+    button('set a password yourself', setPassword, '.link'),
+    '.',
+    uid !== state.me.uid && [
+      ' If they are asked for a code that they don’t have, ',
+      button('reset their 2FA', reset2FA, '.link'),
+      '.',
+    ],
+  );
   dialog(
     `Reset password for ${name}`,
-    form(
-      [el('p', text), el('p.hint', 'You can also ', button('set a password yourself', setPassword, '.link'), '.')],
-      'Create a reset link',
-      () => createLink(name, uid),
-    ),
+    form([el('p', text), others], 'Create a reset link', () => createLink(name, uid)),
   );
 }

@@ -1,36 +1,49 @@
 // A reset link stops nothing, because most people who follow one have only forgotten their password. The web app then
 // shows what the account has, and asks whether someone else may have created it.
 
+import { supports } from '../../lib/capabilities.js';
 import { $, addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { signingIn } from '../../chat/on_demand.js';
 import { WAS_RESET } from '../../chat/signin.js';
 import { Revocation } from './revocation.js';
 import { showStopped } from './stopped.js';
 
+// hasLostPasskeys reports whether the reset has left the account with only its recovery codes.
+async function hasLostPasskeys() {
+  const reply = await askNow({ listFactors: {} }).catch(() => undefined);
+  return reply?.factors.list.length === 0 && reply.factors.recovery > 0;
+}
+
 // reviewAfterReset asks the question once per page load, until the user has answered it.
 export async function reviewAfterReset() {
   const revocation = new Revocation(state.me.name, 'reset');
   const answered = () => localStorage.removeItem(WAS_RESET);
-  if (!(await revocation.listed)) return answered();
+  const [isListed, lostPasskeys] = await Promise.all([revocation.listed, hasLostPasskeys()]);
+  if (!isListed && !lostPasskeys) return answered();
   // Ask at the next page load if the user is busy, or has been signed out in the meantime.
   if (theDialog().open || !$('app').isConnected) return;
-  const text =
-    'Your password was reset, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:';
+  const showWays = async () => (await signingIn()).showWays();
+  if (!isListed) {
+    answered();
+    return showWays();
+  }
+  const text = `Your password was reset${supports('pauses') ? ', any passkeys were removed' : ''}, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:`;
   dialog(
     'Did someone else have access?',
     form([el('p', text), revocation.element], 'Stop these', async () => {
       const stopped = await revocation.run((keep) => runNow({ endDevices: { all: true, ...keep } }));
       answered();
-      const next = stopped.before?.passkeys ? async () => (await signingIn()).showWays() : closeDialog;
+      const next = lostPasskeys || stopped.before?.passkeys ? showWays : closeDialog;
       await showStopped('Your account was reviewed.', stopped, { next });
     }),
   );
   addToFooter(
     button('Keep them working', () => {
       answered();
-      closeDialog();
+      return lostPasskeys ? showWays() : closeDialog();
     }),
   );
 }

@@ -1,6 +1,6 @@
 // Revoking a password, device or token also stops what its holder may have created or learned: scheduled messages are
-// held, webhooks and bots are paused, and the email address is removed. The dialogs list these beforehand and let the
-// user keep them. From feature level 13 the servers do the rest. Below it, the web app does what it can.
+// held, webhooks and bots are paused, and invites and the email address are removed. The dialogs list these beforehand
+// and let the user keep them. From feature level 13 the servers do the rest. Below it, the web app does what it can.
 
 /** @import { Child, Classes } from '../../lib/dom.js' */
 /** @import { Stopped } from './stopped.js' */
@@ -30,17 +30,40 @@ export async function holdScheduled(name) {
 }
 
 /**
- * addressAtRisk returns the account's email address, unless the user confirmed it on this device.
- * @param {Received.Belongings | undefined} b
- * @param {boolean} isOwn
+ * revokeInvites revokes the invites that an account has created. Like holdScheduled, call it after the revocation.
+ * @param {string} name
  */
-async function addressAtRisk(b, isOwn) {
-  if (!b || !supports('revocationPreview')) {
-    const reply = isOwn && state.hello.policy.mail && (await askNow({ showEmail: {} }).catch(() => undefined));
-    return reply && !state.me.linked ? reply.email.address : '';
+async function revokeInvites(name) {
+  if (!state.me.admin) return; // only administrators have invites, or can revoke another account's access
+  try {
+    const { open, personal } = (await askNow({ listInvites: {} })).invites;
+    for (const { hash } of [...open, ...personal].filter(({ by }) => by === name))
+      await runNow({ revokeInvite: { hash: hash ?? '' } });
+  } catch {
+    throw new Error(`The change was saved, but the invites of ${name} may still work. Revoke them under Invites.`);
   }
+}
+
+/**
+ * addressOnOlderServer returns the address that an account has added, if the server's preview doesn't include it.
+ * @param {string} name
+ */
+async function addressOnOlderServer(name) {
+  if (name === state.me.name) return state.me.linked ? '' : (await askNow({ showEmail: {} })).email.address;
+  const [account] = (await askNow({ listAccounts: { from: name } })).accounts.accounts;
+  return account?.name === name && !account.linked ? account.email : '';
+}
+
+/**
+ * addressAtRisk returns the account's email address, unless the user confirmed it on this device.
+ * @param {string} name
+ * @param {Received.Belongings | undefined} b
+ */
+async function addressAtRisk(name, b) {
+  if (!b || !supports('revocationPreview'))
+    return state.hello.policy.mail ? addressOnOlderServer(name).catch(() => '') : '';
   const device = Array.from(atob(b.addressDevice ?? ''), (c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');
-  return isOwn && device === state.device ? '' : b.address;
+  return name === state.me.name && device === state.device ? '' : b.address;
 }
 
 /**
@@ -59,7 +82,7 @@ function describeCreated(b, endsInvites) {
       : supports('holds') && 'Any scheduled messages will be held for review.',
     pauses && hooks.length > 0 && `These webhooks will be paused: ${hookNames(hooks)}.`,
     pauses && bots.length > 0 && `These bots will be paused: ${nameList(bots)}.`,
-    pauses && endsInvites && b.invites.length > 0 && `${count(b.invites.length, 'invite')} will be revoked.`,
+    endsInvites && b.invites.length > 0 && `${count(b.invites.length, 'invite')} will be revoked.`,
     pauses && endsInvites && b.resetLinks > 0 && `${count(b.resetLinks, 'reset link')} will be revoked.`,
   ].filter((line) => typeof line === 'string');
 }
@@ -85,7 +108,7 @@ function describeLostPasskeys(name, lost) {
   const remedy =
     name === state.me.name
       ? 'You can add them again in Settings > Sign-in methods.'
-      : `If ${name} has no authenticator app or recovery code, also reset their 2FA.`;
+      : `If ${name} has no authenticator app or recovery code, also reset their 2FA under Reset password.`;
   return [`${count(lost, 'passkey was', 'passkeys were')} removed. ${remedy}`];
 }
 
@@ -116,12 +139,15 @@ export class Revocation {
     this.listed = this.#list();
   }
 
+  get #asksAboutAddress() {
+    return this.#what !== (this.#isOwn ? 'reset' : 'password');
+  }
+
   async #list() {
     const what = this.#what;
     const [isPassword, isReview] = [what === 'password', what === 'reset'];
     const b = (this.#before = await tryBelongings(this.#name));
-    const canKeepAddress = this.#isOwn ? !isReview : !isPassword && supports('pauses');
-    const address = (this.#address = canKeepAddress ? await addressAtRisk(b, this.#isOwn) : '');
+    const address = (this.#address = this.#asksAboutAddress ? await addressAtRisk(this.#name, b) : '');
     const lines = [...describeCreated(b, !isPassword), ...describePasskeys(b?.passkeys, what, this.#isOwn)];
     this.#keepAddress.append(this.#isOwn ? 'Keep this address, because it is mine' : 'Keep this address');
     /** @type {(texts: string[], choice: Child) => Child} */
@@ -164,16 +190,40 @@ export class Revocation {
     // A failure from here on is reported with the result, because the access has been revoked.
     const note = (/** @type {Error} */ error) => void stopped.notes.push(error.message);
     if (!isAutomatic && !keepsCreated) stopped.held = (await holdScheduled(this.#name).catch(note)) ?? 0;
-    if (this.#address && !keepsAddress) await this.#removeAddress(isAutomatic, stopped.notes).catch(note);
+    if (!keepsCreated || this.#what === 'password') await this.#endInvites(isAutomatic, stopped.notes).catch(note);
+    if (this.#asksAboutAddress && !keepsAddress) await this.#removeAddress(isAutomatic, stopped.notes).catch(note);
     return stopped;
   }
 
   /** @param {boolean} isAutomatic @param {string[]} notes */
+  async #endInvites(isAutomatic, notes) {
+    const { invites = [], resetLinks = 0 } = this.#before ?? {};
+    // A new password revokes invites and reset links at every level.
+    if (!isAutomatic && this.#what !== 'password') {
+      await revokeInvites(this.#name);
+      if (resetLinks > 0)
+        notes.push(
+          `Reset links that ${this.#name} created may work until they expire. To revoke them now, change the password of ${this.#name}.`,
+        );
+    }
+    if (invites.length > 0)
+      notes.push(
+        `${count(invites.length, 'invite was', 'invites were')} revoked. You can create new ones under Invites.`,
+      );
+  }
+
+  /** @param {boolean} isAutomatic @param {string[]} notes */
   async #removeAddress(isAutomatic, notes) {
+    // An intruder may have added an address while the dialog was open.
+    if (!isAutomatic)
+      this.#address = (await addressAtRisk(this.#name, await tryBelongings(this.#name))) || this.#address;
+    if (!this.#address) return;
     const address = isolated(this.#address);
     if (!isAutomatic)
-      await runNow({ removeEmail: {} }).catch(() => {
-        throw new Error(`${address} could not be removed. Check it in Settings > Email.`);
+      await runNow({ removeEmail: this.#isOwn ? {} : { name: this.#name } }).catch(() => {
+        throw new Error(
+          `${address} could not be removed. Check it ${this.#isOwn ? 'in Settings > Email' : 'under Accounts'}.`,
+        );
       });
     notes.push(
       this.#isOwn

@@ -31,7 +31,14 @@ export async function askForWays() {
   return factors;
 }
 
-/** @param {Received.Factor[]} factors @param {Task} task @param {() => void} proved */
+/**
+ * uses2FA reports whether a password alone is not enough to sign in. An account keeps its recovery codes, and still
+ * needs one, after a password change has removed its last passkey.
+ * @param {Received.FactorList} factors
+ */
+export const uses2FA = ({ list, recovery }) => list.length > 0 || recovery > 0;
+
+/** @param {Received.FactorList} factors @param {Task} task @param {() => void} proved */
 function showProofs(factors, task, proved) {
   if (state.me.linked) {
     return showDialog(
@@ -47,10 +54,10 @@ function showProofs(factors, task, proved) {
     noteProof();
     if (isShown()) proved();
   }
-  const passkeys = whyNoPasskeys() ? [] : factors.filter((f) => f.host === location.hostname);
+  const passkeys = whyNoPasskeys() ? [] : factors.list.filter((f) => f.host === location.hostname);
   const fields = [
     field('Your password', 'password', { type: 'password', autocomplete: 'current-password' }),
-    factors.length > 0 && codeField(factors.some((f) => !f.passkey)),
+    uses2FA(factors) && codeField(factors.list.some((f) => !f.passkey)),
   ];
   const why = 'You will not be asked again for ten minutes.';
   const usePassword = () =>
@@ -82,8 +89,8 @@ function showProofs(factors, task, proved) {
 export async function needFreshProof(task = { name: 'ways' }) {
   if (Math.abs(Date.now() - Number(localStorage.getItem(PROVED))) < FRESH_MS) return;
   const [isShown, before] = [thisDialog(), [...$('dialog').children]];
-  const { list } = await askForWays();
-  await new Promise((proved) => isShown() && showProofs(list, task, () => proved(null)));
+  const factors = await askForWays();
+  await new Promise((proved) => isShown() && showProofs(factors, task, () => proved(null)));
   fill($('dialog'), before);
   $('dialog-title').focus();
 }

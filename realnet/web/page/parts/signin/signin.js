@@ -24,6 +24,7 @@ import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';
 
 export { countWays, renderWays, waysOf, wordsOf } from './accounts.js';
+export { helpWithLostPhone };
 export { addressField, renderEmailNotifications, showEmail } from './email.js';
 export { needFreshProof, runFresh } from './fresh.js';
 export { showForgotten } from './links.js';

@@ -8,7 +8,7 @@ import { ENROLLED, refreshPolicy } from '../../chat/signin.js';
 import { shortDay } from '../../chat/text.js';
 import { action, row, showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
-import { askForWays, needFreshProof, runFresh } from './fresh.js';
+import { askForWays, needFreshProof, runFresh, uses2FA } from './fresh.js';
 import { whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
@@ -20,9 +20,9 @@ export function showWays() {
     const [factors] = await Promise.all([askForWays(), refreshPolicy()]);
     remind();
     const { linked, mustLink } = state.me;
-    const needsHelp = linked || (factors.list.length > 0 && !mustLink);
+    const needsHelp = linked || (uses2FA(factors) && !mustLink);
     return [
-      el('p.hint', summary(factors.list)),
+      el('p.hint', summary(factors)),
       el(
         'ul.ways',
         !linked &&
@@ -50,16 +50,19 @@ export function showWays() {
   });
 }
 
-/** @param {Received.Factor[]} factors */
+/** @param {Received.FactorList} factors */
 function summary(factors) {
   if (state.me.linked) return `You sign in with ${providerName()} and have no password here.`;
   if (state.me.mustLink)
     return 'Link your account now. Otherwise, you will need an administrator’s help to sign in again.';
-  if (factors.length === 0)
+  if (!uses2FA(factors))
     return state.me.noPassword
       ? 'Your account has no password. Ask an administrator for a reset link.'
       : 'Your account is protected only by your password. Adding a passkey or an app signs out your other devices.';
-  return `You sign in with ${factors.some((f) => f.passkey) ? 'a passkey, or with ' : ''}your password and a ${factors.every((f) => f.passkey) ? 'recovery ' : ''}code.`;
+  const { list } = factors;
+  if (list.length === 0)
+    return 'Your passkeys were removed when your password changed, so every sign-in now uses up a recovery code. Add a passkey or an authenticator app before the codes run out.';
+  return `You sign in with ${list.some((f) => f.passkey) ? 'a passkey, or with ' : ''}your password and a ${list.every((f) => f.passkey) ? 'recovery ' : ''}code.`;
 }
 
 /** @param {Received.FactorList} factors */
@@ -112,7 +115,7 @@ function renderFactors({ list, recovery }) {
           'Enter a code from your phone after your password.',
           action('Set up', 'an authenticator app', add(enrolApp)),
         ),
-    list.length > 0 &&
+    uses2FA({ list, recovery }) &&
       row(
         'Recovery codes',
         `${recovery} of 10 left.${recovery < 3 ? ' Generate new ones now.' : ''}`,
