@@ -201,12 +201,16 @@ var backgroundWork = regexp.MustCompile(
 	`"(behind|lacking|overdue_ms)":[1-9]|"waiting":[1-9]\d*,"accepted"|"scanning":true|"done":false|"age_ms":-1|"older":\["`,
 )
 
+// heldByRemovedServer matches an erasure that waits only for an operator to delete a removed server's data.
+var heldByRemovedServer = regexp.MustCompile(`"done":false,"may_hold":\[\{[^{}]*"reason":"removed"[^{}]*\}\]`)
+
 // settle waits until n1 leads and no server has work left.
 func (rd *reader) settle() {
 	var result proctest.Result
 	awaitResult(rd.t, "idle servers that n1 leads", &result, func() bool {
 		result = rd.runOnce("parleyd status: --data n1", "--json")
-		if !rd.release.hasOnlyStoredWarning(result) || backgroundWork.MatchString(result.Stdout) {
+		isBusy := backgroundWork.MatchString(heldByRemovedServer.ReplaceAllString(result.Stdout, ""))
+		if !rd.release.hasOnlyStoredWarning(result) || isBusy {
 			return false
 		}
 		status := objectsOf(rd.t, result.Stdout)[0]

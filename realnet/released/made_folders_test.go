@@ -2,6 +2,7 @@ package released
 
 import (
 	"errors"
+	"fmt"
 	"image"
 	_ "image/jpeg"
 	_ "image/png"
@@ -14,6 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
+	"parley/realnet/internal/lastcontact"
 	"parley/realnet/realnettest"
 )
 
@@ -42,6 +44,9 @@ func TestReleasedFilesOnAnotherDisk(t *testing.T) {
 			s.serve(old)
 			awaitFile(t, s.Dirs[0], "files-disk")
 		})
+		// The record of the folder's owner names the directory in which the archive was created.
+		owner := fmt.Appendf(nil, `{"dir":%q,"inode":%d}`, s.Dirs[0], lastcontact.Inode(s.Dirs[0]))
+		check(t, os.WriteFile(s.path("disk", "owner.json"), owner, 0o600))
 		mountPoint := s.path("mount-point")
 		check(t, errors.Join(os.Mkdir(mountPoint, 0o700), os.Symlink(mountPoint, s.path("n1", "files"))))
 		contains(t, proctest.Run(t, today.command(t, "parleyd", "verify", "--data", s.Dirs[0])).Stderr,
