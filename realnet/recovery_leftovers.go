@@ -50,7 +50,7 @@ func OldDirectories(dir string) (list []OldDirectory, err error) {
 // LetExpire marks the directory that ReplaceHome has returned as holding nothing that the new cluster lacks.
 func LetExpire(kept string) error {
 	const text = "The recovered cluster has all the data in this directory, so the server deletes it together with " +
-		"the backups of its time. To keep the directory, delete this file.\n"
+		"the backups of its time. Without this file, the directory is kept.\n"
 	path := filepath.Join(kept, expiresName)
 	if err := datadir.ReplaceFile(path, []byte(text)); err != nil {
 		return err

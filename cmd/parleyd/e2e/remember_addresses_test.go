@@ -53,8 +53,8 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	start(certificates,
 		fmt.Sprintf("--listen %s --web %s --web-cert both --metrics %s --insecure --profiles --diary %s --peer %s --web-proxy 127.0.0.2",
 			listen, page, metrics, t.TempDir(), taken), "server started")
-	if r, err := setup.Recall(s.Dirs[0]); len(r) != 5 {
-		t.Errorf("remembered is %v, %v; want the four flags, and the advertised address", r, err)
+	if r, err := setup.Recall(s.Dirs[0]); len(r) != 6 {
+		t.Errorf("remembered is %v, %v; want the four flags, the advertised address and the backup schedule", r, err)
 	}
 	occupy(taken)
 	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" fails, so it is not remembered",

@@ -84,7 +84,7 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 		return cli.ExplainDataError(data, err)
 	}
 	if home.Configuration().Removed(home.ID) {
-		return cli.Misconfigured(realnet.ErrRemoved, "delete this directory, and run the command on a remaining server")
+		return cli.Misconfigured(realnet.ErrRemoved, "delete this server's data, and run the command on a remaining server")
 	}
 	var ids []raft.ID
 	for _, name := range names {
