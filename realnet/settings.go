@@ -25,7 +25,8 @@ func (s *Server) noteSettings() {
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(),
-		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL()}); now != *s.texts.Load() {
+		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL(), s.machine.Chat().BackupLocation(),
+		s.machine.Chat().ExpectsOffSiteBackup()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
 	s.provider.Use(s.machine.Chat().Provider())
@@ -36,8 +37,18 @@ func (s *Server) noteSettings() {
 // this server's last applied entry.
 func (s *Server) BackupRecipient() string { return s.texts.Load().backupRecipient }
 
-// textSettings holds the settings contact, team-name, backup-recipient and call-url.
-type textSettings struct{ contact, teamName, backupRecipient, callURL string }
+// BackupLocation returns the cluster's backup-location setting as of this server's last applied entry. It is empty if
+// each server uses its default folder.
+func (s *Server) BackupLocation() string { return s.texts.Load().backupLocation }
+
+// ExpectsOffSiteBackup returns the cluster's backup-off-site setting as of this server's last applied entry.
+func (s *Server) ExpectsOffSiteBackup() bool { return s.texts.Load().expectsOffSiteBackup }
+
+// textSettings holds the settings that are stored as text.
+type textSettings struct {
+	contact, teamName, backupRecipient, callURL, backupLocation string
+	expectsOffSiteBackup                                        bool
+}
 
 // Settings returns the cluster's settings as of this server's last applied entry.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }

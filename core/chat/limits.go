@@ -150,7 +150,8 @@ func (s *State) DescribeSettings() []Setting {
 		list = append(list, d)
 	}
 	list = slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s),
-		teamNameSetting.describe(s), callURLSetting.describe(s)}, s.webPush.describe(), list)
+		teamNameSetting.describe(s), callURLSetting.describe(s), backupLocationSetting.describe(s),
+		offSiteBackupSetting.describe(s)}, s.webPush.describe(), list)
 	level := func(d Setting) int { return int(max(Set{Name: d.Name}.info().Level, Teams)) }
 	slices.SortStableFunc(list, func(a, b Setting) int { return level(a) - level(b) })
 	return list

@@ -66,6 +66,9 @@ func (c Set) apply(s *State, x execution) {
 	// Only operators may change these settings. Below its feature level a setting does not exist, so the result
 	// must then be BadSetting instead.
 	isForOperators := c.Name == takeBackName || c.Name == editName || c.Name == continuousBackupName
+	if t := textSettingNamed(c.Name); t != nil {
+		isForOperators = t.isForOperators && x.at.Level >= t.level
+	}
 	if isForOperators && x.device != nil && x.at.Level >= teamSettingLevel(c.Name) {
 		x.out.Result.Code = NotAllowed
 		return
@@ -74,6 +77,7 @@ func (c Set) apply(s *State, x execution) {
 	s.set(x.at, c, x.out)
 	if x.out.Result.Code == OK {
 		s.recordChoice(c.Name)
+		s.endOffSiteBackup(x, c)
 	}
 	x.out.ErasedChanged = s.settings.UnsendAlways != before
 }

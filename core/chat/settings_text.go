@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -8,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// textSetting is a setting whose value is one line of text. Unauthenticated clients can read it, so administrators
-// choose the wording, and nothing is derived from account data.
+// textSetting is a setting whose value is one line of text. Unauthenticated clients can read some of them, so
+// administrators choose the wording, and nothing is derived from account data.
 type textSetting struct {
 	name, meaning string
 	maxBytes      int
@@ -17,6 +18,10 @@ type textSetting struct {
 	table         *row.Table // has one row, unless the value is empty
 	value         func(*State) *string
 	checkForm     func(string) error // nil if any line of text is valid
+
+	allowed        string // describes the valid values; empty for any text up to maxBytes
+	unset          string // the value that is stored as empty
+	isForOperators bool
 }
 
 var (
@@ -43,7 +48,9 @@ func (s *State) TeamName() string { return s.teamName }
 
 // textSettingNamed returns the text setting with this name, or nil.
 func textSettingNamed(name string) *textSetting {
-	for _, t := range [...]*textSetting{contactSetting, teamNameSetting, callURLSetting} {
+	for _, t := range [...]*textSetting{
+		contactSetting, teamNameSetting, callURLSetting, backupLocationSetting, offSiteBackupSetting,
+	} {
 		if t.name == name {
 			return t
 		}
@@ -72,13 +79,17 @@ func (t *textSetting) set(s *State, at Stamp, text string) Code {
 	if at.Level < t.level || t.check(text) != nil {
 		return BadSetting
 	}
+	if text == t.unset {
+		text = ""
+	}
 	*t.value(s) = strings.Clone(text)
 	s.touchRow(t.table, rowKey{})
 	return OK
 }
 
 func (t *textSetting) describe(s *State) Setting {
-	return Setting{t.name, *t.value(s), fmt.Sprintf("up to %d bytes", t.maxBytes), t.meaning}
+	allowed := cmp.Or(t.allowed, fmt.Sprintf("up to %d bytes", t.maxBytes))
+	return Setting{t.name, cmp.Or(*t.value(s), t.unset), allowed, t.meaning}
 }
 
 var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row.Text})

@@ -40,6 +40,8 @@ type State struct {
 	contact         string // see Contact
 	teamName        string // see TeamName
 	backupRecipient string // see BackupRecipient
+	backupLocation  string // see BackupLocation
+	offSiteBackup   string // see ExpectsOffSiteBackup
 	callURL         string // see CallURL
 
 	resets []*resetLink  // by account

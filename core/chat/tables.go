@@ -48,6 +48,7 @@ var tables = []*table{
 	invitationState, mailFailureState,
 	pausedProgramState, credentialDeviceState, singleInviteState, chosenSettingState,
 	releasedNameState, reportTextState,
+	backupLocationState, offSiteBackupState,
 }
 
 // Tables lists the row kinds of the chat.

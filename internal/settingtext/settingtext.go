@@ -32,6 +32,8 @@ var rewordedMeanings = map[string]string{
 	"session-max":         "maximum session length; off means unlimited, or 30 days with SSO",
 	"second-factor":       "whether users without SSO must use 2FA",
 	"backup-recipient":    "age public keys used to encrypt automatic backups; operators only",
+	"backup-location":     "S3 URL or directory for each server's backups; operators only",
+	"backup-off-site":     "whether status expects a backup outside the default folders; operators only",
 	"team-name":           "the team name shown in the web app; visible before sign-in",
 	"unconfirmed-max":     "how long users stay signed in while the identity provider cannot confirm them",
 	"max-rooms":           "active rooms created by one account",

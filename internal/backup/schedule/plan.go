@@ -49,6 +49,9 @@ var DefaultPlan = Plan{Every: trust.Lifetime(24 * time.Hour), Keep: chat.Default
 // RecipientKey is the remembered copy of the setting backup-recipient.
 const RecipientKey = "cluster-backup-recipient"
 
+// LocationKey is the remembered copy of the setting backup-location.
+const LocationKey = "cluster-backup-location"
+
 // clusterScheduleSettings converts the cluster's backup settings into changes for LoadPlan. Continuous backup needs
 // full backups, so it implies the default schedule.
 func clusterScheduleSettings(s chat.Settings) remembered.Settings {
@@ -72,14 +75,14 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 	p := DefaultPlan
 	p.fromFlags = scheduleSettings{r["backups"], r["backup-every"], r["backup-keep"]}
 	p.formerDir = old["backups"]
-	p.fromCluster = scheduleSettings{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	p.fromCluster = scheduleSettings{r[LocationKey], r["cluster-backup-every"], r["cluster-backup-keep"]}
 	p.recipient = r[RecipientKey]
 	switch {
 	case p.fromFlags.dir == remembered.Off:
 	case p.fromFlags.dir != "":
 		p.Dir = p.fromFlags.dir
 	case p.fromCluster.every != "":
-		p.Dir = data.DefaultFolder
+		p.Dir = cmp.Or(p.fromCluster.dir, data.DefaultFolder)
 	}
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last = old["last-backup"]
@@ -127,6 +130,7 @@ func (p Plan) Save(data string) error {
 		"backups": p.fromFlags.dir, "backup-every": p.fromFlags.every, "backup-keep": p.fromFlags.keep,
 		"cluster-backup-every": p.fromCluster.every, "cluster-backup-keep": p.fromCluster.keep,
 		RecipientKey:  p.recipient,
+		LocationKey:   p.fromCluster.dir,
 		"last-backup": p.last, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
 		"backups-ahead": p.futureDated, "extra-backups": p.extra,
 	})
@@ -163,6 +167,11 @@ func ParseRecipients(value string) (*backupcrypt.Recipients, error) {
 
 // FlagDir returns the server's own value of --backups, or "" if it follows the cluster.
 func (p Plan) FlagDir() string { return p.fromFlags.dir }
+
+// IsClusterLocation reports whether Dir comes from the setting backup-location.
+func (p Plan) IsClusterLocation() bool {
+	return p.fromFlags.dir == "" && p.Dir != "" && p.Dir == p.fromCluster.dir
+}
 
 // Recipients returns the keys for which backups are encrypted, or nil if they aren't.
 func (p Plan) Recipients() (*backupcrypt.Recipients, error) { return ParseRecipients(p.recipient) }

@@ -45,6 +45,8 @@ func newSettings(founded chat.Settings) settings {
 	s.texts = map[string]versioned[string]{"contact": nil, "team-name": nil, "call-url": nil}
 	s.setText(0, "push", "on")
 	s.setText(0, "backup-recipient", "off")
+	s.setText(0, "backup-location", "default")
+	s.setText(0, "backup-off-site", "off")
 	s.setText(0, "push-delay", "10s")
 	s.setText(0, "push-hosts", "none")
 	for _, f := range founded.Describe() {
@@ -95,6 +97,13 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 			return refusal(chat.NotAllowed)
 		}
 		if c.Value == "on" && m.Setting("backup-recipient") == "off" {
+			return refusal(chat.BadSetting)
+		}
+	case "backup-location", "backup-off-site":
+		if m.at.Level >= chat.SafeDefaults && m.want.caller != nil {
+			return refusal(chat.NotAllowed)
+		}
+		if m.at.Level < chat.SafeDefaults || c.Value == "relative" {
 			return refusal(chat.BadSetting)
 		}
 	case "call-url":
@@ -149,6 +158,10 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		}
 	}
 	s.setText(m.at.Index, c.Name, c.Value)
+	endsOffSite := c == chat.Set{Name: "backup-every", Value: "off"} || c == chat.Set{Name: "backup-location", Value: "default"}
+	if endsOffSite && m.want.caller == nil {
+		s.setText(m.at.Index, "backup-off-site", "off")
+	}
 	return chat.Result{}
 }
 

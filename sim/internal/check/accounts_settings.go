@@ -77,6 +77,7 @@ func (k *Checks) checkSettingsAfterCommand(a Applied) {
 	}
 	k.mark(coverage.SettingChanged)
 	k.markIf(len(a.Outcome.Endings)+len(a.Outcome.Closed) > 0, coverage.PolicyEndedDevice)
+	l.Settings["backup-off-site"] = l.Model.Setting("backup-off-site") // other settings can turn it off
 	l.Settings[c.Name] = c.Value
 	for _, s := range l.Chat.DescribeSettings() {
 		if want, set := l.Settings[s.Name]; set && s.Value != want {

@@ -45,6 +45,8 @@ func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 		{"backup-keep", "1", "30", "0"}}
 	choices = append(choices, []string{"backup-recipient", "age1" + strings.Repeat("q", 58), "off", "age1"})
 	choices = append(choices, []string{"backup-continuous", "on", "on", "off"})
+	choices = append(choices, []string{"backup-location", "/mnt/backups", "default", "relative"},
+		[]string{"backup-off-site", "on", "on", "off"})
 	choice := choices[r.UpTo(len(choices))]
 	set := chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}
 	if set.Name == "backup-continuous" {

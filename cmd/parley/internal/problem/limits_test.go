@@ -27,7 +27,7 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 		switch {
 		case slices.Contains(settings.Describe(), s):
 			continue
-		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", s.Name == "backup-recipient",
+		case s.Name == "max-invites", s.Name == "contact", s.Name == "team-name", strings.HasPrefix(s.Name, "backup-"),
 			s.Name == "call-url", strings.HasPrefix(s.Name, "push"):
 			// its code is that of invites; no limits
 			continue

@@ -130,6 +130,14 @@ const WORDS = {
       'Continuous backup',
       'Backs up each change within seconds. Deleted messages then remain in the encrypted backups until those are pruned. Only an operator can change this.',
     ],
+    'backup-location': [
+      'Location',
+      'The bucket or directory in which each server keeps its backups. Only an operator can change this.',
+    ],
+    'backup-off-site': [
+      'Expect an off-site backup',
+      'Whether the cluster is unhealthy if its backups are only in the servers’ default folders. Only an operator can change this.',
+    ],
     'backup-recipient': [
       'Encryption',
       'The public keys used to encrypt backups. Restoring requires one of the matching private keys. Only an operator can change this.',
@@ -166,6 +174,8 @@ const CHOICES = {
   'second-factor=required': 'Required',
   'backup-continuous=on': 'On',
   'backup-continuous=off': 'Off',
+  'backup-off-site=on': 'On',
+  'backup-off-site=off': 'Off',
   'push=on': 'On',
   'push=off': 'Off',
   'add-emoji=members': 'Members',
@@ -178,7 +188,7 @@ const grouped = (digits) => BigInt(digits).toLocaleString();
 // The size settings for which servers accept only a plain number of bytes, without a unit.
 const IN_BYTES = ['max-body', 'daily-bytes'];
 // The settings whose values are text, which may only resemble a size or a duration.
-const FREE_TEXT = ['team-name', 'call-url', 'contact', 'push-hosts', 'backup-recipient'];
+const FREE_TEXT = ['team-name', 'call-url', 'contact', 'push-hosts', 'backup-recipient', 'backup-location'];
 /** @type {Record<string, string>} */
 const TIME_UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day' };
 
