@@ -10,7 +10,7 @@ import (
 )
 
 // BotSettingsHelp is the help text of "bot set" in parley and parleyd.
-const BotSettingsHelp = `Change a setting for a bot that uses the Web API. This requires feature level 9.
+const BotSettingsHelp = `Change a setting for a bot that uses the Web API.
 
   repeat-window TIME|off  Drop identical messages sent to the same place within
                           TIME (up to 1h), unless they have an idempotency key.
@@ -18,28 +18,22 @@ const BotSettingsHelp = `Change a setting for a bot that uses the Web API. This 
   backlog TIME|all        Skip events older than TIME (up to 30d) when a socket
                           connects. Default: all.
   edit-events on|off      Send events for edits and deletions. Default: off.
-  legacy-api on|off       Behave like Parley 0.4: conversations.history always
-                          starts with the newest message, and chat.update
-                          replaces the whole text. Default for new bots: off.
   events NAMES|all        Send only these comma-separated events:
                           message.channels, message.groups, message.im,
                           message.mpim, app_mention. Default: all.
   retry-forever on|off    Retry an envelope until it is acknowledged, instead of
                           only 3 times. Default: off.
-  legacy-mentions on|off  Behave like Parley 0.5: @name mentions a user even
-                          with parse=none or link_names=false. Default for new
-                          bots: off.
-  legacy-retries on|off   Keep retrying unacknowledged envelopes, like Parley
-                          0.5, unless more than 512 pile up. Default for new
-                          bots: off.
 
-legacy-api, events and retry-forever require feature level 10, and the other
-legacy settings require level 11. Below level 10, use parleyd serve --no-legacy.
 Write TIME as 90s, 2m, 1h or 7d. See docs/programming/bots.md.`
+
+var botOptions = []chat.BotOption{
+	chat.BotRepeatWindow, chat.BotBacklog, chat.BotEditEvents, chat.BotEvents, chat.BotRetryForever,
+}
 
 // ParseBotSetting parses the arguments of "bot set".
 func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
-	for c := (chat.SetBotOption{Name: bot, Option: 1}); c.Option.Max() > 0; c.Option++ {
+	for _, option := range botOptions {
+		c := chat.SetBotOption{Name: bot, Option: option}
 		name, zero := c.Words()
 		switch {
 		case name != setting:
@@ -53,17 +47,17 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 		case c.Option.Max() == 1 && value == "on":
 			c.Value = 1
 		case c.Option.Max() == 1:
-			return c, fmt.Errorf("%s is on or off, not %.40q", name, value)
+			return c, fmt.Errorf("%s must be on or off, not %.40q", name, value)
 		default:
 			if c.Value = wholeSeconds(value); c.Value == 0 || c.Value > c.Option.Max() {
 				_, most := chat.SetBotOption{Option: c.Option, Value: c.Option.Max()}.Words()
-				return c, fmt.Errorf("%s is %s, or a time from 1s to %s such as 2m, not %.40q", name, zero, most, value)
+				return c, fmt.Errorf("%s must be %s or a duration from 1s to %s, not %.40q", name, zero, most, value)
 			}
 		}
 		return c, nil
 	}
-	return chat.SetBotOption{}, fmt.Errorf("a bot has the settings repeat-window, backlog, edit-events, legacy-api, "+
-		"legacy-mentions, legacy-retries, events and retry-forever, not %.40q", setting)
+	return chat.SetBotOption{}, fmt.Errorf(
+		"unknown bot setting %.40q: use repeat-window, backlog, edit-events, events or retry-forever", setting)
 }
 
 // wholeSeconds parses a positive whole number of seconds, written like 90s or 7d. It returns 0 for anything else.
@@ -98,18 +92,9 @@ func BotDetails(a chat.Account) (lines []string) {
 	if a.Options.EditEvents {
 		add(chat.BotEditEvents, 1)
 	}
-	if a.Options.LegacyAPI {
-		add(chat.BotLegacyAPI, 1)
-	}
 	add(chat.BotEvents, uint64(a.Options.Events))
 	if a.Options.RetryForever {
 		add(chat.BotRetryForever, 1)
-	}
-	if a.Options.LegacyMentions {
-		add(chat.BotLegacyMentions, 1)
-	}
-	if a.Options.LegacyRetries {
-		add(chat.BotLegacyRetries, 1)
 	}
 	if a.Paused != 0 {
 		lines = append(lines, "  paused, because "+a.Paused.Reason()+". bot token replaces its token, and bot resume keeps it")
@@ -131,5 +116,5 @@ func BotDetails(a chat.Account) (lines []string) {
 func describeGivenUp(g chat.GivenUp) string {
 	message := strings.TrimSuffix(fmt.Sprintf("message %d in %s", g.Seq, g.Channel), " in ")
 	date := time.UnixMilli(g.Date).Format("2006-01-02 15:04")
-	return fmt.Sprintf("  unanswered events given up: %d; the last: %s, for %s, %s", g.Count, g.Event, message, date)
+	return fmt.Sprintf("  unacknowledged events dropped: %d; latest: %s for %s, %s", g.Count, g.Event, message, date)
 }

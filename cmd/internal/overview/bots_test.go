@@ -37,7 +37,7 @@ func TestBotDetailsOfSockets(t *testing.T) {
 		GivenUp: chat.GivenUp{Count: 3, Event: "app_mention", Channel: "#ops", Seq: 12, Date: 1e12},
 	}), "\n")
 	want := "  settings: events message.im,app_mention, retry-forever on\n" +
-		"  unanswered events given up: 3; the last: app_mention, for message 12 in #ops, 2001-09-0"
+		"  unacknowledged events dropped: 3; latest: app_mention for message 12 in #ops, 2001-09-0"
 	if !strings.HasPrefix(got, want) {
 		t.Errorf("got %q", got)
 	}
@@ -45,10 +45,10 @@ func TestBotDetailsOfSockets(t *testing.T) {
 
 func TestBotDetails(t *testing.T) {
 	got := strings.Join(BotDetails(chat.Account{
-		Options:     chat.BotOptions{RepeatSec: 120, EditEvents: true, LegacyAPI: true},
+		Options:     chat.BotOptions{RepeatSec: 120, EditEvents: true},
 		LastRefusal: chat.BotRefusal{Error: "not_in_channel", Method: "chat.postMessage", Channel: "#ops", Date: 1e12},
 	}), "\n")
-	want := "  settings: repeat-window 2m, edit-events on, legacy-api on\n  last refusal: not_in_channel, for chat.postMessage in #ops, 2001-09-0"
+	want := "  settings: repeat-window 2m, edit-events on\n  last refusal: not_in_channel, for chat.postMessage in #ops, 2001-09-0"
 	if !strings.HasPrefix(got, want) || BotDetails(chat.Account{}) != nil {
 		t.Errorf("got %q", got)
 	}

@@ -35,7 +35,6 @@ var exampleUsage = map[string][]string{
 	"hook list":     {"parley hook list ops"},
 	"hook resume":   {"parley hook resume ops alerts"},
 	"hook revoke":   {"parley hook revoke ops", "parley hook revoke ops alerts"},
-	"hook set":      {"parley hook set ops alerts legacy-mentions off"},
 	"hook take":     {"parley hook take ops alerts", "url=$(parley hook take ops alerts --new-url)"},
 	"invite": {"parley invite", "parley invite --uses 10 --expires 30d", "parley invite --guest",
 		"parley invite --email=bob@example.com,cy@example.com"},

@@ -31,14 +31,12 @@ import (
 // hookVerbs are the command table's entries for incoming webhooks.
 var hookVerbs = []verb{
 	{use: "hook", short: "Manage a room's incoming webhooks (owner)", group: groupMessages, command: parentCommand,
-		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, set, take, resume, revoke", section: linemode.InRoom,
-		words: []string{"create", "list", "set", "take", "resume", "revoke"}, typed: handleHookLine},
+		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, take, resume, revoke", section: linemode.InRoom,
+		words: []string{"create", "list", "take", "resume", "revoke"}, typed: handleHookLine},
 	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom},
 		command: createHookCommand},
 	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom},
 		command: listHooksCommand},
-	{use: "hook set ROOM ID|NAME SETTING VALUE", short: "Change a webhook's setting", arguments: []argument{argRoom},
-		command: setHookCommand},
 	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL",
 		arguments: []argument{argRoom}, command: takeHookCommand},
 	{use: "hook resume ROOM [ID|NAME]", short: "Resume a paused webhook with its old URL", arguments: []argument{argRoom},
@@ -53,7 +51,7 @@ const defaultHookName = "webhook"
 type hookJSON struct {
 	V int    `json:"v"`
 	T string `json:"t"` // always "hook"
-	// State is "active", "stopped", "created", "set", "taken", "resumed", "revoked", or "pending" if it is not yet known
+	// State is "active", "stopped", "created", "taken", "resumed", "revoked", or "pending" if it is not yet known
 	// whether the URL is valid.
 	State  string   `json:"state"`
 	ID     chat.UID `json:"id,omitempty"`
@@ -67,14 +65,11 @@ type hookJSON struct {
 	Why    string   `json:"why,omitempty"` // reason that the webhook is stopped
 
 	Paused chat.Pause `json:"paused,omitempty"`
-
-	LegacyMentions bool `json:"legacy_mentions,omitempty"`
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
 	j := hookJSON{V: 1, T: "hook", State: state, ID: h.ID, Name: h.Name, Conv: h.RoomName, By: h.Maker,
 		At: render.TimeJSON(h.Date)}
-	j.LegacyMentions = h.LegacyMentions
 	if h.LastDate != 0 {
 		j.UsedAt = render.TimeJSON(h.LastDate)
 	}
@@ -148,21 +143,6 @@ that room.`
 	return cmd
 }
 
-func setHookCommand(a *app.App) *cobra.Command {
-	return &cobra.Command{
-		Args: cobra.MatchAll(args(cobra.ExactArgs(4)), rejectEmptyArgs),
-		Long: `Change a webhook's setting. You must own the room or be an administrator. This
-requires feature level 11.
-
-  legacy-mentions on|off  Behave like Parley 0.5: @name mentions a user even
-                          with parse=none or link_names=false. Default for new
-                          webhooks: off.`,
-		RunE: func(cmd *cobra.Command, list []string) error {
-			return setHook(list[2], list[3]).run(cmd.Context(), a, list[:2])
-		},
-	}
-}
-
 // handleHookLine handles \hook in line mode. The room can appear anywhere in the line and defaults to the current
 // conversation.
 func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
@@ -179,15 +159,11 @@ func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	job := map[string]hookJob{"create": createHook, "list": listHooks, "take": takeHook(newURL),
 		"resume": resumeHook,
 		"revoke": revokeHook}[words[0]]
-	if len(words) == 4 && words[0] == "set" {
-		job = setHook(words[2], words[3])
-		words = words[:2]
-	}
 	hasExtraWords := len(words) > 2 || (len(words) == 2 && words[0] == "list")
 	hasStrayFlag := newURL && words[0] != "take"
 	if job == nil || !chat.IsRoom(room) || hasExtraWords || hasStrayFlag {
 		return d.Invalid(c.Line,
-			`usage: \hook create #ROOM [NAME], \hook list #ROOM, \hook set #ROOM ID|NAME SETTING VALUE, `+
+			`usage: \hook create #ROOM [NAME], \hook list #ROOM, `+
 				`\hook take #ROOM [ID|NAME] [--new-url], \hook resume #ROOM [ID|NAME] or \hook revoke #ROOM [ID|NAME]`)
 	}
 	do, err := job.bind(append([]string{room}, words[1:]...))
@@ -322,9 +298,6 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 			if listed.Why != "" {
 				listed.State = "stopped"
 			}
-			if listed.LegacyMentions && s.Painter().People {
-				line += "\n  settings: legacy-mentions on"
-			}
 			r.Add(listed, line)
 		}
 		r.Notes = hookListNotes(hooks)
@@ -397,27 +370,6 @@ func takeHook(newURL bool) hookJob {
 			}
 			return cluster.Decided(reply, taken,
 				s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName)))), err
-		}
-	}
-}
-
-func setHook(setting, value string) hookJob {
-	return func(room chat.Where, which string) cluster.Job {
-		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			parsed, err := overview.ParseBotSetting(which, setting, value)
-			if err != nil || parsed.Option != chat.BotLegacyMentions {
-				return r, problem.Usage("the only webhook setting is legacy-mentions, which is on or off")
-			}
-			h, err := lookUpHook(ctx, s, room, which)
-			if err != nil {
-				return r, err
-			}
-			cmd := chat.SetHookOption{ID: h.ID, Option: parsed.Option, Value: parsed.Value}
-			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
-			changed := hookObject(h, "set")
-			changed.LegacyMentions = cmd.Value != 0
-			changed.Pos = uint64(reply.Pos.Index)
-			return cluster.Decided(reply, changed, safe.Text(overview.BotSettingIs(parsed))), err
 		}
 	}
 }
