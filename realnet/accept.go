@@ -53,11 +53,11 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 	if conn := connOf(stream.Context()); conn != nil {
 		conn.watchdog.Adapt(&p.timeout)
 	}
-	defer context.AfterFunc(p.member, func() { end <- status.Errorf(codes.Unavailable, "%s has ended the link", NodeName(s.home.ID)) })()
+	defer context.AfterFunc(p.member, func() { end <- status.Errorf(codes.Unavailable, "%s closed the connection", NodeName(s.home.ID)) })()
 	p.countLife(hello.GetLife(), 1)
 	defer p.countLife(hello.GetLife(), -1)
 	if !hello.GetBulk() {
-		s.log.Info("peer linked", "peer", NodeName(p.id), "boot", hello.GetBoot())
+		s.log.Info("peer connected", "peer", NodeName(p.id), "boot", hello.GetBoot())
 		p.linked.Add(1)
 		p.quality.noteAccept(s.now(), hello.GetBoot(), isDetour(stream.Context()))
 		defer s.linkEnded(p)
@@ -79,7 +79,7 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 			s.hearPage(stream.Context(), p.id, f.GetPage())
 		}
 		if err := s.takeFrame(p, hello.GetLife(), f); err != nil {
-			s.log.Warn("a link to a peer ends", "peer", NodeName(p.id), "why", err)
+			s.log.Warn("peer disconnected", "peer", NodeName(p.id), "why", err)
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
@@ -114,12 +114,12 @@ func (s *Server) takeFrame(p *peer, life []byte, f *wire.PeerFrame) error {
 			err = fmt.Errorf("a message from n%d to n%d", m.From, m.To)
 		}
 		if err != nil {
-			return fmt.Errorf("it sent what cannot be read: %w", err)
+			return fmt.Errorf("it sent a message that cannot be decoded: %w", err)
 		}
 		messages = append(messages, m)
 	}
 	if !s.witness.hear(p.id, life, messages) {
-		return errors.New("it has restarted and linked again")
+		return errors.New("it restarted and reconnected")
 	}
 	for _, m := range messages {
 		s.post(happening{input: replica.Peer{Message: m}})
@@ -141,7 +141,7 @@ func (p *peer) wasHeard() {
 // refused says whom the server did not link with. They try again each second: the same is said once a minute.
 func (s *Server) refused(from string, why error) {
 	if s.refusals.IsNews(from+" "+why.Error(), s.now()) {
-		s.log.Warn("refused a peer", "from", from, "why", why)
+		s.log.Warn("rejected a peer connection", "from", from, "why", why)
 	}
 }
 
@@ -206,7 +206,7 @@ func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
 	return &wire.PeerFrame{Welcome: w}
 }
 
-var errWasRemoved = errors.New("is no member any more: parleyd join --data NEW_DIR makes a new one, in an empty directory")
+var errWasRemoved = errors.New("is no longer a member. To add this machine again, run parleyd join --data NEW_DIR with an empty directory")
 
 func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key) (*peer, error) {
 	self := NodeName(s.home.ID)
@@ -214,21 +214,23 @@ func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key
 		return nil, errors.New("the first frame must hold a hello")
 	}
 	if s.home.ancestor(hex.EncodeToString(h.GetCluster())) != nil {
-		return nil, fmt.Errorf("%s is of cluster %s (%x), which was recovered or restored from yours: stop n%d, and disable its service",
+		return nil, fmt.Errorf("%s belongs to cluster %s (%x), which was recovered or restored from this one: stop n%d and disable its service",
 			self, s.home.Name, s.home.Cluster[:2], h.GetFrom())
 	}
 	if h.GetProtocol() != wire.Protocol {
-		return nil, fmt.Errorf("%s speaks protocol %d, you %d: upgrade the older one", self, wire.Protocol, h.GetProtocol())
+		return nil, fmt.Errorf("%s uses protocol version %d, but this server uses %d: upgrade the older one",
+			self, wire.Protocol, h.GetProtocol())
 	}
 	if string(h.GetCluster()) != string(s.home.Cluster[:]) {
-		return nil, fmt.Errorf("%s is of cluster %s (%x), you are of %.16x: another cluster's address, or a foreign directory",
+		return nil, fmt.Errorf("%s belongs to cluster %s (%x), but this server belongs to %.16x. Check the address and the data directory",
 			self, s.home.Name, s.home.Cluster[:2], h.GetCluster())
 	}
 	if raft.ID(h.GetTo()) != s.home.ID {
-		return nil, fmt.Errorf("this is %s, you want n%d: check the addresses of the members", self, h.GetTo())
+		return nil, fmt.Errorf("the server at this address is %s, not n%d: check the members' addresses", self, h.GetTo())
 	}
 	if !hmac.Equal(h.GetProof(), wire.Prove(s.home.Secret, challenge, h, nil)) {
-		return nil, fmt.Errorf("n%d does not know the secret of cluster %s: make its directory with this cluster's token", h.GetFrom(), s.home.Name)
+		return nil, fmt.Errorf("n%d doesn't have the secret of cluster %s: create its data directory with this cluster's token",
+			h.GetFrom(), s.home.Name)
 	}
 	from := raft.ID(h.GetFrom())
 	if !s.roster.now().Removed(from) && s.roster.peer(from) == nil {

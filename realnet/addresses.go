@@ -28,7 +28,7 @@ func (e *MissingAddressError) Error() string {
 		why = dialTrouble(e.Err)
 	} else if ok && hostport.IsName(host) {
 		ip, _, _ := net.SplitHostPort(op.Addr.String())
-		why = fmt.Sprintf("%s is %s, and this machine does not have that address", host, ip)
+		why = fmt.Sprintf("%s resolves to %s, which is not an address of this machine", host, ip)
 	}
 	return fmt.Sprintf("cannot listen at %s: %s", e.Address, why)
 }
@@ -129,8 +129,7 @@ func (a ownAddress) loopbackWarning(reached bool) string {
 		return ""
 	}
 	name, port, _ := net.SplitHostPort(a.advertised)
-	return fmt.Sprintf("other machines cannot reach this server: %s is a loopback address here (see /etc/hosts), so it listens at %s only. "+
-		"Start it once with  --advertise %s --listen :%s  or, if that is meant, with  --advertise %[3]s --listen %[2]s",
+	return fmt.Sprintf("other machines cannot reach this server, because %s resolves to a loopback address here (see /etc/hosts) and the server listens only on %s. Start it once with  --advertise %s --listen :%s  or, if that is intended, with  --advertise %[3]s --listen %[2]s",
 		name, a.bound, a.advertised, port)
 }
 
@@ -140,16 +139,16 @@ func (a ownAddress) reachWarning(cutOff []string) string {
 	}
 	_, port, _ := net.SplitHostPort(a.advertised)
 	remedy := fmt.Sprintf(
-		"It listens at %s. Open or forward port %s (firewall, NAT), or start it once with the right --advertise HOST:PORT",
+		"It listens on %s. Open or forward port %s (firewall, NAT), or start it once with the right --advertise HOST:PORT",
 		a.bound, port,
 	)
 	switch {
 	case hostport.MeansLoopback(a.advertised):
 		remedy += ". Other machines cannot reach a loopback address"
 	case hostport.IsLoopback(a.bound):
-		remedy = fmt.Sprintf("It listens on loopback only, at %s: start it once with  --advertise %s --listen :%s",
+		remedy = fmt.Sprintf("It listens only on the loopback address %s: start it once with  --advertise %s --listen :%s",
 			a.bound, a.advertised, port)
 	}
-	return fmt.Sprintf("%s cannot reach me at %s, though this server has a link there. %s",
+	return fmt.Sprintf("%s cannot reach this server at %s, although the opposite direction works. %s",
 		strings.Join(cutOff, ", "), a.advertised, remedy)
 }

@@ -37,8 +37,8 @@ func TestOneWayLinkIsAWarning(t *testing.T) {
 	n3.main.linked.Store(&peerLink{})
 	n3.heard.Store(1) // so it may just have died
 	at(time.Minute, "")
-	at(time.Minute+reverseLinkTimeout, "n2 cannot reach me at 192.0.2.1:2056")
-	at(time.Minute+relinkTimeout, "n2, n3 cannot reach me at 192.0.2.1:2056")
+	at(time.Minute+reverseLinkTimeout, "n2 cannot reach this server at 192.0.2.1:2056")
+	at(time.Minute+relinkTimeout, "n2, n3 cannot reach this server at 192.0.2.1:2056")
 	n2.linked.Add(1)
 	n3.main.linked.Store(nil)
 	at(2*time.Minute, "")

@@ -7,7 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +22,7 @@ import (
 	"parley/core/session"
 	"parley/internal/adminsocket"
 	"parley/internal/host"
+	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
 
@@ -116,7 +117,9 @@ func (s *Server) snapshot(ctx context.Context) (replica.Spool, error) {
 		return nil, err
 	}
 	spool, err := s.store.Export()
-	if err != nil {
+	if errors.Is(err, sqlite.ErrNoRoomForSnapshot) {
+		return nil, status.Error(codes.ResourceExhausted, err.Error())
+	} else if err != nil {
 		return nil, status.Errorf(codes.Internal, "take a snapshot: %v", err)
 	}
 	return spool, nil
@@ -138,10 +141,10 @@ func (s *Server) barrier(ctx context.Context) (raft.Index, error) {
 }
 
 // ErrNotRunning says that no server answers on the socket of a directory.
-var ErrNotRunning = errors.New("no server runs there")
+var ErrNotRunning = errors.New("the server is not running")
 
 // ErrNotAnswering says that a server holds the socket of a directory, but does not answer. The command was not sent.
-var ErrNotAnswering = errors.New("the server runs, but does not answer; nothing was changed")
+var ErrNotAnswering = errors.New("the server is running but not responding; nothing was changed")
 
 // TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
 func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
@@ -152,17 +155,30 @@ func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
 	defer cc.Close()
 	stream, err := wire.NewAdminClient(cc).Backup(ctx, &wire.BackupRequest{})
 	if err != nil {
-		return fmt.Errorf("ask for a backup: %w", err)
+		return backupError(err)
 	}
 	first, err := stream.Recv()
 	if err != nil {
-		return fmt.Errorf("ask for a backup: %w", err)
+		return backupError(err)
 	}
 	snap, err := wire.DecodeBackupHead(first.GetHead())
 	if err != nil {
 		return err
 	}
 	return take(snap, &backupReader{stream: stream})
+}
+
+// backupError converts the gRPC error with which a server declined to start a backup.
+func backupError(err error) error {
+	s := status.Convert(err)
+	isFullOnVersion08 := s.Code() == codes.Internal && strings.Contains(s.Message(), "no room for a snapshot")
+	if s.Code() == codes.ResourceExhausted || isFullOnVersion08 {
+		return sqlite.ErrNoRoomForSnapshot
+	}
+	if s.Code() == codes.Canceled {
+		return context.Canceled
+	}
+	return adminError(err, ErrNoMajority)
 }
 
 // greetWithin is how long a server has to greet on its socket. That takes no disk and no other server.
@@ -176,7 +192,7 @@ func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 		defer context.AfterFunc(ctx, func() { _ = probe.Close() })() // the call reports that
 		_ = probe.SetReadDeadline(time.Now().Add(greetWithin))
 		if _, err := probe.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) { // an HTTP/2 server speaks first
-			return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotAnswering)
+			return nil, ErrNotAnswering
 		}
 	}
 	return adminClient(ctx, dir)
@@ -185,7 +201,7 @@ func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 // adminClient connects to the server that runs in dir, whether it answers or not.
 func adminClient(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	if !adminsocket.IsOpen(ctx, dir) {
-		return nil, fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotRunning)
+		return nil, ErrNotRunning
 	}
 	on := host.From(ctx)
 	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),

@@ -120,7 +120,7 @@ func (s *Server) serveAutoRaise(ctx context.Context) {
 	if level := s.level.Load(); level < uint32(s.knows()) && s.home.Level < s.knows() {
 		s.log.Info("the feature level will rise automatically once all servers have run this version long enough. "+
 			"After that, no server can be downgraded", "from", level, "to", s.knows(),
-			"at the earliest in", max(s.raise.since+s.raise.after-s.now(), 0).Round(time.Second))
+			"earliest_in", max(s.raise.since+s.raise.after-s.now(), 0).Round(time.Second))
 	}
 	again := time.NewTicker(10 * time.Second)
 	defer again.Stop()

@@ -107,7 +107,7 @@ func TryBucket(ctx context.Context, dir, url string, write bool) (problem string
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).TryBucket(ctx, &wire.TryBucketRequest{Url: url, Write: write})
 	if err != nil {
-		return "", adminError(err, errors.New("the server has not finished trying the bucket"))
+		return "", adminError(err, errors.New("the server did not finish testing the bucket"))
 	}
 	return reply.GetProblem(), nil
 }

@@ -88,7 +88,7 @@ func (g *guests) shedConnections() {
 	}
 	g.mu.Unlock()
 	for _, h := range holders {
-		text := fmt.Sprintf("%s keeps no more than %d MiB for clients that send or read slowly (--buffers)",
+		text := fmt.Sprintf("%s has reached its limit of %d MiB of buffers for slow clients (--buffers)",
 			NodeName(g.server.home.ID), g.limits.Buffers>>20)
 		if g.server.refusals.IsNews(h.Origin+" "+text, g.server.now()) {
 			g.server.log.Warn("closed a connection", "from", h.Origin, "why", text)

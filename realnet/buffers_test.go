@@ -111,7 +111,7 @@ func TestRefusedLinkStillCounts(t *testing.T) {
 	r := dialedRaw(t, c.Addresses()[0])
 	r.Open(wire.Peers_Link_FullMethodName)
 	r.Message(0, nil)
-	c.Until("the refusal", func() bool { return log.has("refused a peer") })
+	c.Until("the refusal", func() bool { return log.has("rejected a peer connection") })
 	for range 40 {
 		dialedRaw(t, c.Addresses()[0])
 	}

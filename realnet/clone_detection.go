@@ -21,7 +21,7 @@ import (
 // other incarnations of it. This delays a real restart only briefly, because the links of a dead process close soon.
 
 // ErrTwin stops a server because another server is running from a copy of the same directory.
-var ErrTwin = errors.New("another server with the same directory runs, and was there first")
+var ErrTwin = errors.New("another server with a copy of this data directory is already running")
 
 // twinTimeout is how long a server is rejected as a twin before it stops. It is longer than a link can stay open after
 // the machine at its other end loses power: see socket.Watchdog.
@@ -43,7 +43,7 @@ func (p *peer) checkTwin(life []byte) error {
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
 		// A dead link must time out within twinTimeout, however slow it has been.
 		p.timeout.Shorten()
-		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?",
+		return fmt.Errorf("%s is still connected to another %s. Check whether its data directory was copied and is running twice",
 			NodeName(p.server.home.ID), NodeName(p.id))
 	}
 	return nil
@@ -60,7 +60,7 @@ func (p *peer) suspectsTwin() bool {
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspectsTwin() && !p.suspectsTwin() {
-			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?",
+			return fmt.Errorf("%v is connected to another %v. Check whether its data directory was copied and is running twice",
 				other.id, s.home.ID)
 		}
 	}
@@ -79,10 +79,10 @@ func (s *sender) noteTwin(err error) {
 		s.twinSince = 0
 	case s.twinSince == 0:
 		s.twinSince = srv.now()
-		srv.log.Info("a peer still has a link from another run of this server. After a power cut, this clears by itself",
+		srv.log.Info("a peer is still connected to another instance of this server. After a power failure, this resolves automatically",
 			"peer", NodeName(s.peer.id), "within", twinTimeout)
 	case srv.now() >= s.twinSince+twinTimeout:
-		srv.fail("meet the other servers", ErrTwin)
+		srv.fail("contact the other servers", ErrTwin)
 	}
 }
 
@@ -126,8 +126,7 @@ func (p *peer) describeCopy(now time.Duration) string {
 	if s.last == 0 || !bothRan || now > s.last+copyWarningTime {
 		return ""
 	}
-	return fmt.Sprintf("a copy of %[1]s was started at %[2]s beside %[1]s, and was last refused %[3]v ago. "+
-		"Stop it, and disable its service: it could take the place of %[1]s when that restarts",
+	return fmt.Sprintf("a copy of %[1]s was started at %[2]s while %[1]s was running, and was last rejected %[3]v ago. Stop it and disable its service, because it could replace %[1]s at its next restart",
 		NodeName(p.id), s.from, (now - s.last).Round(time.Second))
 }
 

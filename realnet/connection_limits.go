@@ -186,14 +186,15 @@ func (c *guestConn) Close() error {
 
 // limitError returns the error for a client that exceeds a connection limit. It also logs the event, at a limited rate.
 func (g *guests) limitError(why replica.Excess, origin string) error {
-	text := fmt.Sprintf("%s takes no more than %d connections (--max-connections)",
+	text := fmt.Sprintf("%s has reached its limit of %d connections (--max-connections)",
 		NodeName(g.server.home.ID), g.limits.Connections)
 	if why == replica.TooManyOfOne {
-		text = fmt.Sprintf("%s takes no more than %d connections from one address (--max-per-address)",
+		text = fmt.Sprintf("%s has reached its limit of %d connections from one address (--max-per-address)",
 			NodeName(g.server.home.ID), g.limits.OfOne)
 	}
 	if g.server.refusals.IsNews(origin+" "+text, g.server.now()) {
-		g.server.log.Warn("closed a connection without a login to make room", "from", origin, "why", text)
+		g.server.log.Warn("closed an unauthenticated connection, because the connection limit was reached",
+			"from", origin, "why", text)
 	}
 	return status.Error(codes.ResourceExhausted, text)
 }
@@ -228,7 +229,7 @@ func (g *guests) showOut(c *chatSession) *time.Timer {
 		g.mu.Unlock()
 		if !known {
 			c.finish(status.Errorf(codes.DeadlineExceeded,
-				"nobody has logged in on this connection to %s for %v (--login-within)",
+				"this connection to %s did not sign in within %v (--login-within)",
 				NodeName(g.server.home.ID), g.limits.Login))
 		}
 	})
@@ -279,7 +280,7 @@ func (g *guests) knock(l *linkGuest) {
 	defer g.mu.Unlock()
 	if goes, _ := g.links.Arrive(l, ""); goes != nil {
 		// The channel is buffered.
-		goes.Of <- status.Error(codes.ResourceExhausted, "too many links of servers begin at once")
+		goes.Of <- status.Error(codes.ResourceExhausted, "too many servers are connecting at the same time")
 	}
 }
 

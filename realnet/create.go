@@ -25,7 +25,7 @@ import (
 // point. The next attempt cleans up after an interrupted one.
 
 // ErrExists means that the directory for a new server is not empty.
-var ErrExists = errors.New("there is data already")
+var ErrExists = errors.New("is not empty")
 
 // draftName is the staging subdirectory (the "draft") in which a new server's files are built. Moving node.json out of
 // it commits them. While node.json is still there, no server has used the files, so they can safely be recreated.
@@ -47,7 +47,8 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 		makeStore = createStore
 	}
 	if h.Address(h.ID) == "" {
-		return fmt.Errorf("%s is not a member of cluster %s: members are %s", NodeName(h.ID), h.Name, h.memberList())
+		return fmt.Errorf("%s is not one of the cluster's servers (%s). Pass one of those names with --name",
+			NodeName(h.ID), h.memberList())
 	}
 	dir = filepath.Clean(dir)
 	made, err := makeDir(dir)
@@ -87,7 +88,7 @@ func makeDir(dir string) (made []string, err error) {
 		return nil, err
 	}
 	if to, err := os.Readlink(dir); err == nil {
-		return nil, fmt.Errorf("%s is a link to %s, which is not there: is its disk mounted?", dir, to)
+		return nil, fmt.Errorf("%s is a symbolic link to %s, which doesn't exist. Check that its disk is mounted", dir, to)
 	}
 	parent := filepath.Dir(dir)
 	if made, err = makeDir(parent); err != nil {
@@ -189,7 +190,7 @@ func checkDirEmpty(dir string) error {
 				return err
 			}
 		} else if !mayPredateServer(e.Name()) {
-			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
+			return fmt.Errorf("%s %w: it contains %s", dir, ErrExists, e.Name())
 		}
 	}
 	return nil
@@ -198,11 +199,11 @@ func checkDirEmpty(dir string) error {
 func checkFolderEmpty(folder string) error {
 	entries, err := os.ReadDir(folder)
 	if to, notLink := os.Readlink(folder); notLink == nil && errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is a link to %s, which is not there: is its disk mounted?", folder, to)
+		return fmt.Errorf("%s is a symbolic link to %s, which doesn't exist. Check that its disk is mounted", folder, to)
 	}
 	for _, e := range entries {
 		if e.Name() != datadir.LostAndFound {
-			return fmt.Errorf("%s: %w: %s", folder, ErrExists, e.Name())
+			return fmt.Errorf("%s %w: it contains %s", folder, ErrExists, e.Name())
 		}
 	}
 	return err

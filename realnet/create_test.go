@@ -131,7 +131,7 @@ func TestCreateHomeElsewhere(t *testing.T) {
 	for dir, want := range map[string]string{
 		file:                           "is a file, not a directory",
 		filepath.Join(file, "n1"):      "is a file, not a directory",
-		link:                           "is its disk mounted?",
+		link:                           "doesn't exist. Check that its disk is mounted",
 		filepath.Join(root, "a/b/c/d"): "on fire",
 	} {
 		err := realnet.CreateHome(dir, newHome(t), func(string, *realnet.Home) error { return errDisk })

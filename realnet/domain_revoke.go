@@ -16,7 +16,7 @@ import (
 
 // ErrUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
 // from.
-var ErrUnconfirmed = errors.New("this cluster was made from another one, which may still use these keys")
+var ErrUnconfirmed = errors.New("this cluster was restored from another one, which may still use these keys")
 
 // RevokeDomain asks the server running in dir to revoke all of the cluster's certificates and deactivate its CA
 // account. done has a sentence for each step that succeeded, even if there is an error. The cluster keeps its keys, so
@@ -30,7 +30,7 @@ func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
 	reply, err := wire.NewAdminClient(cc).RevokeDomain(ctx, &wire.RevokeDomainRequest{})
 	switch {
 	case err != nil:
-		err = adminError(err, errors.New("the server has not finished asking the CA"))
+		err = adminError(err, errors.New("timed out while waiting for the CA"))
 	case reply.GetUnconfirmed():
 		err = ErrUnconfirmed
 	case reply.GetProblem() != "":
@@ -69,7 +69,7 @@ func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
 	for before := uint64(math.MaxInt64); before > fork; {
 		page, err := s.store.Rows([]row.Range{chat.ActionRange(before, 500)})
 		if err != nil {
-			return true, status.Errorf(codes.Internal, "read the record of actions: %v", err)
+			return true, status.Errorf(codes.Internal, "read the audit log: %v", err)
 		}
 		before = 0
 		for _, r := range page.Sets[0] {

@@ -3,8 +3,6 @@ package realnet
 import (
 	"context"
 	"errors"
-	"fmt"
-	"path/filepath"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -70,7 +68,7 @@ func (l *loop) recallLevels() {
 func (l *loop) noteLevel() {
 	if level := uint32(l.machine.Level()); level > l.level.Load() {
 		l.level.Store(level)
-		l.log.Info("feature level in force: older versions cannot take part any more", "level", level)
+		l.log.Info("feature level activated; older versions can no longer join the cluster", "level", level)
 		for _, s := range l.conns {
 			s.helloAgain()
 		}
@@ -99,10 +97,10 @@ func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.
 		case r.Class == session.Applied || r.Class == session.Rejected || r.Code == string(replica.NoSpace):
 			return r, nil
 		case r.Code == string(replica.OlderServer):
-			return r, status.Error(codes.FailedPrecondition, r.Why)
+			return r, status.Error(codes.OutOfRange, r.Why) // see LevelError
 		case r.Code == string(replica.Differ):
 			return r, status.Error(codes.FailedPrecondition,
-				"the servers hold different data, and none is known to be right: parleyd condemn --help")
+				"the servers' data differs, and it is not known which copy is correct. See parleyd condemn --help")
 		}
 		select {
 		case <-again.C:
@@ -121,7 +119,7 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 	case <-s.over:
 		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
 	case <-ctx.Done():
-		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s has no answer in time: is there a majority?",
+		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s timed out, possibly because most servers are down",
 			NodeName(s.home.ID))
 	}
 }
@@ -135,18 +133,24 @@ func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
 	if err != nil {
-		return 0, adminError(err,
-			errors.New("no answer in time: is there a majority? The new level may still come into force"))
+		return 0, adminError(err, ErrUndecided)
 	}
 	return reply.GetLevel(), nil
 }
+
+// LevelError means that an operator's command needs a feature level that is not active, or cannot be activated yet.
+type LevelError struct{ Why string }
+
+func (e *LevelError) Error() string { return e.Why }
 
 // adminError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
 // was no response.
 func adminError(err, undecided error) error {
 	switch status.Code(err) {
 	case codes.Unimplemented:
-		return errors.New("the server that runs there is still of an older version: end it, and start it with this one")
+		return errors.New("the running server is too old for this command; restart it with this version")
+	case codes.OutOfRange:
+		return &LevelError{status.Convert(err).Message()}
 	case codes.DeadlineExceeded, codes.Unavailable:
 		return undecided
 	}
@@ -159,7 +163,7 @@ func socketError(ctx context.Context, dir string, err, undecided error) error {
 	case code == codes.Canceled:
 		return context.Canceled
 	case code == codes.Unavailable && !adminsocket.IsOpen(ctx, dir):
-		return fmt.Errorf("ask %s: %w", filepath.Join(dir, adminsocket.Name), ErrNotRunning)
+		return ErrNotRunning
 	}
 	return adminError(err, undecided)
 }

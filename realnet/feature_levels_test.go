@@ -161,7 +161,7 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	ctx, stop := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer stop()
 	if _, err := realnet.UpgradeCluster(ctx, c.Dir(0)); err == nil ||
-		!strings.Contains(err.Error(), "may still come into force") {
+		!strings.Contains(err.Error(), "may still take effect") {
 		t.Errorf("without a majority: %v", err)
 	}
 
@@ -175,7 +175,7 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	ended := make(chan error)
 	go func() { ended <- older.Serve(l) }()
 	if _, err := realnet.UpgradeCluster(context.Background(), dir); err == nil ||
-		!strings.Contains(err.Error(), "still of an older version") {
+		!strings.Contains(err.Error(), "too old for this command") {
 		t.Errorf("of a server that does not know what an upgrade is: %v", err)
 	}
 	older.Stop()

@@ -77,7 +77,7 @@ func checkFiles(
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
-	return adminError(err, errors.New("the server ended before it had checked all files"))
+	return adminError(err, errors.New("the server exited before it had checked all files"))
 }
 
 // CheckFiles implements wire.AdminServer.

@@ -36,7 +36,7 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 	member, ok := s.memberWithKey(conn.shown())
 	if !ok {
 		conn.keepPace(stream.Context(), 1)
-		return status.Errorf(codes.PermissionDenied, "%s gives files only to the members of its cluster",
+		return status.Errorf(codes.PermissionDenied, "%s serves files only to members of its cluster",
 			NodeName(s.home.ID))
 	}
 	s.guests.exempt(conn)
@@ -105,7 +105,7 @@ func (c *fileConn) hangUp(cc *grpc.ClientConn) {
 	}
 }
 
-var errNotMember = errors.New("it is no member any more")
+var errNotMember = errors.New("it is no longer a member")
 
 // fetchFrom fetches an attachment from a peer over that peer's fileConn.
 func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, size int64) (r io.ReadCloser, err error) {

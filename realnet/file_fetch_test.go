@@ -44,7 +44,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	}
 	refused := func(who string, err error) {
 		t.Helper()
-		if err == nil || !strings.Contains(err.Error(), "only to the members") {
+		if err == nil || !strings.Contains(err.Error(), "only to members") {
 			t.Errorf("%s: %v", who, err)
 		}
 	}

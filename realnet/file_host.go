@@ -63,7 +63,7 @@ func (h fileHost) FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey,
 
 func (h fileHost) OpenBucket(url string) (attachments.Bucket, error) {
 	if h.server.cfg.OpenBucket == nil {
-		return nil, fmt.Errorf("the program that runs %s has no client for buckets", NodeName(h.ID()))
+		return nil, fmt.Errorf("the program that runs %s doesn't support buckets", NodeName(h.ID()))
 	}
 	return h.server.cfg.OpenBucket(url)
 }

@@ -38,7 +38,7 @@ func sendUpload(
 	answer, err := stream.Recv()
 	if err == nil && answer.GetRefusal() == nil {
 		sum := sha256.New()
-		ended := errors.New("the server has ended the upload")
+		ended := errors.New("the server aborted the upload")
 		err = attachments.SendParts(io.TeeReader(body, sum), func(data []byte) error {
 			if stream.Send(&wire.UploadPart{Data: data}) != nil {
 				return ended
@@ -88,7 +88,7 @@ func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, 
 	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(
 		ctx, &wire.DownloadRequest{Key: f.Key().String()},
 	); err != nil {
-		err = socketError(ctx, dir, err, errNoMajority)
+		err = socketError(ctx, dir, err, ErrNoMajority)
 	} else {
 		err = d.next() // the first part starts the file or is a rejection
 	}
@@ -113,7 +113,7 @@ func (d *operatorDownload) next() error {
 	case err == io.EOF:
 		return err
 	case err != nil:
-		return socketError(d.stream.Context(), d.dir, err, errNoMajority)
+		return socketError(d.stream.Context(), d.dir, err, ErrNoMajority)
 	case part.GetRefusal() != nil:
 		return transferError(d.stream.Context(), d.dir, part.GetRefusal())
 	}

@@ -230,7 +230,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 
 // olderLeaderReply returns the reply to a call that the leader's version doesn't support.
 func olderLeaderReply(call *wire.Call, leader uint64) *wire.Reply {
-	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade",
+	why := fmt.Sprintf("n%d runs an older version. Upgrade it, and then run parleyd upgrade",
 		leader)
 	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
 		Code: string(replica.OlderServer), Why: why}
@@ -272,7 +272,7 @@ func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err
 	case v = <-from:
 		return v, nil
 	default:
-		return v, errors.New("the leader has not answered")
+		return v, errors.New("the leader did not respond")
 	}
 }
 

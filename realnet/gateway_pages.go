@@ -22,7 +22,7 @@ import (
 func openPages(s *Server) *pages.Directory {
 	d, err := pages.Open(s.cfg.disk(), s.cfg.Dir, uint64(s.home.ID))
 	if err != nil {
-		s.log.Warn("the addresses of the other servers' pages are learnt again", "err", err)
+		s.log.Warn("cannot read the saved web app URLs of the other servers, so they will be fetched again", "err", err)
 	}
 	if s.cfg.Web == nil && d.View().Own() != nil {
 		d.Hear(uint64(s.home.ID), &wire.PageNote{})
@@ -43,7 +43,7 @@ func (s *Server) forgetWebAddresses(c *raft.Members) {
 func (s *Server) savePages(ctx context.Context) {
 	for view := range s.pages.Watch(ctx) {
 		if err := s.pages.Save(view); err != nil && s.refusals.IsNews(pages.Name, s.now()) {
-			s.log.Warn("cannot save the addresses of the servers' pages", "err", err)
+			s.log.Warn("cannot save the web app URLs of the other servers", "err", err)
 		}
 	}
 }

@@ -39,7 +39,7 @@ func (g *Gateway) Reached(ctx context.Context) error {
 	linked, unlinked := g.server.votersByLink()
 	if len(unlinked) > 0 {
 		if !check.queryMu.TryLock() {
-			return errors.New("the server is asking the others who runs")
+			return errors.New("the server is checking which other servers are running")
 		}
 		defer check.queryMu.Unlock()
 		witnesses, err := g.fetchPeerStatuses(ctx, linked, peerStatusTimeout<<min(check.failures, 3))
@@ -51,7 +51,7 @@ func (g *Gateway) Reached(ctx context.Context) error {
 		}
 		check.failures = 0
 		if awaited := awaitedVoters(unlinked, witnesses); len(awaited) > 0 {
-			return fmt.Errorf("the server is not yet linked both ways with %s", joinIDs(awaited))
+			return fmt.Errorf("the server is not yet connected to %s in both directions", joinIDs(awaited))
 		}
 	}
 	check.passed.Store(true)
@@ -95,7 +95,7 @@ func (g *Gateway) fetchPeerStatuses(
 	}
 	asking.Wait()
 	if len(reports) == 0 {
-		return nil, errors.New("no other server says who runs")
+		return nil, errors.New("no other server has responded yet")
 	}
 	return reports, nil
 }

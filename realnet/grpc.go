@@ -55,7 +55,7 @@ func watchedDialer(p *peer, bulk bool, gone func()) func(context.Context, string
 		c, err := p.secure(ctx, conn)
 		if err != nil {
 			if p.tlsError.Load() == nil && ctx.Err() == nil { // else secure has said it
-				p.noLink("something takes the connection, but TLS fails: " + dialTrouble(err))
+				p.noLink("connected, but the TLS handshake failed: " + dialTrouble(err))
 			}
 			if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) { // a port forwarder with no server behind it
 				p.dialed(replica.DialRefused, bulk)

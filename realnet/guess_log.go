@@ -31,10 +31,10 @@ func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
 	switch n.Kind {
 	case replica.GuessRefused:
 		write = log.Warn
-		text = "too many wrong passwords: further ones have to wait"
+		text = "too many wrong passwords; further attempts are delayed"
 		g.refused++
 	case replica.WrongCode:
-		text = "code refused after a right password or reset link"
+		text = "wrong 2FA code after a correct password or reset link"
 		n.Origin = cmp.Or(n.Origin, "(a signed-in device)")
 	default:
 		g.wrong++

@@ -36,7 +36,7 @@ func TestGuessLogNamesTheAccountOfACode(t *testing.T) {
 	var g guessLog
 	g.note(slog.New(slog.NewTextHandler(&text, nil)), 0,
 		replica.Note{Kind: replica.WrongCode, Name: "ada", Origin: "192.0.2.1"})
-	if line := text.String(); !strings.Contains(line, "code refused") ||
+	if line := text.String(); !strings.Contains(line, "wrong 2FA code") ||
 		!strings.Contains(line, "name=ada from=192.0.2.1") || g.wrong != 0 {
 		t.Errorf("%q, and %d wrong passwords", line, g.wrong)
 	}

@@ -65,7 +65,7 @@ func (s *Server) exchangeHello(stream peerStream, to raft.ID, bulk bool) (*wire.
 		return nil, trust.Key{}, err
 	}
 	if f.GetChallenge() == nil {
-		return nil, trust.Key{}, errors.New("the peer did not begin with a challenge: is it a Parley server?")
+		return nil, trust.Key{}, errors.New("the peer sent no challenge; check that the address belongs to a Parley server")
 	}
 	seen := s.witness.of(to)
 	hello := &wire.PeerHello{
@@ -108,7 +108,8 @@ func (s *Server) askForMembers(ctx context.Context) {
 			return
 		}
 		if s.refusals.IsNews("--peer", s.now()) {
-			s.log.Warn("cannot ask --peer for the members", "address", s.cfg.Peer, "why", status.Convert(err).Message())
+			s.log.Warn("cannot get the list of members from --peer",
+				"address", s.cfg.Peer, "why", status.Convert(err).Message())
 		}
 		select {
 		case <-time.After(transport.MaxBackoff):

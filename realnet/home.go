@@ -78,7 +78,7 @@ func (b *Birth) check() error {
 		return err
 	}
 	if len(b.Members) == 0 || len(b.Members) > 7 {
-		return fmt.Errorf("%d members; a cluster has 1 to 7", len(b.Members))
+		return fmt.Errorf("a cluster must have 1 to 7 members, not %d", len(b.Members))
 	}
 	addresses := map[string]raft.ID{}
 	for i, m := range b.Members {
@@ -187,18 +187,18 @@ func ParseToken(token string) (Birth, error) {
 		}
 	}
 	if !ok && anyTokenPrefix.MatchString(rest) {
-		return Birth{}, errors.New("this program is too old for the cluster token: use the first founder's version")
+		return Birth{}, errors.New("this program is too old for the cluster token: use the same version as the first server")
 	}
 	if !ok {
-		return Birth{}, fmt.Errorf("not a cluster token: those begin with %q", tokenPrefix)
+		return Birth{}, fmt.Errorf("invalid cluster token: it must start with %q", tokenPrefix)
 	}
 	raw, err := base64.RawURLEncoding.DecodeString(rest)
 	if err != nil || len(raw) < 4 {
-		return Birth{}, errors.New("cluster token is damaged: copy all of it")
+		return Birth{}, errors.New("the cluster token is incomplete or corrupt; copy all of it and try again")
 	}
 	text, sum := raw[:len(raw)-4], raw[len(raw)-4:]
 	if want := sha256.Sum256(text); !bytes.Equal(sum, want[:4]) {
-		return Birth{}, errors.New("cluster token is damaged: copy all of it")
+		return Birth{}, errors.New("the cluster token is incomplete or corrupt; copy all of it and try again")
 	}
 	var f birthFile
 	if err := json.Unmarshal(text, &f); err != nil {
@@ -267,7 +267,7 @@ func ParseNode(name string) (raft.ID, error) {
 	digits, ok := strings.CutPrefix(name, "n")
 	id, err := strconv.ParseUint(digits, 10, 20)
 	if !ok || err != nil || id == 0 || NodeName(raft.ID(id)) != name {
-		return 0, fmt.Errorf("server name %q: they are n1, n2, n3, and so on", name)
+		return 0, fmt.Errorf("invalid server name %q; use n1, n2, n3 and so on", name)
 	}
 	return raft.ID(id), nil
 }
@@ -282,19 +282,20 @@ func loadHome(d disk.Disk, dir string) (*Home, error) {
 	info, err := d.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if halfReplaced(dir) {
-			return nil, fmt.Errorf("the recovery of %s did not finish: run recover again: parleyd recover --data DIR", dir)
+			return nil, fmt.Errorf("the recovery of %s did not finish. Run it again: parleyd recover --data DIR", dir)
 		}
 		if _, err := d.Stat(filepath.Join(dir, draftName)); err == nil {
-			return nil, fmt.Errorf("%s holds no server: making it did not finish. Run the same parleyd init, join or backup restore again", dir)
+			return nil, fmt.Errorf("the setup of %s did not finish. Run the same parleyd init, join or backup restore again", dir)
 		}
-		return nil, fmt.Errorf("%s holds no server: check --data. parleyd init --data DIR makes the first one of a new cluster", dir)
+		return nil, fmt.Errorf("%s is not a Parley data directory. Check --data, or create a cluster with parleyd init --data DIR", dir)
 	} else if errors.Is(err, syscall.ENOTDIR) {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	} else if err != nil {
 		return nil, err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s holds a secret and is open to others (mode %o): chmod 600 it", path, info.Mode().Perm())
+		return nil, fmt.Errorf("%s contains a secret, but other users can access it (mode %o). Restrict it with chmod 600",
+			path, info.Mode().Perm())
 	}
 	text, err := disk.ReadFile(d, path)
 	if err != nil {

@@ -80,7 +80,7 @@ func TestStalledServerDoesNotLogThatNobodyLeads(t *testing.T) {
 	server.Abort()
 	<-h.closed
 	<-ended
-	if text := log.String(); !strings.Contains(text, "the disk has stalled") || strings.Contains(text, "there is no leader") {
+	if text := log.String(); !strings.Contains(text, "the disk is not responding") || strings.Contains(text, "there is no leader") {
 		t.Errorf("the log is:\n%s", text)
 	}
 }

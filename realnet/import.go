@@ -48,7 +48,7 @@ func (im *Import) Close() error { return im.conn.Close() }
 func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 	answer, err := im.admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
-		return site, socketError(ctx, im.dir, err, errNoMajority)
+		return site, socketError(ctx, im.dir, err, ErrNoMajority)
 	}
 	if err := json.Unmarshal(answer.GetJson(), &site); err != nil {
 		return site, fmt.Errorf("read the server's description of the cluster: %w", err)
@@ -104,7 +104,7 @@ func (im *Import) Read(
 	case status.Code(err) == codes.Unimplemented:
 		return nil, errors.ErrUnsupported
 	case err != nil:
-		return nil, socketError(ctx, im.dir, err, errNoMajority)
+		return nil, socketError(ctx, im.dir, err, ErrNoMajority)
 	case id != 0:
 		err = gob.NewDecoder(bytes.NewReader(answer.GetGob())).Decode(&list)
 	}

@@ -57,11 +57,11 @@ func (t JoinToken) String() string {
 func ParseJoinToken(text string) (JoinToken, error) {
 	_, rest, ok := strings.Cut(pasted.Token(text), joinScheme)
 	if !ok {
-		return JoinToken{}, fmt.Errorf("this is no token for a new server: those begin with %s", joinScheme)
+		return JoinToken{}, fmt.Errorf("invalid join token: it must start with %s", joinScheme)
 	}
 	in, err := trust.ParseInvitation(invitationScheme + rest)
 	if err != nil || in.Code == nil {
-		return JoinToken{}, errors.New("the token is damaged or cut off: copy all of it")
+		return JoinToken{}, errors.New("the token is incomplete or corrupt; copy all of it and try again")
 	}
 	return JoinToken(in), nil
 }
@@ -164,7 +164,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 	}
 	c, err := raft.DecodeMembers(reply.GetRoster().GetMembers())
 	if c == nil {
-		return nil, cmp.Or(err, errors.New("the answer names no members"))
+		return nil, cmp.Or(err, errors.New("the response lists no members"))
 	}
 	h := &Home{Birth: birth, ID: replica.WithKey(c, raft.Key(fingerprint.Of(cert.Leaf))), Listen: listen}
 	if h.ID == 0 {
@@ -204,7 +204,7 @@ func loadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 
 // ErrNoMember means that none of the servers in a join token accepted or rejected the new server. If none was
 // reachable, it is joined with the network errors.
-var ErrNoMember = errors.New("no server of the cluster can take a new member")
+var ErrNoMember = errors.New("no server in the cluster can accept a new member")
 
 // requestJoin tries the token's servers round-robin until one accepts or rejects the request, or ctx is done.
 func (t JoinToken) requestJoin(
@@ -222,7 +222,7 @@ func (t JoinToken) requestJoin(
 		case answer.Code() == codes.FailedPrecondition:
 			return nil, &ChangeRefused{answer.Message()}
 		case ctx.Err() != nil:
-			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no answer: %w", t.Servers[i], ctx.Err()))
+			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no response: %w", t.Servers[i], ctx.Err()))
 		case called:
 			troubles[i] = fmt.Errorf("  %s: %s", t.Servers[i], answer.Message())
 			reached = true
@@ -269,14 +269,14 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 	conn := connOf(ctx)
 	conn.keepPace(ctx, 1)
 	if !fingerprint.Known(conn.shown()) {
-		return nil, status.Error(codes.FailedPrecondition, "a server joins with TLS, and shows its key")
+		return nil, status.Error(codes.FailedPrecondition, "a joining server must use TLS and present its key")
 	}
 	if err := CheckAdvertised(r.GetAddress()); err != nil {
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	defer s.joining.Add(-1)
 	if s.joining.Add(1) > mostJoining {
-		return nil, status.Errorf(codes.ResourceExhausted, "too many servers ask %s at once", NodeName(s.home.ID))
+		return nil, status.Errorf(codes.ResourceExhausted, "%s is handling too many join requests", NodeName(s.home.ID))
 	}
 	roster, err := s.changeMembers(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
 		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())},

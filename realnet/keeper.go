@@ -39,11 +39,11 @@ func (k *storeKeeper) run() {
 		k.server.lives.saved(&save)
 		k.server.index.Saved(&save)
 		if save.Release {
-			k.server.log.Info("a majority of the servers holds everything: the data from before the repair is removed")
+			k.server.log.Info("deleted the copy from before the repair, because a majority of the servers has all data")
 		}
 		took := time.Since(begin)
 		if save.Install == nil {
-			k.server.pauses.Note("a save to the disk", took)
+			k.server.pauses.Note("a disk write", took)
 		}
 		if save.Install != nil || !k.server.space.ample() {
 			k.server.lookAtDisk(false) // before the machine takes more

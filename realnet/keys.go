@@ -66,7 +66,7 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 		k.cert, err = selfSignedCert(private, h)
 	}
 	if err == nil && fingerprint.Known(had) && had != fingerprint.Of(k.cert.Leaf) {
-		err = fmt.Errorf("%s has key %v, and the other servers know this one by %v",
+		err = fmt.Errorf("%s contains the key %v, but the other servers expect %v",
 			path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
 	}
 	if err != nil {
@@ -85,7 +85,7 @@ func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 		err = json.Unmarshal(text, &members)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("read %s, of which each other server has a copy: %w", filepath.Join(dir, keysName), err)
+		return nil, fmt.Errorf("read %s (you can copy it from any other server): %w", filepath.Join(dir, keysName), err)
 	}
 	k.members.Store(&members)
 	return k, nil
@@ -107,7 +107,7 @@ func readPrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 			return private, nil
 		}
 	}
-	return nil, fmt.Errorf("%s holds no Ed25519 key", path)
+	return nil, fmt.Errorf("%s doesn't contain an Ed25519 key", path)
 }
 
 func makePrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {

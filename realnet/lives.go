@@ -159,7 +159,7 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 	if err := retire(s.cfg.disk(), s.cfg.Dir, why); err != nil {
 		s.log.Error("cannot mark this store as unusable", "err", err)
 	}
-	s.fail("meet the other servers", sqlite.RolledBack(why))
+	s.fail("contact the other servers", sqlite.RolledBack(why))
 	return fmt.Errorf("%s has lost data: %s", NodeName(s.home.ID), why)
 }
 

@@ -179,7 +179,7 @@ func (l *loop) run(ctx context.Context) error {
 			l.takeMore()
 		case <-timer.C:
 		case <-stopping:
-			l.log.Info("stopping: handing over", "reason", context.Cause(ctx))
+			l.log.Info("stopping: transferring leadership", "reason", context.Cause(ctx))
 			stopping, timeUp = nil, time.After(stopLimit)
 			l.flushCalls()
 			l.step(replica.Drain{})
@@ -193,7 +193,7 @@ func (l *loop) run(ctx context.Context) error {
 		case <-l.aborted.Done():
 			return nil
 		case <-timeUp:
-			l.log.Warn("stopping: could not hand over in time")
+			l.log.Warn("stopping: the leadership transfer timed out")
 			return nil
 		}
 		l.noteCommit()
@@ -377,7 +377,7 @@ func (l *loop) did() {
 		return
 	}
 	if err := l.cfg.Diary.Did(&l.out); err != nil {
-		l.log.Warn("the input log ends here", "error", err)
+		l.log.Warn("stopped writing the input log", "error", err)
 		l.cfg.Diary = nil
 	}
 }

@@ -31,21 +31,21 @@ func (l *loop) note(n replica.Note) {
 			l.noteDeposed()
 		}
 	case replica.AccountMade:
-		l.log.Info("account made", "name", n.Name, "index", n.Index)
+		l.log.Info("account created", "name", n.Name, "index", n.Index)
 	case replica.AccountEnded:
-		l.log.Info("account ended", "name", n.Name, "index", n.Index)
+		l.log.Info("account deleted", "name", n.Name, "index", n.Index)
 	case replica.DeviceOpened:
-		l.log.Info("logged in", "name", n.Name, "index", n.Index)
+		l.log.Info("signed in", "name", n.Name, "index", n.Index)
 	case replica.WrongGuess, replica.GuessRefused, replica.WrongCode:
 		l.guesses.note(l.log, l.now(), n)
 	case replica.LoggedOff:
-		l.log.Info("logged out", "name", n.Name, "index", n.Index)
+		l.log.Info("signed out", "name", n.Name, "index", n.Index)
 	case replica.Administered:
 		l.log.Info("administration", "what", n.Name, "index", n.Index)
 	case replica.RollbackReported:
 		l.noteRollback(n.Name)
 	case replica.LeaseEnded:
-		l.log.Info("lease ended", "device", fmt.Sprintf("%.4x", n.Device), "index", n.Index)
+		l.log.Info("lease expired", "device", fmt.Sprintf("%.4x", n.Device), "index", n.Index)
 	case replica.SnapshotSent:
 		l.log.Info("snapshot sent", "to", NodeName(n.Peer), "index", n.Index)
 	case replica.SnapshotInstalled:
@@ -53,36 +53,35 @@ func (l *loop) note(n replica.Note) {
 	case replica.LogCompacted:
 		l.log.Info("log compacted", "index", n.Index)
 	case replica.SpaceShort:
-		l.log.Warn("the disk is filling up: new messages are refused. Make room", "free", l.machine.Status().Free)
+		l.log.Warn("the disk is almost full, so new messages are rejected. Free some space", "free", l.machine.Status().Free)
 	case replica.SpaceGone:
-		l.log.Error("the disk is full: this server takes nothing new, and does not lead if another can. "+
-			"Make room, as parleyd status says; it goes on by itself",
+		l.log.Error("the disk is full, so this server cannot store new data and transfers leadership if it can. Free the space that parleyd status asks for; the server resumes automatically",
 			"free", l.machine.Status().Free)
 	case replica.BallastWanted:
 		l.space.want()
 	case replica.BackupWanted:
 		l.raise.wantBackup()
 	case replica.SpaceBack:
-		l.log.Info("there is room on the disk again", "free", l.machine.Status().Free)
+		l.log.Info("the disk has enough free space again", "free", l.machine.Status().Free)
 	case replica.DiskStalled:
-		l.log.Error("the disk has stalled: this server neither leads nor serves, and goes on by itself when the disk answers. Check the disk",
+		l.log.Error("the disk is not responding, so this server has stopped leading and serving clients. Check the disk; the server resumes automatically",
 			"waited", l.machine.Status().Stalled.Round(time.Second))
 	case replica.DiskBack:
 		// Restart the timer of the "no leader" warning, because the server needs a moment to hear from the leader.
 		l.warnAt = 0
-		l.log.Info("the disk answers again, and the server goes on")
+		l.log.Info("the disk is responding again, so the server has resumed")
 	case replica.Quarantined:
-		l.log.Error("quarantined: this server's data is wrong, and is fetched again",
+		l.log.Error("quarantined: this server's data is corrupt, and is being replaced with a copy from another server",
 			"index", n.Index, "reason", n.Name)
 	case replica.Refilled:
-		l.log.Info("quarantine over: the data was fetched again", "index", n.Index)
+		l.log.Info("quarantine over: the data was replaced with a copy from another server", "index", n.Index)
 	case replica.EntriesRotten:
-		l.log.Error("entries of the log have changed on the disk: they are dropped as soon as they are not needed",
-			"up to", n.Index, "reason", n.Name)
+		l.log.Error("found corrupt log entries on the disk; they will be discarded once they are no longer needed",
+			"up_to", n.Index, "reason", n.Name)
 	case replica.LogMended:
-		l.log.Info("the log is whole again: damaged entries were fetched from another server", "index", n.Index)
+		l.log.Info("repaired the log with entries from another server", "index", n.Index)
 	case replica.Diverged:
-		l.log.Error("servers hold different data and none is known to be right: writes stop until more servers are back, "+
-			"or a person decides: parleyd condemn --help", "index", n.Index)
+		l.log.Error("writes are blocked, because the servers' data differs and it is not known which copy is correct. Start the servers that are down. If all are running, see parleyd condemn --help",
+			"index", n.Index)
 	}
 }

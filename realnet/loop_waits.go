@@ -33,7 +33,7 @@ func (l *loop) noteRound() {
 	w := &l.waits
 	now := l.now()
 	if w.round != 0 {
-		l.noteWait("a round of the state machines", now-w.round)
+		l.noteWait("an iteration of the event loop", now-w.round)
 	}
 	w.round = 0
 	w.uncommitted = l.pending()
@@ -66,8 +66,7 @@ func (l *loop) adviseOnBurst() {
 		return
 	}
 	l.waits.nextAdviceAt = l.now() + time.Hour
-	l.log.Warn("a burst of messages to a large room may have caused a long pause or an election. " +
-		"To space such messages, start each server with --pace-large-rooms")
+	l.log.Warn("a burst of messages to a large room may have caused a long pause or an election. To spread out such bursts, start each server with --pace-large-rooms")
 }
 
 // streamSessions counts the gRPC sessions. Unlike browser tabs, they move to the new leader after an election.

@@ -22,7 +22,7 @@ func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.M
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Mail(ctx, request)
 	if err != nil {
-		return chat.MailRelay{}, nil, adminError(err, errNoMajority)
+		return chat.MailRelay{}, nil, adminError(err, ErrNoMajority)
 	}
 	if request.GetProgress() {
 		return chat.MailRelay{}, reply, nil

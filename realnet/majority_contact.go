@@ -22,7 +22,8 @@ const defaultStaleFor = 10 * 24 * time.Hour
 func (s *Server) recallContact(cfg *replica.Config) {
 	r, err := lastcontact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
-		s.log.Warn("the limit on stale reads counts from this start", "err", err)
+		s.log.Warn("cannot read when this server last had contact with a majority, so --stale-for counts from this start",
+			"err", err)
 	}
 	cfg.StaleFor = s.staleFor()
 	cfg.CutOff = r.CutOff(s.cfg.WallDate())

@@ -2,7 +2,9 @@ package realnet
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -19,6 +21,24 @@ import (
 type ChangeRefused struct{ Why string }
 
 func (e *ChangeRefused) Error() string { return e.Why }
+
+// Is reports the cause of the rejection, if it is ErrAwaitingFiles or ErrDisksFull. The leader may run version 0.8, and
+// sends nothing but the text, so these phrases are part of the protocol between servers.
+func (e *ChangeRefused) Is(target error) bool {
+	switch target {
+	case ErrAwaitingFiles:
+		return strings.Contains(e.Why, "must have all files first") || strings.Contains(e.Why, "folder of files")
+	case ErrDisksFull:
+		return strings.Contains(e.Why, "disks are full")
+	}
+	return false
+}
+
+// These are the causes of a ChangeRefused that a caller can act on.
+var (
+	ErrAwaitingFiles = errors.New("attachments must be replicated first")
+	ErrDisksFull     = errors.New("too many disks are full")
+)
 
 // ChangeMembers submits a membership change to the server running in dir, which need not be the leader. It returns the
 // members once the change has taken effect. It is safe to retry after ErrUndecided.

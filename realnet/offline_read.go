@@ -28,7 +28,7 @@ type Whole struct {
 }
 
 var errNoDataYet = errors.New(
-	"this server is new, and has not got the cluster's data yet: use the directory of another",
+	"this server is new and doesn't have the cluster's data yet; use another server's directory",
 )
 
 // ReadWhole calls look with the complete data of the stopped server in dir, without modifying dir. The copy is made in

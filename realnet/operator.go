@@ -16,7 +16,7 @@ import (
 )
 
 // ErrUndecided means that an operator's command got no response, so its outcome is unknown. It is safe to retry.
-var ErrUndecided = errors.New("no answer in time: is there a majority? The command may still take effect")
+var ErrUndecided = fmt.Errorf("%w. The command may still take effect", ErrNoMajority)
 
 // ErrBadPassword means that a new password was rejected.
 var ErrBadPassword = errors.New("cannot set the password")
@@ -117,7 +117,7 @@ func (s *Server) completeCommand(cmd chat.Command, password string) (chat.Comman
 	case chat.ResetPassword:
 		switch {
 		case s.settings.Load().OpenAuth:
-			return nil, errors.New("this cluster has no passwords: its auth is open")
+			return nil, errors.New("this cluster doesn't use passwords, because it was created with --auth open")
 		case password == "":
 			return nil, errors.New("it is empty")
 		case tooShort(c, &wire.Secrets{NewPassword: password}, s.minPassword()):

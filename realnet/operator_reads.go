@@ -16,7 +16,8 @@ import (
 
 // This file has both sides of the operator's queries on the admin socket. Each response is a linearizable read.
 
-var errNoMajority = worker.ErrNoMajority
+// ErrNoMajority means that an operator's call timed out, usually because the cluster has no quorum.
+var ErrNoMajority = worker.ErrNoMajority
 
 const adminReadTimeout = worker.ReadTimeout
 
@@ -29,7 +30,7 @@ func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Settings(ctx, &wire.SettingsRequest{})
 	if err != nil {
-		return nil, adminError(err, errNoMajority)
+		return nil, adminError(err, ErrNoMajority)
 	}
 	settings, err := wire.DecodeSettings(reply)
 	return settings.Settings, err
@@ -83,7 +84,7 @@ func callAdmin[Q, A any](
 	defer stop()
 	page, err := call(wire.NewAdminClient(cc), ctx, request)
 	if err != nil {
-		return nil, adminError(err, errNoMajority)
+		return nil, adminError(err, ErrNoMajority)
 	}
 	return page, nil
 }
@@ -187,7 +188,7 @@ func ReadInviteList(ctx context.Context, dir string) (replica.InviteList, error)
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Invites(ctx, &wire.ListInvites{})
 	if err != nil {
-		return replica.InviteList{}, adminError(err, errNoMajority)
+		return replica.InviteList{}, adminError(err, ErrNoMajority)
 	}
 	return wire.DecodeInviteList(reply)
 }

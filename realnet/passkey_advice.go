@@ -43,6 +43,6 @@ func (l *loop) describePasskeys(reply *wire.StatusReply) {
 		}
 		return strings.Join(list, ", ")
 	}
-	reply.StrandedPasskeys = fmt.Sprintf("the passkeys of %s were made at %s, and do not work at %s",
+	reply.StrandedPasskeys = fmt.Sprintf("the passkeys of %s were created for %s and don't work at %s",
 		some(people), some(madeAt), hosts[0])
 }

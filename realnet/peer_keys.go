@@ -24,7 +24,7 @@ import (
 // with an old version that has no key carries messages in plaintext.
 
 // errUseTLS closes a plaintext link once keys have been exchanged on it.
-var errUseTLS = errors.New("both servers have keys: the link is made again with TLS")
+var errUseTLS = errors.New("reconnecting with TLS, because both servers now have keys")
 
 // secure starts TLS on a new connection to the peer and verifies its key, if that is known. The connection stays in
 // plaintext if the key is unknown and either the cluster was founded without TLS or the peer has reported that it has
@@ -63,9 +63,9 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 	key := fingerprint.From(named.GetKey())
 	switch {
 	case named != nil && !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
-		return fmt.Errorf("the key of %s was changed on its way here", NodeName(p.id))
+		return fmt.Errorf("the key of %s was modified in transit", NodeName(p.id))
 	case encrypted && (!fingerprint.Known(shown) || shown != key):
-		return fmt.Errorf("%s does not show the key that it names: is a proxy between the servers ending TLS?",
+		return fmt.Errorf("%s did not present its own key. Check whether a proxy between the servers terminates TLS",
 			NodeName(p.id))
 	}
 	if err := s.keys.set(p.id, key); err != nil {

@@ -96,7 +96,7 @@ func (p *peer) redial() {
 func (p *peer) noLink(why string) {
 	p.why.Store(&why)
 	if s := p.server; s.now() >= p.quietUntil && s.refusals.IsNews(NodeName(p.id)+why, s.now()) {
-		s.log.Warn("no link to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
+		s.log.Warn("cannot connect to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
 	}
 }
 
@@ -316,7 +316,7 @@ func (s *sender) link(ctx context.Context, cc *grpc.ClientConn) (linked bool, er
 	return true, err
 }
 
-var errEnded = errors.New("the peer ended the link")
+var errEnded = errors.New("the peer closed the connection")
 
 // drop empties the queue: what waited while there was no link is of yesterday.
 func (s *sender) drop() {

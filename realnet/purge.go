@@ -64,9 +64,9 @@ func (p *purger) logResult(through raft.Index, why string) {
 	switch {
 	case why == p.lastError:
 	case why != "":
-		p.server.log.Warn("erased data is still in this server's files; removing it is tried again", "reason", why)
+		p.server.log.Warn("cannot purge erased data from this server's files yet; will retry", "reason", why)
 	default:
-		p.server.log.Info("erased data is removed from this server's files", "index", through)
+		p.server.log.Info("purged erased data from this server's files", "index", through)
 	}
 	p.lastError = why
 }

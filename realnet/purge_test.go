@@ -80,7 +80,7 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	c.Until("the next purge", store.hung.Load)
 	c.Stop(0)
 	if text := log.String(); strings.Count(text, "no room") != 1 ||
-		strings.Count(text, "erased data is removed") != 1 || strings.Contains(text, "secret") {
+		strings.Count(text, "purged erased data") != 1 || strings.Contains(text, "secret") {
 		t.Errorf("the log is\n%s", text)
 	}
 	replayed(t, inputs)

@@ -89,7 +89,7 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 	for {
 		err := removeAbandonedRecovery(s.cfg.Dir)
 		if err != nil && !failed {
-			s.log.Warn("cannot remove what an interrupted recovery has left, which may hold erased messages. Delete that folder",
+			s.log.Warn("cannot remove the files of an interrupted recovery, which may contain erased messages. Delete that folder",
 				"err", err)
 		}
 		failed = err != nil

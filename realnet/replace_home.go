@@ -112,7 +112,7 @@ func prepareHome(dir, work string, create func(next string) error) error {
 		return err
 	}
 	if !isMissing(next, datadir.FilesName) && !isMissing(dir, datadir.FilesName) {
-		return fmt.Errorf("%s would take the place of %s", datadir.FilesPath(next), datadir.FilesPath(dir))
+		return fmt.Errorf("%s would overwrite %s", datadir.FilesPath(next), datadir.FilesPath(dir))
 	}
 	key, err := os.ReadFile(filepath.Join(dir, keyName))
 	if err == nil {

@@ -78,7 +78,7 @@ func behind(rec replica.Recovered, from raft.Mark) ([]raft.Entry, error) {
 		chain = r.Entries[at-1].Chain
 	}
 	if chain != from.Chain {
-		return nil, &NoLog{fmt.Sprintf("its log has another entry %d", from.Index)}
+		return nil, &NoLog{fmt.Sprintf("its log has a different entry %d", from.Index)}
 	}
 	return r.Entries[at : r.Applied-r.Compact.Index], nil
 }

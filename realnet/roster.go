@@ -291,10 +291,10 @@ func (l *loop) noteLeaderless() {
 		}
 	}
 	l.warnAt = now + logfilter.Age
-	text := "there is no leader: nothing is acknowledged until a majority of the voters run and reach each other"
+	text := "there is no leader, so the cluster cannot accept messages until a majority of the voters are running and connected"
 	if alone && len(missing) > 0 {
 		text += ". If the others run at new addresses, start this server once with --peer HOST:PORT of any of them"
 	}
-	l.log.Warn(text, "members", l.roster.now().String(), "no link with", listMembers(missing))
+	l.log.Warn(text, "members", l.roster.now().String(), "unreachable", listMembers(missing))
 	l.noteAwaitedPeers(alone)
 }

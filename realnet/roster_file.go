@@ -78,7 +78,7 @@ func readRoster(d disk.Disk, dir string) (c *raft.Members, listen string, err er
 	}
 	if err != nil {
 		return nil, "",
-			fmt.Errorf("read %s: %w. Remove the file: the server learns the members again, and its own address from --advertise", path, err)
+			fmt.Errorf("read %s: %w. Remove the file; the server will get the members from its peers, and its own address from --advertise", path, err)
 	}
 	return f.members(), f.Listen, nil
 }
@@ -135,8 +135,8 @@ func (h *Home) ListenFor(address string) string {
 func (h *Home) mayMoveTo(address string, othersMoved bool) error {
 	for _, m := range h.Servers() {
 		if replica.SameAddress(m.Address, address) && !replica.SameAddress(address, h.Address(h.ID)) && !othersMoved {
-			return fmt.Errorf("%s is the address of %v, and this is %v: give --advertise an address of its own. "+
-				"If %[2]v has moved too, add --peer HOST:PORT with the new address of any member", address, m.ID, h.ID)
+			return fmt.Errorf("%s is the address of %v, but this server is %v. Pass its own address with --advertise. If %[2]v has moved too, add --peer HOST:PORT with the new address of any member",
+				address, m.ID, h.ID)
 		}
 	}
 	return CheckAdvertised(address)
@@ -154,16 +154,16 @@ func CheckAdvertised(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	switch n, _ := net.LookupPort("tcp", port); {
 	case err != nil && strings.Count(address, ":") > 1 && !strings.ContainsAny(address, "[/"):
-		return fmt.Errorf("%.80q is no address: an IPv6 address stands in brackets, as in [2001:db8::1]:%s",
+		return fmt.Errorf("%.80q is not a valid address: put an IPv6 address in brackets, as in [2001:db8::1]:%s",
 			address, hostport.DefaultPort)
 	case err != nil || len(address) > raft.MaxAddress || strings.ContainsFunc(address, func(r rune) bool {
 		return r <= ' ' || r > '~' || strings.ContainsRune("/,#=", r)
 	}):
-		return fmt.Errorf("%.80q is no address: write HOST:PORT, without spaces", address)
+		return fmt.Errorf("%.80q is not a valid address: use HOST:PORT", address)
 	case host == "" || net.ParseIP(host).IsUnspecified():
-		return fmt.Errorf("%q names no machine: write the address at which the others reach this one", address)
+		return fmt.Errorf("%q doesn't identify a machine; use the address at which the other servers reach this one", address)
 	case n == 0:
-		return fmt.Errorf("%s: %q is no port: 1 to 65535, usually %s", address, port, hostport.DefaultPort)
+		return fmt.Errorf("%s: %q is not a valid port; use 1 to 65535 (the default is %s)", address, port, hostport.DefaultPort)
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func TestLinkOfNewcomer(t *testing.T) {
 	p.link(tells(4, n4, ofN3, 1, 4), noMember)
 	p.link(tells(4, n4, p.voucher(2, n4, nil, 4, n4), 1, 4), noMember)
 	p.link(tells(4, n4, p.voucher(3, n3, ofN3, 4, n4), 1, 4), accepted)
-	p.link(showing(p.n2), "no member any more")
+	p.link(showing(p.n2), "no longer a member")
 }
 
 // A removed server has its key, its voucher and the cluster's secret. None of them brings it back, under any name,
@@ -67,7 +67,7 @@ func TestLinkOfRemovedServer(t *testing.T) {
 	p.n1.roster.adopt(without)
 	p.stop()
 	p.start()
-	p.link(tells(3, n3, ofN3, 1, 2, 3), "no member any more")
+	p.link(tells(3, n3, ofN3, 1, 2, 3), "no longer a member")
 	p.link(tells(4, n3, ofN3, 1, 2, 4), noMember)
 	p.link(tells(4, n4, p.voucher(3, n3, ofN3, 4, n4), 1, 2, 4), noMember)
 	p.link(tells(2, n3, ofN3, 2), "its key has changed")
@@ -97,7 +97,7 @@ func TestJoinNeedsKeys(t *testing.T) {
 	cc := must(dialClear(p.n1.Addr()))
 	defer cc.Close()
 	if _, err := wire.NewPeersClient(cc).Join(t.Context(), request); err == nil ||
-		!strings.Contains(err.Error(), "shows its key") {
+		!strings.Contains(err.Error(), "present its key") {
 		t.Errorf("in clear text: %v", err)
 	}
 }
@@ -145,7 +145,7 @@ func TestTwinLinksWithNobody(t *testing.T) {
 	three.Index = 9
 	p.n1.roster.adopt(three)
 	p.n1.roster.peer(3).twinUntil.Store(int64(time.Hour))
-	p.link(showing(p.n2), "n3 has a link from another n1")
+	p.link(showing(p.n2), "n3 is connected to another n1")
 }
 
 // What is read as a token is written and read again as the same.

@@ -51,20 +51,20 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	behind, gone := replica.Behind(at, left.Entries, rows)
 	for _, index := range gone {
 		missing = append(missing,
-			fmt.Sprintf("entry %d of the log: a message that was just sent, or another command", index))
+			fmt.Sprintf("log entry %d, which was a recent message or another command", index))
 	}
 	for _, log := range [][]raft.Entry{behind, nil} {
 		store := filepath.Join(made, fmt.Sprint(datadir.StoreName, len(log)))
 		w, err := rebuildStore(ctx, h, store, Origin{Snapshot: snap, Load: load}, log)
 		if err != nil && len(log) > 0 && ctx.Err() == nil && !DiskFull(err) {
-			missing = append(missing, fmt.Sprintf("what the log says behind entry %d: %v", at.Index, err))
+			missing = append(missing, fmt.Sprintf("the log after entry %d: %v", at.Index, err))
 			continue
 		}
 		if err != nil {
 			return err
 		}
 		if end := lastKnownIndex(left, at); LogEnd(w.Found).Index < end {
-			missing = append(missing, fmt.Sprintf("entries %d to %d of the log, or some of them",
+			missing = append(missing, fmt.Sprintf("some or all of the log entries %d to %d",
 				LogEnd(w.Found).Index+1, end))
 		}
 		gaps := chat.Gaps{Tables: left.Incomplete, Rows: left.Rows, Applied: uint64(at.Index)}
@@ -167,7 +167,7 @@ func describeMissing(left *sqlite.Remains, lost []chat.Lost, at raft.Index, know
 		missing = append(missing, text)
 	}
 	if !known {
-		missing = append(missing, fmt.Sprintf("how much of the log the rows hold: taken for entry %d", at))
+		missing = append(missing, fmt.Sprintf("the position of the database in the log (assumed to be entry %d)", at))
 	}
 	return slices.Concat(missing, left.Damage)
 }

@@ -28,13 +28,11 @@ func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 	warn := func(topic, text string) { worker.AddClusterWarning(reply, topic, text) }
 	if st.Unconfirmed {
 		warn("scheduled messages unconfirmed",
-			"this cluster was restored, and holds the scheduled messages and reminders of its backup "+
-				"when they are due. If the old cluster never runs again, run parleyd confirm-restore")
+			"scheduled messages and reminders are on hold because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore")
 	}
 	if st.OverdueMs >= overdueWarningDelay.Milliseconds() {
 		warn("scheduled messages overdue",
-			fmt.Sprintf("by the leader's clock, a scheduled message has been due for %d minutes. "+
-				"It waits for the clocks of most servers, for disk space and for its writer's send-rate. parleyd status compares the clocks",
+			fmt.Sprintf("a scheduled message is %d minutes overdue. Check the servers' clocks, their disk space and the send-rate setting",
 				st.OverdueMs/time.Minute.Milliseconds()))
 	}
 }

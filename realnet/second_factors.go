@@ -23,7 +23,7 @@ func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origi
 	s := g.server
 	r := s.postUntilDecided(ctx, replica.Call{Query: replica.Barrier{}})
 	if r.Class != session.Applied {
-		return nil, errNoMajority
+		return nil, ErrNoMajority
 	}
 	return s.relyingParty().Challenge(origin, host, uint64(r.Pos.Index), time.UnixMilli(s.cfg.WallDate()))
 }
@@ -57,7 +57,7 @@ func newFactorChecker(s *Server) *factorChecker {
 			// Wrong codes are logged by guessLog instead.
 			if err != nil && proof.Refusal != chat.BadCode &&
 				s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) {
-				s.log.Info("a second factor is refused", "from", job.from, "why", err)
+				s.log.Info("rejected a second factor", "from", job.from, "why", err)
 			}
 			s.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof}})
 		}

@@ -253,7 +253,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 		return nil, errors.Join(err, s.store.Close())
 	}
 	if s.admin, s.adminListener, err = listenAdmin(s); err != nil {
-		return nil, errors.Join(fmt.Errorf("open the socket for administration: %w", err), s.listener.Close(), s.store.Close())
+		return nil, errors.Join(fmt.Errorf("open the admin socket: %w", err), s.listener.Close(), s.store.Close())
 	}
 	s.giveToOwner()
 	return s, nil
@@ -269,7 +269,7 @@ func (s *Server) onHost(ctx context.Context) context.Context { return host.With(
 // giveToOwner is for who runs a server as root, and does not go on as root.
 func (s *Server) giveToOwner() {
 	if err := datadir.GiveAllButCopies(s.cfg.Dir); err != nil {
-		s.log.Warn("not all files belong to the directory's owner", "err", err)
+		s.log.Warn("some files are not owned by the owner of the data directory", "err", err)
 	}
 }
 
@@ -312,7 +312,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 func (s *Server) recover() error {
 	store, err := s.cfg.OpenStore(datadir.StorePath(s.cfg.Dir), s.home)
 	if err != nil {
-		return fmt.Errorf("open the store: %w", err)
+		return err
 	}
 	s.store = store
 	if s.keys, err = openKeys(s.cfg.disk(), s.cfg.Dir, s.home); err != nil { // under the store's lock
@@ -349,10 +349,10 @@ func (s *Server) recover() error {
 		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)
 		s.boot = rec.Boot
 		if rec.Why != "" {
-			s.log.Warn("stored data is damaged, and will be fetched from the other servers. Check the disk", "reason", rec.Why)
+			s.log.Warn("stored data is corrupt and will be fetched from the other servers. Check the disk", "reason", rec.Why)
 		}
 		if rec.Aside {
-			s.log.Warn("the data as it was before a repair is kept, until a majority of the servers is known to hold everything",
+			s.log.Warn("keeping a copy of the database from before the repair until a majority of the servers is known to have all data",
 				"in", filepath.Join(datadir.StorePath(s.cfg.Dir), sqlite.Aside))
 		}
 		now := s.now()

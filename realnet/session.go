@@ -211,11 +211,12 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 	}
 	c.out.hello(c.publicHello())
 	if hello.GetProtocol() != wire.Protocol {
-		return status.Errorf(codes.FailedPrecondition, "%s speaks protocol %d, the client %d: upgrade the older one",
+		return status.Errorf(codes.FailedPrecondition,
+			"%s uses protocol version %d, but the client uses %d: upgrade the older one",
 			NodeName(s.home.ID), wire.Protocol, hello.GetProtocol())
 	}
 	if want := hello.GetCluster(); len(want) > 0 && !bytes.Equal(want, s.home.Cluster[:]) && !bytes.Equal(want, s.home.origin()) {
-		return status.Errorf(codes.FailedPrecondition, "%s is of cluster %s (%x), the client wants %.32x",
+		return status.Errorf(codes.FailedPrecondition, "%s belongs to cluster %s (%x), but the client expects %.32x",
 			NodeName(s.home.ID), s.home.Name, s.home.Cluster[:2], want)
 	}
 	f.Hello = nil
@@ -260,7 +261,7 @@ func (c *chatSession) frame(f *wire.ClientFrame) error {
 	}
 	c.socket.keepPace(c.ctx, len(f.GetCalls())+len(f.GetAttaches())+len(f.GetAcks())+len(f.GetDetaches()))
 	if c.socket != nil && c.socket.dismissed.Load() {
-		return status.Error(codes.ResourceExhausted, "the server closes this connection")
+		return status.Error(codes.ResourceExhausted, "the server is closing this connection")
 	}
 	if err := c.calls(slices.DeleteFunc(f.GetCalls(), c.takeProbe)); err != nil {
 		return err
@@ -455,5 +456,6 @@ func (c *chatSession) reply(r *replica.Reply, leader string) {
 
 // cut ends the session: its client takes no answers, and others wait for the memory.
 func (c *chatSession) cut() {
-	c.finish(status.Error(codes.ResourceExhausted, "the client does not take its answers, and the server needs their memory (--answers)"))
+	c.finish(status.Error(codes.ResourceExhausted,
+		"the client is not reading its responses, and the server needs the memory (--answers)"))
 }

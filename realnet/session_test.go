@@ -129,7 +129,7 @@ func TestHostileSessions(t *testing.T) {
 		"no hello":       {[]*wire.ClientFrame{{}}, codes.InvalidArgument, "must hold a hello"},
 		"other protocol": {[]*wire.ClientFrame{{Hello: &wire.ClientHello{Protocol: 99}}}, codes.FailedPrecondition, "the client 99"},
 		"other cluster": {[]*wire.ClientFrame{{Hello: &wire.ClientHello{Protocol: wire.Protocol, Cluster: []byte("0123456789abcdef")}}},
-			codes.FailedPrecondition, "the client wants"},
+			codes.FailedPrecondition, "the client expects"},
 		"second hello": {[]*wire.ClientFrame{{Hello: hello}, {Hello: hello}}, codes.InvalidArgument, "second hello"},
 		"short device": {[]*wire.ClientFrame{{Hello: hello, Calls: []*wire.Call{call(func(w *wire.Call) { w.Device = w.Device[1:] })}}},
 			codes.InvalidArgument, "device: 15 bytes"},

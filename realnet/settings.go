@@ -109,14 +109,14 @@ func (s *Server) logIgnored() {
 		strict := json.NewDecoder(bytes.NewReader(text))
 		strict.DisallowUnknownFields()
 		if err := strict.Decode(new(homeFile)); err != nil {
-			s.log.Warn("a field of node.json is ignored: use parleyd set, or the flags that parleyd serve --help lists",
+			s.log.Warn("ignoring a field in node.json. Use parleyd set, or one of the flags in parleyd serve --help",
 				"path", path, "reason", err)
 		}
 	}
 	inForce := s.settings.Load().Describe()
 	for i, written := range s.home.Settings.Describe() {
 		if written != inForce[i] {
-			s.log.Info("node.json has a setting that is not in force: only parleyd set changes settings",
+			s.log.Info("ignoring a setting in node.json. To change a setting, use parleyd set",
 				"setting", written.Name, "node.json", written.Value, "in-force", inForce[i].Value)
 		}
 	}

@@ -41,17 +41,17 @@ func Judged(err error) error {
 func Shortage(err error) (what, remedy string) {
 	switch {
 	case errors.Is(err, syscall.EMFILE):
-		return fmt.Sprintf("file descriptors: this process may have %d", fdlimit.Current()),
+		return fmt.Sprintf("file descriptors (this process is limited to %d)", fdlimit.Current()),
 			"raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit"
 	case errors.Is(err, syscall.ENFILE):
-		return "file descriptors of the whole system",
+		return "system-wide file descriptors",
 			"stop programs that have too many files open, or raise the limit: sysctl fs.file-max"
 	case errors.Is(err, syscall.ENOMEM):
 		return "memory", "stop other programs, or give the server more memory"
 	case errors.Is(err, syscall.EDQUOT):
-		return "the quota of its user on the disk", "raise the quota, or remove other files of that user"
+		return "disk quota", "raise the quota, or remove other files of that user"
 	case errors.Is(err, syscall.ENOSPC) || sqlite.Full(err) || replica.EndingOf(err) == replica.AwaitRoom:
-		return "room on the disk", "make room there"
+		return "disk space", "free some space"
 	}
 	return "", ""
 }
@@ -68,12 +68,12 @@ func DiskFull(err error) bool {
 func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
 	what, remedy := Shortage(err)
 	if what == "" {
-		log.Error("the server cannot read or write its data, and tries again. What it holds is not touched",
+		log.Error("the server cannot read or write its data and will retry. The stored data is unchanged",
 			"data", dir, "in", pause, "err", err)
 		return rest(ctx, pause)
 	}
 	log.Error(fmt.Sprintf(
-		"the server waits, because it has run out of %s. Nothing acknowledged is lost; %s, and it goes on by itself",
+		"the server has paused, because it has run out of %s. No acknowledged data is lost. To fix this, %s. The server resumes automatically",
 		what, remedy,
 	),
 		"data", dir, "err", err)

@@ -26,13 +26,13 @@ func TestJudged(t *testing.T) {
 		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EACCES}, replica.StayOff, "", false},
 		{fmt.Errorf("save: %w", syscall.EIO), replica.TryAgain, "", false},
 		{&FatalError{"save", &os.PathError{Op: "write", Path: "marker", Err: syscall.ENOSPC}}, replica.AwaitRoom,
-			"room on the disk", true},
+			"disk space", true},
 		{&FatalError{"save", syscall.EDQUOT}, replica.AwaitRoom, "quota", true},
 		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EMFILE}, replica.AwaitRoom,
-			"file descriptors: this process may have ", false},
+			"file descriptors (this process is limited to ", false},
 		{syscall.ENOMEM, replica.AwaitRoom, "memory", false},
 		{&replica.Failure{Ending: replica.AwaitRoom, Err: errors.New("the store says so")}, replica.AwaitRoom,
-			"room on the disk", true},
+			"disk space", true},
 	} {
 		what, _ := Shortage(c.err)
 		if got := replica.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) ||

@@ -51,7 +51,7 @@ func (p *porter) export(id uint64) (replica.Input, *replica.Stop) {
 		p.spools[id] = spool
 		p.mu.Unlock()
 	}
-	p.complain("no snapshot could be made", err)
+	p.complain("cannot create a snapshot", err)
 	return replica.ExportAnswer(id, spool, err)
 }
 
@@ -60,7 +60,7 @@ func (p *porter) load(l replica.Load) (replica.Input, *replica.Stop) {
 	spool := p.spools[l.Spool]
 	p.mu.Unlock()
 	data, err := spool.Load(l.Offset, l.Size)
-	p.complain("a snapshot cannot be read", err)
+	p.complain("cannot read a snapshot", err)
 	return replica.LoadAnswer(l, data, err)
 }
 
@@ -75,7 +75,7 @@ func (p *porter) drop(id uint64) *replica.Stop {
 	spool := p.spools[id]
 	delete(p.spools, id)
 	p.mu.Unlock()
-	p.complain("a snapshot cannot be removed", spool.Close())
+	p.complain("cannot remove a snapshot", spool.Close())
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (p *porter) closed() {
 	p.scrubbers.close()
 	p.makers.close()
 	for _, spool := range p.spools {
-		p.complain("a snapshot cannot be removed", spool.Close())
+		p.complain("cannot remove a snapshot", spool.Close())
 	}
 }
 

@@ -93,7 +93,7 @@ func (s *space) load() {
 		return
 	}
 	if err := datadir.MakeBallast(s.path(), s.ballast); err != nil {
-		s.log.Warn("no ballast: should the disk fill up, this server may need help to start", "err", err)
+		s.log.Warn("cannot create the ballast file, so this server may be unable to start if the disk fills up", "err", err)
 		s.looking.Lock()
 		s.ballast = s.has()
 		s.looking.Unlock()
@@ -133,9 +133,9 @@ func (s *space) halve() {
 		keep = 0
 	}
 	if err := os.Truncate(s.path(), keep); err != nil {
-		s.log.Warn("the disk is full, and the ballast file cannot be shortened", "err", err)
+		s.log.Warn("the disk is full, and the ballast file cannot be shrunk", "err", err)
 	} else {
-		s.log.Warn("the disk is full: the ballast file was shortened, so that you can erase", "left", keep)
+		s.log.Warn("the disk is full: shrank the ballast file so that you can erase data", "left", keep)
 	}
 	s.missing.Store(max(0, s.ballast-s.has()))
 }
@@ -178,8 +178,8 @@ func (s *Server) watchSpace(ctx context.Context) {
 	for {
 		s.space.load()
 		if lacking := s.lookAtDisk(true); lacking > 0 {
-			s.warn("disk space", fmt.Sprintf("the disk of %s needs %s more free space before the server takes messages again",
-				s.cfg.Dir, humanize.IBytes(uint64(lacking))))
+			s.warn("disk space", fmt.Sprintf("free another %s on the disk of %s, so that the server can accept messages again",
+				humanize.IBytes(uint64(lacking)), s.cfg.Dir))
 		} else if free, total, err := s.space.disk.Space(s.cfg.Dir); err == nil {
 			s.warn("disk space", lowSpace(s.cfg.Dir, free, total, "writes"))
 		}

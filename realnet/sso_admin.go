@@ -18,7 +18,7 @@ func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest)
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Provider(ctx, request)
 	if err != nil {
-		return nil, adminError(err, errNoMajority)
+		return nil, adminError(err, ErrNoMajority)
 	}
 	return reply, nil
 }

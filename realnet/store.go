@@ -24,7 +24,7 @@ func createStore(dir string, h *Home) error {
 		return sqlite.Init(dir, h.identity(), nil, replica.Catalogue())
 	}
 	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
-		return errors.New("this cluster begins with a backup, and so must each of its founders: parleyd backup restore FILE --name NAME --cluster -")
+		return errors.New("this cluster was restored from a backup, so each of its first servers must be too: parleyd backup restore FILE --name NAME --cluster -")
 	}
 	return sqlite.Init(dir, h.identity(), h.Genesis(), replica.Catalogue())
 }

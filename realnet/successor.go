@@ -147,12 +147,12 @@ func (l *lineage) run(ctx context.Context) {
 
 // ErrSuperseded means that another cluster has replaced this server's cluster.
 var ErrSuperseded = errors.New(
-	"this server has stopped for good, because another cluster has taken the place of its own",
+	"this server has stopped permanently, because another cluster has replaced its own",
 )
 
 func supersededBy(p *succession.Proof) error {
 	s := p.Successor
-	return fmt.Errorf("%w. The new cluster was made from the data of %v. It has epoch %d, and a server at %q",
+	return fmt.Errorf("%w. The new cluster was created from the data of %v, has epoch %d, and has a server at %q",
 		ErrSuperseded, p.Grant.Signer, s.Epoch, s.Address)
 }
 
@@ -238,7 +238,7 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 	defer l.mu.Unlock()
 	l.decider.Step(l.now(), in, &out)
 	if out.Dismiss {
-		l.log.Warn("a cluster that was made from this one's data runs beside it. It counts as a trial, and this server goes on",
+		l.log.Warn("another cluster that was created from this one's data is running. It is treated as a test, so this server keeps running",
 			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
 		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
 		l.saveRecord()
@@ -372,7 +372,7 @@ func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Pr
 
 func (l *lineage) saveRecord() {
 	if err := l.record.Write(l.cfg.disk(), l.cfg.Dir); err != nil {
-		l.log.Error("cannot save what this server has decided about another cluster: a restart forgets it", "err", err)
+		l.log.Error("cannot save this server's decision about another cluster, so it will be lost at a restart", "err", err)
 	}
 }
 
@@ -490,18 +490,17 @@ func (l *lineage) oldServerWarning(ancestor string, old succession.Server, m pro
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		delete(l.oldServerSeenAt, topic) // so that the warning clears as soon as the operator stops it
-		return fmt.Sprintf("%v of the cluster before this one runs at %s, and does not stop by itself. Messages that it takes are "+
-			"missing here. Stop it, and disable its service", old.ID, old.Address)
+		return fmt.Sprintf("%v of the old cluster is still running at %s, and messages sent to it won't appear here. Stop it and disable its service",
+			old.ID, old.Address)
 	case m.cluster == ancestor:
 		l.noteOldServerSeen(topic)
 	case m.cluster != "" && !related && m.key == old.Key:
-		return fmt.Sprintf("%v of the cluster before this one was recovered, too, and runs at %s as another cluster. "+
-			"Keep one of the two: stop the other, and let its machines join with empty directories",
+		return fmt.Sprintf("%v of the old cluster was also recovered and is running at %s as a separate cluster. Keep only one cluster: stop the other, and let its machines join with empty directories",
 			old.ID, old.Address)
 	}
 	if !l.oldServerSeenRecently(topic) {
 		return ""
 	}
-	return fmt.Sprintf("%v of the cluster before this one was started at %s, and was told to stop. Disable its service. "+
-		"parleyd backup create FILE --data OLD_DIR saves what only it has", old.ID, old.Address)
+	return fmt.Sprintf("%v of the old cluster was started at %s and has been told to stop. Disable its service. parleyd backup create FILE --data OLD_DIR saves any data that exists only there",
+		old.ID, old.Address)
 }

@@ -109,10 +109,10 @@ func (s *Server) checkClear(c *guestConn) error {
 		return nil
 	}
 	if s.refusals.IsNews(c.origin+" clear text", s.now()) {
-		s.log.Warn("refused clear text from another machine. Upgrade the program there, or allow it with --insecure",
+		s.log.Warn("rejected an unencrypted connection from another machine. Upgrade the program there, or allow such connections with --insecure",
 			"from", c.origin)
 	}
-	return fmt.Errorf("%s wants TLS from other machines: upgrade this program, or start %[1]s with --insecure",
+	return fmt.Errorf("%s requires TLS from other machines: upgrade this program, or start %[1]s with --insecure",
 		NodeName(s.home.ID))
 }
 

@@ -148,7 +148,7 @@ func (p *pair) link(d dialer, reason string) {
 }
 
 // accepted is how a link ends whose messages are read: the test sends an empty one.
-const accepted = "it sent what cannot be read"
+const accepted = "it sent a message that cannot be decoded"
 
 // A member is known by its first key, also after a restart. Another key is refused, though it comes with the secret.
 func TestLinkWithAnotherKey(t *testing.T) {
@@ -166,12 +166,12 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 	p := newPair(t, true)
 	key := fingerprint.Of(p.n2.Leaf)
 	other := certificate(p.birth, 2)
-	p.link(dialer{shows: []tls.Certificate{other}, names: key}, "does not show the key")
-	p.link(dialer{shows: []tls.Certificate{}, names: key}, "does not show the key")
-	p.link(dialer{shows: []tls.Certificate{}}, "does not show the key")
+	p.link(dialer{shows: []tls.Certificate{other}, names: key}, "did not present its own key")
+	p.link(dialer{shows: []tls.Certificate{}, names: key}, "did not present its own key")
+	p.link(dialer{shows: []tls.Certificate{}}, "did not present its own key")
 	p.link(dialer{names: key, alter: func(h *wire.PeerHello) {
 		h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf))
-	}}, "was changed on its way")
+	}}, "was modified in transit")
 	if fingerprint.Known(p.n1.keys.of(2)) {
 		t.Error("n1 has taken a key for n2")
 	}
@@ -183,7 +183,7 @@ func TestLinkOfAnotherClusterOrReplayed(t *testing.T) {
 	d := showing(p.n2)
 	recorded := &wire.PeerHello{}
 	d.alter = func(h *wire.PeerHello) { h.Cluster = make([]byte, 16) }
-	p.link(d, "another cluster's address")
+	p.link(d, "Check the address")
 	d.alter = func(h *wire.PeerHello) { recorded = h }
 	p.link(d, accepted)
 	d.alter = func(h *wire.PeerHello) {
@@ -191,16 +191,16 @@ func TestLinkOfAnotherClusterOrReplayed(t *testing.T) {
 		h.Proof = recorded.Proof
 		h.Key = recorded.Key
 	}
-	p.link(d, "does not know the secret")
+	p.link(d, "doesn't have the secret")
 }
 
 // In clear text a version without keys may link until all members have keys. One with a key only exchanges it.
 func TestLinkInClearText(t *testing.T) {
-	newPair(t, false).link(dialer{}, "wants TLS from other machines")
+	newPair(t, false).link(dialer{}, "requires TLS from other machines")
 	p := newPair(t, true)
 	p.link(dialer{}, accepted)
-	p.link(dialer{names: fingerprint.Of(p.n2.Leaf)}, "made again with TLS")
-	p.link(dialer{}, "without TLS, though it has had a key")
+	p.link(dialer{names: fingerprint.Of(p.n2.Leaf)}, "reconnecting with TLS")
+	p.link(dialer{}, "doesn't use TLS, although it did before")
 	p.link(showing(p.n2), accepted)
 }
 
@@ -278,7 +278,7 @@ func TestClearTextFromAnotherMachine(t *testing.T) {
 		_, session := stream.Recv()
 		_, status := wire.NewChatClient(cc).Status(t.Context(), &wire.StatusRequest{})
 		for _, err := range []error{session, status} {
-			if insecure != (err == nil) || (err != nil && !strings.Contains(err.Error(), "wants TLS")) {
+			if insecure != (err == nil) || (err != nil && !strings.Contains(err.Error(), "requires TLS")) {
 				t.Errorf("insecure %t: %v", insecure, err)
 			}
 		}
@@ -339,5 +339,5 @@ func TestServerNeedsItsKey(t *testing.T) {
 	}
 	refused(os.Remove(path), "no such file")
 	_, err := makePrivateKey(disk.System{}, path)
-	refused(err, "know this one by")
+	refused(err, "the other servers expect")
 }

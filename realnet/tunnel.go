@@ -37,7 +37,7 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	}
 	target := s.roster.peer(raft.ID(first.GetTo()))
 	if target == nil || target.main.directLink() == nil {
-		return status.Errorf(codes.Unavailable, "%s has no link to n%d", NodeName(s.home.ID), first.GetTo())
+		return status.Errorf(codes.Unavailable, "%s is not connected to n%d", NodeName(s.home.ID), first.GetTo())
 	}
 	// This connection and the caller's link each close when their peer stops responding, so the tunnel
 	// needs no timeout.
@@ -78,7 +78,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 		link = d.relay.bulk.directLink()
 	}
 	if link == nil {
-		return nil, errors.New("no link to the relay " + NodeName(d.relay.id))
+		return nil, errors.New("not connected to the relay " + NodeName(d.relay.id))
 	}
 	open, end := context.WithCancel(d.ctx)
 	defer context.AfterFunc(ctx, end)()

@@ -66,7 +66,7 @@ const (
 
 func (l *loop) noteRollback(account string) {
 	if at, known := l.rollbacks[account]; !known || l.now()-at > time.Hour {
-		l.log.Warn("a device says that the cluster went back in time", "account", account)
+		l.log.Warn("a device reports that the cluster was rolled back", "account", account)
 	}
 	if l.rollbacks == nil {
 		l.rollbacks = map[string]time.Duration{}
@@ -99,6 +99,6 @@ func lowSpace(path string, free, total int64, refused string) string {
 	if free >= min(ampleSpace, total/5) {
 		return ""
 	}
-	return fmt.Sprintf("the disk of %s has only %s free, and %s stop when it is nearly full. Make room there, or enlarge it",
+	return fmt.Sprintf("the disk of %s has only %s free, and %s will stop when it is nearly full. Free some space or enlarge the disk",
 		path, humanize.IBytes(uint64(max(free, 0))), refused)
 }

@@ -195,7 +195,7 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 	toAda := fmt.Sprintf("%+v", *c.ask(c.ada, replica.ShowNotify{}, "").Notify)
 	c.Close()
 
-	for _, line := range []string{"has not accepted a notification", "accepts notifications again"} {
+	for _, line := range []string{"did not accept a notification", "is accepting notifications again"} {
 		if n := strings.Count(log.String(), line); n != 1 {
 			t.Errorf("the log has %q %d times, want once", line, n)
 		}

@@ -68,7 +68,7 @@ func openWitness(d disk.Disk, dir string) (*witness, error) {
 		w.seen[id] = s
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read what was seen of the other servers: %s: %w", witnessName, err)
+		return nil, fmt.Errorf("read the recorded state of the other servers: %s: %w", witnessName, err)
 	}
 	w.written = maps.Clone(w.seen)
 	return w, nil
@@ -90,9 +90,8 @@ func (w *witness) admits(peer raft.ID, boot uint64, life []byte) error {
 	if last.Admits(boot, replica.Life(life)) {
 		return nil
 	}
-	return fmt.Errorf("%v has lost data: it was seen here after %d openings of its store, and now comes with %d; "+
-		"its directory was made anew, restored from a copy, or runs twice. It may have lost votes or entries "+
-		"and is not listened to", peer, last.Boot, boot)
+	return fmt.Errorf("%v has lost data: it had been started %d times, but now reports %d. Its data directory was recreated, restored from a copy, or is running twice. It is ignored, because it may have lost votes or log entries",
+		peer, last.Boot, boot)
 }
 
 // meet is for a peer that knows what was seen of it and has not forgotten any: its life is the newest now.

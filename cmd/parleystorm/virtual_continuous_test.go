@@ -278,7 +278,7 @@ func (b *bucketCopy) read(point ...string) (*snapshot, error) {
 		return nil, notRunError{err}
 	}
 	encrypted, remarks, err := b.run("cat", append(point, "--recipient", identity.Recipient().String())...)
-	if err != nil && !strings.Contains(remarks, "the backup was written, but it lacks") {
+	if err != nil && !strings.Contains(remarks, "the backup was written, but is missing") {
 		return nil, err
 	}
 	name := fmt.Sprintf("the restore %s from the bucket of %s", strings.Join(point, " "), b.taken.Format("15:04:05.000"))

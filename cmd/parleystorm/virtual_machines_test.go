@@ -296,7 +296,7 @@ var diskComplaint = regexp.MustCompile(`the disk is full|has run out of room|can
 // excuses only what the storm has done to a disk. A slow one excuses nothing.
 func (c *machines) excuses(v *server, logged []byte) bool {
 	m := c.byServer[v]
-	stalled := m.hasStalled.Load() && bytes.Contains(logged, []byte("the disk has stalled"))
+	stalled := m.hasStalled.Load() && bytes.Contains(logged, []byte("the disk is not responding"))
 	return stalled || c.excusesBackup(logged) || (m.diskWasBad.Load() && diskComplaint.Match(logged))
 }
 

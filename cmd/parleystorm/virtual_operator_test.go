@@ -195,7 +195,7 @@ func (c *machines) whileStopped(v *server, change func() error) (restart func() 
 func onlyLacksFiles(err error) bool {
 	text := err.Error()
 	noneIsDamaged := strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
-	return noneIsDamaged && strings.Contains(text, "its rows are sound, but it lacks")
+	return noneIsDamaged && strings.Contains(text, "the database is intact, but is missing")
 }
 
 // condemn has a server discard its data, which it must fetch again.
@@ -256,7 +256,7 @@ func (c *machines) replaceUnlessItStarts(v, member *server) error {
 	return c.awaitMembers()
 }
 
-const foundDamage = "stored data is damaged"
+const foundDamage = "stored data is corrupt"
 
 func (v *server) countInLog(text string) int {
 	log, _ := os.ReadFile(v.logPath()) // without it, the fault counts as one without effect

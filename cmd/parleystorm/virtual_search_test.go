@@ -39,7 +39,7 @@ func (c *machines) checkIndexes() (hits int, err error) {
 }
 
 func (c *machines) deleteIndex(v *server) error {
-	const noticed = "search is off on this server for now"
+	const noticed = "search is temporarily unavailable on this server"
 	before := v.countInLog(noticed)
 	if err := os.RemoveAll(filepath.Join(v.dir, "search")); err != nil {
 		return notRunError{err}

@@ -254,7 +254,7 @@ func (m *machine) mayNeedPerson(e exit) bool {
 
 // leavesDiskToUnit is true of a process whose disk has failed at each start, and which the unit starts again.
 func (m *machine) leavesDiskToUnit(e exit) bool {
-	failing := m.diskWasBad.Load() && strings.Contains(e.lastWords, "the disk did not answer after")
+	failing := m.diskWasBad.Load() && strings.Contains(e.lastWords, "the disk still did not respond after")
 	return failing && m.cluster.unit.Restarts(e.code)
 }
 

@@ -207,11 +207,11 @@ func (s Settings) With(name, value string) (Settings, error) {
 	options := s.options()
 	switch i := slices.IndexFunc(options, func(o option) bool { return o.name == name }); {
 	case i < 0:
-		return s, fmt.Errorf("there is no setting %.40q", name)
+		return s, fmt.Errorf("unknown setting %.40q", name)
 	case name == "auth":
 		return s, errors.New("auth is fixed when a cluster is made: accounts of an open cluster have no passwords")
 	case !options[i].set(value):
-		return s, fmt.Errorf("%s cannot be %.40q, want %s", name, value, options[i].describe().Allowed)
+		return s, fmt.Errorf("invalid value %.40q for %s; expected %s", value, name, options[i].describe().Allowed)
 	}
 	return s, nil
 }

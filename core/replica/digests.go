@@ -255,7 +255,7 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 			switch {
 			case v.Voter != m.cfg.Raft.ID || m.unfit():
 			case v.Digest != a.right:
-				m.quarantine(now, d.Index, "its rows are not those that most others hold", out)
+				m.quarantine(now, d.Index, "its data differs from that of most other servers", out)
 				return
 			case a.proven && c.copy:
 				c.copy, m.store.proven = false, true

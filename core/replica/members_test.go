@@ -77,7 +77,7 @@ func TestAFailedHandOverIsNotRepeatedAtOnce(t *testing.T) {
 	told := 0
 	for range 100 {
 		if strings.Contains(
-			c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{2}}).Why, "n2 has not taken over",
+			c.change(0, replica.Change{Kind: replica.Lead, IDs: []raft.ID{2}}).Why, "n2 did not become the leader",
 		) {
 			told++
 		}

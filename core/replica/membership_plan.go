@@ -82,7 +82,7 @@ func ticketIndex(c *raft.Members, hash [32]byte) int {
 }
 
 func notMemberMessage(c *raft.Members, id raft.ID) string {
-	return fmt.Sprintf("%v is no member: the members are %s", id, part.ServerNames(c.IDs()))
+	return fmt.Sprintf("%v is not in the cluster; its servers are %s", id, part.ServerNames(c.IDs()))
 }
 
 func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members, string) {
@@ -93,7 +93,8 @@ func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members,
 		return nil, notMemberMessage(from, t.InsteadOf)
 	case t.InsteadOf == 0 && len(from.Voters) == raft.MaxVoters:
 		return nil, fmt.Sprintf(
-			"a cluster has at most %d voters: say with --instead-of which one the new server replaces", raft.MaxVoters,
+			"a cluster can have at most %d voters. Pass --instead-of to choose the one that the new server replaces",
+			raft.MaxVoters,
 		)
 	}
 	to := from.Clone()
@@ -103,10 +104,10 @@ func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members,
 }
 
 func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*raft.Members, string) {
-	const another = ": parleyd invite server prints a new one"
+	const another = ". To create a new one, run parleyd invite server"
 	i := ticketIndex(from, hash)
 	if i < 0 {
-		return nil, "this token is not known, or has expired" + another
+		return nil, "this token is unknown or has expired" + another
 	}
 	t := &from.Tickets[i]
 	used := slices.Contains(t.UsedBy, s.Key)
@@ -117,12 +118,12 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		// A learner is retrying its join. A voter that asks again has lost its data directory, and is rejected below.
 		return nil, ""
 	case used || len(t.UsedBy) >= int(t.Uses):
-		return nil, "this token is used up, or ended when a server was removed" + another
+		return nil, "this token has been used, or was revoked when a server was removed" + another
 	case dateMs >= t.UntilMs:
 		return nil, "this token has expired" + another
 	case known != 0:
 		return nil, fmt.Sprintf(
-			"this server has joined as %v with another token: use that one, or parleyd members remove %[1]v", known,
+			"this server has already joined as %v with another token. Use that token, or run parleyd members remove %[1]v", known,
 		)
 	case taken != "":
 		return nil, taken
@@ -132,7 +133,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 		return o.ID == t.InsteadOf && !from.Votes(o.ID)
 	})
 	if len(to.Servers) == raft.MaxServers {
-		return nil, fmt.Sprintf("a cluster has at most %d servers: parleyd members remove NAME takes one out",
+		return nil, fmt.Sprintf("a cluster can have at most %d servers. To remove one, run parleyd members remove NAME",
 			raft.MaxServers)
 	}
 	s.ID = to.Next
@@ -165,7 +166,7 @@ func addressConflict(c *raft.Members, address string, insteadOf raft.ID) string 
 				o.ID, address, o.InsteadOf)
 		default:
 			return fmt.Sprintf(
-				"%v has the address %s: choose another, or replace it with parleyd invite server --instead-of %[1]v",
+				"%v already has the address %s. Choose another address, or replace that server with parleyd invite server --instead-of %[1]v",
 				o.ID, address,
 			)
 		}
@@ -215,7 +216,7 @@ func planRemove(from *raft.Members, ids []raft.ID) (*raft.Members, string) {
 	}
 	to := withoutServers(from, ids...)
 	if len(to.Voters) == 0 {
-		return nil, "no voter would be left: parleyd invite server --instead-of NAME replaces the last one"
+		return nil, "no voter would be left. To replace the last one, run parleyd invite server --instead-of NAME"
 	}
 	return to, ""
 }

@@ -69,7 +69,7 @@ func TestRulesOfChanges(t *testing.T) {
 		{"invite drops what has expired", ticketed(cluster(3), 0), invite(1, 0), 100, " 1 tickets"},
 		{"invite drops the oldest of too many", crowded, invite(1, 0), 0, "16 tickets"},
 		{"invite again", ticketed(cluster(3), 0), invite(0, 0), 0, "nothing to do"},
-		{"invite instead of nobody", cluster(3), invite(1, 4), 0, "n4 is no member: the members are n1, n2, n3"},
+		{"invite instead of nobody", cluster(3), invite(1, 4), 0, "n4 is not in the cluster; its servers are n1, n2, n3"},
 		{"invite an eighth", cluster(7), invite(1, 0), 0, "at most 7 voters"},
 		{"invite instead of the seventh", cluster(7), invite(1, 7), 0, " 1 tickets"},
 		{"join", ticketed(cluster(3), 0), join(20, "new"), 99,
@@ -81,7 +81,7 @@ func TestRulesOfChanges(t *testing.T) {
 		{"join again after the removal", ticketed(withoutServers(cluster(3, 0), 4), 0, raft.Key{4}),
 			join(4, "h4"), 0, "used up"},
 		{"join with another's token", ticketed(cluster(3, 0), 0, raft.Key{4}), join(20, "new"), 0, "used up"},
-		{"join with a second token", ticketed(cluster(3, 0), 0), join(4, "h4"), 0, "has joined as n4"},
+		{"join with a second token", ticketed(cluster(3, 0), 0), join(4, "h4"), 0, "has already joined as n4"},
 		{"join at a member's address", ticketed(cluster(3), 0), join(20, "h2"), 0, "n2 has the address h2"},
 		{"join at the address of the replaced", ticketed(cluster(3), 2), join(20, "h2"), 0,
 			"learners [n4], the last instead of n2"},
@@ -152,7 +152,7 @@ func TestRemovalEndsUnusedTokens(t *testing.T) {
 	} {
 		if _, why := planJoin(
 			c, [32]byte{1}, raft.Server{Key: raft.Key{20}, Address: "new"}, 0,
-		); strings.Contains(why, "ended when") == (c == from) {
+		); strings.Contains(why, "was revoked when") == (c == from) {
 			t.Errorf("%s: a newcomer is told %q", name, why)
 		}
 		if to, why := planJoin(c, [32]byte{1}, from.Server(5), 0); to != nil || why != "" {

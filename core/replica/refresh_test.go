@@ -144,7 +144,7 @@ func TestRenewalIsJudgedBesideOthers(t *testing.T) {
 				c.fails = failFirst(0, 0)
 				c.run(2 * renewEvery)
 				c.wantSignedIn("after the outage", row.size)
-				if after := c.m.ProviderTrouble(); !strings.Contains(during, "In doubt: p0") || after != "" {
+				if after := c.m.ProviderTrouble(); !strings.Contains(during, "Not checked: p0") || after != "" {
 					t.Errorf("the warning was %q, and is %q", during, after)
 				}
 			})
@@ -197,7 +197,7 @@ func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
 	c.fails = failFirst(3, chat.TokenUnanswered)
 	changeLeaders(6)
 	c.wantSignedIn("in an outage", 2)
-	if warning := c.m.ProviderTrouble(); !strings.Contains(warning, "In doubt: p1, p2.") {
+	if warning := c.m.ProviderTrouble(); !strings.Contains(warning, "Not checked: p1, p2.") {
 		t.Errorf("a new leader warns %q", warning)
 	}
 	changeLeaders(9)

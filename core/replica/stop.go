@@ -47,12 +47,12 @@ func SaveAnswer(save *Save, saved Saved, err error) (Input, *Stop) {
 
 // SaveOverdue is what a Save comes to that is not answered within its limit, for a shell that does not set Config.StallAfter.
 func SaveOverdue(save *Save) *Stop {
-	return &Stop{"save", fmt.Errorf("save %d: the disk has not answered for %v", save.Seq, LimitOf(save))}
+	return &Stop{"save", fmt.Errorf("save %d: the disk has not responded for %v", save.Seq, LimitOf(save))}
 }
 
 // CloseOverdue is what the end of a life comes to in which a store is not closed within SaveLimit.
 func CloseOverdue() *Stop {
-	return &Stop{"close the store", fmt.Errorf("the disk has not answered for %v", SaveLimit)}
+	return &Stop{"close the store", fmt.Errorf("the disk has not responded for %v", SaveLimit)}
 }
 
 // FetchAnswer is what a store's answer to a Fetch comes to.

@@ -26,7 +26,7 @@ func TestAnErrorOfTheStoreEndsTheLife(t *testing.T) {
 			t.Errorf("%s: got input %v, stop %v", doing, in, stop)
 		}
 	}
-	if stop := SaveOverdue(save); stop.Error() != "save: save 7: the disk has not answered for 20s" {
+	if stop := SaveOverdue(save); stop.Error() != "save: save 7: the disk has not responded for 20s" {
 		t.Errorf("overdue: %v", stop)
 	}
 }

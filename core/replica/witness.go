@@ -90,15 +90,16 @@ func (k *Kept) Saved(s *Save) {
 func (k *Kept) Forgot(by raft.ID, seen *Seen, then *Life) string {
 	switch {
 	case seen.Boot > k.Boot:
-		return fmt.Sprintf("%v has seen it opened for the %s time, and now it is the %s", by, ordinal(seen.Boot), ordinal(k.Boot))
+		return fmt.Sprintf("%v has already seen it start for the %s time, but this is its %s start",
+			by, ordinal(seen.Boot), ordinal(k.Boot))
 	case seen.Boot != 0 && then != nil && *then != seen.Life:
-		return fmt.Sprintf("%v has seen it opened for the %s time in another life than this one had", by, ordinal(seen.Boot))
+		return fmt.Sprintf("%v has seen a different copy of it start for the %s time", by, ordinal(seen.Boot))
 	case seen.Term > k.Hard.Term:
-		return fmt.Sprintf("%v has seen it in term %d, and it knows of none after %d", by, seen.Term, k.Hard.Term)
+		return fmt.Sprintf("%v has seen it in term %d, but its latest term is %d", by, seen.Term, k.Hard.Term)
 	case seen.Voted != 0 && seen.Voted == k.Hard.Term && k.Hard.Vote != by:
-		return fmt.Sprintf("%v has its vote for term %d, and it does not know", by, seen.Voted)
+		return fmt.Sprintf("%v received its vote in term %d, but it has no record of that vote", by, seen.Voted)
 	case seen.In != 0 && seen.In == k.Hard.Term && seen.Acked > k.Last:
-		return fmt.Sprintf("it acknowledged entry %d to %v, and ends with %d", seen.Acked, by, k.Last)
+		return fmt.Sprintf("it acknowledged entry %d to %v, but its log ends at entry %d", seen.Acked, by, k.Last)
 	}
 	return ""
 }

@@ -21,12 +21,12 @@ func TestForgot(t *testing.T) {
 		{Seen{Boot: 5, Life: *life, Term: 9, Voted: 8, In: 9, Acked: 100}, life, ""},
 		{Seen{Boot: 5, Life: *life}, nil, ""},
 		{Seen{Boot: 4, Life: *life, Term: 8, In: 8, Acked: 200}, life, ""},
-		{Seen{Boot: 6, Life: *life}, nil, "opened for the 6th time, and now it is the 5th"},
-		{Seen{Boot: 5, Life: *life}, other, "opened for the 5th time in another life"},
-		{Seen{Boot: 3, Life: *life}, other, "opened for the 3rd time in another life"},
-		{Seen{Boot: 3, Life: *life}, &Life{}, "in another life"},
-		{Seen{Boot: 5, Life: *life, Term: 10}, life, "in term 10, and it knows of none after 9"},
-		{Seen{Boot: 5, Life: *life, Term: 9, Voted: 9}, life, "has its vote for term 9"},
+		{Seen{Boot: 6, Life: *life}, nil, "start for the 6th time, but this is its 5th"},
+		{Seen{Boot: 5, Life: *life}, other, "start for the 5th time"},
+		{Seen{Boot: 3, Life: *life}, other, "start for the 3rd time"},
+		{Seen{Boot: 3, Life: *life}, &Life{}, "a different copy of it"},
+		{Seen{Boot: 5, Life: *life, Term: 10}, life, "in term 10, but its latest term is 9"},
+		{Seen{Boot: 5, Life: *life, Term: 9, Voted: 9}, life, "received its vote in term 9"},
 		{Seen{Boot: 5, Life: *life, Term: 9, In: 9, Acked: 101}, life, "acknowledged entry 101 to n2, and ends with 100"},
 	} {
 		if why := kept.Forgot(2, &c.seen, c.then); (why == "") != (c.want == "") || !strings.Contains(why, c.want) {

@@ -53,7 +53,7 @@ func Run(ctx context.Context, c Config) error {
 		pause, again := restarts.Next(err, time.Since(begin))
 		if !again {
 			if replica.EndingOf(err) == replica.TryAgain {
-				err = fmt.Errorf("the disk did not answer after %d starts: %w", starts, err)
+				err = fmt.Errorf("the disk still did not respond after %d starts: %w", starts, err)
 			}
 			return err
 		}

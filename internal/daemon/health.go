@@ -43,7 +43,7 @@ func (c *Config) watchHealth(ctx context.Context, listen string) {
 		look.Now = time.Since(began)
 		for _, warn := range watch.Look(look) {
 			if err := sendWarning(ctx, c.DataDir, warn); err != nil && ctx.Err() == nil {
-				c.Log.Warn("the administrators were not told of a problem", "topic", warn.Topic, "err", err)
+				c.Log.Warn("cannot warn the administrators about a problem", "topic", warn.Topic, "err", err)
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
 	warn.Date = time.Now().UnixMilli()
 	_, err := realnet.Operate(ctx, data, warn)
 	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
-		return errors.New("the cluster has none: parleyd user role NAME admin makes one")
+		return errors.New("there is no administrator. To appoint one, run parleyd user role NAME admin")
 	}
 	return err
 }

@@ -14,10 +14,12 @@ import (
 // Answer says whether a server can be stopped safely, and why.
 type Answer struct {
 	Yes bool
-	// Reason is a clause that can follow "n1 may stop: " or "n1 may not stop: ". It has no full stop.
+	// Reason is a clause that can follow "n1 can be stopped safely: ", or its negation. It has no full stop.
 	Reason string
 	// SlowDisks qualifies a negative answer: the cluster would keep working, but would depend on slow disks.
 	SlowDisks bool
+	// IsFinal qualifies a negative answer: waiting won't change it.
+	IsFinal bool
 }
 
 func denyStop(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
@@ -38,15 +40,18 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	leader := rs.leader()
 	switch {
 	case len(rs) == 0:
-		return denyStop("no server answers")
+		return denyStop("no server is responding")
+	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesFloor):
+		return Answer{IsFinal: true, Reason: "a server runs a version older than 0.8, which cannot be upgraded one server at a time. " +
+			"Take a backup, stop all servers, install this version on each, and start them"}
 	case len(others) == 0:
 		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back"}
 	case len(others) < need:
 		return denyStop("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
-		return denyStop("the servers hold different data, and a restart would make them forget that")
+		return denyStop("the servers' data differs, and a restart would make them forget that")
 	case leader != nil && rs.isChangingMembers():
-		return denyStop("the members are being changed")
+		return denyStop("a membership change is in progress")
 	}
 	var able []raft.ID
 	var troubles []string
@@ -62,26 +67,26 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	switch {
 	case majority == nil:
 		troubles = append(troubles, rs.missingLinks(able)...)
-		answer := denyStop("the others are no majority without it: %s", strings.Join(troubles, "; "))
+		answer := denyStop("the other servers would not form a majority (%s)", strings.Join(troubles, "; "))
 		answer.SlowDisks = slices.Contains(v.Spare, id) && slices.ContainsFunc(others, c.hasSteadilySlowDisk)
 		return answer
 	case c.allShortOfSpace(able) && !c.allShortOfSpace(responding):
-		return denyStop("the others would refuse messages, because their disks are filling up")
+		return denyStop("the other servers would reject messages, because their disks are almost full")
 	}
 	if len(majority) == 1 {
 		return Answer{Yes: true, Reason: JoinIDs(majority) + " is a majority by itself"}
 	}
-	return Answer{Yes: true, Reason: JoinIDs(majority) + " are a majority that is caught up and linked both ways"}
+	return Answer{Yes: true, Reason: JoinIDs(majority) + " form a majority, are up to date and can reach each other"}
 }
 
 // CanStopAny reports whether CanStop is true for every voter.
 func (v *Verdict) CanStopAny(commit uint64) Answer {
-	answer := denyStop("no server answers")
+	answer := denyStop("no server is responding")
 	for _, id := range v.cluster.Reports.voters() {
 		if answer = v.CanStop(id, commit); !answer.Yes {
-			return denyStop("%v may not stop: %s", id, answer.Reason)
+			return denyStop("%v cannot be stopped safely: %s", id, answer.Reason)
 		}
-		answer.Reason = "any one server may stop"
+		answer.Reason = "any one server can be stopped"
 	}
 	return answer
 }
@@ -126,7 +131,7 @@ func (rs Reports) missingLinks(ids []raft.ID) (missing []string) {
 	for _, from := range ids {
 		for _, to := range ids {
 			if from != to && !rs.hasLink(from, to) {
-				missing = append(missing, fmt.Sprintf("%v has no link to %v", from, to))
+				missing = append(missing, fmt.Sprintf("%v is not connected to %v", from, to))
 			}
 		}
 	}
@@ -147,7 +152,7 @@ const (
 func (v *Verdict) HasTurn(id raft.ID) bool {
 	voters := v.cluster.Reports.voters()
 	place := slices.Index(voters, id)
-	date := v.cluster.Reports.leader().GetDateMs() // 0 on servers older than version 0.3
+	date := v.cluster.Reports.leader().GetDateMs()
 	if place < 0 || len(voters) == 1 || date == 0 {
 		return true
 	}

@@ -48,50 +48,50 @@ func TestCanStop(t *testing.T) {
 		yes    bool
 		reason string
 	}{
-		{3, func(*Reports) {}, true, "n1 and n3 are a majority"},
-		{3, func(rs *Reports) { *rs = rs.without(2) }, true, "n1 and n3 are a majority"},
-		{3, func(rs *Reports) { *rs = rs.without(3) }, false, "n3 does not answer"},
-		{3, func(rs *Reports) { *rs = rs.without(1) }, false, "n3 follows no leader"},
+		{3, func(*Reports) {}, true, "n1 and n3 form a majority"},
+		{3, func(rs *Reports) { *rs = rs.without(2) }, true, "n1 and n3 form a majority"},
+		{3, func(rs *Reports) { *rs = rs.without(3) }, false, "n3 is not responding"},
+		{3, func(rs *Reports) { *rs = rs.without(1) }, false, "n3 has no responding leader"},
 		// it was asked twice
-		{3, func(rs *Reports) { *rs = append(*rs, healthy(3)[0]) }, true, "n1 and n3 are a majority"},
-		{3, func(rs *Reports) { *rs = nil }, false, "no server answers"},
-		{5, func(rs *Reports) { *rs = rs.without(3) }, true, "n1, n4 and n5 are a majority"},
-		{5, func(rs *Reports) { *rs = rs.without(3).without(4) }, false, "n3 does not answer; n4 does not answer"},
+		{3, func(rs *Reports) { *rs = append(*rs, healthy(3)[0]) }, true, "n1 and n3 form a majority"},
+		{3, func(rs *Reports) { *rs = nil }, false, "no server is responding"},
+		{5, func(rs *Reports) { *rs = rs.without(3) }, true, "n1, n4 and n5 form a majority"},
+		{5, func(rs *Reports) { *rs = rs.without(3).without(4) }, false, "n3 is not responding; n4 is not responding"},
 		{2, func(*Reports) {}, false, "only two voters"},
 		{2, func(rs *Reports) { memberStatusIn(rs.Of(1), 1).Learner = true }, true, "the only voter"},
 		{2, func(rs *Reports) { memberStatusIn(rs.Of(1), 2).Learner = true }, true, "n1 is a majority"},
 		{3, func(rs *Reports) { rs.Of(3).StalledMs = 20_000 }, false, "n3 waits for its disk"},
 		{3, func(rs *Reports) { rs.Of(3).DiskTestOverdue = true }, false, "n3 waits for its disk"},
 		{3, func(rs *Reports) { rs.Of(1).DiskTestOverdue = true }, false, "n1 waits for its disk"},
-		{3, func(rs *Reports) { rs.Of(2).DiskTestOverdue = true }, true, "n1 and n3 are a majority"},
+		{3, func(rs *Reports) { rs.Of(2).DiskTestOverdue = true }, true, "n1 and n3 form a majority"},
 		{3, func(rs *Reports) { rs.Of(3).Resigning = true }, false, "n3 is stopping"},
 		{3, func(rs *Reports) { rs.Of(3).Mending = "damage" }, false, "n3 fetches data"},
 		{3, func(rs *Reports) { rs.Of(3).Quarantine = "damage" }, false, "n3 fetches data"},
 		{3, func(rs *Reports) { rs.Of(3).Full = true }, false, "n3 has a full disk"},
-		{3, func(rs *Reports) { rs.Of(3).Term = 1 }, false, "n3 follows no leader"},
+		{3, func(rs *Reports) { rs.Of(3).Term = 1 }, false, "n3 has no responding leader"},
 		{3, func(rs *Reports) { rs.Of(3).Applied = 7 }, false, "n3 is behind, at entry 7 of 100"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Match = 8 }, false, "n3 is behind, at entry 8 of 100"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Linked = false }, false, "n3 has no link to n1"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
-		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 2).Linked = false }, true, "n1 and n3 are a majority"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 2).Linked = false }, true, "n1 and n3 form a majority"},
 		{3, func(rs *Reports) { rs.Of(3).WebPending = true }, false, "n3 is not serving the web app yet"},
 		{3, func(rs *Reports) {
 			rs.Of(2).WebPending = true
 			rs.Of(3).WebPending = true
-		}, true, "n1 and n3 are a majority"},
+		}, true, "n1 and n3 form a majority"},
 		{3, func(rs *Reports) {
 			rs.Of(3).Crashes = 3
 			rs.Of(3).UptimeMs = 9000
 		}, false, "n3 keeps crashing"},
 		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "different data"},
-		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Leaving = true }, false, "being changed"},
-		{3, func(rs *Reports) { rs.Of(1).MembersIndex = commit + 1 }, false, "being changed"},
-		{3, func(rs *Reports) { rs.Of(1).ShortOfSpace = true }, true, "are a majority"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Leaving = true }, false, "membership change"},
+		{3, func(rs *Reports) { rs.Of(1).MembersIndex = commit + 1 }, false, "membership change"},
+		{3, func(rs *Reports) { rs.Of(1).ShortOfSpace = true }, true, "form a majority"},
 		{3, func(rs *Reports) {
 			rs.Of(1).ShortOfSpace = true
 			rs.Of(3).ShortOfSpace = true
-		}, false, "filling up"},
+		}, false, "almost full"},
 	} {
 		rs := healthy(c.voters)
 		c.change(&rs)

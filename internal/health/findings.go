@@ -118,7 +118,7 @@ func (c *cluster) addressFindings() (list []Finding) {
 func noResponseFinding(server string, why Failure) Finding {
 	switch why {
 	case NoResponse:
-		return Finding{Cause: Unreachable, Text: server + " does not respond"}
+		return Finding{Cause: Unreachable, Text: server + " is not responding"}
 	case Unverified:
 		return Finding{Cause: Unreachable, Text: server + " cannot be verified, because its address shows no known key"}
 	case HasDiskErrors:
@@ -152,7 +152,7 @@ func (c *cluster) checkDisk(id raft.ID, add addFinding) {
 func (c *cluster) checkData(id raft.ID, add addFinding) {
 	switch r := c.Reports.Of(id); {
 	case r.GetDiverged() && id == c.leader.ID:
-		add(Diverged, "the servers hold different data, and none is known to be right")
+		add(Diverged, "the servers' data differs, and it is not known which copy is correct")
 	case r.GetQuarantine() == replica.Joining:
 		add(CatchingUp, "%v is new and is still copying the data", id)
 	case r.GetMending()+r.GetQuarantine() != "":

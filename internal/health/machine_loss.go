@@ -192,11 +192,7 @@ func (rs Reports) newestBackupOutside(machine []raft.ID) (newest *wire.BackupSta
 }
 
 func isLostWithMachine(b *wire.BackupStatus) bool {
-	// Servers up to 0.7 report no location, but add this note.
-	hasNote := slices.ContainsFunc(b.GetNotes(), func(note string) bool {
-		return strings.HasPrefix(note, "they are on the server's own disk")
-	})
-	return hasNote || b.GetLocation() == BackupsOnDataDisk || b.GetLocation() == BackupsOnThisMachine
+	return b.GetLocation() == BackupsOnDataDisk || b.GetLocation() == BackupsOnThisMachine
 }
 
 // Standby returns the learner from which to recover if the cluster's only voter, which is not running or can't be

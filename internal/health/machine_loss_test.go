@@ -68,7 +68,6 @@ func TestWorstMachineLoss(t *testing.T) {
 		{"a", []change{backup(0, BackupsInBucket, -1)}, LosesEverything, "there is no"},
 		{"a", []change{backup(0, BackupsOnDataDisk, 0)}, LosesEverything, "on that machine too"},
 		{"a", []change{backup(0, BackupsOnThisMachine, 0)}, LosesEverything, "on that machine too"},
-		{"a", []change{backup(0, "", 0, "they are on the server's own disk, and")}, LosesEverything, "that machine too"},
 		{"a", []change{backup(0, BackupsInBucket, 11_400_000)}, LosesSinceBackup, "in S3, taken 3h10m ago."},
 		{"a", []change{continuous(4000, true)}, LosesUnshipped, "at most the last 15 seconds"},
 		{"a", []change{continuous(90_000, true)}, LosesUnshipped, "the last 1m30s"},

@@ -41,17 +41,17 @@ func (c *cluster) whyUnreliable(id raft.ID, l Leadership) string {
 	r := c.Reports.Of(id)
 	switch {
 	case r == nil:
-		return "does not answer"
+		return "is not responding"
 	case r.GetStalledMs() > 0 || r.GetProbeStalledMs() > 0:
 		return waitsForDisk
 	case r.GetResigning():
 		return "is stopping"
 	case r.GetMending()+r.GetQuarantine() != "":
-		return "fetches data from the others"
+		return "is copying data from the other servers"
 	case r.GetFull():
 		return "has a full disk"
 	case l.ID == 0 || !c.follows(id, l):
-		return "follows no leader that answers"
+		return "has no responding leader"
 	case c.isCatchingUp(id):
 		return behindText(c.savedIndex(id), c.Reports.Commit())
 	case c.isCrashLooping(id) && r.GetUptimeMs() < reliableAfterCrashMs:
@@ -60,7 +60,7 @@ func (c *cluster) whyUnreliable(id raft.ID, l Leadership) string {
 	return ""
 }
 
-const waitsForDisk = "waits for its disk"
+const waitsForDisk = "is waiting for its disk"
 
 func behindText(has, commit uint64) string {
 	return fmt.Sprintf("is behind, at entry %d of %d", has, commit)
@@ -75,8 +75,7 @@ func (c *cluster) savedIndex(id raft.ID) uint64 {
 	return has
 }
 
-// hasLink reports whether one server has a direct link to another. Both must agree, because servers up to 0.6 can't
-// tell whether an incoming link is routed through a third server.
+// hasLink reports whether one server has a direct link to another. Both ends must agree.
 func (rs Reports) hasLink(from, to raft.ID) bool {
 	return memberStatusIn(rs.Of(to), from).GetLinked() && memberStatusIn(rs.Of(from), to).GetLinkError() == ""
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/latency"
 	"parley/realnet/wire"
@@ -75,11 +74,9 @@ func (rs Reports) leader() (leader *wire.StatusReply) {
 	return leader
 }
 
-// HasSlowSyncs reports whether a server's slowest syncs take over a second. It is false for a server that is known to
-// be 0.5 or older, whose percentile counts saves of any age and so may never fall.
+// HasSlowSyncs reports whether a server's slowest syncs take over a second.
 func HasSlowSyncs(r *wire.StatusReply) bool {
-	isRecent := r.GetDetailsHidden() || r.GetNewestLevel() >= uint32(chat.Everyday)
-	return isRecent && r.GetFsyncP99Us() > uint64(latency.SlowSync.Microseconds())
+	return r.GetFsyncP99Us() > uint64(latency.SlowSync.Microseconds())
 }
 
 // JoinIDs lists servers for a sentence, as in "n1, n2 and n4".

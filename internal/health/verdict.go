@@ -192,7 +192,7 @@ func (c *cluster) mayHaveUnseenLeader() bool {
 // canCommit reports whether the leader and a majority can store a new message. It is enough that one of them has space,
 // because a leader that is short of space hands over to a voter that is not.
 func (c *cluster) canCommit() bool {
-	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() {
+	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() || awaitsFloor(c.Reports.Of(c.leader.ID)) {
 		return false
 	}
 	storing := filter(c.voters, func(id raft.ID) bool {

@@ -222,7 +222,7 @@ func (r *chartRun) restore() {
 	r.refuses(r.manual.command("helm install parley")+" --set replicas=1", "an earlier release had more servers")
 
 	r.follow("helm install chat")
-	r.awaitLog("chat-0", "no cluster is founded")
+	r.awaitLog("chat-0", "without the founding secret")
 	r.run(strings.Replace(r.manual.command("backup restore"), "NAMESPACE", "team", 1))
 	r.awaitReady("chat-0")
 	r.follow("chat-0 -- parleyd confirm-restore")
@@ -239,7 +239,7 @@ func (r *chartRun) grow() {
 	r.follow("create secret generic parley-founding")
 	r.run(inRelease(r.manual.command("helm upgrade")))
 	admit := func(pod string) {
-		r.awaitLog(inRelease(pod), "the cluster exists already")
+		r.awaitLog(inRelease(pod), "the cluster already exists")
 		r.run(inRelease(r.manual.command("exec -i " + pod)))
 	}
 	admit("parley-1")
@@ -282,5 +282,5 @@ func (r *chartRun) repair() {
 func (r *chartRun) hold(pod string) {
 	r.t.Helper()
 	r.run(strings.Replace(r.manual.command("parley/hold=true"), "parley-0", pod, 1))
-	r.await("kubectl logs --tail=2 "+pod, "this server is held")
+	r.await("kubectl logs --tail=2 "+pod, "this server is on hold")
 }

@@ -15,7 +15,7 @@ import (
 
 // This file has the steps of TestChartOnKubernetes that upgrade the release.
 
-var peerLinked = regexp.MustCompile(`time=(\S+) level=INFO msg="peer linked".* peer=(\w+)`)
+var peerLinked = regexp.MustCompile(`time=(\S+) level=INFO msg="peer (?:linked|connected)".* peer=(\w+)`)
 
 // rollOut gives the pods their other Secrets, a proxy and a CA, and takes away the Secret that has founded the cluster.
 func (r *chartRun) rollOut() {

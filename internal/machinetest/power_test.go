@@ -33,7 +33,7 @@ func TestPowerCutsFindMissingSync(t *testing.T) {
 	for _, bug := range []struct{ name, failure string }{
 		{"unsynced-store",
 			`acknowledged message|E_OTHER_HISTORY|went back in time|was on this disk|from an older copy`},
-		{"unsynced-file", `has lost the bytes of its file|the copy of a file is damaged`},
+		{"unsynced-file", `has lost the bytes of its file|an attachment is corrupt`},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
 			err := cutPowerOf(t, buildServer(t, "-overlay", plant(t, bug.name)), 1)

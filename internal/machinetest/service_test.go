@@ -65,7 +65,7 @@ func (s *service) upgrade() {
 		"n3 is not responding", "still runs the old one")
 	s.enter(askProcess, strings.TrimSpace(process))
 	s.peers[1].start(s.t)
-	s.enter("sudo dpkg --install *.deb", "n1 may stop")
+	s.enter("sudo dpkg --install *.deb", "n1 can be stopped safely")
 	parleyd := program(s.t, "parleyd")
 	s.awaitStatus(strings.Fields(host(s.t, parleyd, "--version"))[1])
 	s.enter("pgrep --list-full parleyd", "--log json")

@@ -86,7 +86,7 @@ func ParseServer(text string) (string, error) {
 	ip, _ := netip.ParseAddr(host)
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 || (!ip.IsValid() && !hostName.MatchString(host)) {
-		return "", errors.New("want HOST:PORT, such as smtp.example.com:587")
+		return "", errors.New("expected HOST:PORT, such as smtp.example.com:587")
 	}
 	return net.JoinHostPort(host, fmt.Sprint(number)), nil
 }
@@ -117,7 +117,7 @@ func ParsePassword(r io.Reader) (string, error) {
 	case password == "":
 		return "", errors.New("the password is empty")
 	case len(password) > 1<<10 || !utf8.ValidString(password) || strings.ContainsFunc(password, unicode.IsControl):
-		return "", errors.New("want only the password, as one line of UTF-8")
+		return "", errors.New("the file must contain only the password, as one line of UTF-8")
 	}
 	return password, nil
 }

@@ -56,7 +56,7 @@ func (c *Client) FinishSignOut(ctx context.Context, secret, proofJSON string) (*
 	}
 	address, err := url.Parse(c.SignOutAddress(ctx))
 	if err != nil || address.Host == "" {
-		return nil, errors.New("the provider names no page for signing out, or does not answer")
+		return nil, errors.New("the provider has no sign-out page, or is not responding")
 	}
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.exchange(ctx, secret, proof)

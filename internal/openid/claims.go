@@ -84,7 +84,7 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 			return Person{}, fmt.Errorf("check the ID token: %w", err)
 		}
 	} else if nonce != "" {
-		return Person{}, errors.New("the provider has sent no ID token: it must allow the scope openid")
+		return Person{}, errors.New("the provider sent no ID token; it must allow the openid scope")
 	}
 	oldSession := nonce != "" && c.isOldSession(d, all)
 	all, gap, err := c.completeClaims(ctx, d, tokens.AccessToken, all)
@@ -97,7 +97,7 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 		person.Doubts = append(person.Doubts, "only the ID token was read: "+gap.Cause.Error())
 	}
 	if person.Subject == "" {
-		return Person{}, errors.New("the provider has named no subject (sub, or oid at Entra)")
+		return Person{}, errors.New("the provider sent no subject (sub, or oid at Entra)")
 	}
 	person.RefreshToken = tokens.RefreshToken
 	person.OldSession = oldSession
@@ -141,7 +141,7 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 		return nil, unavailable("ask UserInfo", err)
 	}
 	if all.text("sub") == "" || (ofToken != nil && all.text("sub") != ofToken.text("sub")) {
-		return nil, errors.New("the subject of UserInfo is not that of the ID token")
+		return nil, errors.New("the subjects in UserInfo and the ID token differ")
 	}
 	// email and email_verified must come from the same source.
 	if ofToken["email"] == nil || (ofToken["email_verified"] == nil && all["email_verified"] != nil) {
@@ -174,9 +174,9 @@ func (c *Client) personOf(all claimSet) Person {
 	case all.find("_claim_names."+c.groupsClaim()) != nil || (c.groupsClaim() == "groups" && all.isTrue("hasgroups")):
 		p.GroupsOmitted = true
 		p.Doubts = append(p.Doubts,
-			"the provider has left the groups out, as Entra does above 200: use application roles, with --groups-claim roles")
+			"the provider omitted the groups, as Entra does for more than 200. Use application roles, with --groups-claim roles")
 	default:
-		p.Doubts = append(p.Doubts, fmt.Sprintf("the claim %s names no group", c.groupsClaim()))
+		p.Doubts = append(p.Doubts, fmt.Sprintf("the %s claim contains no groups", c.groupsClaim()))
 	}
 	return p
 }
@@ -191,14 +191,14 @@ func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
 	local, domain, _ := strings.Cut(address, "@")
 	switch {
 	case local == "" || domain == "" || strings.Contains(domain, "@"):
-		return "", "", "the claim email has no address"
+		return "", "", "the email claim is empty"
 	case !all.isTrue(verified):
 		return "", "", "the address is not verified: the claim " + verified + " is missing or false"
 	case c.vendor != google:
 		return address, domain, ""
 	case all.text("hd") == "" && domain != "gmail.com":
 		// A personal Google account keeps a company address after its owner has left the company.
-		return "", "", "the address is that of a private Google account: the claim hd is missing"
+		return "", "", "the address belongs to a personal Google account (the hd claim is missing)"
 	}
 	return address, all.text("hd"), ""
 }

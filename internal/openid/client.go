@@ -99,7 +99,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 	}
 	p, err := oidc.NewProvider(oidc.ClientContext(ctx, c.http), c.provider.Issuer)
 	if other, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok {
-		return nil, fmt.Errorf("its issuer is %q, not %q: they must be equal, even in a slash at the end",
+		return nil, fmt.Errorf("its issuer is %q, not %q. They must match exactly, including any trailing slash",
 			other.Discovered, other.Provided)
 	} else if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 	}
 	for _, address := range []string{p.Endpoint().AuthURL, p.Endpoint().TokenURL, d.Keys} {
 		if !isSecure(address, c.transport.allowsLoopback) {
-			return nil, fmt.Errorf("it names the endpoint %q, want https://…", address)
+			return nil, fmt.Errorf("its endpoint %q doesn't use HTTPS", address)
 		}
 	}
 	if len(d.Algorithms) > 0 && !slices.ContainsFunc(d.Algorithms, func(a string) bool {

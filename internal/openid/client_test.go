@@ -142,7 +142,7 @@ func TestQuirksOfProviders(t *testing.T) {
 		{name: "the token verifies no address", behavior: behavior{IDToken: claims{"email": nil},
 			UserInfo: claims{"email_verified": nil}}, want: noAddress, doubt: "not verified"},
 		{name: "two domains", behavior: token(claims{"email": "ada@other.test@example.com"}), want: noAddress,
-			doubt: "no address"},
+			doubt: "email claim is empty"},
 		{name: "a clock ahead", behavior: token(claims{"iat": in(3 * time.Minute), "nbf": in(3 * time.Minute)}),
 			want: whole},
 		{name: "a clock behind", behavior: token(claims{"exp": in(-2 * time.Minute)}), want: whole},
@@ -152,7 +152,7 @@ func TestQuirksOfProviders(t *testing.T) {
 		{name: "one group as a string", behavior: token(claims{"groups": "staff"}), want: whole},
 		{name: "Google's hd", issuer: googleIssuer, behavior: token(claims{"hd": "company.test"}),
 			want: "id-ada ada@example.com company.test [staff] false"},
-		{name: "Google without hd", issuer: googleIssuer, want: noAddress, doubt: "hd is missing"},
+		{name: "Google without hd", issuer: googleIssuer, want: noAddress, doubt: "hd claim is missing"},
 		{name: "Google's own addresses", issuer: googleIssuer, behavior: token(claims{"email": "ada@gmail.com"}),
 			want: "id-ada ada@gmail.com  [staff] false"},
 		{name: "hd, oid and xms_edov count nowhere else",
@@ -278,7 +278,7 @@ func TestBadAnswersAreRefused(t *testing.T) {
 		{"", behavior{Tokens: claims{"id_token": nil}}, chat.BadProof, "no ID token"},
 		{"", behavior{Tokens: claims{"id_token": "eyJhbGciOiJub25lIn0.e30."}}, chat.BadProof, `algorithm "none"`},
 		{"", at(oidctest.KeysPath, stranger.Answer), chat.BadProof, "signature"},
-		{"", thin(behavior{UserInfo: claims{"sub": "id-bob"}}), chat.BadProof, "subject of UserInfo"},
+		{"", thin(behavior{UserInfo: claims{"sub": "id-bob"}}), chat.BadProof, "subjects in UserInfo"},
 		{entraIssuer, token(claims{"tid": "other"}), chat.BadProof, "tenant"},
 		{entraIssuer, token(claims{"oid": nil}), chat.BadProof, "no subject"},
 		{"https://login.microsoftonline.com/common/v2.0", behavior{}, chat.ProviderAway, "your own tenant"},
@@ -288,9 +288,9 @@ func TestBadAnswersAreRefused(t *testing.T) {
 		{"", behavior{Discovery: claims{"id_token_signing_alg_values_supported": []string{"HS256"}}},
 			chat.ProviderAway, "signing key"},
 		{"", behavior{Discovery: claims{"authorization_endpoint": "javascript:void(0)"}},
-			chat.ProviderAway, "want https"},
+			chat.ProviderAway, "doesn't use HTTPS"},
 		{"", behavior{Discovery: claims{"token_endpoint": "http://provider.test/token"}},
-			chat.ProviderAway, "want https"},
+			chat.ProviderAway, "doesn't use HTTPS"},
 		{"", thin(behavior{Discovery: claims{"userinfo_endpoint": "http://provider.test/userinfo"}}),
 			chat.ProviderAway, "https"},
 		{"", at(oidctest.DiscoveryPath, http.NotFound), chat.ProviderAway, "status 404"},
@@ -341,7 +341,7 @@ func TestSilentProvider(t *testing.T) {
 	} {
 		f := start(t, "", Options{})
 		_, err := f.signIn(f.silentAt(t, path))
-		wantError(t, err, chat.ProviderAway, "no answer in time")
+		wantError(t, err, chat.ProviderAway, "timed out")
 	}
 }
 
@@ -349,7 +349,7 @@ func TestSilentProvider(t *testing.T) {
 func TestCheckOfSilentProvider(t *testing.T) {
 	f := start(t, "", Options{})
 	wantError(t, f.Check(f.silentAt(t, oidctest.TokenPath), oidctest.ClientSecret), chat.ProviderAway,
-		"no answer in time")
+		"timed out")
 }
 
 // A used code is refused, and the provider sees it only as often as a browser has sent it.

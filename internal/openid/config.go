@@ -81,9 +81,9 @@ func CheckIssuer(issuer string) error {
 	_, tenant := hostAndTenant(issuer)
 	switch short, _, tooLong := strings.Cut(issuer, "/.well-known/"); {
 	case !isSecure(issuer, true) || strings.ContainsAny(issuer, "?#"):
-		return errors.New("the issuer must be https://HOST, perhaps with a path; http works only on loopback")
+		return errors.New("the issuer must be https://HOST with an optional path; http is allowed only on loopback")
 	case tooLong:
-		return fmt.Errorf("the issuer ends before /.well-known: try %s", short)
+		return fmt.Errorf("the issuer must not include /.well-known; try %s", short)
 	case vendorOf(issuer) == entra && slices.Contains([]string{"", "common", "organizations", "consumers"}, tenant):
 		return errors.New("the issuer must name your own tenant: https://login.microsoftonline.com/TENANT-ID/v2.0")
 	}
@@ -95,7 +95,7 @@ func ParsePage(address string) (string, error) {
 	page := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(address), "/"), ReturnPath)
 	u, err := url.Parse(page)
 	if err != nil || !isSecure(page, true) || page != u.Scheme+"://"+u.Host {
-		return "", errors.New("want https://NAME without a path; http works only on loopback")
+		return "", errors.New("expected https://NAME without a path; http is allowed only on loopback")
 	}
 	return strings.TrimSuffix(page, map[string]string{"https": ":443", "http": ":80"}[u.Scheme]), nil
 }
@@ -141,7 +141,7 @@ func ParseSecret(r io.Reader) (string, error) {
 		return "", cmp.Or(errors.Unwrap(err), err)
 	case len(data) > maxSecretFile || strings.HasPrefix(secret, `{"`) ||
 		strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
-		return "", errors.New("it must hold only the secret, as one line of ASCII")
+		return "", errors.New("the file must contain only the secret, as one line of ASCII")
 	case secret == "":
 		return "", errors.New("it is empty")
 	}

@@ -36,7 +36,7 @@ func CodeOf(err error) chat.Code {
 
 func unavailable(doing string, err error) error {
 	return codedError{chat.ProviderAway, fmt.Sprintf("%s: %s", doing,
-		strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "no answer in time"))}
+		strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "timed out"))}
 }
 
 const maxErrorLen = 400 // bytes

@@ -28,7 +28,7 @@ func (c *Client) explainClient(err error, secret string) error {
 	case inQuotes.MatchString(secret):
 		cause = ". The secret is in quotes, so save it without them"
 	case inQuotes.MatchString(c.provider.ClientID):
-		cause = ". The client ID is in quotes, so give it without them"
+		cause = ". The client ID is in quotes, so pass it without them"
 	case secret == c.provider.ClientID:
 		cause = ". The secret is the same as the client ID"
 	}

@@ -159,7 +159,7 @@ func (c *Client) verifyIDToken(ctx context.Context, d *discovery, text, nonce st
 	_, tenant := hostAndTenant(c.provider.Issuer)
 	switch {
 	case nonce != "" && token.Nonce != nonce:
-		return nil, errors.New("its nonce is not that of this sign-in")
+		return nil, errors.New("its nonce doesn't match this sign-in")
 	case (all["azp"] != nil || len(token.Audience) > 1) && all.text("azp") != c.provider.ClientID:
 		return nil, fmt.Errorf("its authorized party (azp) is %q, not this client", all.text("azp"))
 	case c.vendor == entra && all.text("tid") != tenant:
@@ -183,9 +183,9 @@ const maxSkew = 5 * time.Minute
 func checkTimes(issued, expires time.Time, all claimSet) error {
 	switch now := time.Now(); {
 	case issued.Unix() <= 0 || expires.Unix() <= 0:
-		return errors.New("it lacks the claim iat or exp")
+		return errors.New("it is missing the iat or exp claim")
 	case now.Sub(expires) > maxSkew:
-		return fmt.Errorf("it expired %v ago: it is old, or a clock is wrong", now.Sub(expires).Round(time.Minute))
+		return fmt.Errorf("it expired %v ago, or a clock is wrong", now.Sub(expires).Round(time.Minute))
 	case max(issued.Unix(), all.number("nbf")) > now.Add(maxSkew).Unix():
 		return errors.New("it is not valid yet: the clock of this server or of the provider is wrong")
 	}

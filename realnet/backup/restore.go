@@ -50,7 +50,7 @@ func (b *Backup) RestoreWith(dir string, h realnet.Home, putFiles func(realnet.F
 		return putFiles(realnet.FilesIn(filepath.Dir(store)))
 	})
 	if err != nil {
-		return fmt.Errorf("restore into %s: %w", dir, err)
+		return fmt.Errorf("cannot restore into %s: %w", dir, err)
 	}
 	return nil
 }

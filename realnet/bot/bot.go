@@ -78,7 +78,7 @@ func (e *RefusedError) Error() string {
 // errorHints maps the error codes that bots commonly encounter to advice on fixing them.
 var errorHints = map[string]string{
 	string(replica.BadPassword):    "this is not the bot's token; an administrator makes a new one with parley bot token NAME",
-	string(chat.NoSuchUser):        "no account has that name",
+	string(chat.NoSuchUser):        "no account with that name exists",
 	string(chat.Suspended):         "the bot is suspended; an administrator ends that with parley user resume NAME",
 	string(chat.Paused):            "the bot is paused; an administrator runs parley bot token NAME, or parley bot resume NAME",
 	string(chat.LoggedInElsewhere): "the bot runs elsewhere, or did within the last minute; stop that one, and try again",

@@ -158,7 +158,7 @@ func (s *servers) servePage(version binaries, flags ...string) string {
 	s.t.Helper()
 	address := realnettest.FreeAddresses(s.t, 1)[0]
 	s.serve(version, append(flags, "--web", address)...)
-	s.Servers[0].AwaitMatch("chat in a browser.*" + address)
+	s.Servers[0].AwaitMatch("(?:chat in a browser|serving the web app).*" + address)
 	return "http://" + address
 }
 

@@ -43,12 +43,12 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 		adas.more(20)
 	}
 	realnettest.Until(t, "bob to count as absent", func() bool {
-		return strings.Contains(s.Log(0)+s.Log(1), "lease ended")
+		return strings.Contains(s.Log(0)+s.Log(1), "lease expired")
 	})
 	s.Stop(2, syscall.SIGKILL)
 	token := parleyd("parleyd://", "invite", "server", "--instead-of", "n3", "--data", s.Dirs[0])
 	s.Dirs[2] = filepath.Join(filepath.Dir(s.Dirs[2]), "n4")
-	parleyd("for server n4", "join", token, "--no-serve", "--data", s.Dirs[2], "--listen", s.Addresses[2])
+	parleyd("Created server n4", "join", token, "--no-serve", "--data", s.Dirs[2], "--listen", s.Addresses[2])
 	s.start(2, today)
 	s.AwaitText(2, `"voters [n1 n2 n4]"`)
 	parleyd("n4 leads", "lead", "n4", "--data", s.Dirs[0])

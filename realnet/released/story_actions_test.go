@@ -131,9 +131,9 @@ func (s *storyRun) start(command, name, flags string) {
 	s.servers.Launch(i, cmd)
 	ready := "server started"
 	if strings.Contains(flags, "--web") {
-		ready = "chat in a browser"
+		ready = " url=http" // in the line that every version logs for the web app
 	} else if command == "found" {
-		ready = "holds no server yet"
+		ready = " why=" // in the line that every version logs while it waits
 	}
 	s.servers.Servers[i].AwaitTextAfter(earlier, ready)
 }

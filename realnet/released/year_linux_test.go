@@ -81,7 +81,7 @@ func (y *year) upgrade() {
 	y.await("waits for parleyd upgrade", "status")
 	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack",
 		"run parleyd upgrade first")
-	want := fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel)
+	want := fmt.Sprintf("Feature level %d is active.\n", chat.NewestLevel)
 	if told := y.operator(0, "upgrade"); told != want {
 		y.t.Errorf("the upgrade says %q", told)
 	}
@@ -92,7 +92,7 @@ func (y *year) upgrade() {
 
 func (y *year) grow() {
 	y.addServer(1)
-	y.await("votes when a second new server is ready", "members")
+	y.await("becomes a voter when a second new server is ready", "members")
 	y.addServer(2)
 	y.await("can lose 1 more", "status")
 }
@@ -110,10 +110,10 @@ func (y *year) turnOnCompanySignIn() {
 		"--client-secret-file", y.secret,
 		"--url", "http://localhost", "--allow-everybody", "--refresh-every", "2s"),
 		"a second, empty account: ada, bob, cy\n")
-	y.await("parleyd: n2 lacks the client secret", "status")
+	y.await("parleyd: n2 doesn't have the SSO client secret", "status")
 	y.giveSecret(1)
 	y.giveSecret(2)
-	contains(y.t, y.operator(1, "set", "company-sign-in", "required"), "Settings, Signing in")
+	contains(y.t, y.operator(1, "set", "company-sign-in", "required"), "Settings > Sign-in methods")
 
 	page := y.openPage("ada")
 	y.gives(page, chat.LinkProvider{}, chat.ByProvider, proofFrom(y.t, y.provider, y.data, "ada"))
@@ -187,7 +187,7 @@ func (y *year) loseAdministrator() {
 	contains(y.t, y.user(y.ada, refusedCode, "user", "offboard", "ada", "--to", "bob", "--yes"),
 		"appoint your successor")
 	y.provider.Remove("ada")
-	y.await("administrators: none can sign in", "status")
+	y.await("No administrator can sign in", "status")
 	contains(y.t, y.user(y.ada, refusedCode, "whoami"), "your company's sign-in", "--browser")
 	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "last administrator",
 		"need a new token: echo", "the setting contact")
@@ -228,7 +228,7 @@ func (y *year) loseMachine() {
 	y.say(y.cy, "#ops", "while the leader is dead")
 	y.alert(2, "n2 is down")
 	y.bobSees("Warning: n2 does not answer")
-	contains(y.t, y.addServer(3, "--instead-of", "n2"), "give it the client secret")
+	contains(y.t, y.addServer(3, "--instead-of", "n2"), "store the SSO client secret")
 	y.await("3 of 3 up", "status")
 	y.giveSecret(3)
 	y.bobSees("Resolved: n2 does not answer")

@@ -33,7 +33,7 @@ const (
 	indexFormat = "4/" + searchtext.Version
 )
 
-var errOtherFormat = errors.New("it is of another version")
+var errOtherFormat = errors.New("it was created by another version")
 
 // The terms are stored in FTS5 tables, one for each part of the log (part.go). A message's rowid in such a table, and
 // its id in the origin table, is the index of its log entry. Only terms are stored, never text. The terms for a
@@ -138,7 +138,7 @@ func openFile(dir, history string) (f indexDB, at logPosition, err error) {
 	case !strings.HasPrefix(stored, indexFormat+" "):
 		err = errOtherFormat
 	case stored != history:
-		err = errors.New("it is of another cluster or epoch")
+		err = errors.New("it belongs to another cluster or epoch")
 	}
 	if err != nil {
 		return indexDB{}, at, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())

@@ -148,7 +148,7 @@ func (x *Index) withWriter(write func() error) (time.Duration, error) {
 	begin := time.Now()
 	err := write()
 	if err != nil && err != errWALInUse {
-		x.cfg.Log.Warn("the search index cannot forget what was erased, and is built again", "err", err)
+		x.cfg.Log.Warn("cannot remove erased text from the search index, so it is being rebuilt", "err", err)
 		err = x.discard(errIndexFailed)
 	}
 	return time.Since(begin), err

@@ -146,7 +146,7 @@ func trySend[T any](to chan<- T, v T) {
 func (x *Index) Run(ctx context.Context) {
 	if x.cfg.Off {
 		if err := os.RemoveAll(x.cfg.Dir); err != nil {
-			x.cfg.Log.Warn("the search index could not be removed", "err", err)
+			x.cfg.Log.Warn("cannot remove the search index", "err", err)
 		}
 		return
 	}
@@ -248,7 +248,7 @@ func (x *Index) indexNextBatch() (*batch, error) {
 		err = x.fillGap()
 	}
 	if err == nil && !x.rebuildStart.IsZero() && x.gaps.missingEntries == 0 {
-		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildStart).Round(time.Millisecond))
+		x.cfg.Log.Info("the search index is up to date again", "took", time.Since(x.rebuildStart).Round(time.Millisecond))
 		x.rebuildStart = time.Time{}
 	}
 	return b, err
@@ -297,7 +297,7 @@ func (x *Index) open() error {
 	}
 	f, at, err := openFile(x.cfg.Dir, x.cfg.History)
 	if errors.Is(err, errOtherFormat) { // expected after an upgrade, so not a failure
-		x.cfg.Log.Info("building the search index again, because another version made it")
+		x.cfg.Log.Info("rebuilding the search index, because it was created by another version")
 		x.rebuildStart = time.Now()
 		if err = os.RemoveAll(x.cfg.Dir); err == nil {
 			f, at, err = openFile(x.cfg.Dir, x.cfg.History)
@@ -335,7 +335,7 @@ func (x *Index) close() {
 func (x *Index) discard(why error) error {
 	x.gaps = backfill{}
 	if x.progress.Load().unavailable != why {
-		x.cfg.Log.Warn("search is off on this server for now", "reason", why)
+		x.cfg.Log.Warn("search is temporarily unavailable on this server", "reason", why)
 		x.publish(logPosition{}, why)
 	}
 	x.close()

@@ -281,7 +281,7 @@ func TestIndexOfAnotherVersion(t *testing.T) {
 	f.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
 	f.finds("ada", "lodz", m)
 	f.finds("ada", "lodz", m)
-	if strings.Count(log.String(), "is complete again") != 1 {
+	if strings.Count(log.String(), "is up to date again") != 1 {
 		t.Errorf("the log should tell of the end once:\n%s", &log)
 	}
 }

@@ -58,10 +58,10 @@ func (s *Store) confirmCorruption(found error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, errNotCorrupt):
-		return fmt.Errorf("the disk does not answer (%v): %w", found, err)
+		return fmt.Errorf("the disk is not responding (%v): %w", found, err)
 	}
 	// Omit SQLite's error, which would wrongly suggest corruption.
-	return fmt.Errorf("the disk does not answer: %w", err)
+	return fmt.Errorf("the disk is not responding: %w", err)
 }
 
 // readable reads the whole database and WAL, bypassing SQLite, and returns the operating system's error, if any.

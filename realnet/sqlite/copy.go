@@ -20,7 +20,7 @@ func Copy(ctx context.Context, dir, to string) error {
 		return DatabaseSize(to)
 	})()
 	if err := copyStore(ctx, dir, to); err != nil {
-		return fmt.Errorf("copy store %q: %w", dir, err)
+		return fmt.Errorf("cannot read the database in %q: %w", dir, err)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func CopyRunning(ctx context.Context, dir, to string) (err error) {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("copy store %q: %w", dir, err)
+		return fmt.Errorf("cannot read the database in %q: %w", dir, err)
 	}
 	return nil
 }

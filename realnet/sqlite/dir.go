@@ -17,7 +17,7 @@ const (
 	walSuffix    = "-wal"
 )
 
-const initHint = "parleyd init makes a store, for a server that never had one"
+const initHint = "if this server has never had a database, create one with parleyd init"
 
 // findStore says whether there is a database in dir, and if not, why a person should not wonder.
 func findStore(d disk.Disk, dir string) error {
@@ -28,17 +28,17 @@ func findStore(d disk.Disk, dir string) error {
 	names, err := d.Names(dir)
 	switch {
 	case missing(err):
-		return &Refused{Reason: Missing, Text: fmt.Sprintf("no store: %q does not exist", dir), Hint: initHint}
+		return &Refused{Reason: Missing, Text: fmt.Sprintf("no database: %q does not exist", dir), Hint: initHint}
 	case err != nil:
 		return err
 	case len(names) == 0:
-		return &Refused{Reason: Missing, Text: fmt.Sprintf("no store: %q is empty", dir), Hint: initHint}
+		return &Refused{Reason: Missing, Text: fmt.Sprintf("no database: %q is empty", dir), Hint: initHint}
 	case !slices.ContainsFunc(names, func(name string) bool { return !isHalf(name) }):
-		return &Refused{Reason: Missing, Text: fmt.Sprintf("no store in %q: an initialisation did not finish", dir),
+		return &Refused{Reason: Missing, Text: fmt.Sprintf("no database in %q, because its creation did not finish", dir),
 			Hint: "run parleyd init again"}
 	}
-	return &Refused{Reason: Foreign, Text: fmt.Sprintf("no store: %q holds other files, but no %s", dir, databaseName),
-		Hint: "is this the right directory?"}
+	return &Refused{Reason: Foreign, Text: fmt.Sprintf("no database: %q contains other files, but no %s", dir, databaseName),
+		Hint: "check that this is the right directory"}
 }
 
 // headerSize is how long the head of a database file is.
@@ -70,8 +70,9 @@ func checkHeader(d disk.Disk, path string, w wal) error {
 func checkHead(path string, header []byte) error {
 	switch {
 	case string(header[:16]) != "SQLite format 3\x00" || binary.BigEndian.Uint32(header[68:]) != applicationID:
-		return &Refused{Reason: Foreign, Text: fmt.Sprintf("%q is not a database of Parley's", path),
-			Hint: "is this the right directory? If it is, the file is damaged: " + hints[LostTail]}
+		return &Refused{Reason: Foreign, Text: fmt.Sprintf("%q is not a Parley database", path),
+			MayBeCorrupt: true,
+			Hint:         "check that this is the right directory. If it is, the file is corrupt: " + hints[LostTail]}
 	case header[18] > 2: // SQLite would open it read-only, which looks like a temporary disk error
 		return damaged("%q has the unknown write version %d", path, header[18])
 	}
@@ -88,5 +89,5 @@ func takeLock(d disk.Disk, dir string) (io.Closer, error) {
 }
 
 func inUse(dir string) error {
-	return &Refused{Reason: InUse, Text: fmt.Sprintf("%q is in use by another process", dir), Hint: "is parleyd running already?"}
+	return &Refused{Reason: InUse, Text: "another process is using it", Hint: "a server is probably running with this data directory. Stop it first, or check --data"}
 }

@@ -77,17 +77,17 @@ func TestOpenRefuses(t *testing.T) {
 			dir := scratch(t)
 			write(t, filepath.Join(dir, "holiday.jpg"), "x")
 			return dir
-		}, anybody, sqlite.Foreign, "holds other files"},
+		}, anybody, sqlite.Foreign, "contains other files"},
 		{"not a database", func(t *testing.T) string {
 			dir := scratch(t)
 			write(t, filepath.Join(dir, "node.db"), strings.Repeat("x", 5000))
 			return dir
-		}, anybody, sqlite.Foreign, "not a database of Parley"},
+		}, anybody, sqlite.Foreign, "not a Parley database"},
 		{"another program's database", func(t *testing.T) string {
 			dir := scratch(t)
 			raw(t, dir, "create table t(x)")
 			return dir
-		}, anybody, sqlite.Foreign, "not a database of Parley"},
+		}, anybody, sqlite.Foreign, "not a Parley database"},
 		{"cut short", func(t *testing.T) string {
 			dir := closed(t)
 			if err := os.Truncate(filepath.Join(dir, "node.db"), 50); err != nil {

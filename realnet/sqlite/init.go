@@ -109,7 +109,7 @@ func checkFree(d disk.Disk, dir string) error {
 	}
 	for _, name := range names {
 		if !isHalf(name) {
-			return &Refused{Reason: NotEmpty, Text: fmt.Sprintf("%q is not empty: it has %q in it", dir, name),
+			return &Refused{Reason: NotEmpty, Text: fmt.Sprintf("%q is not empty: it contains %q", dir, name),
 				Hint: "choose another directory; nothing was changed"}
 		}
 	}

@@ -96,10 +96,10 @@ func (m *marker) write(to mark) error {
 func (m mark) compare(boot uint64, h *head) error {
 	switch {
 	case h.seq < m.seq:
-		return lostTail("it ends with save %d, but save %d (entry %d of term %d) was on this disk",
+		return lostTail("it ends at write %d, but this disk had already stored write %d (entry %d of term %d)",
 			h.seq, m.seq, m.last, m.term)
 	case boot < m.boot:
-		return lostTail("it was opened %d times, but boot %d was on this disk", boot, m.boot)
+		return lostTail("it records %d starts, but this disk had already recorded start %d", boot, m.boot)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func TestOlderCopyIsRefused(t *testing.T) {
 	for range 2 {
 		_, err = sqlite.Open(dir, identity, tables)
 		refused := refusal(t, err)
-		if refused.Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "ends with save 20, but save 21") {
+		if refused.Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "ends at write 20, but save 21") {
 			t.Errorf("got %v: %v", refused.Verdict, err)
 		}
 	}
@@ -88,7 +88,7 @@ func TestSuspect(t *testing.T) {
 	}
 	bad := p.Rotten("node.db-wal", 8*5000) // in the first of several transactions
 	defer bad.Kill()
-	if _, err := openOn(bad); !strings.Contains(err.Error(), "something failed: save 2: COMMIT") {
+	if _, err := openOn(bad); !strings.Contains(err.Error(), "when it was last used: save 2: COMMIT") {
 		t.Errorf("damaged after a failure: %v", err)
 	}
 	if bad.Bits("SUSPECT") == 0 {

@@ -30,7 +30,7 @@ func OpenOn(d disk.Disk, dir string, want Identity, tables []*row.Table) (*Store
 func OpenTracked(d disk.Disk, dir string, want Identity, tables []*row.Table, mend bool, tasks *longtask.Board) (*Store, error) {
 	s, err := open(d, dir, want, tables, mend, tasks)
 	if err != nil {
-		return nil, fmt.Errorf("open store %q: %w", dir, err)
+		return nil, fmt.Errorf("cannot open the database in %q: %w", dir, err)
 	}
 	return s, nil
 }
@@ -141,11 +141,14 @@ func (s *Store) checkVersion() error {
 	}
 	switch n, _ := version[0].(int64); {
 	case n > userVersion:
-		return &Refused{Reason: Newer, Text: fmt.Sprintf("it has format %d, this program knows %d", n, userVersion),
-			Hint: "use the newer version of parleyd that wrote it. If there is none, the file is damaged: " + hints[LostTail]}
+		return &Refused{Reason: Newer, Text: fmt.Sprintf("it has format %d, but this version supports only up to format %d",
+			n, userVersion),
+			MayBeCorrupt: true,
+			Hint:         "use the newer version of parleyd that wrote it. If there is none, the file is corrupt: " + hints[LostTail]}
 	case n > 0 && n < userVersion:
-		return &Refused{Reason: Older, Text: fmt.Sprintf("it has format %d, this program reads only %d", n, userVersion),
-			Hint: "use the older version of parleyd that wrote it, or begin a new cluster"}
+		return &Refused{Reason: Older, Text: fmt.Sprintf("it has format %d, but this version reads only format %d",
+			n, userVersion),
+			Hint: "use the older version of parleyd that wrote it, or create a new cluster"}
 	case n <= 0:
 		return damaged("format %d", n)
 	}
@@ -175,12 +178,13 @@ func (c *conn) checkSchema(tables []*row.Table) error {
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(want, got) {
-		text := "its tables are not those of this version"
+		text := "its tables don't match this version"
 		if len(got) > len(want) {
 			text += ": this program is too old for some of them"
 		}
 		return &Refused{Reason: Newer, Text: text,
-			Hint: "use the version of parleyd that wrote it. If it is this one, the file is damaged: " + hints[LostTail]}
+			MayBeCorrupt: true,
+			Hint:         "use the version of parleyd that wrote it. If it is this one, the file is corrupt: " + hints[LostTail]}
 	}
 	return nil
 }
@@ -202,7 +206,7 @@ func (s *Store) readIdentity(want Identity) error {
 		return damaged("table ident is empty")
 	}
 	if err := s.id.check(want); err != nil {
-		return &Refused{Reason: Foreign, Text: err.Error(), Hint: "is this the right directory?"}
+		return &Refused{Reason: Foreign, Text: err.Error(), Hint: "check that this is the right directory"}
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 // whether old bytes lie in what is free, so that the first purge must rewrite the database.
 
 // errUnsound is all that it says else.
-var errUnsound = errors.New("the database's pages are damaged")
+var errUnsound = errors.New("the database contains corrupt pages")
 
 const (
 	interiorIndex, interiorTable = 2, 5

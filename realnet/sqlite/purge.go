@@ -51,10 +51,10 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 }
 
 var (
-	errAwaitingRepair = errors.New("its rows are damaged, and wait for a snapshot from another server")
-	errNoRoomForWAL   = errors.New("the disk has no room to copy the WAL into the database: free some space")
-	errOtherReader    = errors.New("another process reads the database: close it")
-	errTooLarge       = fmt.Errorf("the database has %d GiB or more, and old bytes cannot be removed from one so large",
+	errAwaitingRepair = errors.New("the database is corrupt and is waiting for a snapshot from another server")
+	errNoRoomForWAL   = errors.New("the disk has no space to copy the WAL into the database: free some space")
+	errOtherReader    = errors.New("another process is reading the database: close it")
+	errTooLarge       = fmt.Errorf("the database is %d GiB or larger, which is too large to purge erased data from",
 		int64(maxWipablePages)*usualPage>>30)
 )
 

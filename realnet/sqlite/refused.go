@@ -42,6 +42,9 @@ type Refused struct {
 	Text    string
 	Hint    string // what to do, in a few words
 	Err     error  // what lies below, or nil
+
+	// MayBeCorrupt means that corruption would look the same as Reason.
+	MayBeCorrupt bool
 }
 
 func (r *Refused) Error() string {
@@ -54,14 +57,12 @@ func (r *Refused) Error() string {
 func (r *Refused) Unwrap() error { return r.Err }
 
 // lastCopy is for who has nothing but a damaged store.
-const lastCopy = "parleyd backup create FILE --data DIR --damaged makes a backup of all that is sound in it"
+const lastCopy = "parleyd backup create FILE --data DIR --damaged saves everything that is still intact"
 
 var hints = map[Verdict]string{
-	LostTail: "keep this server off, and the directory as it is: it may have forgotten a vote or messages it " +
-		"acknowledged. Do not restore an older copy. If no other server is left, " + lastCopy,
+	LostTail:     "keep this server stopped and its directory unchanged, because it may have lost a vote or acknowledged messages. Do not restore an older copy. If no other server is left, " + lastCopy,
 	EntryDamaged: "start the server: it fetches the missing log entries from the others. If no other server is left, " + lastCopy,
-	Rollback: "keep this server off: it has forgotten votes or messages that it acknowledged. If its newest directory is still " +
-		"somewhere, put that back, whole, and run it once",
+	Rollback:     "keep this server stopped, because it has lost votes or acknowledged messages. If you still have its newest data directory, put all of it back and run only that copy",
 	StateDamaged: "start the server: it fetches its data from the others. If no other server is left, " + lastCopy,
 }
 
@@ -74,7 +75,7 @@ func damaged(format string, args ...any) error {
 // RolledBack is the refusal of a store of which more was seen than it holds.
 func RolledBack(why string) error {
 	return &Refused{Reason: Damaged, Verdict: Rollback, Hint: hints[Rollback],
-		Text: "this store was restored from an older copy, made anew, or runs twice: " + why}
+		Text: "this database was restored from an older copy, was recreated, or is running twice: " + why}
 }
 
 func lostTail(format string, args ...any) error { return judged(LostTail, damaged(format, args...)) }

@@ -70,7 +70,7 @@ func (s *Store) checkRepairBackupSpace() error {
 	}
 	size, err := s.asideSize()
 	if need := size + size/8; err == nil && free < need {
-		err = fmt.Errorf("that takes %d KiB, and %d are free: %w", need>>10, free>>10, syscall.ENOSPC)
+		err = fmt.Errorf("the copy needs %d KiB, but only %d KiB are free: %w", need>>10, free>>10, syscall.ENOSPC)
 	}
 	return err
 }
@@ -143,7 +143,7 @@ func (s *Store) releaseAside() error {
 // intact rows contain their effects.
 func (s *Store) keepDamaged(v *replica.Save) error {
 	if v.Condemn {
-		why := "its rows were condemned: they were not those of the other servers"
+		why := "its data was marked for replacement, because it differs from the other servers'"
 		s.rotten.CompareAndSwap(nil, &why)
 	}
 	why := s.rotten.Load()

@@ -101,7 +101,7 @@ func (s *Store) checkRewriteSpace(size int64) error {
 		need += r.others
 	}
 	if left < need {
-		return fmt.Errorf("the database must be copied once to remove old bytes: that takes %d KiB, and %d are free. Free some space",
+		return fmt.Errorf("purging erased data requires a copy of the database, which needs %d KiB, but only %d KiB are free. Free some space",
 			need>>10, max(left, 0)>>10)
 	}
 	return nil
@@ -322,7 +322,7 @@ func (r *rewrite) finish() error {
 		return err
 	}
 	if r.digest != s.head.digest {
-		return damaged("the rows have digest %v, %v was saved", r.digest, s.head.digest)
+		return damaged("the database has digest %v, but %v was recorded", r.digest, s.head.digest)
 	}
 	for _, t := range []*row.Table{identTable, hardTable} {
 		if err := s.w.rows(t, allSQL(t), c.insertOne); err != nil {

@@ -129,9 +129,9 @@ func verdictOn(t *testing.T, where string, err error) string {
 		t.Errorf("%s: %v is no damage", where, err)
 	}
 	for _, check := range []struct{ says, name string }{
-		{"malformed", "SQLite"}, {"of the WAL", "scan of the WAL"}, {"head of the WAL", "scan of the WAL"}, {"on this disk", "marker"},
-		{"the sum stored", "sum of a row"}, {"digest", "digest"}, {"log:", "chain of the log"},
-		{"out of order", "order"}, {"not a database", "SQLite"}, {"SQL", "SQLite"},
+		{"malformed", "SQLite"}, {"of the WAL", "scan of the WAL"}, {"WAL header", "scan of the WAL"}, {"this disk had already", "marker"},
+		{"doesn't match its checksum", "sum of a row"}, {"digest", "digest"}, {"log:", "chain of the log"},
+		{"out of order", "order"}, {"not a Parley database", "SQLite"}, {"SQL", "SQLite"},
 	} {
 		if strings.Contains(err.Error(), check.says) {
 			return fmt.Sprintf("%v, by %s", refused.Verdict, check.name)

@@ -20,7 +20,7 @@ func decode(t *row.Table, s *stmt) (row.Row, error) {
 }
 
 func badSum(r row.Row) error {
-	return damaged("table %s: row %s does not have the sum stored with it", r.Table.Name, showKey(r))
+	return damaged("table %s: row %s doesn't match its checksum", r.Table.Name, showKey(r))
 }
 
 func columnsOf(t *row.Table, s *stmt) (row.Row, error) {

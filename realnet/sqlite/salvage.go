@@ -102,7 +102,7 @@ func (l *pageOverlay) walExtent(f io.ReaderAt) (head walHead, end int64) {
 	_, err := f.ReadAt(head[:], 0)
 	_, _, known := head.check()
 	if known = known && err == nil; !known && err != io.EOF {
-		l.damage = append(l.damage, "the head of the WAL is damaged")
+		l.damage = append(l.damage, "the WAL header is corrupt")
 	}
 	var salts [saltSize]byte
 	size := int64(frameHeaderSize + l.pageSize)
@@ -152,7 +152,7 @@ func (l *pageOverlay) readWAL(f io.ReaderAt) {
 		case sound:
 			pending[page] = []int64{at + frameHeaderSize}
 		default:
-			l.damage = append(l.damage, fmt.Sprintf("the WAL is damaged at %d", at))
+			l.damage = append(l.damage, fmt.Sprintf("the WAL is corrupt at offset %d", at))
 			damaged[at+frameHeaderSize] = true
 			pending[page] = append(pending[page], at+frameHeaderSize)
 		}
@@ -200,7 +200,7 @@ func (g *rowSalvager) scanPages() {
 		if err := g.readPage(n, b); err != nil {
 			g.damage = append(g.damage, fmt.Sprintf("page %d of the database cannot be read: %v", n, err))
 		} else if lacking := g.scanRows(n, b); lacking > 0 {
-			g.damage = append(g.damage, fmt.Sprintf("page %d of the database has %d damaged rows", n, lacking))
+			g.damage = append(g.damage, fmt.Sprintf("page %d of the database has %d corrupt rows", n, lacking))
 		}
 		// The newer versions are corrupt, so scan the older ones too.
 		for in := g.walOffsets[n]; len(in) > 1; in = in[:len(in)-1] {

@@ -129,7 +129,7 @@ func (s *Store) countRows(c *conn, want row.Digest) error {
 		}
 	}
 	if got != want {
-		return damaged("the rows have digest %v, %v was saved", got, want)
+		return damaged("the database has digest %v, but %v was recorded", got, want)
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func TestExportSeesOneTransaction(t *testing.T) {
 func TestExportRejectsCorruptRows(t *testing.T) {
 	s := restoredStore(t, largeSnapshot(t, 1))
 	for _, c := range []struct{ sql, want string }{
-		{"DELETE FROM body WHERE id = 5", "the rows have digest"},
+		{"DELETE FROM body WHERE id = 5", "the database has digest"},
 		{"UPDATE body SET sum = sum + 1 WHERE id = 1400", "row 1400 does not have the sum"},
 	} {
 		noError(t, s.w.exec(c.sql))

@@ -40,7 +40,7 @@ func TestDamagedHeadOfAWAL(t *testing.T) {
 			defer bad.Kill()
 			again, err := openOn(bad)
 			if !c.kept {
-				if refusal(t, err).Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "head of the WAL") {
+				if refusal(t, err).Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "WAL header") {
 					t.Error(err)
 				}
 				return

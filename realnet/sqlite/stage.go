@@ -56,12 +56,15 @@ func badStage(err error) error {
 	return &replica.BadStage{Err: err}
 }
 
+// ErrNoRoomForSnapshot means that writing a snapshot would leave too little disk space.
+var ErrNoRoomForSnapshot = errors.New("no room for a snapshot")
+
 // spend takes room for n bytes of a snapshot, if more are left for it and for others: were the disk full, the
 // next Save would end this life.
 func (s *Store) spend(n, more int64) error {
 	r := s.room.Load()
 	if left := r.left - s.stage.spent.Add(n); left < r.others+more {
-		return badStage(fmt.Errorf("no room for a snapshot: %d bytes would be left, %d are needed", left, r.others+more))
+		return badStage(fmt.Errorf("%w: %d bytes would be left, but %d are needed", ErrNoRoomForSnapshot, left, r.others+more))
 	}
 	return nil
 }
@@ -200,7 +203,7 @@ func (s *Store) Export() (replica.Spool, error) {
 			err = p.write(c, mark, s.exportRows)
 		}
 		if err == nil && p.snap.Digest != h.digest {
-			return damaged("the rows have digest %v, %v was saved", p.snap.Digest, h.digest)
+			return damaged("the database has digest %v, but %v was recorded", p.snap.Digest, h.digest)
 		}
 		return err
 	})

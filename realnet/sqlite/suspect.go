@@ -62,7 +62,7 @@ func (s *Store) suspicion() string {
 func (s *Store) quote(err error) error {
 	var refused *Refused
 	if said := s.suspicion(); said != "" && errors.As(err, &refused) && refused.Reason == Damaged {
-		refused.Text += " (when it was last used, something failed: " + said + ")"
+		refused.Text += " (an error occurred when it was last used: " + said + ")"
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (s *Store) verify() error {
 // verifyRows reads all replicated rows, and gives rec the hot ones.
 func (s *Store) verifyRows(rec *replica.Recovered) error {
 	if s.head.digest == condemned {
-		return damaged("its rows were condemned: they were not those of the other servers")
+		return damaged("its data was marked for replacement, because it differs from the other servers'")
 	}
 	var digest row.Digest
 	for _, t := range s.tables {
@@ -59,7 +59,7 @@ func (s *Store) verifyRows(rec *replica.Recovered) error {
 		rec.Hot = append(rec.Hot, hot...)
 	}
 	if digest != s.head.digest {
-		return damaged("the rows have digest %v, %v was saved", digest, s.head.digest)
+		return damaged("the database has digest %v, but %v was recorded", digest, s.head.digest)
 	}
 	return s.w.checkPages()
 }

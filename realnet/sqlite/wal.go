@@ -77,7 +77,7 @@ func readWAL(f io.ReaderAt, size int64, kept walHead) (w wal, err error) {
 			return wal{}, err
 		}
 		if !ours {
-			return wal{}, lostTail("the head of the WAL is damaged, and %d bytes follow it", size-walHeaderSize)
+			return wal{}, lostTail("the WAL header is corrupt, and %d bytes follow it", size-walHeaderSize)
 		}
 		if sum, pageSize, ok = kept.check(); !ok { // only its salts: then all of it is in the database
 			return wal{}, nil
@@ -115,7 +115,7 @@ func readWAL(f io.ReaderAt, size int64, kept walHead) (w wal, err error) {
 					w.page1 = pending
 				}
 			case ours && ended:
-				return w, lostTail("frame %d of the WAL is damaged, and was synced: transactions follow it", bad+1)
+				return w, lostTail("frame %d of the WAL is corrupt, although it was synced and later transactions follow it", bad+1)
 			case ours && ends:
 				ended = true
 			}

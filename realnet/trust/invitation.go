@@ -124,7 +124,7 @@ func (l *Lifetime) Set(text string) error {
 		d = time.Duration(days) * day
 	}
 	if d <= 0 || d > time.Duration(chat.MaxInviteLifeNs) {
-		return fmt.Errorf("want a time such as 12h or 7d, at most %v", Lifetime(chat.MaxInviteLifeNs))
+		return fmt.Errorf("expected a duration such as 12h or 7d, up to %v", Lifetime(chat.MaxInviteLifeNs))
 	}
 	*l = Lifetime(d)
 	return nil

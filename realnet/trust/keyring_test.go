@@ -60,7 +60,7 @@ func TestClientChecksKeys(t *testing.T) {
 		{testport.Far(old), ClusterKeys{}, true, "clear text"},
 		{testport.Far(old), knows(right, false), true, "without TLS"},
 		{testport.Far(old), ClusterKeys{Servers: map[string]Key{testport.Far(old): {1}}}, true, "clear text"},
-		{old, knows(old, false), true, "though it has had a key"},
+		{old, knows(old, false), true, "although it did before"},
 	} {
 		got := "clear text"
 		if conn, err := NewKeyring(c.known, nil).dial(t.Context(), c.address, c.insecure); err != nil {

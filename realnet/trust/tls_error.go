@@ -32,13 +32,13 @@ func (e *TLSError) Error() string { return e.Server + ": " + e.Reason() }
 func (e *TLSError) Reason() string {
 	switch {
 	case e.Problem == NoTLS && fingerprint.Known(e.Want):
-		return "it speaks without TLS, though it has had a key: another program may have that port"
+		return "it doesn't use TLS, although it did before; another program may be using that port"
 	case e.Problem == NoTLS:
-		return "it speaks without TLS"
+		return "it doesn't use TLS"
 	case e.Problem == UnknownKey:
 		return fmt.Sprintf("its key %v is not known here", e.Got)
 	case e.Problem == OtherCluster:
-		return fmt.Sprintf("another cluster answers there, with key %v instead of %v", e.Got, e.Want)
+		return fmt.Sprintf("it belongs to another cluster, and has the key %v instead of %v", e.Got, e.Want)
 	}
 	return fmt.Sprintf("its key has changed from %v to %v", e.Want, e.Got)
 }

@@ -80,20 +80,20 @@ func (c *certificate) updateWarnings(warn func(topic, text string), now time.Tim
 	pair, err := c.load()
 	if err != nil {
 		unusable = fmt.Sprintf(
-			"the page keeps its old certificate, because --web-cert and --web-key cannot be used: %v", err,
+			"the web app still uses its old certificate, because --web-cert and --web-key cannot be loaded: %v", err,
 		)
 	}
 	date := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 	for i, cert := range chainToCheck(pair) {
-		what := "the page's certificate in " + c.certFile
-		remedy := "renew it; the server needs no restart"
+		what := "the web app's certificate in " + c.certFile
+		remedy := "renew it; no restart is needed"
 		if i > 0 {
 			what = fmt.Sprintf("the issuer %q of %s", cert.Subject.CommonName, what)
 			remedy = "get the current chain from your certificate authority"
 		}
 		switch {
 		case now.After(cert.NotAfter):
-			invalid = cmp.Or(invalid, fmt.Sprintf("%s expired on %s, so browsers refuse the page: %s",
+			invalid = cmp.Or(invalid, fmt.Sprintf("%s expired on %s, so browsers reject it: %s",
 				what, date(cert.NotAfter), remedy))
 		case now.Before(cert.NotBefore):
 			invalid = cmp.Or(invalid, fmt.Sprintf("%s is not valid yet: check this server's clock, or wait until %s",
@@ -105,7 +105,7 @@ func (c *certificate) updateWarnings(warn func(topic, text string), now time.Tim
 	for _, name := range c.names {
 		if pair.Leaf.VerifyHostname(name) != nil {
 			invalid = cmp.Or(invalid,
-				fmt.Sprintf("the page's certificate in %s is not for %s, so browsers refuse that name: get one for %s",
+				fmt.Sprintf("browsers reject the certificate in %s because it doesn't cover %s. Get a certificate for %s",
 					c.certFile, name, strings.Join(c.names, " and ")))
 		}
 	}

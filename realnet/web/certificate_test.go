@@ -125,7 +125,7 @@ func TestCertificateRefusalNamesTheCause(t *testing.T) {
 		{"<html>", key, "neither a certificate nor a key"},
 		{cert, cert, "no private key"},
 		{key, key, "no certificate"},
-		{other.certPEM(), key, "belongs to none"},
+		{other.certPEM(), key, "doesn't match any certificate"},
 	} {
 		_, err := New(saved(t, c[0], c[1]))
 		contains(t, fmt.Sprint(err), c[2])
@@ -169,7 +169,7 @@ func TestCertificateWarningEndsWithRenewal(t *testing.T) {
 	said := func() string { return strings.Join(c.Status(0).GetWarnings(), "\n") }
 	c.Until("a warning of the end", func() bool { return strings.Contains(said(), "expired on") })
 	check(t, os.WriteFile(cfg.Cert, []byte(renewed.certPEM()), 0o600))
-	c.Until("a warning of the key", func() bool { return strings.Contains(said(), "belongs to none") })
+	c.Until("a warning of the key", func() bool { return strings.Contains(said(), "doesn't match any certificate") })
 	check(t, os.WriteFile(cfg.Key, []byte(renewed.keyPEM()), 0o600))
 	c.Until("no warning", func() bool { return !strings.Contains(said(), "certificate") })
 }

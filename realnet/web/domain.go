@@ -41,11 +41,11 @@ func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 		cmd.Name = ""
 	case name == "" || name == "off":
 		return cmd,
-			errors.New("name the domain, such as chat.example.com: --acme-directory and --acme-root need one, too")
+			errors.New("specify a domain, such as chat.example.com; --acme-directory and --acme-root also require one")
 	case directory == "" && rootFile != "":
-		return cmd, errors.New("--acme-root needs --acme-directory URL: it is for a private CA")
+		return cmd, errors.New("--acme-root is for a private CA, and requires --acme-directory URL")
 	case directory != "" && (err != nil || !isPlainHTTPS(u) || u.String() != directory):
-		return cmd, fmt.Errorf("--acme-directory is %q, want a URL such as https://ca.example.com/acme/directory",
+		return cmd, fmt.Errorf("--acme-directory must be a URL such as https://ca.example.com/acme/directory, not %q",
 			directory)
 	case rootFile != "":
 		if cmd.Root, err = readRoots(rootFile); err != nil {
@@ -66,7 +66,7 @@ func readRoots(path string) (roots string, err error) {
 	}
 	file := parseKeyFile(path, data)
 	if len(file.certs) == 0 {
-		return "", cmp.Or(file.problem, fmt.Errorf("there is no certificate in %s, only a key", path))
+		return "", cmp.Or(file.problem, fmt.Errorf("%s contains only a key, and no certificate", path))
 	}
 	for _, cert := range file.certs {
 		roots += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}))
@@ -141,8 +141,7 @@ func (s *Site) startDomain(
 ) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
 		g.Warn("domain",
-			fmt.Sprintf("it does not serve the domain %s, because its page has --web-cert or --web-proxy: "+
-				"start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
+			fmt.Sprintf("this server doesn't serve the domain %s, because it uses --web-cert or --web-proxy: start it once with --web-cert off, and without --web-proxy. Or run parleyd domain off", d.Name))
 		return func() { g.Warn("domain", "") }
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -153,8 +152,8 @@ func (s *Site) startDomain(
 	keeper := certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.domainSite, h)
-	g.Logger().Info("the cluster has a domain",
-		"domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")
+	g.Logger().Info("serving the cluster's domain",
+		"domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to_disable", "parleyd domain off")
 
 	var work sync.WaitGroup
 	work.Go(func() { keeper.Run(ctx) })
@@ -170,7 +169,7 @@ func (s *Site) startDomain(
 		if host, port, _ := net.SplitHostPort(address); port == "443" {
 			work.Go(func() { site.redirectPort80(ctx, g, net.JoinHostPort(host, "80")) })
 		}
-		g.Logger().Info("chat in a browser", "url", site.cfg.URL, "listen", l.Addr().String())
+		g.Logger().Info("serving the web app", "url", site.cfg.URL, "listen", l.Addr().String())
 		h.serve(ctx, tls.NewListener(g.Limit(l, site.isProxy), keeper.TLSConfig()))
 	})
 	return func() {
@@ -208,11 +207,11 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 		remedy := "Start the server with another --domain-listen HOST:PORT"
 		switch {
 		case errors.Is(err, syscall.EADDRINUSE):
-			remedy = "End the program that has the port (ss -ltnp names it): the server then takes it. Or start the server with --domain-listen HOST:PORT"
+			remedy = "Stop the program that uses the port (see ss -ltnp), and the server will take it over. Or start the server with --domain-listen HOST:PORT"
 		case errors.Is(err, os.ErrPermission):
-			remedy = "Run the server with the package's systemd unit, or allow it the port: sudo setcap cap_net_bind_service=+ep on the program, and start it again"
+			remedy = "Run the server with the package's systemd unit, or let it bind the port: run sudo setcap cap_net_bind_service=+ep on the program, and start it again"
 		}
-		g.Warn("domain", fmt.Sprintf("it does not serve https://%s: %v. %s", domain, err, remedy))
+		g.Warn("domain", fmt.Sprintf("this server cannot serve https://%s: %v. %s", domain, err, remedy))
 		if !httpbase.Pause(ctx, time.Second) {
 			return nil
 		}
@@ -224,7 +223,7 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 func (s *Site) redirectPort80(ctx context.Context, g *realnet.Gateway, address string) {
 	l, err := host.Listen(ctx, address)
 	if err != nil {
-		g.Logger().Info("port 80 does not redirect to the page", "err", err)
+		g.Logger().Info("cannot redirect from port 80 to the web app", "err", err)
 		return
 	}
 	serveHTTP(ctx, g, g.Limit(l, s.isProxy), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -299,7 +299,7 @@ func TestWebName(t *testing.T) {
 		"n1.chat.test/x": "", ".chat.test": "",
 	} {
 		if site, err := New(Config{Cert: cert, URL: sharedURL + ":8443", Name: name}); want == "" {
-			contains(t, fmt.Sprint(err), "want a name under")
+			contains(t, fmt.Sprint(err), "use a subdomain")
 		} else {
 			check(t, err)
 			if site.ownName != want {
@@ -308,7 +308,7 @@ func TestWebName(t *testing.T) {
 		}
 	}
 	_, err := New(Config{Cert: cert, Name: "n1.chat.test"})
-	contains(t, fmt.Sprint(err), "needs --web-url")
+	contains(t, fmt.Sprint(err), "requires --web-url")
 	_, err = New(Config{Proxies: behindProxy.Proxies, URL: sharedURL, Name: "n1.chat.test"})
 	contains(t, fmt.Sprint(err), "the proxy chooses")
 }

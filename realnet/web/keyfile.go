@@ -41,7 +41,7 @@ func parseKeyFile(name string, data []byte) *keyFile {
 	}
 	switch {
 	case strings.Count(text, "-----BEGIN") > len(blocks):
-		f.setProblem("is cut off: a BEGIN line has no END line. Copy all of it")
+		f.setProblem("is truncated: a BEGIN line has no END line. Copy the whole file")
 	case len(blocks) > 0:
 	case strings.TrimSpace(text) == "":
 		f.setProblem("is empty")
@@ -75,15 +75,15 @@ func (f *keyFile) addPEM(kind, body string) {
 		f.addDER(cert.FullBytes)
 	case strings.HasSuffix(kind, "PARAMETERS") || f.addDER(der):
 	case strings.HasSuffix(kind, "REQUEST"):
-		f.setProblem("is a certificate request: give the certificate that was issued for it")
+		f.setProblem("is a certificate request; use the certificate that was issued for it")
 	case kind == "CERTIFICATE":
 		_, err := x509.ParseCertificate(der)
-		f.setProblem("has a certificate that is damaged or cannot be read (%v)", err)
+		f.setProblem("contains a certificate that cannot be parsed (%v)", err)
 		if der != nil {
 			f.unparsedCerts = append(f.unparsedCerts, der)
 		}
 	default:
-		f.setProblem("has a block %q that is damaged, or of no use for TLS", kind)
+		f.setProblem("contains a %q block that is corrupt or cannot be used for TLS", kind)
 	}
 }
 
@@ -110,9 +110,9 @@ func (f *keyFile) addDER(der []byte) bool {
 // These messages explain how to convert unsupported files. Encrypted files are unsupported because servers start
 // unattended, with nobody to enter a passphrase.
 const (
-	encryptedKey = "has an encrypted key. Decrypt it, and give the result as --web-key: openssl pkey"
-	pkcs12       = "is a PKCS#12 file. Convert it, and give the result as --web-cert and --web-key: openssl pkcs12 -nodes"
-	pkcs7        = "is a PKCS#7 file. Convert it, and give the result as --web-cert: openssl pkcs7 -print_certs"
+	encryptedKey = "has an encrypted key. Decrypt it, and pass the result as --web-key: openssl pkey"
+	pkcs12       = "is a PKCS#12 file. Convert it, and pass the result as --web-cert and --web-key: openssl pkcs12 -nodes"
+	pkcs7        = "is a PKCS#7 file. Convert it, and pass the result as --web-cert: openssl pkcs7 -print_certs"
 )
 
 // explainDER records why a binary file is unusable, identifying its format from the first bytes. It searches for
@@ -165,18 +165,18 @@ func matchKeyPair(cert, key *keyFile) (*tls.Certificate, error) {
 	names := strings.Join(slices.Compact([]string{cert.name, key.name}), " or ")
 	switch {
 	case len(certs) == 0:
-		return nil, cmp.Or(cert.problem, key.problem, fmt.Errorf("there is no certificate in %s, only a key", names))
+		return nil, cmp.Or(cert.problem, key.problem, fmt.Errorf("%s contains only a key, and no certificate", names))
 	case len(keys) == 0:
 		return nil, cmp.Or(key.problem, cert.problem,
-			fmt.Errorf("there is no private key in %s, only certificates", names))
+			fmt.Errorf("%s contains only certificates, and no private key", names))
 	}
 	var subjects []string
 	for _, c := range certs {
 		subjects = append(subjects, cmp.Or(c.Subject.CommonName, strings.Join(c.DNSNames, " ")))
 	}
 	return nil, cmp.Or(cert.problem, key.problem,
-		fmt.Errorf("the key belongs to none of the certificates in %s, which are for %q: "+
-			"give the page's own certificate, and the key with which it was requested", names, subjects))
+		fmt.Errorf("the key doesn't match any certificate in %s, which is for %q. Use the web app's own certificate and the key with which it was requested",
+			names, subjects))
 }
 
 // chainOf returns the leaf, then each certificate's issuer in turn, then any remaining certificates, through which a

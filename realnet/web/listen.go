@@ -54,7 +54,7 @@ func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 	if usual := loopbackAddresses(g.Addr(), servers)[0]; err == nil && l.Addr().String() != usual {
 		g.PortTaken(usual)
 		g.Logger().Warn(
-			"the page has another port, because its usual one is in use. Browsers keep drafts and unsent texts by port",
+			"the web app is using a different port, because its usual port is in use. Browsers store drafts and unsent messages per port",
 			"usual", usual,
 		)
 	}
@@ -75,7 +75,7 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 		if err == nil {
 			return l
 		}
-		g.Warn("page", fmt.Sprintf("the page is not served until its address is free; --web chooses another (%v)", err))
+		g.Warn("page", fmt.Sprintf("the web app cannot listen on its address (%v). Free that address, or choose another with --web", err))
 		if !httpbase.Pause(ctx, time.Second) {
 			return nil
 		}
@@ -108,7 +108,7 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 	}
 	if host = cmp.Or(certifiedHost(cert.Leaf, given), host); host == "" {
 		g.Warn("address",
-			"invites are no links, because the page's certificate names no single host: start the server with --web-url https://NAME")
+			"invites cannot be links, because the web app's certificate doesn't name a single host: start the server with --web-url https://NAME")
 		return ""
 	}
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")

@@ -157,7 +157,7 @@ func TestSilentConnectionsCount(t *testing.T) {
 	}
 	v.signUp("ada") // they keep nobody out
 	said, _ := os.ReadFile(log.Name())
-	contains(t, string(said), "to make room")
+	contains(t, string(said), "the connection limit was reached")
 }
 
 // stranger has a cookie that names no device.

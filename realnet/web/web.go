@@ -75,7 +75,7 @@ func New(cfg Config) (*Site, error) {
 	for _, text := range cfg.Proxies {
 		network, err := parseNetwork(text)
 		if err != nil {
-			return nil, fmt.Errorf("--web-proxy is %q, want an address or a network such as 10.0.0.0/24", text)
+			return nil, fmt.Errorf("--web-proxy must be an IP address or a network such as 10.0.0.0/24, not %q", text)
 		}
 		s.proxies = append(s.proxies, network)
 	}
@@ -83,15 +83,15 @@ func New(cfg Config) (*Site, error) {
 		u, err := url.Parse(strings.ToLower(cfg.URL))
 		if err != nil || u.Scheme != "https" || u.Hostname() == "" ||
 			strings.TrimSuffix(u.String(), "/") != "https://"+u.Host {
-			return nil, fmt.Errorf("--web-url is %q, want https://NAME without a path", cfg.URL)
+			return nil, fmt.Errorf("--web-url must be https://NAME without a path, not %q", cfg.URL)
 		}
 		s.cfg.URL = "https://" + strings.TrimSuffix(u.Host, ":443")
 	}
 	if cfg.Cert == "" && cfg.Key != "" {
-		return nil, errors.New("--web-cert and --web-key need each other")
+		return nil, errors.New("--web-cert and --web-key must be used together")
 	}
 	if cfg.URL != "" && cfg.Cert == "" && len(s.proxies) == 0 {
-		return nil, errors.New("--web-url needs --web-cert, or --web-proxy with the address of the proxy that ends TLS")
+		return nil, errors.New("--web-url requires --web-cert, or --web-proxy with the address of the proxy that terminates TLS")
 	}
 	if err := s.parseOwnName(); err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func New(cfg Config) (*Site, error) {
 			s.cert.names = []string{pages.Host(s.cfg.URL), pages.Host(s.ownName)}
 		}
 		if _, err := s.cert.load(); err != nil && cfg.Key == "" {
-			return nil, fmt.Errorf("--web-cert and --web-key need each other, unless one file has both: %w", err)
+			return nil, fmt.Errorf("--web-cert and --web-key must be used together, unless one file contains both: %w", err)
 		} else if err != nil {
 			return nil, fmt.Errorf("read --web-cert and --web-key: %w", err)
 		}
@@ -117,10 +117,10 @@ func (s *Site) parseOwnName() error {
 	case s.cfg.Name == "":
 		return nil
 	case len(s.proxies) > 0:
-		return errors.New("--web-name cannot go with --web-proxy: behind a proxy, the proxy chooses the server")
+		return errors.New("--web-name cannot be combined with --web-proxy, because the proxy chooses the server")
 	case s.sharedOrigin() == "":
 		return errors.New(
-			"--web-name needs --web-url with the name that all servers share, such as https://chat.example.com",
+			"--web-name requires --web-url with the name that all servers share, such as https://chat.example.com",
 		)
 	}
 	domain := pages.Host(s.cfg.URL)
@@ -130,7 +130,7 @@ func (s *Site) parseOwnName() error {
 	n, err := strconv.ParseUint(port, 10, 16)
 	hasBadPort := hasPort && (err != nil || n == 0)
 	if !under || !nameLabels.MatchString(labels) || hasBadPort {
-		return fmt.Errorf("--web-name is %q, want a name under that of --web-url, such as n1.%s or n1.%[2]s:8443",
+		return fmt.Errorf("invalid --web-name %q; use a subdomain of --web-url, such as n1.%s or n1.%[2]s:8443",
 			s.cfg.Name, domain)
 	}
 	s.ownName = strings.Replace(s.cfg.URL, "https://"+domain, "https://"+host, 1)
@@ -150,13 +150,13 @@ func parseNetwork(text string) (netip.Prefix, error) {
 func (s *Site) checkListen() error {
 	switch {
 	case s.cfg.DomainListen != "" && !hasPort(s.cfg.DomainListen):
-		return fmt.Errorf("--domain-listen is %q, want host:port", s.cfg.DomainListen)
+		return fmt.Errorf("--domain-listen must be HOST:PORT, not %q", s.cfg.DomainListen)
 	case s.cfg.Listen == "":
 	case !hasPort(s.cfg.Listen):
-		return fmt.Errorf("--web is %q, want host:port or off", s.cfg.Listen)
+		return fmt.Errorf("--web must be HOST:PORT or off, not %q", s.cfg.Listen)
 	case !isLoopback(s.cfg.Listen) && s.cert == nil && len(s.proxies) == 0:
-		return fmt.Errorf("--web %s would take passwords from other machines in clear text: add --web-cert and --web-key, or --web-proxy. "+
-			"A domain needs no --web: its address is --domain-listen", s.cfg.Listen)
+		return fmt.Errorf("--web %s would accept unencrypted passwords from other machines. Add --web-cert and --web-key, or --web-proxy. For a domain, use --domain-listen instead of --web",
+			s.cfg.Listen)
 	}
 	return nil
 }
@@ -193,7 +193,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	h.listening.Store(true)
 	page.set(&page.flagSite, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
-	g.Logger().Info("chat in a browser", "url", h.pageURL, "listen", l.Addr().String())
+	g.Logger().Info("serving the web app", "url", h.pageURL, "listen", l.Addr().String())
 	l = g.Limit(l, s.isProxy)
 	if s.cert != nil {
 		l = tls.NewListener(l, s.cert.tlsConfig())
@@ -217,7 +217,7 @@ func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.H
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	if err := server.Serve(l); ctx.Err() == nil {
-		g.Logger().Warn("the page takes no more connections", "err", err)
+		g.Logger().Warn("the web app has stopped accepting connections", "err", err)
 	}
 	<-ctx.Done()
 }

@@ -155,13 +155,13 @@ func TestTakenPortStopsNoServer(t *testing.T) {
 // Flags that cannot work are refused, by name.
 func TestBadWebConfig(t *testing.T) {
 	for why, cfg := range map[string]Config{
-		"want host:port":  {Listen: "8080"},
-		"in clear text":   {Listen: ":8080"},
-		"need each other": {Cert: "cert.pem"},
-		"missing.pem":     {Cert: "missing.pem", Key: "missing.pem"},
-		"--web-proxy is":  {Proxies: []string{"nginx"}},
-		"--web-url needs": {URL: "https://chat.example"},
-		"without a path":  {URL: "https://chat.example/parley"},
+		"must be HOST:PORT":     {Listen: "8080"},
+		"unencrypted passwords": {Listen: ":8080"},
+		"must be used together": {Cert: "cert.pem"},
+		"missing.pem":           {Cert: "missing.pem", Key: "missing.pem"},
+		"--web-proxy is":        {Proxies: []string{"nginx"}},
+		"--web-url requires":    {URL: "https://chat.example"},
+		"without a path":        {URL: "https://chat.example/parley"},
 	} {
 		_, err := New(cfg)
 		contains(t, fmt.Sprint(err), why)

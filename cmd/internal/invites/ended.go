@@ -18,7 +18,7 @@ func EndedWithPassword(name string, before, after []chat.OpenInvite) (notes []st
 			return open.Hash == v.Hash
 		}) {
 			notes = append(notes,
-				fmt.Sprintf("the invite %s of %s has ended with the old password (uses left: %d); whoever has not joined yet needs a new one",
+				fmt.Sprintf("The password change revoked invite %s, created by %s (uses left: %d). Anyone who has not joined yet needs a new invite.",
 					v.Hash.ID(), name, v.Uses))
 		}
 	}

@@ -81,7 +81,7 @@ func Find(open []chat.OpenInvite, name string) (found []chat.OpenInvite, err err
 		}
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("no open invite has the id %s: it has expired, is used up or was revoked", id)
+		return nil, fmt.Errorf("no active invite with ID %s; it may have expired, been used up or been revoked", id)
 	}
 	return found, nil
 }
@@ -117,7 +117,7 @@ func inviteID(name string) (string, error) {
 	// In both invite strings and links, the code comes last, after a "." or "#".
 	code, err := base64.RawURLEncoding.DecodeString(name[strings.LastIndexAny(name, ".#")+1:])
 	if err != nil || len(code) != wire.InviteLen {
-		return "", errors.New("that is neither an id of 8 hexadecimal digits nor a whole invite with a code")
+		return "", errors.New("invalid invite; pass its 8-character ID or the full invite")
 	}
 	return wire.HashInvite(code).ID(), nil
 }

@@ -66,7 +66,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-const exportAgainHint = "download the export again, or make a new one"
+const exportAgainHint = "download the export again, or create a new one"
 
 func newError(hint, format string, args ...any) error {
 	return &Error{slack.Redact(fmt.Sprintf(format, args...)), hint}
@@ -154,7 +154,7 @@ func readError(name string, err error) error {
 }
 
 func notRegularError(name string) error {
-	return newError("an export has only plain files and folders: remove it, or put a copy in its place",
+	return newError("an export may contain only regular files and folders: remove it, or replace it with a copy",
 		"%q is a symbolic link or a special file", name)
 }
 
@@ -170,8 +170,8 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	for _, f := range z.File {
 		name := strings.ReplaceAll(f.Name, `\`, "/") // some Windows programs write backslashes
 		if escapesRoot(name) {
-			return nil, newError("Slack writes no such paths: find out where this zip came from",
-				"the path %q leads out of the export", f.Name)
+			return nil, newError("Slack never writes such paths, so check where this zip came from",
+				"the path %q points outside the export", f.Name)
 		}
 		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isIgnorableJunk(name, f.Mode()) {
 			continue
@@ -193,7 +193,7 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	return indexFiles(files)
 }
 
-const bombHint = "no export of Slack does that. If you trust this zip, unpack it and import the folder"
+const bombHint = "Slack's exports never do that. If you trust this zip, unpack it and import the folder"
 
 func notZipError(r io.ReaderAt, err error) error {
 	if errors.As(err, new(*fs.PathError)) {
@@ -201,10 +201,10 @@ func notZipError(r io.ReaderAt, err error) error {
 	}
 	var start [4]byte
 	if n, _ := r.ReadAt(start[:], 0); string(start[:n]) == "PK\x03\x04" {
-		return newError(exportAgainHint, "the zip is truncated or damaged: the list of files at its end cannot be read")
+		return newError(exportAgainHint, "the zip is truncated or corrupt: its list of files cannot be read")
 	}
 	if string(start[:]) == "SQLi" {
-		return newError("if slackdump made it, "+convertHint, "it is a database, and not a zip file")
+		return newError("if it is from slackdump, "+convertHint, "it is a database, not a zip file")
 	}
 	return newError("pass the zip file that Slack exported, or the folder that you unpacked it into", "it is not a zip file")
 }
@@ -222,7 +222,7 @@ func checkEntry(f *zip.File, zipSize int64) error {
 	case f.Flags&1 != 0:
 		return newError("unpack the zip with its password, and import the folder", "%q is encrypted", f.Name)
 	case f.CompressedSize64 > uint64(zipSize):
-		return newError(exportAgainHint, "the zip is truncated or damaged: %q is larger than the whole", f.Name)
+		return newError(exportAgainHint, "the zip is truncated or corrupt: %q is larger than the zip itself", f.Name)
 	case f.UncompressedSize64 > small && f.UncompressedSize64/maxExpansion > f.CompressedSize64:
 		return newError(bombHint, "%q expands from %s to %s: the limit is %d times its size",
 			f.Name, humanize.IBytes(f.CompressedSize64), humanize.IBytes(f.UncompressedSize64), maxExpansion)
@@ -280,11 +280,11 @@ func (f *File) explainReadError(err error) error {
 		return newError("unpack the zip, and import the folder",
 			"%q is compressed with method %d, and only deflate can be read", f.Name, f.zipped.Method)
 	case errors.Is(err, zip.ErrFormat):
-		return newError(exportAgainHint, "%q is damaged in the zip, or expands beyond the size that it declares", f.Name)
+		return newError(exportAgainHint, "%q is corrupt in the zip, or expands beyond its declared size", f.Name)
 	case f.zipped == nil || errors.As(err, new(*fs.PathError)):
 		return readError(f.Name, err)
 	}
-	return newError(exportAgainHint, "%q is damaged in the zip: %v", f.Name, err)
+	return newError(exportAgainHint, "%q is corrupt in the zip: %v", f.Name, err)
 }
 
 func sortByName(files []*File) {

@@ -122,12 +122,12 @@ func TestBadExportsAreNamed(t *testing.T) {
 		{"not a zip", []byte("hello")},
 		{"not a zip", nil},
 		{"truncated", good[:len(good)-30]},
-		{`"ops/2020-09-13.json" is damaged in the zip`, bytes.Replace(good, []byte("two"), []byte("owt"), 1)},
-		{`"ops/2020-09-13.json" is damaged in the zip`, bytes.Replace(good, []byte(`"two"`), []byte(`"two}`), 1)},
-		{`"../x.json" leads out`, zipped(with(files{"../x.json": "[]"}))},
-		{"leads out", zipped(with(files{`ops\..\..\x`: ""}))},
-		{"leads out", zipped(with(files{"/etc/x": ""}))},
-		{"leads out", zipped(with(files{`C:\x`: ""}))},
+		{`"ops/2020-09-13.json" is corrupt in the zip`, bytes.Replace(good, []byte("two"), []byte("owt"), 1)},
+		{`"ops/2020-09-13.json" is corrupt in the zip`, bytes.Replace(good, []byte(`"two"`), []byte(`"two}`), 1)},
+		{`"../x.json" points outside`, zipped(with(files{"../x.json": "[]"}))},
+		{"points outside", zipped(with(files{`ops\..\..\x`: ""}))},
+		{"points outside", zipped(with(files{"/etc/x": ""}))},
+		{"points outside", zipped(with(files{`C:\x`: ""}))},
 		{"symbolic link", zipped(with(nil), link)},
 		{"is encrypted", zipped(with(nil), zip.FileHeader{Name: "x", Flags: 1})},
 		{"method 9", zipped(with(nil), zip.FileHeader{Name: "ops/2020-09-14.json", Method: 9})},
@@ -135,20 +135,20 @@ func TestBadExportsAreNamed(t *testing.T) {
 			zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 1 << 30})},
 		{"expands to more than 300 times", zipped(with(nil), zip.FileHeader{Name: "a.json",
 			UncompressedSize64: 30 << 20}, zip.FileHeader{Name: "b.json", UncompressedSize64: 30 << 20})},
-		{"beyond the size", zipped(with(nil),
+		{"beyond its declared size", zipped(with(nil),
 			zip.FileHeader{Name: "ops/2020-09-14.json", CompressedSize64: 100, UncompressedSize64: 2})},
 		{"Enterprise Grid", zipped(with(files{"org_users.json": "[]", Users: "-"}))},
-		{"no users.json", zipped(with(files{Users: "-"}))},
+		{"contain users.json", zipped(with(files{Users: "-"}))},
 		{"no channels.json", zipped(with(files{Channels: "-"}))},
-		{"no Slack export", zipped(files{"notes.txt": ""})},
+		{"not a Slack export", zipped(files{"notes.txt": ""})},
 		{"several exports", zipped(files{"a/users.json": "[]", "b/users.json": "[]"})},
-		{`broken JSON in "ops/2020-09-13.json", line 2, column 8: invalid character 'x'`, day("[{},\n{\"ü\":  x}]")},
+		{`invalid JSON in "ops/2020-09-13.json", line 2, column 8: invalid character 'x'`, day("[{},\n{\"ü\":  x}]")},
 		{"ends too early", day(dayText[:40])},
 		{"ends too early", day("[{}")},
-		{"broken JSON", day("[{},]")},
+		{"invalid JSON", day("[{},]")},
 		{"is empty", day("")},
-		{"no list of records", day("{}")},
-		{"something follows", day("[][]")},
+		{"not a list of records", day("{}")},
+		{"unexpected data after", day("[][]")},
 		{"the limit is 200 levels", day(strings.Repeat("[", 300) + strings.Repeat("]", 300))},
 		{"the limit is 200 levels", day(strings.Repeat("[", 20_000))},
 		{"the limit is 8 MiB", day("[" + strings.Repeat(" ", maxRecordBytes+9) + "]")},
@@ -228,7 +228,7 @@ func FuzzRecords(f *testing.F) {
 			}
 			return nil
 		})
-		if err != nil && !strings.Contains(err.Error(), `broken JSON in "day", line `) {
+		if err != nil && !strings.Contains(err.Error(), `invalid JSON in "day", line `) {
 			t.Error(err)
 		}
 	})

@@ -112,13 +112,13 @@ func (f *File) Records(each func(record []byte, at Place) error) error {
 			return err
 		}
 	case kind != 'n': // Go programs encode an empty list as null
-		return c.syntaxError(0, "it is no list of records")
+		return c.syntaxError(0, "it is not a list of records")
 	}
 	end := d.InputOffset()
 	if _, err := d.ReadToken(); err == io.EOF {
 		return nil
 	}
-	return c.syntaxError(end, "something follows the end of the list")
+	return c.syntaxError(end, "unexpected data after the end of the list")
 }
 
 func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, Place) error) error {
@@ -196,7 +196,7 @@ func (f *File) Refuse(at Place, why error) error {
 		why = inner.Err
 	}
 	line, column := f.lineAndColumn(at.Offset)
-	return newError("repair or remove that file, or make a new export", "broken JSON in %q, line %d, column %d: %v",
+	return newError("repair or remove that file, or create a new export", "invalid JSON in %q, line %d, column %d: %v",
 		f.Name, line, column, why)
 }
 

@@ -42,7 +42,7 @@ const EmojiFolder = "__emoji"
 func indexFiles(files []*File) (*Archive, error) {
 	sortByName(files)
 	if other := findSlackdumpFile(files); other != "" {
-		return nil, newError(convertHint, "it is in one of slackdump's own formats, and no Slack export: it has %q", other)
+		return nil, newError(convertHint, "it is in one of slackdump's own formats, not a Slack export: it contains %q", other)
 	}
 	top, err := findRoot(files)
 	if err != nil {
@@ -59,17 +59,17 @@ func indexFiles(files []*File) (*Archive, error) {
 	has := func(list string) bool { return a.lists[list] != nil }
 	switch {
 	case has(gridUsers):
-		return nil, newError("export one workspace, from its own settings",
+		return nil, newError("export a single workspace from that workspace's settings",
 			"it is an export of an Enterprise Grid organization (it has %s), which cannot be imported", gridUsers)
 	case !has(Users):
-		return nil, newError(exportAgainHint, "it has no %s, so nobody would be known", Users)
+		return nil, newError(exportAgainHint, "it doesn't contain %s, which lists the users", Users)
 	case !slices.ContainsFunc([]string{Channels, Groups, Directs, Multiple}, has):
 		return nil, newError(exportAgainHint, "it has no %s", Channels)
 	}
 	return a, nil
 }
 
-const convertHint = "make an export of it: slackdump convert -f export -o export.zip SOURCE"
+const convertHint = "convert it first: slackdump convert -f export -o export.zip SOURCE"
 
 var slackdumpFilePattern = regexp.MustCompile(`^(?:slackdump\.sqlite|.*\.json\.gz|[CDG][A-Z0-9]{8,}(?:-[\d.]+)?\.json)$`)
 
@@ -102,12 +102,12 @@ func findRoot(files []*File) (string, error) {
 	}
 	switch len(tops) {
 	case 0:
-		return "", newError("an export has these two files at its top, or in one folder. If slackdump made it, "+
-			convertHint, "it is no Slack export: it has neither %s nor %s", Users, Channels)
+		return "", newError("an export contains these two files at its top level, or in one folder. If it is from slackdump, "+
+			convertHint, "it is not a Slack export: it contains neither %s nor %s", Users, Channels)
 	case 1:
 		return tops[0], nil
 	}
-	return "", newError("import one at a time", "it holds several exports: %q and %q", tops[0], tops[1])
+	return "", newError("import one at a time", "it contains several exports: %q and %q", tops[0], tops[1])
 }
 
 // uploadIDPattern extracts a Slack file ID, which starts with F, from a path. Export tools use the ID as a file name
@@ -267,7 +267,7 @@ func (a *Archive) Ambiguous(names []string) error {
 	return nil
 }
 
-const garbledHint = "import the zip as Slack made it, or give the folder its channel's name"
+const garbledHint = "import Slack's original zip, or rename the folder to its channel's name"
 
 // RefuseGarbled returns an error if any remaining day files are in a folder with a garbled name. A Shift JIS byte that
 // looks like a backslash may even have split the name into two folders.
@@ -280,7 +280,7 @@ func (a *Archive) RefuseGarbled() error {
 	}
 	for _, folder := range folders {
 		if !utf8.ValidString(folder) || strings.ContainsAny(folder, "?\ufffd") {
-			return newError(garbledHint, "the name of the folder %q is garbled, and fits no conversation", folder)
+			return newError(garbledHint, "the name of the folder %q is garbled and matches no conversation", folder)
 		}
 	}
 	return nil

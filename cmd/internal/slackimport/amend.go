@@ -102,7 +102,7 @@ func (a *amendment) apply() error {
 // countAmbiguous reports the differences of an ambiguous message. It sends nothing, because the record may belong to a
 // different message.
 func (a *amendment) countAmbiguous() {
-	why := "nothing tells which message it belongs to"
+	why := "its message cannot be identified"
 	if a.revised {
 		why = editedInParley
 	}

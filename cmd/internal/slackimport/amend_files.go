@@ -31,7 +31,7 @@ func (a *amendment) placeFiles() [][]*importFile {
 			switch {
 			case f.id != 0: // already stored
 			case len(placed[to]) == chat.MaxFiles:
-				f.fail("its message has no room for more files")
+				f.fail("its message already has the maximum number of files")
 			default:
 				placed[to] = append(placed[to], f)
 			}

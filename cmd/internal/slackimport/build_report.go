@@ -41,21 +41,22 @@ func (p *plan) describePerson(who *person) {
 		p.report.addAdaptation("account", "%q is not in users.json: shown as %s (deleted)", who.id, who.name)
 	case who.name == who.slackName:
 	case who.name == accountName(who):
-		p.report.addAdaptation("account", "%q becomes %s: the name is not allowed here", who.slackName, who.name)
+		p.report.addAdaptation("account", "%q is imported as %s, because the original name is not valid in Parley",
+			who.slackName, who.name)
 	case p.userGroupByName(accountName(who)) != 0:
-		p.report.addAdaptation("account", "%q (%s) becomes %s: %s is a user group",
+		p.report.addAdaptation("account", "%q (%s) is imported as %s, because a user group is named %s",
 			who.slackName, line(who.id), who.name, accountName(who))
 	default:
-		p.report.addAdaptation("account", "%q (%s) becomes %s: %s is another account",
+		p.report.addAdaptation("account", "%q (%s) is imported as %s, because the name %s is taken",
 			who.slackName, line(who.id), who.name, accountName(who))
 	}
 	if who.fromOtherWorkspace {
-		p.report.addAdaptation("account", "%s is of another workspace, and becomes a guest", who.name)
+		p.report.addAdaptation("account", "%s belongs to another workspace and is imported as a guest", who.name)
 	}
 	if who.role.Lives() &&
 		(cleanLine(who.displayName, chat.MaxDisplayName) != cleanLine(who.displayName, len(who.displayName)) ||
 			cleanLine(who.title, chat.MaxTitle) != cleanLine(who.title, len(who.title))) {
-		p.report.addAdaptation("profile", "the display name or the title of %s is cut to %d characters",
+		p.report.addAdaptation("profile", "the display name or title of %s is truncated to %d characters",
 			who.name, chat.MaxTitle)
 	}
 }
@@ -64,31 +65,31 @@ func cleanLine(text string, most int) string { return chat.CleanLine(slack.Redac
 
 func (p *plan) describeName(t *target) {
 	switch title := t.exported.title(); {
-	case t.isExtra && t.roomFallbackReason != "" && p.supportsUpdates():
+	case t.isExtra && t.roomFallbackReason != "":
 		p.report.addAdaptation("room", "%s has some of its messages in the private room %s: %s",
 			title, t.name, t.roomFallbackReason)
-	case t.isExtra && p.supportsUpdates():
-		p.report.addAdaptation("room", "%s has some of its messages in %s, which an import below feature level 8 has made",
-			title, t.shownName())
 	case t.isExtra:
-		p.report.addAdaptation("room", "%s has messages that its earlier import lacks: they get a room of their own, %s",
+		p.report.addAdaptation("room", "%s has some of its messages in %s, which an older version's import created",
 			title, t.shownName())
+
 	case t.roomFallbackReason != "":
-		p.report.addAdaptation("room", "%s becomes the private room %s: %s", title, t.name, t.roomFallbackReason)
+		p.report.addAdaptation("room", "%s is imported as the private room %s, because %s", title, t.name, t.roomFallbackReason)
 	case t.kind <= group:
 	case t.name != t.preferredName && !strings.Contains(t.name, "-slack"):
 		p.report.addAdaptation("room", "%s keeps its name in Parley, %s", title, t.name)
 	case t.name != t.preferredName:
-		p.report.addAdaptation("room", "%s gets a room of its own, %s: %s is another room", title, t.name, t.preferredName)
+		p.report.addAdaptation("room", "%s is imported as %s, because %s already exists", title, t.name, t.preferredName)
 	case !strings.EqualFold(t.name[1:], t.exported.wantedName()):
-		p.report.addAdaptation("room", "%s becomes %s: the name is not allowed here", title, t.name)
+		p.report.addAdaptation("room", "%s is imported as %s, because the original name is not valid in Parley", title, t.name)
 	}
 	if t.exported.record.Members == nil && len(t.members) > 0 {
-		p.report.addAdaptation("members", "%s has no list of members, so it gets those who wrote there and have not left: %s",
+		p.report.addAdaptation("members",
+			"%s has no member list, so its members are those who posted there and have not left: %s",
 			t.exported.title(), t.memberNames(", "))
 	}
 	if topic, whole := p.topicOf(t); topic != whole {
-		p.report.addAdaptation("topic", "the topic of %s is cut to %d bytes. In full: %q", t.name, chat.MaxTopic, whole)
+		p.report.addAdaptation("topic", "the topic of %s is truncated to %d bytes. The full topic is %q",
+			t.name, chat.MaxTopic, whole)
 	}
 }
 
@@ -118,13 +119,13 @@ func (p *plan) countEntries(t *target) (records, standIns, lacking int) {
 	f := r.Files
 	add := t.stats.files
 	r.Files = Files{f.Imported + add.Imported, f.AtSlack + add.AtSlack, f.External + add.External,
-		f.Unavailable + add.Unavailable,
+		f.Unavailable + add.Unavailable, f.FailedDownloads + add.FailedDownloads,
 		f.Earlier + add.Earlier, f.Missing + add.Missing}
 	return records, standIns, lacking
 }
 
 // reimportAdvice describes the only way to change the author or thread of imported messages.
-const reimportAdvice = "delete the room, and import all exports again, oldest first, with --with-deleted-rooms. That undoes all that people have done there in Parley"
+const reimportAdvice = "delete the room and import all exports again, oldest first, with --with-deleted-rooms. This discards everything that was done in the room in Parley"
 
 func (p *plan) describeMessages(t *target) {
 	name := t.shownName()
@@ -144,32 +145,31 @@ func (p *plan) describeMessages(t *target) {
 			p.report.addAdaptation(kind, "%s: %s %s", name, overview.Count(n, noun), fmt.Sprintf(format, args...))
 		}
 	}
-	tell("split", counts.split, "message", "split, to fit max-body=%d and %d files a message",
+	tell("split", counts.split, "message", "split to fit max-body=%d and the limit of %d files per message",
 		p.site.MaxBody, chat.MaxFiles)
-	tell("thread", standIns, "thread", "without a first message, which is shown as deleted")
+	tell("thread", standIns, "thread", "with a missing first message, which is shown as deleted")
 	tell("thread", counts.lateRoots, "thread",
-		"whose replies were imported before its first message: they stay under a deleted one")
+		"whose replies were imported before the first message, and stay under a deleted placeholder")
 	if counts.lateRoots > 0 && chat.IsRoom(name) && name != chat.General && !t.current.Used {
-		p.report.addAdaptation("thread", "%s: to join those threads, %s", name, reimportAdvice)
+		p.report.addAdaptation("thread", "%s: to merge those threads, %s", name, reimportAdvice)
 	}
 	tell("thread", counts.guessedRoots, "thread",
-		"whose first message is not in this export, and is one of several in a millisecond: "+
-			"the replies may stand under the wrong one. An export of the whole history avoids that")
+		"whose first message is not in this export and shares its millisecond with others, so replies may appear under the wrong message. To avoid this, export the whole history")
 	if t.isIncremental && t.current.Used {
 		tell("late", added, "message",
-			"added behind those written in Parley. Nobody is notified, but the unread count rises for members who have not read those")
+			"added after those written in Parley. Nobody is notified, but the unread count rises for members who have not read them")
 	}
 	tell("reaction", counts.lostReactions, "reaction",
-		"left out, because the export does not say whose, or a message has more than %d", chat.MaxImportedReactions)
-	tell("reaction", counts.uncertainReactions, "reaction", "or pin left out, which somebody may have taken back in Parley")
-	tell("edit", counts.editConflicts, "message", "edited in both places: the text from Parley stays")
+		"skipped, because the export doesn't say who reacted, or a message has more than %d", chat.MaxImportedReactions)
+	tell("reaction", counts.uncertainReactions, "reaction", "or pin skipped, which may have been removed in Parley")
+	tell("edit", counts.editConflicts, "message", "edited in both Slack and Parley; Parley's text is kept")
 	tell("missing", lacking, "message", "not in the cluster")
 	tell("missing", counts.files.Missing, "file", "not in the cluster")
 	tell("missing", counts.outdated, "message", "without the edits, reactions or pins of this export")
-	tell("missing", counts.textMismatches, "message", "with another text than in this export, which marks no edit")
+	tell("missing", counts.textMismatches, "message", "whose text differs from this export, although the export shows no edit")
 	if t.lastComparison != nil {
 		tell("earlier", int(t.lastOrdinal-t.current.Expired)-counts.messages-counts.lateRoots, "message",
-			"of other exports kept, which this one lacks")
+			"kept from other exports, although missing from this one")
 	}
 }
 

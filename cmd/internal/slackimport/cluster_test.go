@@ -122,13 +122,22 @@ func (c *cluster) step(cmd chat.Command) (chat.Result, error) {
 	return did, nil
 }
 
+// isOld reports whether the cluster stores an import as version 0.3 did, without notes. Such data must stay usable.
+func (c *cluster) isOld() bool { return c.s.Level() == chat.Teams }
+
 func (c *cluster) Site(context.Context) (chat.ImportSite, error) { return c.s.ImportSite(), nil }
 
 func (c *cluster) Operate(_ context.Context, cmd chat.Command) (chat.Result, error) {
+	if c.isOld() && chat.LevelOf(cmd) > chat.Teams {
+		return chat.Result{}, nil
+	}
 	return c.step(chat.ByOperator{Seq: c.s.OperatorSeq() + 1, Command: cmd})
 }
 
 func (c *cluster) Messages(_ context.Context, list []chat.ImportMessage) (did chat.Result, err error) {
+	for i := 0; c.isOld() && i < len(list); i++ {
+		list[i].Note = ""
+	}
 	if do := c.meanwhile; do != nil {
 		c.meanwhile = nil
 		do()

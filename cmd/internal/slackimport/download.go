@@ -51,14 +51,15 @@ type permanentError string
 func (u permanentError) Error() string { return string(u) }
 
 const (
-	errSignIn    permanentError = "Slack answered with its page for signing in: the export's token may have been revoked"
-	errForbidden permanentError = "Slack refuses access: the export's token may have been revoked"
+	errSignIn    permanentError = "Slack returned its sign-in page; the export's token may have been revoked"
+	errForbidden permanentError = "Slack denied access; the export's token may have been revoked"
 )
 
 // sampleLink keeps the first and last few attachments that must be downloaded from Slack, for checkDownloadToken.
 func (x *Export) sampleLink(shared *slackarchive.Shared) {
 	const most = 8
 	if link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link))); err == nil && isSlackURL(link) {
+		x.filesAtSlack++
 		if x.sampleLinks = append(
 			x.sampleLinks, &importFile{link: link, mediaType: string(shared.Type), size: shared.Size.Number()},
 		); len(x.sampleLinks) > most {
@@ -66,6 +67,9 @@ func (x *Export) sampleLink(shared *slackarchive.Shared) {
 		}
 	}
 }
+
+// FilesAtSlack returns the number of attachments for which the export contains only a link to Slack.
+func (x *Export) FilesAtSlack() int { return x.filesAtSlack }
 
 // checkDownloadToken tries the sampled URLs before anything is changed, and fails if Slack rejects the token for all of
 // them. A 404 is ignored, because it says nothing about the token.
@@ -82,8 +86,8 @@ func (r *importRun) checkDownloadToken() error {
 	if refused == nil {
 		return nil
 	}
-	return newImportError("make a new export, and do not revoke its token. Or leave out --download-files",
-		"no file can be downloaded (%d tried): %v. Nothing was imported", len(r.sampleLinks), refused)
+	return newImportError("create a new export and don't revoke its token, or pass --skip-files instead of --download-files",
+		"no file could be downloaded (%d tried): %v. Nothing was imported", len(r.sampleLinks), refused)
 }
 
 // retryAfter parses a Retry-After header, which holds seconds or a date. It returns a negative value if the header is
@@ -105,7 +109,7 @@ type httpStatusError struct {
 }
 
 func (b httpStatusError) Error() string {
-	return fmt.Sprintf("Slack answered with status %d", b.status)
+	return fmt.Sprintf("Slack returned status %d", b.status)
 }
 
 // scratchFile is a temporary file for a download. It is unlinked early where the OS allows, so a killed process leaves
@@ -124,7 +128,7 @@ func download(
 ) (body io.ReadCloser, size int64, err error) {
 	temp, err := os.CreateTemp("", ".parley-download-")
 	if err != nil {
-		return nil, 0, fmt.Errorf("make a temporary file (TMPDIR chooses the place): %w", err)
+		return nil, 0, fmt.Errorf("create a temporary file (set TMPDIR to choose the folder): %w", err)
 	}
 	_ = os.Remove(temp.Name()) // if this fails, Close removes the file
 	for attempt := 1; ; attempt++ {

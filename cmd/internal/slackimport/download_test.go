@@ -75,9 +75,9 @@ func TestDownloads(t *testing.T) {
 	wantAll(t, all, "{Imported:3 AtSlack:0 External:0 Unavailable:7", `"[file: f1]", bytes good:true`,
 		`"[file: f2]", bytes good:true`, `"[file: f3]", bytes later`,
 		`"[file: f4]"`+"\n", `"f4" is kept: Slack redirects to another host`,
-		`"f5" is kept: Slack answered with its page for signing in`,
-		`"f6" is kept: it is larger than max-file`, `"f7" is kept: Slack answered with status 404`,
-		`"f10" is kept: its link is not one to Slack's hosts`)
+		`"f5" is kept: Slack returned its sign-in page`,
+		`"f6" is kept: it is larger than max-file`, `"f7" is kept: Slack returned status 404`,
+		`"f10" is kept: its link is not an HTTPS link to Slack`)
 	if strings.Contains(all, "secret") {
 		t.Errorf("the token is in\n%s", all)
 	}
@@ -94,7 +94,7 @@ func TestDownloadThatMayPassStopsTheImport(t *testing.T) {
 		})}
 	}
 	if _, err := c.try(x, answer(503)); err == nil ||
-		err.Error() != `download the file "f1": Slack answered with status 503` {
+		err.Error() != `download the file "f1": Slack returned status 503` {
 		t.Error(err)
 	}
 	c.imports(x, answer(200))

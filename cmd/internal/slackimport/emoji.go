@@ -56,13 +56,12 @@ func (r *importRun) importOneEmoji(name string, f *slackarchive.File, brought ma
 	case badName != nil:
 		return badName.Error(), nil
 	case brought[name]:
-		return "another file has its name", nil
+		return "another file has the same name", nil
 	case r.notes[key] != "" || isThere:
 		return "", r.writeNote(key, true)
 	case emoji.IsStandard(name):
-		return "a standard emoji has its name", nil
-	case r.site.Level < chat.Everyday:
-		return needsLevel10Reason, nil
+		return "a standard emoji has the same name", nil
+
 	case f.Size == 0 || f.Size > chat.MaxEmojiBytes:
 		return fmt.Sprintf("it is empty, or larger than %d KiB", chat.MaxEmojiBytes>>10), nil
 	case r.mode == verifying:

@@ -14,7 +14,7 @@ import (
 // with its sign-in page, which slackdump saves under the attachment's name. Such a copy must not be treated as the
 // attachment, whether it is in an export or already in the cluster.
 
-const savedPageReason = "the export has a web page in its place, as Slack sends to a program that may not read files. Make a new export, or try --download-files"
+const savedPageReason = "the export contains a web page instead, which Slack sends to programs that may not read files. Create a new export, or try --download-files"
 
 // isSavedPage reports whether the export contains a web page in place of an attachment.
 func isSavedPage(upload *slackarchive.File, shared *slackarchive.Shared) bool {

@@ -31,10 +31,11 @@ type importFile struct {
 	upload *slackarchive.File
 	link   *url.URL
 
-	notDownloaded bool   // only available at Slack, and downloads are disabled
-	failure       string // why the import failed, if the operator could fix it
-	id            chat.FileID
-	lost          bool // the cluster has lost the contents
+	notDownloaded  bool   // only available at Slack, and downloads are disabled
+	failure        string // why the import failed, if the operator could fix it
+	downloadFailed bool   // failure is about a download that the operator asked for
+	id             chat.FileID
+	lost           bool // the cluster has lost the contents
 	// sentByEarlierRun means that an earlier run sent the message, but it is unknown whether it included this
 	// attachment.
 	sentByEarlierRun bool
@@ -74,6 +75,7 @@ func (b *batchBuilder) withFiles(t *target, e *entry, m *slackarchive.Message, t
 		b.findSource(f, shared)
 		if b.downloadFailures[f.key] != "" {
 			f.fail(b.downloadFailures[f.key])
+			f.downloadFailed = true
 		}
 		files = append(files, f)
 	}
@@ -141,18 +143,19 @@ func (b *batchBuilder) findSource(f *importFile, shared *slackarchive.Shared) {
 		f.notDownloaded = true
 		return
 	case !isSlackURL(link):
-		f.failure = "its link is not one to Slack's hosts over HTTPS"
+		f.failure = "its link is not an HTTPS link to Slack"
 		return
 	default:
 		f.link = link
 	}
 	if f.size > b.site.MaxFile {
-		f.failure = fmt.Sprintf("it has %s, and max-file is %s",
+		f.failure = fmt.Sprintf("its size is %s, but max-file is %s",
 			humanize.IBytes(uint64(f.size)), humanize.IBytes(uint64(b.site.MaxFile)))
 	} else if f.size == 0 && f.upload != nil {
 		f.failure = "it is empty"
 	}
 	if f.failure != "" {
+		f.downloadFailed = f.link != nil
 		f.upload = nil
 		f.link = nil
 	}
@@ -170,7 +173,7 @@ func (o Options) cachedErasedLookup(ctx context.Context) func(*person) (bool, er
 		}
 		erased, err := o.Erased(ctx, who.name)
 		if err != nil {
-			return false, fmt.Errorf("ask whether %s is erased: %w", who.name, err)
+			return false, fmt.Errorf("check whether %s was erased: %w", who.name, err)
 		}
 		known[who.uid] = erased
 		return erased, nil
@@ -205,7 +208,7 @@ func (b *batchBuilder) count(t *target, want *convertedMessage) {
 	for _, f := range want.files() {
 		switch counts := &t.stats.files; {
 		case f.lost:
-			f.fail("the cluster has lost its bytes")
+			f.fail("the cluster has lost its contents")
 			t.stats.countSkippedFile(f)
 		case f.needsUpload() && f.sentByEarlierRun:
 			counts.Earlier++
@@ -223,6 +226,9 @@ func (b *batchBuilder) count(t *target, want *convertedMessage) {
 
 func (t *targetStats) countSkippedFile(f *importFile) {
 	t.files.Unavailable++
+	if f.downloadFailed {
+		t.files.FailedDownloads++
+	}
 	if f.failure != "" {
 		t.skippedFiles = append(t.skippedFiles, f)
 	} else if f.hiddenByFreePlan {
@@ -299,7 +305,7 @@ func (s *fileUploader) store(ctx context.Context, f *importFile) (err error) {
 			f.failure = string(why)
 			return nil
 		}
-		return newImportError("the same command goes on from here. Without --download-files, the remaining files leave only their names",
+		return newImportError("run the same command again to continue. To import only the names of the remaining files, pass --skip-files instead of --download-files",
 			"download the file %q: %v", f.name, err)
 	}
 	defer body.Close()

@@ -116,7 +116,7 @@ func (r *importRun) checkHistoryLimits() error {
 // an update adds, so it postpones adding the members who may not read all of them. It returns a warning if someone
 // would still be able to read more than in the exported cluster.
 func (r *importRun) planLateMembers(t *target) (warning string, _ error) {
-	if !t.imported.Done || !t.limitsHistory() || !r.supportsUpdates() || len(t.entries) == 0 {
+	if !t.imported.Done || !t.limitsHistory() || len(t.entries) == 0 {
 		return "", nil
 	}
 	if err := r.checkOnlyBuilder().compare(t); err != nil {

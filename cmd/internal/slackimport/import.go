@@ -57,7 +57,6 @@ type importRun struct {
 	cluster Cluster // nil in a dry run for a new cluster
 	mode    mode
 
-	canReadBack         bool              // false for a 0.3 server, which can't return imported messages
 	storeMayLag         bool              // the server's store may be behind the site; see awaitStore
 	updateID, stepCount uint64            // see chat.LateImport
 	downloadFailures    map[uint64]string // reasons for failed downloads, by importFile.key
@@ -101,10 +100,7 @@ func (r *importRun) runSteps(x *Export, steps ...func() error) (*Report, error) 
 	if err != nil {
 		return nil, err
 	}
-	if r.mode == verifying && !r.canReadBack {
-		return nil, newImportError("start it with this version",
-			"the server is of an older version, which cannot read imported messages back")
-	}
+
 	if r.plan, err = newPlan(x, site, r.Options); err != nil {
 		return nil, err
 	}
@@ -123,8 +119,7 @@ func (r *importRun) runSteps(x *Export, steps ...func() error) (*Report, error) 
 	return r.buildReport(), nil
 }
 
-// readSite fetches the site, which is the cluster's summary of its accounts, conversations and earlier imports. It also
-// detects whether the server can read messages back, as all can from feature level 8.
+// readSite fetches the site, which is the cluster's summary of its accounts, conversations and earlier imports.
 func (r *importRun) readSite() (site chat.ImportSite, err error) {
 	if r.cluster == nil {
 		site = chat.New(chat.DefaultSettings()).ImportSite()
@@ -137,13 +132,7 @@ func (r *importRun) readSite() (site chat.ImportSite, err error) {
 		return site, err
 	}
 	r.storeMayLag = true
-	if site.Level < chat.Upkeep {
-		if err = r.awaitStore(); errors.Is(err, errors.ErrUnsupported) {
-			return site, nil
-		}
-	}
-	r.canReadBack = true
-	return site, err
+	return site, nil
 }
 
 // awaitStore waits until the server's store has caught up with the site, so that every message in it can be read back.
@@ -166,7 +155,7 @@ func (r *importRun) refreshSite() error {
 	r.setSite(site)
 	for _, t := range r.targets {
 		if !r.loadTargetState(t) && t.id != 0 {
-			return newImportError("the same command goes on from here", "%s was deleted during the import", t.shownName())
+			return newImportError("run the same command again to continue", "%s was deleted during the import", t.shownName())
 		}
 	}
 	return nil
@@ -193,7 +182,7 @@ func (r *importRun) confirmWarnings() error {
 			lines = append(lines, warning)
 			r.report.addAdaptation("readers", "%s", warning)
 		}
-		if names := r.extraReaders(t); len(names) > 0 && r.supportsUpdates() {
+		if names := r.extraReaders(t); len(names) > 0 {
 			if err := r.checkOnlyBuilder().compare(t); err != nil {
 				return err
 			}
@@ -201,27 +190,23 @@ func (r *importRun) confirmWarnings() error {
 				return e.presence == absent
 			}) {
 				lines = append(lines,
-					fmt.Sprintf("%s is private in Slack. Here, what is new in it can also be read by %s",
+					fmt.Sprintf("%s is private in Slack, but here its new messages can also be read by %s",
 						t.shownName(), strings.Join(names, ", ")))
 				r.report.addAdaptation("readers", "%s", lines[len(lines)-1])
 			}
 		}
 	}
 	grave := len(lines) > 0
-	if !r.supportsUpdates() && slices.ContainsFunc(r.targets, func(t *target) bool { return t.isExtra }) {
-		lines = append(lines,
-			"Below feature level 8, new messages go into separate rooms. To continue the imported conversations instead, run parleyd upgrade first")
-		r.report.addAdaptation("room", "%s", lines[len(lines)-1])
-	}
+
 	if r.report.Changes.Export == OtherWorkspace {
 		lines = append(lines,
-			"The export is of another workspace than the one imported before. Its people will be able to read all public rooms")
+			"The export comes from a different workspace than the earlier import. Its users will be able to read all public rooms")
 	}
 	for _, who := range r.people.all {
 		if who.conflictingAccount != "" {
 			lines = append(lines,
-				fmt.Sprintf("The account %s exists, so %q of the export becomes %s. If they are one person, give --match now: "+
-					"a later match does not change the author of messages in rooms", who.conflictingAccount,
+				fmt.Sprintf("The account %s already exists, so the Slack user %q is imported as %s. If they are the same person, pass --match now, because a later match doesn't change the author of messages in rooms",
+					who.conflictingAccount,
 					who.slackName, who.name))
 		}
 	}
@@ -245,7 +230,7 @@ func (r *importRun) recordImport() error {
 // therefore unlikely to create duplicates of them.
 func (r *importRun) createAccounts() error {
 	line := progress.From(r.ctx)
-	defer line.Start("making accounts", int64(len(r.people.all)), progress.Items)()
+	defer line.Start("creating accounts", int64(len(r.people.all)), progress.Items)()
 	for _, existing := range []bool{true, false} {
 		for _, who := range r.people.all {
 			if who.matchedExisting != existing {
@@ -257,7 +242,7 @@ func (r *importRun) createAccounts() error {
 			}
 			line.Add(1)
 			if err != nil {
-				return fmt.Errorf("make the account %s: %w", who.name, err)
+				return fmt.Errorf("create the account %s: %w", who.name, err)
 			}
 		}
 	}
@@ -268,7 +253,7 @@ func (r *importRun) createAccount(who *person) error {
 	var note accountNote
 	r.readNote(r.accountKey(who), &note)
 	isBeingMade := (!who.alreadyImported || note.ToSuspend) && !who.matchedExisting
-	onlyInOlder := r.isOlderExport && r.supportsUpdates() && isBeingMade && who.role.Lives()
+	onlyInOlder := r.isOlderExport && isBeingMade && who.role.Lives()
 	if onlyInOlder {
 		// Without this note, a run killed before the suspension would leave an active account, which the next run would
 		// invite.
@@ -277,7 +262,7 @@ func (r *importRun) createAccount(who *person) error {
 		}
 		who.suspended = true
 		r.report.addAdaptation("access",
-			"%s is only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
+			"%s appears only in this older export, and is suspended. To change that: parleyd user resume %[1]s", who.name)
 	}
 	switch {
 	case r.mode != importing:
@@ -314,7 +299,7 @@ func (r *importRun) createAccount(who *person) error {
 }
 
 // errOutdated means that users changed a conversation after the update read it.
-var errOutdated = errors.New("the conversation has changed meanwhile")
+var errOutdated = errors.New("the conversation changed during the import")
 
 // importMessagesWithRetry imports the messages, and starts over whenever the cluster rejects the update as outdated. It
 // gives up after several consecutive attempts that made no progress.
@@ -335,7 +320,7 @@ func (r *importRun) importMessagesWithRetry() error {
 		case sent > 0:
 			fruitless = 0
 		case fruitless == attempts:
-			return newImportError("see that no other import runs. The same command goes on from here", "%v", err)
+			return newImportError("check that no other import is running, and run the same command again to continue", "%v", err)
 		}
 	}
 }
@@ -344,7 +329,7 @@ func (r *importRun) importMessagesWithRetry() error {
 // new conversations.
 func (r *importRun) openUpdate() error {
 	for _, t := range r.targets {
-		t.isIncremental = r.supportsUpdates() && (t.id != 0 || t.withheld != nil)
+		t.isIncremental = t.id != 0 || t.withheld != nil
 	}
 	if r.mode != importing {
 		return nil
@@ -436,14 +421,12 @@ func (r *importRun) finishConversation(t *target) error {
 
 // verifyImport reads the conversations back and counts what the cluster contains.
 func (r *importRun) verifyImport() error {
-	if err := r.refreshSite(); err != nil || !r.canReadBack {
+	if err := r.refreshSite(); err != nil {
 		return err
 	}
 	defer progress.From(r.ctx).Start("reading conversations back", int64(len(r.targets)), progress.Items)()
 	for _, t := range r.targets {
-		if !r.supportsUpdates() {
-			t.note.Unnoted = t.current.Total
-		}
+
 		if !t.imported.Done { // still hidden, so count nothing as imported
 			t.current = chat.ImportedState{}
 			t.lastComparison = nil

@@ -174,21 +174,6 @@ func channel(name string, seconds ...int) export {
 	}
 }
 
-// Below level 8, a later export's older and newer messages get a room of their own, once.
-func TestLaterExportLosesNothing(t *testing.T) {
-	c := newClusterAt(t, chat.Teams)
-	c.imports(channel("ops", 2, 3, 4), Options{})
-	later := channel("ops", 1, 3, 4, 5)
-	r := c.imports(later, Options{})
-	wantAll(t, r.shown(), "4 = 4 + 0", "they get a room of their own, #ops-slack",
-		"#ops: 1 message of other exports kept")
-	before := c.shown()
-	wantAll(t, before, "#ops-slack [ada]\n  1 ada at 1000: \"m1\"\n  2 ada at 5000: \"m5\"\n")
-	if again := c.imports(later, Options{}); r.Already != 2 || again.Already != 4 || c.shown() != before {
-		t.Errorf("%d and then %d were there already:\n%s", r.Already, again.Already, c.shown())
-	}
-}
-
 // A missing root that is older than its export does not make an earlier export count as imported.
 func TestMissingRootDoesNotWidenTheSpan(t *testing.T) {
 	c := newCluster(t)
@@ -221,7 +206,7 @@ func TestGuessedMembers(t *testing.T) {
 		"D2/1970-01-01.json":    `[{"ts":"1.0","user":"U3","text":"a"}]`,
 	}, Options{})
 	wantAll(t, c.shown(), "#board [ada], private", "direct [ada bob]", "#dm-jose-garcia [jose-garcia], private")
-	wantAll(t, r.shown(), `"board" has no list of members, so it gets those who wrote there and have not left: ada`+
+	wantAll(t, r.shown(), `"board" has no member list, so its members are those who posted there and have not left: ada`+
 		"\n", "names only one of its two people")
 }
 
@@ -234,27 +219,20 @@ func TestPublicChannelChoosesFirst(t *testing.T) {
 	wantAll(t, c.shown(), "#ops [ada]\n", "#Ops-slack [ada], private")
 }
 
-// Below level 8, other messages under the same ids are refused, whether the earlier import was finished or not. So is a
-// private channel that was begun as a public room.
-func TestOtherExportIsNoticed(t *testing.T) {
+// A private channel that an interrupted import started as a public room is refused.
+func TestRoomThatWasBegunAsPublicIsNoticed(t *testing.T) {
 	madePrivate := channel("ops", 2, 4, 6)
 	madePrivate["groups.json"] = madePrivate["channels.json"]
 	madePrivate["channels.json"] = "[]"
-	for _, c := range []struct {
-		steps int
-		other export
-	}{{-1, channel("ops", 3, 5)}, {-1, channel("ops", 2, 3, 4, 6)}, {5, channel("ops", 1, 4, 6)},
-		{5, channel("ops", 2, 3, 4, 6)}, {5, madePrivate}} {
-		to := newClusterAt(t, chat.Teams)
-		to.stepsLeft = c.steps
-		_, _ = to.try(channel("ops", 2, 4, 6), Options{})
-		before := to.s.ImportSite()
-		to.stepsLeft = -1
-		_, err := to.try(c.other, Options{})
-		if fault, _ := errors.AsType[*slackarchive.Error](err); fault == nil ||
-			!strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.ImportSite()) {
-			t.Errorf("%v: %v", c.other, err)
-		}
+	to := newCluster(t)
+	to.meanwhile = func() { to.stepsLeft = 1 }
+	_, _ = to.try(channel("ops", 2, 4, 6), Options{})
+	before := to.s.ImportSite()
+	to.stepsLeft = -1
+	_, err := to.try(madePrivate, Options{})
+	if fault, _ := errors.AsType[*slackarchive.Error](err); fault == nil ||
+		!strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.ImportSite()) {
+		t.Errorf("the import returns %v", err)
 	}
 }
 
@@ -262,7 +240,7 @@ func TestOtherExportIsNoticed(t *testing.T) {
 func TestNameTakenMeanwhile(t *testing.T) {
 	c := inUse(t)
 	c.meanwhile = func() { c.does(1, chat.Send{To: chat.General, Body: "hello"}) }
-	wantAll(t, c.imports(channel("general", 1), Options{}).shown(), "a room of its own, #general-slack")
+	wantAll(t, c.imports(channel("general", 1), Options{}).shown(), "is imported as #general-slack")
 	wantAll(t, c.shown(), `"hello"`, "#general-slack [ada-2]\n  1 ada-2")
 }
 
@@ -289,10 +267,10 @@ func TestMatches(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"\nU1": `line 2 has only "U1"`, "U1 eve": `no account is called "eve"`, "eve ada": `nobody called "eve"`,
-		"bob ada": `is both "U2" and "U7"`, "U\xe9 ada": "not UTF-8",
-		"ada U1":                "line 1 of the matches: the columns seem swapped",
-		"\rada,ada@example.com": "line 2 of the matches: the columns seem",
+		"\nU1": `line 2 has only "U1"`, "U1 eve": `no account named "eve"`, "eve ada": `no user named "eve"`,
+		"bob ada": `matches both "U2" and "U7"`, "U\xe9 ada": "not UTF-8",
+		"ada U1":                "line 1 of the match file: the columns seem swapped",
+		"\rada,ada@example.com": "line 2 of the match file: the columns seem",
 		"Parley,Slack":          "the columns are swapped", "U1,ada,Ada Lovelace": "more than two columns",
 		"U1 ada admin": "more than two columns",
 		"eve;eve;yes":  "more than two columns", "U1,ada@example.com,ada": "more than two columns",

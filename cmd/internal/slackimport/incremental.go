@@ -9,11 +9,8 @@ import (
 	"parley/core/chat"
 )
 
-// This file plans incremental imports. It determines how the export relates to earlier imports and, from feature level
-// 8, which conversations receive its messages.
-
-// supportsUpdates reports whether the feature level allows an import to extend existing conversations.
-func (p *plan) supportsUpdates() bool { return p.site.Level >= chat.Upkeep }
+// This file plans incremental imports. It determines how the export relates to earlier imports, and which
+// conversations receive its messages.
 
 // zeroIfFuture returns ns, a time in Unix nanoseconds, or 0 if it is more than a day ahead of the local clock. Such a
 // time is wrong, and would make every later export or edit appear older.
@@ -66,14 +63,14 @@ func (p *plan) classifyExport() error {
 // none of its users. Conversation IDs can collide between workspaces.
 func (p *plan) checkSameWorkspace() error {
 	listed := slices.DeleteFunc(slices.Clone(p.people.all), func(who *person) bool { return !who.inUserList })
-	if p.people.team != "" || !p.supportsUpdates() || len(listed) == 0 ||
+	if p.people.team != "" || len(listed) == 0 ||
 		slices.ContainsFunc(listed, func(who *person) bool { return who.alreadyImported }) {
 		return nil
 	}
 	for _, c := range p.conversations {
 		if _, known := p.conversationBySource[p.people.sourceKey(c.id)]; known {
-			return newImportError("give its people a team_id in users.json, or use a new cluster",
-				"this export is of another workspace: an earlier import has the id of %s, but none of its people",
+			return newImportError("add a team_id to its users in users.json, or use a new cluster",
+				"this export comes from a different workspace: an earlier import has the ID of %s, but none of its users",
 				c.title())
 		}
 	}
@@ -116,7 +113,7 @@ func (p *plan) wasDeleted(t *target) bool {
 func (p *plan) addIncrementalTargets(c *exportedConversation) error {
 	main := p.newTarget(c, "")
 	if main.imported.Public && !main.imported.Done && c.kind != public {
-		return main.conflictError("an earlier import has begun %s as a public room, but it is private in this export")
+		return main.conflictError("an earlier import started %s as a public room, but it is private in this export")
 	}
 	all := []*target{main}
 	for n := 2; ; n++ {
@@ -156,7 +153,8 @@ func (p *plan) addTargetIfNeeded(t *target) {
 		for range t.entries {
 			p.report.skip(erasedInParley)
 		}
-		p.report.addAdaptation("deleted", "%s was deleted in Parley, and is left out. --with-deleted-rooms imports it again",
+		p.report.addAdaptation("deleted",
+			"%s was deleted in Parley and is skipped. To import it again, pass --with-deleted-rooms",
 			t.exported.title())
 	case len(t.entries) > 0 || wasImported || (t.exported.kind > group && !t.isExtra):
 		if len(t.entries) > 0 {

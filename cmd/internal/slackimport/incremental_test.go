@@ -94,7 +94,7 @@ func TestChangesInParleyStay(t *testing.T) {
 			c.does(1, chat.Unsend{In: ops, Seq: 2})
 			c.meanwhile = func() { c.does(1, chat.React{In: ops, Seq: 3, Emoji: "🎉"}) }
 		}
-		wantAll(t, c.imports(later, asAda).shown(), "3 = 2 + 1 map[erased:1]", "1 message edited in both places")
+		wantAll(t, c.imports(later, asAda).shown(), "3 = 2 + 1 map[erased:1]", "1 message edited in both Slack and Parley")
 		c.imports(trial, asAda)
 		wantAll(t, c.shown(), `1000: "mine"`, `2000: ""`, `3000: "c2", edited, 🎉[ada], 👍[bob]`+"\n")
 	})
@@ -143,13 +143,13 @@ func TestAccessFollowsTheLaterExport(t *testing.T) {
 		}
 		after := c.shown()
 		wantAll(t, after+r.shown(), "bob: member, suspended",
-			"cy: guest", "#board [ada cy eve], owners [ada], private, topic new", "eve is no member in Slack")
+			"cy: guest", "#board [ada cy eve], owners [ada], private, topic new", "eve is not a member in Slack")
 		if r := c.imports(trial, Options{}); r.Changes != (Changes{Export: OlderExport}) || c.shown() != after {
 			t.Errorf("%+v\n%s", r.Changes, c.shown())
 		}
 		c.does(1, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "cy"})
 		_, _ = c.Operate(t.Context(), chat.Resume{Name: "bob"})
-		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, and stays out",
+		wantAll(t, c.imports(later, Options{}).shown()+c.shown(), "cy is a member in Slack, but is not added",
 			"bob: member\n", "#board [ada eve]")
 	})
 }
@@ -229,7 +229,7 @@ func TestForgottenMatch(t *testing.T) {
 		with("mpims.json", `{"id":"G1","members":["U1","U2","U3"]}`).with("G1/1970-01-01.json",
 		record(3, "U1", "three"))
 	_, err := inUse(t).try(x, Options{Confirm: func(q Question) error { return errors.New(q.Text) }})
-	wantAll(t, fmt.Sprint(err), "becomes ada-2")
+	wantAll(t, fmt.Sprint(err), "is imported as ada-2")
 	afterTrial(t, x, Options{}, func(t *testing.T, c *cluster) {
 		c.imports(x, asAda)
 		after := c.shown()
@@ -250,7 +250,9 @@ func TestSplitConversationsGoOn(t *testing.T) {
 		return x.with("dms.json", `{"id":"D1","members":["U1","U2"]}`).with("D1/1970-01-01.json", records...)
 	}
 	c.imports(direct(team(records[0]), records[0]), Options{})
-	c.imports(team(records[:2]...), Options{})
+	// Version 0.3 put later messages into a second room, whose source has the suffix "+2".
+	c.imports(team().with("channels.json", `{"id":"C1+2","name":"ops-slack","members":["U1","U2"]}`).
+		with("ops-slack/1970-01-01.json", records[1]), Options{})
 	c.apply(0, chat.Raise{Level: chat.NewestLevel})
 	c.imports(direct(team(records...), record(5, slackbot, "reminder"),
 		record(6, slackbot, "", `"room":{"created_by":"U2"}`)), Options{})

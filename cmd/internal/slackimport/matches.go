@@ -38,9 +38,9 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 	if err != nil {
 		return nil, err
 	} else if len(data) > maxMatchBytes {
-		return nil, newImportError(matchHint, "the file has more than %d MiB", maxMatchBytes>>20)
+		return nil, newImportError(matchHint, "the file is larger than %d MiB", maxMatchBytes>>20)
 	} else if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
-		return nil, newImportError("save it as CSV", "the file is a zip or a spreadsheet, and no text")
+		return nil, newImportError("save it as CSV", "the file is a zip or a spreadsheet, not text")
 	}
 	separator := ","
 	for i, line := range strings.Split(textfile.Decode(data), "\n") {
@@ -78,7 +78,7 @@ func unquote(field string) string {
 	return strings.TrimPrefix(strings.Trim(field, "\"'‘’“”„ "), "@")
 }
 
-const matchHint = "each line has a person's id, name or email address in Slack, and then the name of their account here"
+const matchHint = "each line must contain a Slack ID, name or email address, followed by the name of a Parley account"
 
 // resolveMatch returns the user that a match refers to, or nil. An ID takes precedence over a name or email address,
 // which is an error if several users share it.
@@ -94,7 +94,7 @@ func (p *people) resolveMatch(m Match) (*person, error) {
 			continue
 		}
 		if found != nil {
-			return nil, m.lineError("give the id instead", "%q is both %q and %q in the export",
+			return nil, m.lineError("use the Slack ID instead", "%q matches both %q and %q in the export",
 				m.Slack, found.id, who.id)
 		}
 		found = who
@@ -119,18 +119,18 @@ func (p *people) unmatchedError(m Match, isAccount func(name string) bool) error
 		return m.lineError(matchHint, "the columns seem swapped: %q is in the export, and must come before %q",
 			m.Account, m.Slack)
 	case inExport:
-		return m.lineError("parleyd user list shows all names", "no account is called %q", m.Account)
+		return m.lineError("to see all accounts, run parleyd user list", "no account named %q exists", m.Account)
 	case hasMoreColumns:
-		return m.lineError(matchHint+". Remove the others, or begin them with #", "it has more than two columns")
+		return m.lineError(matchHint+". Remove the other columns, or start them with #", "it has more than two columns")
 	case swappedHeader.MatchString(m.Slack + " " + m.Account):
 		return m.lineError(matchHint, "the columns are swapped: %q must come before %q", m.Account, m.Slack)
 	case m.Line == 1:
-		return m.lineError(matchHint+". If the line is a heading, begin it with #", "the export has nobody called %q",
+		return m.lineError(matchHint+". If the line is a heading, start it with #", "the export has no user named %q",
 			m.Slack)
 	}
-	return m.lineError(matchHint, "the export has nobody called %q", m.Slack)
+	return m.lineError(matchHint, "the export has no user named %q", m.Slack)
 }
 
 func (m Match) lineError(hint, format string, args ...any) error {
-	return newImportError(hint, "line %d of the matches: %s", m.Line, fmt.Sprintf(format, args...))
+	return newImportError(hint, "line %d of the match file: %s", m.Line, fmt.Sprintf(format, args...))
 }

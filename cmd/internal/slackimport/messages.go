@@ -75,6 +75,7 @@ func (r *importRun) importMessages() (sent int, _ error) {
 	err := tasks.Wait()
 	for _, f := range store.failed {
 		r.downloadFailures[f.key] = f.failure
+		f.downloadFailed = true
 		f.target.stats.files.Imported--
 		f.target.stats.countSkippedFile(f)
 	}
@@ -88,7 +89,7 @@ func (b *batchBuilder) compareAll() (err error) {
 			if err = b.compare(t); err == nil {
 				err = b.readRoots(t)
 			}
-		} else if t.imported.Done && b.canReadBack {
+		} else if t.imported.Done {
 			err = b.checkOnlyBuilder().compare(t)
 		}
 	}
@@ -131,7 +132,7 @@ func (r *importRun) sendBatch(ctx context.Context, store *fileUploader, b batch)
 	if err == nil {
 		return nil
 	}
-	if did.Code == chat.Retry && r.supportsUpdates() {
+	if did.Code == chat.Retry {
 		err = errOutdated
 	}
 	if i := slices.IndexFunc(r.targets, func(t *target) bool { return t.id == did.Conversation }); i >= 0 {
@@ -232,7 +233,7 @@ func (b *batchBuilder) noteFor(t *target, e *entry, want *convertedMessage) mess
 		note.flags |= noteStandIn
 	}
 	isPlain := note.flags == 0 && note.parts == 1 && e.editedAt == 0 && e.reactionsSum == 0
-	if !b.supportsUpdates() || (isPlain && !e.is(sharesMillisecond) && len(t.exported.overriddenDates) == 0) {
+	if isPlain && !e.is(sharesMillisecond) && len(t.exported.overriddenDates) == 0 {
 		return messageNote{}
 	}
 	return note

@@ -15,7 +15,7 @@ func TestAmbiguousRootIsReported(t *testing.T) {
 	c := newClusterAt(t, chat.Teams)
 	c.imports(cut(0, 5), Options{})
 	c.apply(0, chat.Raise{Level: chat.NewestLevel})
-	const warning = "may stand under the wrong one"
+	const warning = "may appear under the wrong message"
 	wantAll(t, c.runs((*Export).DryRun, cut(6, 10), Options{}).shown(), warning)
 	if report := c.imports(cut(0, 10), Options{}).shown(); strings.Contains(report, warning) {
 		t.Errorf("the whole history gives the warning too:\n%s", report)
@@ -91,7 +91,7 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 		"a file has no certain message": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "b", file)),
 			later: []export{team(neighbour("U1", "changed", newEdit, file)).with("__uploads/F1/f")},
-			want:  []string{`"a"` + "\n", "which message it belongs to"},
+			want:  []string{`"a"` + "\n", "its message cannot be identified"},
 		},
 		"one of two equal texts is edited here": {
 			trial: team(record(1, "U1", "yes"), neighbour("U1", "yes")),
@@ -102,7 +102,7 @@ func TestNeighboursInAMillisecondStayApart(t *testing.T) {
 		"a root has only an edit record": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "b")),
 			later: []export{team(edit, reply)},
-			want:  []string{"may stand under the wrong one"},
+			want:  []string{"may appear under the wrong message"},
 		},
 		"a root's neighbour has no text": {
 			trial: team(record(1, "U1", "a"), neighbour("U1", "", file)),

@@ -124,12 +124,12 @@ func (r *importRun) writeNote(key string, note any) error {
 	text, err := json.Marshal(note)
 	was := r.notes[key]
 	isUnchanged := was == string(text) || (was == "" && string(text) == "{}")
-	if err != nil || r.mode != importing || !r.supportsUpdates() || isUnchanged {
+	if err != nil || r.mode != importing || isUnchanged {
 		return err
 	}
 	r.notes[key] = string(text)
 	if _, err := r.operate(chat.NoteImport{Key: key, Note: string(text)}); err != nil {
-		return fmt.Errorf("keep a note for later exports: %w", err)
+		return fmt.Errorf("save a note for later imports: %w", err)
 	}
 	return nil
 }

@@ -107,12 +107,9 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	if err := cmp.Or(p.planAccounts(o.Matches), p.classifyExport()); err != nil {
 		return nil, err
 	}
-	add := p.addLegacyTargets
-	if p.supportsUpdates() {
-		add = p.addIncrementalTargets
-	}
+
 	for _, c := range x.conversations {
-		if err := add(c); err != nil {
+		if err := p.addIncrementalTargets(c); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +119,7 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	for _, t := range p.targets {
 		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() })
 		if !t.imported.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
-			return nil, newImportError(fmt.Sprintf("parleyd set max-members %d", len(living)),
+			return nil, newImportError(fmt.Sprintf("to raise the limit, run parleyd set max-members %d", len(living)),
 				"%s has %d members, and the limit is max-members=%d",
 				t.shownName(), len(living), site.MaxMembers)
 		}
@@ -194,7 +191,7 @@ func (p *plan) findEarlierAccounts() {
 			who.role = a.Role
 			who.formerUID = a.Former
 			who.formerName = a.FormerName
-			who.mayRematch = a.MayRematch && p.supportsUpdates()
+			who.mayRematch = a.MayRematch
 		}
 	}
 }
@@ -259,10 +256,10 @@ func (p *plan) applyMatch(m Match, living map[string]chat.Account) error {
 		who.name = account.Name
 		who.role = roleOf(account)
 	case who.alreadyImported && who.uid != account.UID:
-		return m.lineError("only an unclaimed account can be replaced, from feature level 8 on: remove the line",
-			"an earlier import has made %q the account %s", m.Slack, who.name)
+		return m.lineError("only an unclaimed account can be replaced, so remove the line",
+			"an earlier import already created %q as the account %s", m.Slack, who.name)
 	case who.matchedExisting && who.uid != account.UID:
-		return m.lineError("remove one of the lines", "%q is matched with %s already", m.Slack, who.name)
+		return m.lineError("remove one of the lines", "%q is already matched with %s", m.Slack, who.name)
 	case !who.alreadyImported:
 		who.matchedExisting = true
 		who.uid = account.UID
@@ -291,67 +288,22 @@ func decodeMark(mark string) (first, last int64) {
 	return slackarchive.String(since).Time(), slackarchive.String(ts).Time()
 }
 
-// addLegacyTargets plans a conversation below feature level 8, where a finished import can't be extended. Each finished
-// target takes the messages in its ts range, and the rest go to the next target.
-func (p *plan) addLegacyTargets(c *exportedConversation) error {
-	rest := c.entries
-	c.entries = nil
-	for n := 1; (n == 1 && c.kind > group) || len(rest) > 0; n++ {
-		t := p.newTarget(c, "")
-		if n > 1 {
-			t = p.newTarget(c, fmt.Sprint("+", n))
-			t.isExtra = true
-		}
-		first, last := decodeMark(t.imported.Mark)
-		from, to := 0, len(rest)
-		if t.imported.Done {
-			from, _ = slices.BinarySearchFunc(rest, first, compareTS)
-			to, _ = slices.BinarySearchFunc(rest, last+1, compareTS)
-		}
-		if from < to {
-			t.firstTS = rest[from].ts
-		}
-		t.entries = linkThreads(rest[from:to:to])
-		rest = slices.Concat(rest[:from], rest[to:])
-		if !t.matchesEarlierImport(first, last, to-from) {
-			return t.mismatchError()
-		}
-		if t.imported.Public && !t.imported.Done && t.kind != public {
-			return t.conflictError("an earlier import has begun %s as a public room, but it is private in this export")
-		}
-		p.targets = append(p.targets, t)
-	}
-	return nil
-}
-
-// matchesEarlierImport reports whether the target's entries are consistent with an earlier run that imported the ts
-// range from first to last.
-func (t *target) matchesEarlierImport(first, last int64, records int) bool {
-	_, hasLast := slices.BinarySearchFunc(t.entries, last, compareTS)
-	hasFirst := t.firstTS == first
-	// Since then, Slack may have dropped old messages, or users may have deleted some.
-	if t.imported.Done {
-		return records == 0 || ((hasFirst || hasLast) && uint64(records) <= t.imported.Messages)
-	}
-	return t.imported.Messages == 0 || (hasFirst && hasLast)
-}
-
 func (t *target) mismatchError() error {
 	return t.conflictError(
-		"an earlier import has brought other messages for %s: it had another export with the same ids, or another max-body",
+		"an earlier import added different messages to %s. It used another export with the same IDs, or a different max-body",
 	)
 }
 
 // conflictError returns the error for a conversation that conflicts with an earlier import. format receives the
 // conversation's title.
 func (t *target) conflictError(format string) error {
-	hint := "give the export that was imported before, or use a new cluster"
+	hint := "use the export that was imported before, or a new cluster"
 	if name, isRoom := strings.CutPrefix(t.imported.Name, "#"); isRoom {
 		if !t.imported.Done || t.archived {
 			name = fmt.Sprint(name, ":", t.imported.ID)
 		}
 		hint = fmt.Sprintf(
-			"give the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name,
+			"use the export that was imported before. Or delete that room with all its messages, and import again: parleyd room delete %s", name,
 		)
 	}
 	return newImportError(hint, format, t.exported.title())
@@ -392,7 +344,7 @@ func (p *plan) planKinds() {
 		t.roomFallbackReason = p.whyNotDM(t, hasLabel)
 		isUnique := t.kind == direct ||
 			(!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
-		becameRoom := t.kind == direct && t.id != 0 && p.supportsUpdates() && t.current.Pair[0] == 0
+		becameRoom := t.kind == direct && t.id != 0 && t.current.Pair[0] == 0
 		switch {
 		case t.imported.Done && !chat.IsRoom(t.imported.Name):
 			t.roomFallbackReason = ""
@@ -408,7 +360,7 @@ func (p *plan) planKinds() {
 	}
 }
 
-const duplicateDMReason = "these people have one already"
+const duplicateDMReason = "these people already have one"
 
 // membersOf returns a target's members. It omits labels (bots without an account), which can't be members, and reports
 // whether there were any. If the export has no member list, the members are the authors who haven't left since posting.

@@ -36,6 +36,7 @@ type Export struct {
 	// export's age, because exports don't record when they were created.
 	latestTime   int64
 	sampleLinks  []*importFile // see checkDownloadToken
+	filesAtSlack int           // see FilesAtSlack
 	notImported  []string      // content other than messages that is lost, for Report.Lost
 	blankRecords int           // empty records among those without a ts
 }
@@ -218,7 +219,7 @@ func (x *Export) readLists() error {
 		}
 	}
 	for _, folder := range x.archive.Untaken() {
-		x.report.addAdaptation("folder", "the folder %q is not read, because no list of conversations has it", folder)
+		x.report.addAdaptation("folder", "the folder %q is skipped, because it is not in any list of conversations", folder)
 	}
 	return nil
 }

@@ -124,15 +124,15 @@ const (
 // Words describes the reason, as a phrase to print after the number of skipped records.
 func (r Reason) Words() string {
 	return map[Reason]string{
-		joinNotice: "notices that somebody joined", leaveNotice: "notices that somebody left",
-		topicNotice:   "notices of a new topic or purpose",
-		archiveNotice: "notices that a channel was archived or opened again",
-		pinNotice:     "notices of pins", changeNotice: "notices that a message was changed or deleted",
+		joinNotice: "join notices", leaveNotice: "leave notices",
+		topicNotice:   "topic and purpose changes",
+		archiveNotice: "archive notices",
+		pinNotice:     "pin notices", changeNotice: "edit and deletion notices",
 		deleted:   "deleted messages without replies",
-		duplicate: "repeats of a message, with the same ts", empty: "without any text or file",
-		noTS:               "without a readable ts",
-		erasedInParley:     "deleted or erased in Parley, or no newer than what its retention has erased",
-		missingFromCluster: "messages that the cluster lacks",
+		duplicate: "duplicates with the same timestamp", empty: "empty messages",
+		noTS:               "messages without a valid timestamp",
+		erasedInParley:     "deleted in Parley, or past its retention period",
+		missingFromCluster: "messages that are missing from the cluster",
 	}[r]
 }
 
@@ -163,12 +163,13 @@ type Conversation struct {
 
 // Files counts attachments by outcome. An attachment that isn't imported leaves its name in the message text.
 type Files struct {
-	Imported    int `json:"imported"`
-	AtSlack     int `json:"at_slack"`    // only at Slack, and downloads were disabled
-	External    int `json:"external"`    // links to other services
-	Unavailable int `json:"unavailable"` // deleted, erased, hidden, empty, too large or denied
-	Earlier     int `json:"earlier"`     // in an earlier run's messages, which can't be read back
-	Missing     int `json:"missing"`     // in the export or at Slack, but not in the cluster
+	Imported        int `json:"imported"`
+	AtSlack         int `json:"at_slack"`         // only at Slack, and downloads were disabled
+	External        int `json:"external"`         // links to other services
+	Unavailable     int `json:"unavailable"`      // deleted, erased, hidden, empty, too large or denied
+	FailedDownloads int `json:"failed_downloads"` // the part of Unavailable that could not be downloaded
+	Earlier         int `json:"earlier"`          // in an earlier run's messages, which can't be read back
+	Missing         int `json:"missing"`          // in the export or at Slack, but not in the cluster
 }
 
 // Adaptation describes something that the import had to change or leave out.

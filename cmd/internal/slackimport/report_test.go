@@ -26,7 +26,7 @@ func TestLateRootIsNamed(t *testing.T) {
 	afterTrial(t, later, asAda, func(t *testing.T, c *cluster) {
 		for _, run := range []way{(*Export).DryRun, (*Export).Import} {
 			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before",
-				"--with-deleted-rooms", "1 message of other exports")
+				"--with-deleted-rooms", "1 message kept from other exports")
 		}
 		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(older, Options{WithDeletedRooms: true})
@@ -53,7 +53,7 @@ func TestLateMessagesBehindOwnOnesAreNamed(t *testing.T) {
 		c.does(1, chat.Send{To: "#ops", Body: ownText})
 		later := team(record(3, "U1", "c"))
 		for _, run := range []way{(*Export).DryRun, (*Export).Import} {
-			wantAll(t, c.runs(run, later, asAda).shown(), "#ops: 1 message added behind", "unread count")
+			wantAll(t, c.runs(run, later, asAda).shown(), "#ops: 1 message added after", "unread count")
 		}
 		wantNone(t, c.imports(later, asAda).shown(), "unread count")
 	})

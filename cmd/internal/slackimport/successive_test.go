@@ -195,6 +195,11 @@ func importInPieces(t *testing.T, r *rand.Rand) {
 		})
 		for runs, err := 0, errKilled; err != nil && !(abandoned && runs > 2); runs++ {
 			c.stepsLeft = r.IntN(20) + runs
+			if c.isOld() && runs > 0 { // only today's importer resumes
+				break
+			} else if c.isOld() && !abandoned {
+				c.stepsLeft = -1
+			}
 			c.meanwhile = nil
 			if len(numbers["#ops"]) > 0 {
 				write := chat.Send{To: "#ops", Body: ownText}

@@ -13,7 +13,7 @@ import (
 // in Parley are kept, and the report lists each difference. An older export changes nothing, and an export of the same
 // age never restores access that an import revoked.
 
-// applyChange submits cmd if the mode and feature level allow it, adds the outcome to the report, and reports whether
+// applyChange submits cmd if the mode allows it, adds the outcome to the report, and reports whether
 // the change was made (or would be, in a dry run). An error is stored in r.changeErr and turns later calls into no-ops.
 func (r *importRun) applyChange(cmd chat.Command, format string, args ...any) (done bool) {
 	text := fmt.Sprintf(format, args...)
@@ -21,13 +21,12 @@ func (r *importRun) applyChange(cmd chat.Command, format string, args ...any) (d
 	switch {
 	case r.changeErr != nil:
 		return false
-	case !r.supportsUpdates():
-		why = "that needs feature level 8"
+
 	case r.mode == verifying:
-		why = "an import would do that"
+		why = "--verify changes nothing"
 	case r.mode == importing:
 		if did, err := r.operate(cmd); did.Code != chat.OK {
-			why = strings.TrimSpace(fmt.Sprint("the cluster answers ", did.Code, " ", did.Label))
+			why = strings.TrimSpace(fmt.Sprint("the cluster responded ", did.Code, " ", did.Label))
 		} else if err != nil {
 			r.changeErr = fmt.Errorf("follow the export (%s): %w", text, err)
 			return false
@@ -107,7 +106,7 @@ func (r *importRun) reportStricterAccess() {
 		listed := uidsOf(t.members)
 		for _, m := range t.current.Members {
 			if t.exported.listsMembers() && !slices.Contains(listed, r.currentUID(m.UID)) {
-				r.report.addAdaptation("access", "%s: %s is no member in this older export, and stays",
+				r.report.addAdaptation("access", "%s: %s is not a member in this older export, but stays in the room",
 					t.name, r.livingAccounts[m.UID].Name)
 			}
 		}
@@ -127,20 +126,22 @@ func (r *importRun) syncAccount(who *person) {
 	case !who.role.Lives():
 		if who.mayRematch && !now.Deactivated {
 			r.report.addAdaptation("access",
-				"%s is active in Slack now, but was imported as somebody who had left: invite them, and import again with --match", who.name)
+				"%s is active in Slack now, but was imported as a deleted user. Invite them, and import again with --match", who.name)
 		}
 		return
 	case !who.alreadyImported || !lives:
 	case now.Deactivated && account.Suspended:
 	case now.Deactivated && (was.Deactivated || !ours):
 		r.report.addAdaptation("access",
-			"%s is deactivated in Slack, but keeps the access that was given in Parley. To end it: parleyd user suspend %[1]s", who.name)
+			"%s is deactivated in Slack, but keeps the access that was granted in Parley. To revoke it: parleyd user suspend %[1]s", who.name)
 	case now.Deactivated:
 		// Write the note first, so that a crash can't lose the fact that the import caused the suspension.
 		r.saveNoteIfOK(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true})
-		now.Suspended = r.applyChange(chat.Suspend{Name: who.name}, "%s is suspended: deactivated in Slack", who.name)
+		now.Suspended = r.applyChange(chat.Suspend{Name: who.name},
+			"%s is suspended, because the user is deactivated in Slack", who.name)
 	case account.Suspended && was.Suspended && r.isNewerExport:
-		now.Suspended = !r.applyChange(chat.Resume{Name: who.name}, "%s is resumed: active in Slack again", who.name)
+		now.Suspended = !r.applyChange(chat.Resume{Name: who.name},
+			"%s is resumed, because the user is active in Slack again", who.name)
 	case account.Suspended:
 		r.report.addAdaptation("access", "%s is active in Slack, but stays suspended", who.name)
 	default:
@@ -261,9 +262,9 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		switch _, is := r.memberOf(t, who.uid); {
 		case is || !who.role.Lives() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
-			r.report.addAdaptation("access", "%s: %s is a member in Slack, and stays out here", t.name, who.name)
+			r.report.addAdaptation("access", "%s: %s is a member in Slack, but is not added here", t.name, who.name)
 		case slices.Contains(t.note.Removed, who.uid) && !r.isNewerExport:
-			r.report.addAdaptation("access", "%s: %s stays out, because another export of the same age says so",
+			r.report.addAdaptation("access", "%s: %s is not added, because another export of the same date doesn't list them",
 				t.name, who.name)
 			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
 		case slices.Contains(t.joinsLast, who):
@@ -285,7 +286,7 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		case !t.addedInParley(m) && (known[uid] || closed):
 			r.adjustRoom(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in Slack")
 		case closed:
-			r.report.addAdaptation("access", "%s: %s is no member in Slack, but was added in Parley, and stays",
+			r.report.addAdaptation("access", "%s: %s is not a member in Slack, but was added in Parley and stays",
 				t.name, name)
 		}
 	}
@@ -344,7 +345,7 @@ func (r *importRun) enableAutoJoin() error {
 		isOpenMain := bool(t.exported.record.General) && t.kind == public && !t.isExtra && !t.archived
 		if isOpenMain && t.name != chat.General && !t.note.AutoJoin && isCurrentExport {
 			t.note.AutoJoin = r.applyChange(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true},
-				"%s: newcomers join it, as in Slack", t.name)
+				"%s: new users join it automatically, as in Slack", t.name)
 			r.saveNoteIfOK(t.key(), t.note)
 		}
 	}
@@ -355,7 +356,7 @@ func (r *importRun) enableAutoJoin() error {
 // export has imported that channel. Otherwise it returns "".
 func (p *plan) staleAccessWarning(t *target) string {
 	switch {
-	case !p.isOlderExport || !p.supportsUpdates() || t.imported.Done || t.exported.kind <= group:
+	case !p.isOlderExport || t.imported.Done || t.exported.kind <= group:
 		return ""
 	case t.kind == public:
 		return fmt.Sprintf(

@@ -56,7 +56,7 @@ func (r *importRun) importUserGroups() error {
 		}
 		whyNot, err := r.importUserGroup(g)
 		if err != nil {
-			return fmt.Errorf("make the user group %q: %w", g.Handle, err)
+			return fmt.Errorf("create the user group %q: %w", g.Handle, err)
 		}
 		if whyNot == "" {
 			r.report.UserGroups++
@@ -69,11 +69,8 @@ func (r *importRun) importUserGroups() error {
 	return nil
 }
 
-// Reasons for not importing a user group or custom emoji.
-const (
-	needsLevel10Reason = "that needs feature level 10. Run parleyd upgrade, and import again"
-	notInClusterReason = "it is not in the cluster"
-)
+// notInClusterReason is what Verify reports about a missing user group or custom emoji.
+const notInClusterReason = "it is not in the cluster"
 
 // importUserGroup creates a user group, or returns the reason why it can't. An existing group with the same name is
 // adopted unchanged. The group's note is 0 while it is being created, so that an interrupted run can finish the job.
@@ -89,12 +86,11 @@ func (r *importRun) importUserGroup(g *slackarchive.UserGroup) (whyNot string, e
 		return "", nil
 	case id != 0 && !wasBegun:
 		return "", r.writeNote(key, id)
-	case r.site.Level < chat.Everyday:
-		return needsLevel10Reason, nil
+
 	case !chat.ValidName(name) || chat.ReachOf("@"+name) != chat.ReachesNamed:
-		return "its name is not allowed here", nil
+		return "its name is not valid in Parley", nil
 	case r.isAccount(name):
-		return "an account has its name", nil
+		return "an account has the same name", nil
 	case len(members) > chat.MaxUserGroupMembers:
 		return fmt.Sprintf("it has more than %d members", chat.MaxUserGroupMembers), nil
 	case r.mode == verifying:

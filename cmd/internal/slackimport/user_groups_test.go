@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 
 	"parley/core/chat"
@@ -52,8 +51,8 @@ func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
 	if got := c.groupsAndEmoji(); !slices.Equal(got, importedGroupsAndEmoji) {
 		t.Errorf("the cluster has %q", got)
 	}
-	wantAll(t, report.shown(), `"bob" is not imported: an account has its name`,
-		`"here" is not imported: its name is not allowed`,
+	wantAll(t, report.shown(), `"bob" is not imported: an account has the same name`,
+		`"here" is not imported: its name is not valid in Parley`,
 		`"__emoji/logo.png" is not imported: refused: E_BAD_FILE`)
 	wantAll(t, report.Verdict(), "2 user groups, 1 emoji")
 	wantAll(t, c.shown(), `"@oncall :partyparrot:"`)
@@ -99,19 +98,16 @@ func TestImportLeavesAUserGroupItsName(t *testing.T) {
 	}
 	x := channel("ops")
 	x["ops/1970-01-01.json"] = `[{"ts":"1.000000","user":"U1","text":"ask <@U1>"}]`
-	wantAll(t, c.imports(x, Options{}).shown(), "becomes ada-2: ada is a user group")
+	wantAll(t, c.imports(x, Options{}).shown(), "as ada-2, because a user group is named ada")
 	wantAll(t, c.shown(), `"ask @ada-2"`)
 }
 
-// Neither a broken list of user groups nor an older feature level keeps the messages out.
+// A broken list of user groups doesn't keep the messages out.
 func TestImportNamesTheUserGroupsThatItLeavesOut(t *testing.T) {
 	broken := maps.Clone(withGroupsAndEmoji)
 	broken["usergroups.json"] = `{"ok":true,"usergroups":[]}`
 	wantAll(t, newCluster(t).imports(broken, Options{}).shown(), "1 = 1 + 0", "usergroups.json is not imported")
-	shown := newClusterAt(t, chat.Continuity).imports(withGroupsAndEmoji, Options{}).shown()
-	if n := strings.Count(shown, "needs feature level 10"); n != 5 {
-		t.Errorf("the level is named %d times in\n%s", n, shown)
-	}
+
 }
 
 // A deleted person does not keep the name of a user group either: texts would seem to mention the group,
@@ -124,7 +120,7 @@ func TestDeletedPersonLeavesAUserGroupItsName(t *testing.T) {
 	x := channel("ops")
 	x["users.json"] = withGroupsAndEmoji["users.json"]
 	x["ops/1970-01-01.json"] = `[{"ts":"1.000000","user":"U1","text":"ask <@U3>"}]`
-	wantAll(t, c.imports(x, Options{}).shown(), "becomes gone-2: gone is a user group")
+	wantAll(t, c.imports(x, Options{}).shown(), "as gone-2, because a user group is named gone")
 	wantAll(t, c.shown(), `"ask @gone-2"`)
 }
 
@@ -138,8 +134,8 @@ func TestImportNamesTheEmojiThatItLeavesOut(t *testing.T) {
 	}
 	for _, run := range []way{(*Export).DryRun, (*Export).Import, (*Export).Verify} {
 		report := c.runs(run, x, Options{})
-		wantAll(t, report.shown(), `"__emoji/tada.gif" is not imported: a standard emoji has its name`,
-			`"__emoji/partyparrot.png" is not imported: another file has its name`)
+		wantAll(t, report.shown(), `"__emoji/tada.gif" is not imported: a standard emoji has the same name`,
+			`"__emoji/partyparrot.png" is not imported: another file has the same name`)
 		if report.Emoji != 1 || report.Outdated != 0 {
 			t.Errorf("%d emoji are imported, and %d are left for an import; want 1 and 0",
 				report.Emoji, report.Outdated)

@@ -22,7 +22,7 @@ func TestADiskThatDoesNotAnswerIsTriedAgain(t *testing.T) {
 	s.start(0)
 	realnettest.Until(t, "a second try", func() bool {
 		return strings.Count(s.Servers[0].Log.String(),
-			"the server cannot read or write its data, and tries again") >= 2
+			"the server cannot read or write its data and will retry") >= 2
 	})
 	if log := s.Servers[0].Log.String(); !strings.Contains(log, "seen.json: input/output error") {
 		t.Errorf("it does not say what failed:\n%s", log)

@@ -31,9 +31,9 @@ func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	a.send(9 << 20)
 	a.s.on(0, "set", "backup-recipient", recipient)
 	a.restartWith("--backups", s3.url+"/backups")
-	a.until(0, "so pruned backups stay there", "status")
-	says(t, cli.ExitOK, "so erased files stay there", "files", "bucket", s3.url+"/files", "--data", a.s.Dirs[0])
-	a.until(0, "so erased files stay there", "status")
+	a.until(0, "so it still contains pruned backups", "status")
+	says(t, cli.ExitOK, "so it still contains erased files", "files", "bucket", s3.url+"/files", "--data", a.s.Dirs[0])
+	a.until(0, "so it still contains erased files", "status")
 	a.restoreFromBucket(s3.url+"/backups", key)
 }
 

@@ -75,7 +75,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	for _, c := range [][]string{
 		{"files: 2 files", "backup", "verify", file},
 		{"imported 1 file", "files", "import", file, "--data", data},
-		{"the rows match", "verify", "--since", file, "--data", data},
+		{"The database matches", "verify", "--since", file, "--data", data},
 		{"restored 2 files", "backup", "restore", file, "--name", "n1", "--data", next},
 		{"kept 2 files", "recover", "--files", file, "--data", data},
 	} {
@@ -106,7 +106,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	a.restartWith("--backups", dir)
 	a.until(0, "the last good backup", "status")
 	a.spoil(copyIn(filepath.Join(dir, "parley-files"), f), f)
-	says(t, cli.ExitNo, "there is no good backup", "backup", "schedule", "--data", data)
+	says(t, cli.ExitNo, "this server has no valid backup yet", "backup", "schedule", "--data", data)
 	says(t, cli.ExitNo, "nothing was deleted", "backup", "delete", "--renamed", "--yes", "--data", data)
 
 	says(t, cli.ExitOK, "if you lose the secret key", "set", "backup-recipient", recipient, "--data", data)

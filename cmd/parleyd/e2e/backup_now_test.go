@@ -69,7 +69,7 @@ func TestBackupNowToS3(t *testing.T) {
 	if !ok || requests > 18 {
 		t.Fatalf("backup now took %d requests and printed\n%s%s", requests, out, stderr)
 	}
-	says(t, cli.ExitOK, "each with the right SHA-256", "backup", "verify", strings.Fields(url)[0], "--data", data)
+	says(t, cli.ExitOK, "Verified the checksums", "backup", "verify", strings.Fields(url)[0], "--data", data)
 }
 
 // withNextLevel returns a valid backup that differs from the given one only in having an unknown feature level.

@@ -80,14 +80,14 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 		t.Fatal(stderr)
 	}
 	// Another entry stands there, or none is applied yet: that depends on when the old cluster stopped.
-	says(t, cli.ExitNo, "the log does not go on from", "verify", "--data", old.Dirs[0], "--since", file+".next")
+	says(t, cli.ExitNo, "the log doesn't continue from", "verify", "--data", old.Dirs[0], "--since", file+".next")
 }
 
 // follows demands that a server's rows are what its log makes of an earlier state.
 func follows(t *testing.T, dir, origin string, flags ...string) {
 	t.Helper()
 	code, out, stderr := outcome(t, append([]string{"verify", "--data", dir}, flags...)...)
-	if code != 0 || !strings.Contains(out, "right: the rows match the log, replayed on "+origin) {
+	if code != 0 || !strings.Contains(out, "The database matches the log, replayed on "+origin) {
 		t.Errorf("verify %v: %d %s%s", flags, code, out, stderr)
 	}
 }
@@ -98,7 +98,7 @@ func restored(t *testing.T, file string, n int) *servers {
 	s := serversIn(t, proctest.ServerDirs(t, n)...)
 	s.Bootstrap(nil, func(i int, flags []string) string {
 		if i > 0 {
-			says(t, cli.ExitConfig, "begins with a backup", append([]string{"init"}, flags...)...)
+			says(t, cli.ExitConfig, "was restored from a backup", append([]string{"init"}, flags...)...)
 		}
 		return proctest.Output(t, parleyd(append([]string{"backup", "restore", file}, flags...)...))
 	})
@@ -155,9 +155,9 @@ func TestBackupRefusals(t *testing.T) {
 	s := found(t, 1, "--auth", "open")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "b")
-	says(t, cli.ExitUsage, "takes one FILE", "backup", "create", "--data", s.Dirs[0])
-	says(t, cli.ExitUsage, "needs --data", "backup", "create", file)
-	says(t, cli.ExitConfig, "holds no server", "backup", "create", file, "--data", dir)
+	says(t, cli.ExitUsage, "requires exactly one FILE", "backup", "create", "--data", s.Dirs[0])
+	says(t, cli.ExitUsage, "requires --data", "backup", "create", file)
+	says(t, cli.ExitConfig, "is not a Parley data directory", "backup", "create", file, "--data", dir)
 	if code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0]); code != 0 { // nobody runs: from the store
 		t.Fatalf("backup of a server that does not run: %d %s", code, stderr)
 	}
@@ -204,13 +204,13 @@ func TestLogInspect(t *testing.T) {
 	s.Signal(0, syscall.SIGTERM)
 	s.Wait(0)
 	code, out, stderr := outcome(t, "log", "inspect", "--data", s.Dirs[0])
-	if code != 0 || !strings.Contains(out, "chain intact") || !strings.Contains(out, "signup") || !strings.Contains(out, "send") {
+	if code != 0 || !strings.Contains(out, "The log is intact") || !strings.Contains(out, "signup") || !strings.Contains(out, "send") {
 		t.Errorf("log inspect: %d %s%s", code, out, stderr)
 	}
 	if strings.Contains(out, "nobody") {
 		t.Errorf("the log shows what people wrote:\n%s", out)
 	}
 	says(t, cli.ExitUsage, "--limit is -1", "log", "inspect", "--data", s.Dirs[0], "--limit", "-1")
-	says(t, cli.ExitUsage, "needs --data", "log", "inspect")
-	says(t, cli.ExitUsage, "needs --data", "verify")
+	says(t, cli.ExitUsage, "requires --data", "log", "inspect")
+	says(t, cli.ExitUsage, "requires --data", "verify")
 }

@@ -30,12 +30,12 @@ func TestCanStop(t *testing.T) {
 
 	s.Signal(2, syscall.SIGTERM)
 	s.Wait(2)
-	wantCanStop(t, 0, "n3 may stop", "--data", s.Dirs[2], "--wait", "1m")
+	wantCanStop(t, 0, "n3 can be stopped safely", "--data", s.Dirs[2], "--wait", "1m")
 	wantCanStop(t, 1, "n3 does not answer", "--server", strings.Join(s.Addresses, ","), "--of", s.Addresses[1])
-	wantCanStop(t, 0, "n2 may not stop", "--data", s.Dirs[1], "--insist")
+	wantCanStop(t, 0, "n2 cannot be stopped safely", "--data", s.Dirs[1], "--insist")
 
 	s.start(2)
-	wantCanStop(t, 0, "n1 may stop", "--data", s.Dirs[0], "--wait", "1m", "--for", "500ms")
+	wantCanStop(t, 0, "n1 can be stopped safely", "--data", s.Dirs[0], "--wait", "1m", "--for", "500ms")
 }
 
 // An idle cluster saves nothing, so the question itself tests the disks. A server whose test hangs is not counted on,
@@ -44,7 +44,7 @@ func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	wantCanStop(t, 0, "n2 may stop", "--data", s.Dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, "n2 can be stopped safely", "--data", s.Dirs[1], "--wait", "1m")
 	probe := filepath.Join(s.Dirs[2], "disk-probe")
 	// Opening a named pipe hangs until it has a reader, as opening a file hangs on a frozen file system.
 	realnettest.Until(t, "a pipe in place of the file", func() bool { return syscall.Mkfifo(probe, 0o600) == nil })
@@ -53,14 +53,14 @@ func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
 		return code == 1 && strings.Contains(errOut, "n3 waits for its disk")
 	})
 	wantCanStop(t, 1, "n3 waits for its disk", "--server", strings.Join(s.Addresses, ","), "--of", "n1")
-	wantCanStop(t, 0, "n3 may stop", "--data", s.Dirs[2], "--wait", "1m")
+	wantCanStop(t, 0, "n3 can be stopped safely", "--data", s.Dirs[2], "--wait", "1m")
 
 	reader, err := os.OpenFile(probe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer reader.Close()
-	wantCanStop(t, 0, "n2 may stop", "--data", s.Dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, "n2 can be stopped safely", "--data", s.Dirs[1], "--wait", "1m")
 }
 
 // The only server may stop. If nobody answers, the exit code says so.
@@ -70,10 +70,10 @@ func TestCanStopAlone(t *testing.T) {
 	s := cluster(t, 1)
 	wantCanStop(t, 0, "n1 may stop: it is the only voter", "--data", s.Dirs[0], "--wait", "1m")
 	s.KillAll()
-	wantCanStop(t, 69, "no server answers", "--data", s.Dirs[0])
-	wantCanStop(t, 0, "no server answers", "--server", s.Addresses[0], "--may-be-new")
-	wantCanStop(t, 64, "want a server's name", "--data", s.Dirs[0], "--of", "second")
-	wantCanStop(t, 64, "does not go with --watch", "--data", s.Dirs[0], "--watch")
+	wantCanStop(t, 69, "no server is responding", "--data", s.Dirs[0])
+	wantCanStop(t, 0, "no server is responding", "--server", s.Addresses[0], "--may-be-new")
+	wantCanStop(t, 64, "must be a server name", "--data", s.Dirs[0], "--of", "second")
+	wantCanStop(t, 64, "cannot be combined with --watch", "--data", s.Dirs[0], "--watch")
 }
 
 // A directory that is in use needs a person. Under a supervisor it is tried again.

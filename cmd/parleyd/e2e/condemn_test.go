@@ -36,9 +36,9 @@ func TestOperatorSettlesADraw(t *testing.T) {
 	says(t, cli.ExitConfig, "in use", "condemn", "--data", s.Dirs[1])
 	s.Kill(1)
 	s.Kill(2)
-	says(t, cli.ExitNo, "its rows are wrong: the log, replayed on an empty cluster, gives", "verify", "--deep", "--data", s.Dirs[1])
+	says(t, cli.ExitNo, "the database doesn't match the log: replaying the log on an empty cluster gives", "verify", "--deep", "--data", s.Dirs[1])
 	for _, wrong := range []int{1, 2} {
-		if code, out, stderr := outcome(t, "condemn", "--data", s.Dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has all of it") {
+		if code, out, stderr := outcome(t, "condemn", "--data", s.Dirs[wrong]); code != 0 || !strings.Contains(out, "n1 has a complete copy.") {
 			t.Fatalf("%d %s%s", code, out, stderr)
 		}
 	}

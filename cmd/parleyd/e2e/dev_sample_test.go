@@ -59,5 +59,5 @@ func TestDevSample(t *testing.T) {
 	if err := os.Remove(filepath.Join(data, "sample.txt")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "only a new one", "dev", "--sample", "--data", data, "--peers", d.peers)
+	says(t, cli.ExitConfig, "requires a new one", "dev", "--sample", "--data", data, "--peers", d.peers)
 }

@@ -68,7 +68,7 @@ func TestDev(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	d.AwaitText(victim[1] + "  has ended (signal: killed)")
+	d.AwaitText(victim[1] + "  has exited (signal: killed)")
 	ada.Say(t, "ada", "still here")
 	if code := d.end(syscall.SIGINT); code != 0 {
 		t.Errorf("dev ended with %d after Ctrl+C", code)
@@ -77,7 +77,7 @@ func TestDev(t *testing.T) {
 		t.Errorf("%d servers stopped in order, want 2", n)
 	}
 
-	says(t, cli.ExitConfig, "other settings", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
+	says(t, cli.ExitConfig, "a different value for", "dev", "--data", data, "--peers", d.peers, "--login-policy", "multi")
 	again := startDev(t, data, addresses)
 	again.AwaitText("chat with")
 	ada.Say(t, "ada", "again")
@@ -178,13 +178,13 @@ func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	addresses := realnettest.FreeAddresses(t, 1)
 	d := startDev(t, data, addresses, "--team")
-	d.AwaitText("The first becomes administrator:")
+	d.AwaitText("becomes the administrator:")
 	d.AwaitText("chat with  parley join")
 	d.AwaitText("backup made")
 	d.end(syscall.SIGINT)
 
 	d = startDev(t, data, addresses, "--team")
-	d.AwaitText("The first becomes administrator if the team has none:")
+	d.AwaitText("becomes the administrator if the team has none:")
 	d.AwaitText("chat with  parley join")
 	d.end(syscall.SIGINT)
 }
@@ -236,7 +236,7 @@ func TestDevRefusesBadAddresses(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	for flag, want := range map[string]string{
-		"--web=8080": "HOST:PORT", "--web=:8080": "want loopback", "--metrics=x": "HOST:PORT", "--metrics=127.0.0.1:65534": "3 servers",
+		"--web=8080": "HOST:PORT", "--web=:8080": "must be a loopback address", "--metrics=x": "HOST:PORT", "--metrics=127.0.0.1:65534": "3 servers",
 	} {
 		says(t, cli.ExitUsage, want, "dev", "--data", data, flag)
 	}

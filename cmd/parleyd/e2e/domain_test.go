@@ -3,7 +3,6 @@ package e2e
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -28,11 +27,11 @@ func TestBadDomainFlags(t *testing.T) {
 		"--domain 10.0.0.1":                                                    "want a DNS name",
 		"--domain a.test:8443":                                                 "without a port",
 		"--acme-directory https://ca.test":                                     "name the domain",
-		"--domain a.test --acme-directory http://ca.test":                      "want a URL such as https://",
-		"--domain a.test --acme-root " + text:                                  "needs --acme-directory",
+		"--domain a.test --acme-directory http://ca.test":                      "must be a URL such as https://",
+		"--domain a.test --acme-root " + text:                                  "requires --acme-directory",
 		"--domain a.test --acme-directory https://ca.test --acme-root " + text: "neither a certificate nor a key",
-		"--domain a.test --domain-listen 443":                                  "want host:port",
-		"--domain a.test --web :443":                                           "its address is --domain-listen",
+		"--domain a.test --domain-listen 443":                                  "must be HOST:PORT",
+		"--domain a.test --web :443":                                           "use --domain-listen instead",
 	} {
 		says(t, cli.ExitUsage, want, append([]string{"init", "--data", dir}, strings.Fields(flags)...)...)
 	}
@@ -64,31 +63,6 @@ func TestDomainOfInit(t *testing.T) {
 	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.Dirs[0])
 }
 
-// A domain waits for feature level 7, also through a restart, and does not put that in force.
-func TestDomainWaitsForUpgrade(t *testing.T) {
-	tier.Slow(t)
-	t.Parallel()
-	s := found(t, 1, "--domain", "chat.example.test")
-	home := filepath.Join(s.Dirs[0], "node.json")
-	text, _ := os.ReadFile(home)
-	if err := os.WriteFile(
-		home, regexp.MustCompile(`"level": \d+`).ReplaceAll(text, []byte(`"level": 6`)), 0o600,
-	); err != nil {
-		t.Fatal(err)
-	}
-	serve := func() {
-		s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--web", "off"))
-		s.leader()
-	}
-	serve()
-	s.AwaitText(0, "the domain chat.example.test waits for parleyd upgrade")
-	s.Kill(0)
-	serve()
-	says(t, cli.ExitNo, "waits for parleyd upgrade", "domain", "set", "other.test", "--data", s.Dirs[0])
-	says(t, cli.ExitOK, "in force", "upgrade", "--data", s.Dirs[0])
-	s.AwaitText(0, "set the domain to chat.example.test")
-}
-
 // Status names a server that cannot serve the domain for want of a page. A drill on a copy stays away from the domain,
 // and restore says how one does.
 func TestDomainInADrill(t *testing.T) {
@@ -101,7 +75,7 @@ func TestDomainInADrill(t *testing.T) {
 		return !cli.Exists(s.Dirs[0], "domain-request.json")
 	})
 	o := operator{t: t, dir: s.Dirs[0]}
-	o.sees("domain", cli.ExitOK, "n1 does not serve the domain")
+	o.sees("domain", cli.ExitOK, "n1 doesn't serve the domain")
 	s.Kill(0)
 	o.sees("backup create "+file, cli.ExitOK, "")
 	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK,

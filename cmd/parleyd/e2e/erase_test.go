@@ -85,7 +85,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 
 	o.sees("retention 0 --yes", cli.ExitUsage, "or off to keep everything")
 	o.sees("retention ops 30s --yes", cli.ExitUsage, "is no retention")
-	o.sees("retention ops --yes", cli.ExitUsage, "needs a retention")
+	o.sees("retention ops --yes", cli.ExitUsage, "requires a retention")
 	o.sees("retention nowhere 30 --yes", cli.ExitNo, `no room "#nowhere"`)
 	o.sees(fmt.Sprintf("retention general:%d 30 --yes", old), cli.ExitNo, "no room")
 	o.sees("retention 30", cli.ExitUsage, "add --yes")
@@ -104,7 +104,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("set take-back always", cli.ExitOK, "take-back is always")
 
 	o.sees("room delete ops", cli.ExitUsage, "erases 2 messages")
-	o.sees("room delete ops --confirm op", cli.ExitUsage, "is not the name")
+	o.sees("room delete ops --confirm op", cli.ExitUsage, "doesn't match the name")
 	o.sees("room delete nowhere --confirm nowhere", cli.ExitNo, "no room")
 	o.sees("room delete general --confirm general", cli.ExitNo, "cannot be deleted")
 	ada.finds("#ops", "private plan", true)
@@ -123,9 +123,9 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), cli.ExitOK, "#plans is deleted")
 
 	o.sees("user delete eve --erase --yes", cli.ExitUsage, "--confirm eve")
-	o.sees("user delete eve --erase --confirm ada", cli.ExitUsage, "is not the name")
-	o.sees("user delete eve --confirm eve", cli.ExitUsage, "need --erase")
-	o.sees("user delete nobody --erase --confirm nobody", cli.ExitNo, "no account has had the name")
+	o.sees("user delete eve --erase --confirm ada", cli.ExitUsage, "doesn't match the name")
+	o.sees("user delete eve --confirm eve", cli.ExitUsage, "require --erase")
+	o.sees("user delete nobody --erase --confirm nobody", cli.ExitNo, "no account named")
 	whoami, err := eve.Query(t.Context(), replica.Whoami{})
 	if err != nil {
 		t.Fatal(err)
@@ -138,15 +138,15 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	if whoami, err = namesake.Query(t.Context(), replica.Whoami{}); err != nil {
 		t.Fatal(err)
 	}
-	o.sees(fmt.Sprint("user delete eve --erase --confirm eve:", whoami.Identity.UID), cli.ExitOK, "what it wrote is erased")
+	o.sees(fmt.Sprint("user delete eve --erase --confirm eve:", whoami.Identity.UID), cli.ExitOK, "their messages have been erased.")
 	ada.finds(chat.General, "a namesake", false)
 	// a repeated command spares the first eve
-	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "erased already")
+	o.sees("user delete eve --erase --confirm eve", cli.ExitNo, "already have been erased")
 	ada.finds(chat.General, "private insult", true)
 	o.sees("user delete eve --erase --deleted --confirm eve", cli.ExitUsage, "--confirm "+firstEve)
 	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitOK, "is deleted already")
 	ada.finds(chat.General, "private insult", false)
-	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitNo, "erased already")
+	o.sees("user delete eve --erase --deleted --confirm "+firstEve, cli.ExitNo, "already have been erased")
 	o.sees("status", cli.ExitOK, "may still hold erased data: n1 ")
 
 	file := filepath.Join(t.TempDir(), "backup")
@@ -165,19 +165,4 @@ func TestErasingThroughAnOperator(t *testing.T) {
 		!strings.Contains(log.String(), "erased the account eve") {
 		t.Errorf("exit %d:\n%s", code, both)
 	}
-}
-
-// Below feature level 7 nothing is erased, and each command names parleyd upgrade.
-func TestErasingWaitsForUpgrade(t *testing.T) {
-	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
-	o := operator{t: t, dir: c.Dir(0)}
-	signUp(t, "eve", c.Addresses())
-	for _, command := range []string{"retention 30 --yes --all-rooms", "room delete ops --confirm ops",
-		"user delete eve --erase --confirm eve", "set take-back always"} {
-		o.sees(command, cli.ExitNo, "parleyd upgrade")
-	}
-	o.sees("user list", cli.ExitOK, "eve member")
-	o.sees("upgrade", cli.ExitOK, "erases nothing that a person can still read")
-	o.sees("retention", cli.ExitOK, "the cluster keeps everything")
 }

@@ -137,8 +137,8 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	c.Level()
 	live := operator{t: t, dir: c.Dir(0)}
 	scratch := t.TempDir()
-	live.sees("files", cli.ExitOK, "no file is lost")
-	live.sees("verify", cli.ExitOK, "each with the right SHA-256")
+	live.sees("files", cli.ExitOK, "All files are present on every")
+	live.sees("verify", cli.ExitOK, "Verified the checksums")
 	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "verified")
 	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
 		"live"), cli.ExitOK, "brings back")
@@ -148,7 +148,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		copyRunning(t, live.dir, o.dir)
 		if how == "" {
 			o.sees("verify", cli.ExitOK, "sound")
-			o.sees("verify --deep", cli.ExitOK, "the rows match the log")
+			o.sees("verify --deep", cli.ExitOK, "The database matches the log")
 			o.sees("log inspect", cli.ExitOK, "eraseuser")
 		}
 		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK,

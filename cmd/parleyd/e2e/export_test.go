@@ -198,15 +198,15 @@ func TestExport(t *testing.T) {
 	}
 }
 
-// Below feature level 7 and on a stopped server, an export says why it cannot be made, and leaves nothing.
+// On a stopped server, an export says why it cannot be made, and leaves nothing.
 func TestExportRefusals(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return false }})
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	c.Leader()
 	o := operator{t: t, dir: c.Dir(0)}
 	dir := t.TempDir()
-	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNo, "parleyd upgrade")
+
 	c.Stop(0)
 	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNobody, "start it: parleyd serve")
 	if left, _ := os.ReadDir(dir); len(left) > 0 {

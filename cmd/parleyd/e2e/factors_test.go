@@ -48,7 +48,7 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 		t.Errorf("the passkeys' own name: exit %d\n%s", code, &said)
 	}
 	o.sees("domain set next.test"+ca, cli.ExitOK,
-		"made at chat.test stop working under any other name. These people have one: ada")
+		"created for chat.test don't work on any other domain. These users have one: ada")
 	o.sees("domain off", cli.ExitOK, "parleyd user reset-factors NAME")
 	o.sees("user list --json", cli.ExitOK, `"passkeys":1`)
 	o.sees("user reset-factors ada", cli.ExitOK, "ada has no second factor")

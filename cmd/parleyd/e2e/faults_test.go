@@ -55,7 +55,7 @@ func hangDisk(t *testing.T, stalls bool) {
 	})
 	c.say(20)
 	if stalls {
-		realnettest.Until(t, "the stall in the log", func() bool { return strings.Contains(s.Servers[victim].Log.Tail(), "the disk has stalled") })
+		realnettest.Until(t, "the stall in the log", func() bool { return strings.Contains(s.Servers[victim].Log.Tail(), "the disk is not responding") })
 	}
 	strace.Stop(syscall.SIGTERM) // the disk is well again
 	s.level()
@@ -98,7 +98,7 @@ func TestFullDisk(t *testing.T) {
 			t.Fatalf("%s ended", name(i))
 		}
 	}
-	if code != cli.ExitNo || !strings.Contains(stderr, "Make room there") {
+	if code != cli.ExitNo || !strings.Contains(stderr, "Free some space") {
 		t.Errorf("status: %d\n%s%s", code, out, stderr)
 	}
 	c.checkHistory()

@@ -46,7 +46,7 @@ func TestFilesDiskNotMounted(t *testing.T) {
 	folder := a.linkFiles(dir)
 	note := filepath.Join(dir, "files-disk")
 	s.start(0)
-	a.until(0, "free on the disk of its files", "status")
+	a.until(0, "free on its attachment disk.", "status")
 	a.send(200)
 	s.Kill(0)
 	a.must(errors.Join(os.Rename(folder, folder+"-away"), os.Mkdir(folder, 0o700)))
@@ -63,7 +63,7 @@ func TestFilesDiskNotMounted(t *testing.T) {
 	a.compare()
 
 	a.must(os.Rename(folder, folder+"-away")) // while the server runs
-	a.until(0, "n1 waits for the disk of its files", "status")
+	a.until(0, "n1 is waiting for its attachment disk to be mounted.", "status")
 	a.must(errors.Join(os.Mkdir(folder, 0o700), os.Remove(note)))
 	a.until(0, "lost: 3", "status")
 }
@@ -88,13 +88,13 @@ func TestFilesDiskFillsUp(t *testing.T) {
 	a.until(0, "MiB free, and uploads stop", "status")
 	a.send(100)
 	leave("b", 1<<20)
-	a.until(0, "n1 has no room for files", "status")
+	a.until(0, "n1 has no space for attachments", "status")
 	a.must(os.Remove(filepath.Join(folder, "a")))
 	a.untilWell()
 
 	a.must(syscall.Mount("", folder, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	a.wantUploadRefused("read-only")
-	a.until(0, "it cannot store files", "status")
+	a.until(0, "this server cannot store attachments", "status")
 	a.must(syscall.Mount("", folder, "", syscall.MS_REMOUNT, ""))
 	a.untilWell()
 }
@@ -107,5 +107,5 @@ func TestFileQuotaWarns(t *testing.T) {
 	a.send(899)
 	a.untilWell()
 	a.send(1)
-	says(t, cli.ExitNo, "900 B of their quota of 1000 B", "status", "--data", a.s.Dirs[0])
+	says(t, cli.ExitNo, "900 B of the 1000 B", "status", "--data", a.s.Dirs[0])
 }

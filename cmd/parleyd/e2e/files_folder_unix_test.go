@@ -86,7 +86,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")),
 		os.Symlink(folder, filepath.Join(second, "files"))))
 	says(t, cli.ExitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
-	says(t, cli.ExitConfig, "there is data already", "backup", "restore", file, "--name", "n1", "--data", second)
+	says(t, cli.ExitConfig, "is not empty", "backup", "restore", file, "--name", "n1", "--data", second)
 	if !cli.Exists(copyIn(folder, f), "") {
 		t.Error("the file is not in the prepared folder")
 	}
@@ -98,7 +98,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a.moveTo(next)
 	a.until(0, "parleyd files lost ID", "status")
 	next.on(0, "files", "lost", fmt.Sprint(f.ID), "--yes")
-	if said := a.until(0, "lost: 1, of which 1 given up", "status"); strings.Contains(said, "files are lost") {
+	if said := a.until(0, "lost: 1, of which 1 given up", "status"); strings.Contains(said, "no server has a copy of") {
 		t.Error(said)
 	}
 	next.on(0, "files", "import", file)
@@ -143,7 +143,7 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 	says(t, cli.ExitOK, "", "files", "bucket", "off", "--data", c.Dir(0))
 	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", c.Dir(0))
 	c.Stop(0)
-	says(t, cli.ExitNo, "lacks a good copy of 1 file", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitNo, "is missing a valid copy of 1 file", "verify", "--data", c.Dir(0))
 }
 
 // A copy of a server's directory deletes nothing in the bucket, and says how a directory that was only
@@ -168,7 +168,7 @@ func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	c.Restart(0)
 	a.do(chat.DropFile{File: f.ID})
 	c.Until("a removal", func() bool {
-		return strings.Contains(strings.Join(c.Status(0).GetWarnings(), ""), "deletes nothing in the bucket") ||
+		return strings.Contains(strings.Join(c.Status(0).GetWarnings(), ""), "deletes nothing from the bucket") ||
 			objects() == 0
 	})
 	if objects() == 0 {

@@ -143,7 +143,10 @@ func (a *album) until(i int, want string, args ...string) string {
 	return said
 }
 
-func (a *album) untilEverywhere(i int) { a.t.Helper(); a.until(i, "no server lacks one", "files") }
+func (a *album) untilEverywhere(i int) {
+	a.t.Helper()
+	a.until(i, "All files are present on every server.", "files")
+}
 
 func missingLine(f chat.File) string { return fmt.Sprintf("missing: file %d %q", f.ID, f.Name) }
 
@@ -191,7 +194,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 
 	s.KillAll()
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, cli.ExitNo, "was written, but it lacks 1 file",
+	says(t, cli.ExitNo, "was written, but is missing 1 file",
 		"backup", "create", filepath.Join(dir, "partial"), "--data", s.Dirs[2])
 	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.Dirs[0])
 
@@ -202,12 +205,12 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 		filepath.Join(dir, "n1"), "--damaged")
 
 	a.spoil(stopped, large)
-	says(t, cli.ExitNo, "lacks a good copy of 1 file", "backup", "verify", stopped)
+	says(t, cli.ExitNo, "is missing a valid copy of 1 file", "backup", "verify", stopped)
 	next := restored(t, stopped, 3)
 	next.startAll()
 	a.moveTo(next)
 	a.compare(large)
-	a.until(1, "files are lost: 1 file", "status")
+	a.until(1, "no server has a copy of 1 file", "status")
 	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take",
 		large.ID, large.Name), "files")
 	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"),
@@ -255,7 +258,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 
 	a.s = s
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backup-every", "1h"))
-	a.until(0, "the last good backup of n1", "status")
+	a.until(0, "The latest backup of n1", "status")
 	a.must(os.RemoveAll(shared))
 	a.until(0, "the latest backup lacks 1 file", "status")
 }
@@ -286,7 +289,7 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	s.start(0)
 	a.moveTo(s)
 	a.compare(gone)
-	a.until(0, "files are lost: 1 file", "status")
+	a.until(0, "no server has a copy of 1 file", "status")
 	s.Kill(0)
 	says(t, cli.ExitOK, "imported 1 file", "files", "import", s.Dirs[2], "--data", s.Dirs[0])
 	s.start(0)
@@ -316,12 +319,12 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 
 	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.Dirs[0]))
 	remove.AwaitText("waiting: a majority of n1, n2 must have all files")
-	if members := a.until(1, "a change of members waits", "members"); !strings.Contains(members, "lacks 1 file") ||
+	if members := a.until(1, "A membership change is waiting", "members"); !strings.Contains(members, "lacks 1 file") ||
 		!strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
 	}
 	says(t, cli.ExitUsage, "add --yes", "files", "lost", fmt.Sprint(only.ID), "--data", s.Dirs[0])
-	says(t, cli.ExitUsage, "is no id", "files", "lost", "all", "--data", s.Dirs[0])
+	says(t, cli.ExitUsage, "is not a file ID", "files", "lost", "all", "--data", s.Dirs[0])
 	says(t, cli.ExitNo, "a majority or the bucket has it",
 		"files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.Dirs[0])
 	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.Dirs[0])

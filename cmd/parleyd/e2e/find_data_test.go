@@ -43,7 +43,7 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says(here, "", cli.ExitOK, details, "status", "--json")
 	says(elsewhere, c.Dir(0), cli.ExitOK, details, "status", "--json", "--only")
 	says(here, "", cli.ExitOK, details, "status", "--json", "--server", c.Addresses()[0])
-	says(elsewhere, "", cli.ExitOK, "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR",
+	says(elsewhere, "", cli.ExitOK, "erasure progress, run parleyd status --",
 		"status", "--server", c.Addresses()[0])
 	says(here, "", cli.ExitOK, "", "backup", "create", filepath.Join(elsewhere, "backup"))
 
@@ -55,5 +55,5 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says(here, c.Dir(0), cli.ExitUsage, "--data", "condemn")
 	link("n2")
 	says(here, "", cli.ExitUsage, "several servers", "verify")
-	says(here, "", cli.ExitUsage, "--only asks one server", "status", "--only")
+	says(here, "", cli.ExitUsage, "--only checks one server", "status", "--only")
 }

@@ -71,7 +71,7 @@ func TestFoundFromOneSecret(t *testing.T) {
 	f.restart(0)
 	f.restart(1)
 	f.restart(2, "--secret-file", mountedSecret(t, strings.Repeat("b", 32)))
-	f.AwaitText(0, "another founding secret")
+	f.AwaitText(0, "a different founding secret")
 	f.restart(2, "--founders", realnettest.FreeAddresses(t, 1)[0])
 	f.AwaitText(0, "start all with the same list")
 	f.restart(2)
@@ -91,12 +91,12 @@ func TestFoundFromOneSecret(t *testing.T) {
 		t.Errorf("the directory is open to others, or still has the record of the founding: %v", err)
 	}
 	token := f.on(1, "invite", "server", "--instead-of", "n1")
-	operator{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no founder waits")
+	operator{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no server is waiting to join")
 	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "joined as n4")
 	f.vote(1, 2, 0)
 
 	for keep, want := range map[string]string{
-		f.Addresses[0]: "members remove n2 n3", strings.Join(f.Addresses, ","): "all voters stay",
+		f.Addresses[0]: "members remove n2 n3", strings.Join(f.Addresses, ","): "no voter would be stopped",
 	} {
 		if _, out, errs := outcome(t, "found", "check", "--keep", keep); !strings.Contains(out+errs, want) {
 			t.Errorf("a check of %s says %s%s", keep, out, errs)
@@ -141,18 +141,18 @@ func TestFoundRefusesBadInput(t *testing.T) {
 	own := realnettest.FreeAddresses(t, 1)[0]
 	o := operator{t: t, dir: t.TempDir()}
 	found := "found --metrics off --advertise " + own + " --founders "
-	o.sees("found", cli.ExitUsage, "needs --founders")
+	o.sees("found", cli.ExitUsage, "requires --founders")
 	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not among --founders")
 	o.sees(found+own+","+own, cli.ExitUsage, "both have address")
-	o.sees(found+own+",nowhere", cli.ExitUsage, "is no address")
+	o.sees(found+own+",nowhere", cli.ExitUsage, "is not a valid address")
 	o.sees(found+own+" --secret-file "+mountedSecret(t, "short"), cli.ExitConfig, "want at least 32")
 	o.sees(found+own+" --secret-file "+o.dir, cli.ExitConfig, "not a regular file")
 	if err := os.Mkdir(filepath.Join(o.dir, "store"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	o.sees(found+own, cli.ExitConfig, "has a store, but no node.json")
+	o.sees(found+own, cli.ExitConfig, "contains a database, but no node.json")
 	t.Setenv("PARLEYD_PUBLIC_ADDRESSES", own)
-	o.sees(found+own, cli.ExitUsage, "want ADVERTISED=PUBLIC")
+	o.sees(found+own, cli.ExitUsage, "but must list ADVERTISED=PUBLIC")
 }
 
 // A directory with other files does not pass for empty, and keeps its modes.

@@ -11,18 +11,16 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// An operator makes guests and invites for guests, once feature level 7 is in force. The lists show them, and so do
+// An operator makes guests and invites for guests. The lists show them, and so do
 // recordings for the judge.
 func TestOperatorMakesGuests(t *testing.T) {
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return false }})
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	o := operator{t: t, dir: c.Dir(0)}
 	gil := realnettest.NewPerson("gil", "password of gil", c.Addresses())
 	defer gil.Close()
 	gil.Signup(t)
-	o.sees("user role gil guest", cli.ExitNo, "parleyd upgrade")
-	o.sees("invite --guest", cli.ExitNo, "parleyd upgrade")
-	o.sees("upgrade", cli.ExitOK, "is in force")
+
 	recorded := func(command, says, kind string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "history")
@@ -31,9 +29,9 @@ func TestOperatorMakesGuests(t *testing.T) {
 			t.Errorf("%s recorded %s, %v; want %s", command, text, err, kind)
 		}
 	}
-	recorded("user role gil guest", "gil has the role guest", lin.AdminMakeGuest)
+	recorded("user role gil guest", "gil is now a guest.", lin.AdminMakeGuest)
 	o.sees("user list", cli.ExitOK, "gil guest")
-	o.sees("invite --guest --admin", cli.ExitUsage, "neither --admin")
+	o.sees("invite --guest --admin", cli.ExitUsage, "cannot be combined with --admin")
 	recorded("invite --guest", "parley://", lin.AdminInviteGuest)
 	o.sees("invite list --json", cli.ExitOK, `"guest":true`)
 

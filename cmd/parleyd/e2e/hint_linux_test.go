@@ -91,7 +91,7 @@ func TestHintsOfOneServerWork(t *testing.T) {
 	}{
 		{"set colour", cli.ExitUsage, "parleyd set", "max-rooms"},
 		{"user suspend nobody", cli.ExitNo, "parleyd user list", "NAME"},
-		{"invite revoke 12345678", cli.ExitNo, "parleyd invite list", "no open invites"},
+		{"invite revoke 12345678", cli.ExitNo, "parleyd invite list", "no active invites."},
 		{"set registration invite", cli.ExitOK, "parleyd invite", "parley"},
 		{"set send-rate 0", cli.ExitOK, "", ""},
 		{"set daily-bytes 2000000", cli.ExitOK, "parleyd set send-rate", "send-rate is 5"},
@@ -141,8 +141,8 @@ func TestUpgradeHintWorks(t *testing.T) {
 	older = false
 	c.Restart(0)
 	f := &follower{serversAt(t, []string{c.Dir(0)}, nil), t, nil}
-	f.follow(f.on(cli.ExitNo, "set max-rooms 5"), "parleyd upgrade --data")
-	f.on(cli.ExitOK, "set max-rooms 5")
+	f.follow(f.on(cli.ExitNo, "user release lea"), "parleyd upgrade --data")
+	says(t, cli.ExitNo, "no deleted account had the name", "user", "release", "lea", "--data", c.Dir(0))
 }
 
 // A frozen server is not taken for a lost majority.

@@ -37,13 +37,13 @@ func TestImportSlackThroughAServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.sees("import slack", cli.ExitUsage, "parleyd import slack EXPORT")
-	o.sees("import slack "+export, cli.ExitNo, `broken JSON in "ops/2020-09-14.json", line 2, column 9`)
+	o.sees("import slack "+export, cli.ExitNo, `invalid JSON in "ops/2020-09-14.json", line 2, column 9`)
 	if err := os.Remove(filepath.Join(export, "ops", "2020-09-14.json")); err != nil {
 		t.Fatal(err)
 	}
 	o.sees("import slack --dry-run "+export, cli.ExitOK,
-		"Balance: 3 read = 2 imported + 1 skipped 1 skipped: notices that somebody joined")
-	o.sees("user suspend ada", cli.ExitNo, "no account has that name")
+		"Balance: 3 read = 2 imported + 1 skipped 1 skipped: join notices")
+	o.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
 
 	var out, errs bytes.Buffer
 	code := run([]string{"import", "slack", export, "--json", "--data", o.dir},

@@ -13,12 +13,11 @@ import (
 	"parley/realnet/trust"
 )
 
-// An operator lists invites at any level. Revoking waits for parleyd upgrade, and then takes an id or the
-// invite itself.
+// An operator lists invites, and revokes one by its ID or by the invite itself.
 func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return false }})
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	run := func(code int, want string, args ...string) string {
 		t.Helper()
 		got, out, stderr := outcome(t, append(args, "--data", c.Dir(0))...)
@@ -36,16 +35,10 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 		t.Fatalf("%+v, %v", list, err)
 	}
 	id := list.Invites[1].ID
-	run(cli.ExitNo, "parleyd upgrade --data "+c.Dir(0), "invite", "revoke", id)
-	if level := c.Status(0).GetLevel(); level != uint32(chat.Administrators) {
-		t.Fatalf("level %d is in force", level)
-	}
-	run(cli.ExitOK, "waits for parleyd upgrade", "status")
 
-	run(cli.ExitOK, "", "upgrade")
-	run(cli.ExitOK, "revoked: "+id, "invite", "revoke", strings.ToUpper(id))
-	run(cli.ExitNo, "no open invite has the id "+id, "invite", "revoke", id)
-	run(cli.ExitNo, "neither an id", "invite", "revoke", text[:len(text)-3])
+	run(cli.ExitOK, "Revoked invite "+id, "invite", "revoke", strings.ToUpper(id))
+	run(cli.ExitNo, "no active invite with ID "+id, "invite", "revoke", id)
+	run(cli.ExitNo, "invalid invite; pass its 8-character ID", "invite", "revoke", text[:len(text)-3])
 	run(cli.ExitOK, list.Invites[0].ID, "invite", "revoke", text, "--json")
 
 	in, _ := trust.ParseInvitation(text)

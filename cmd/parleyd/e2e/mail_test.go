@@ -43,8 +43,8 @@ func TestMailForOperators(t *testing.T) {
 	set := strings.Join(relay.SetArgs(), " ")
 	for flags, want := range map[string]string{
 		"--relay 127.0.0.1": "HOST:PORT", "--from chat": "--from", "--tls none": "starttls or implicit",
-		"--user parley": "needs --password-file", "--password-file -": "needs --user", "--url chat": "https://",
-		"--delay 0s": "1s to 24h", "--ca-file " + relay.KeyFile: "no PEM certificate",
+		"--user parley": "requires --password-file", "--password-file -": "needs --user", "--url chat": "https://",
+		"--delay 0s": "1s and 24h", "--ca-file " + relay.KeyFile: "no PEM certificate",
 	} {
 		o.sees(set+" "+flags, cli.ExitUsage, want)
 	}

@@ -114,7 +114,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 		parley --profile cy send '#general' forget me`, "")
 	r.Kill(oldMachine)
 	r.serve(oldMachine, "--backups", backups)
-	r.await(oldMachine, "parleyd status", "the last good backup of n1")
+	r.await(oldMachine, "parleyd status", "The latest backup of n1")
 	r.machine()
 	if err := os.Mkdir(r.Dirs[restoredMachine], 0o700); err != nil { // as the package does
 		t.Fatal(err)

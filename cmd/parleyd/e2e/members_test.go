@@ -232,7 +232,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	listen := func() string { return "--listen=" + realnettest.FreeAddresses(t, 1)[0] }
 	s.join(token)
 	realnettest.Until(t, "a learner that waits", func() bool {
-		return strings.Contains(s.on(0, "members"), "votes when a second")
+		return strings.Contains(s.on(0, "members"), "becomes a voter when a second")
 	})
 	says(t, cli.ExitNo, "does not vote", "lead", "n2", n1)
 	says(t, cli.ExitNo, "no voter would be left", "members", "remove", "n1", n1)
@@ -240,7 +240,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	says(t, cli.ExitNo, "--instead-of n2", "join", token, spare, "--no-serve", listen(), "--advertise", s.Addresses[1])
 	says(t, cli.ExitUsage, "cut off", "join", token[:len(token)-3], spare)
 	says(t, cli.ExitConfig, "needs an empty directory", "join", token, n1, listen())
-	says(t, cli.ExitOK, "has joined already", "join", token, "--no-serve", "--data", s.Dirs[1])
+	says(t, cli.ExitOK, "has already joined the cluster.", "join", token, "--no-serve", "--data", s.Dirs[1])
 	s.vote(0, 1, s.join(token))
 	says(t, cli.ExitNo, "used up", "join", token, spare, "--no-serve", listen())
 	s.Kill(2)
@@ -276,8 +276,8 @@ func TestJoinNeedsItsCode(t *testing.T) {
 			t.Fatalf("join: %v", err)
 		}
 	}
-	says(t, cli.ExitOK, "down, never heard", "members", "--data", s.Dirs[0])
-	says(t, cli.ExitConfig, "has not got the cluster's data", "recover", "--force", "--data", again)
+	says(t, cli.ExitOK, "down, never connected", "members", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "doesn't have the cluster's data", "recover", "--force", "--data", again)
 	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.Addresses[0], "--data", again)
 	token.Code[0]++
 	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil ||
@@ -343,7 +343,7 @@ func TestCopyOfRunningServer(t *testing.T) {
 	c := talk(t, s)
 	s.level()
 	for i := range 2 {
-		s.AwaitText(i, `"peer linked" node=`+name(i)+" peer=n3")
+		s.AwaitText(i, `"peer connected" node=`+name(i)+" peer=n3")
 	}
 	twin := s.machine()
 	_ = os.Remove(filepath.Join(s.Dirs[2], "admin.sock")) // which cannot be copied
@@ -355,8 +355,8 @@ func TestCopyOfRunningServer(t *testing.T) {
 	copyTree(t, s.Dirs[2], s.Dirs[twin])
 	s.Signal(2, syscall.SIGCONT)
 	s.Launch(twin, parleyd("serve", "--data", s.Dirs[twin], "--advertise", s.Addresses[twin]))
-	s.AwaitText(twin, "runs twice")
-	s.AwaitText(twin, "After a power cut") // until it times out, a copy looks like a restart
+	s.AwaitText(twin, "is running twice")
+	s.AwaitText(twin, "After a power failure") // until it times out, a copy looks like a restart
 	s.untilCopyIsNamed("n3")
 	s.Kill(twin)
 	s.Kill(0)

@@ -51,7 +51,7 @@ func TestBackupSchedule(t *testing.T) {
 		made = regexp.MustCompile(`verified" file=(\S+)`).FindAllStringSubmatch(s.Servers[0].Log.String(), -1)
 		return len(made) >= 3
 	})
-	says(t, cli.ExitOK, "the last good backup of n1 is", "status", "--data", s.Dirs[0])
+	says(t, cli.ExitOK, "The latest backup of n1 is", "status", "--data", s.Dirs[0])
 	s.Signal(0, syscall.SIGTERM)
 	s.Wait(0)
 	left, _ := filepath.Glob(filepath.Join(dir, "parley-*"))
@@ -157,7 +157,7 @@ func TestAlerts(t *testing.T) {
 
 	stalledMs.Store(25_000)
 	fires("DiskStalled")
-	certify(13, "the CA refuses")
+	certify(13, "the CA rejected the request")
 	files.Store(&wire.FileStatus{Scanned: true, LackingForMs: 61_000, Lost: &wire.FileCount{Files: 1}, NoRoom: true,
 		BucketError: "access is denied",
 		DiskLow:     true, DiskAway: true, Quota: 10, All: &wire.FileCount{Bytes: 9}})

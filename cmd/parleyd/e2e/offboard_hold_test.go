@@ -15,7 +15,7 @@ func TestOffboardingReportsHeldMessages(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	o := operator{t: t, dir: c.Dir(0)}
-	o.sees("upgrade", cli.ExitOK, "is in force")
+	o.sees("upgrade", cli.ExitOK, "is active")
 	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
 	bot := realnettest.NewPerson("digest", token, c.Addresses())

@@ -15,7 +15,7 @@ func TestOperatorOffboards(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{NoSearch: true})
 	leader := c.Leader()
 	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
-	o.sees("upgrade", cli.ExitOK, "is in force")
+	o.sees("upgrade", cli.ExitOK, "is active")
 	anna := realnettest.NewPerson("anna", "password of anna", c.Addresses())
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
 	defer anna.Close()
@@ -48,9 +48,9 @@ func TestOperatorOffboards(t *testing.T) {
 	c.Stop(leader)
 	o.sees("user offboard lea --to anna --yes", cli.ExitOK, "#ops stays with anna")
 	o.sees("user offboard lea --dry-run --json", cli.ExitOK, `"hooks":[],"bots":[]`)
-	o.sees("status", cli.ExitNo, "administrators: none can sign in")
+	o.sees("status", cli.ExitNo, "No administrator can sign in")
 	o.sees("room clean lea --yes", cli.ExitOK, "add --spam")
-	o.sees("room clean lea --yes --spam", cli.ExitOK, "memberships ended: 1")
+	o.sees("room clean lea --yes --spam", cli.ExitOK, "and removed 1")
 }
 
 // Offboarding names a webhook that the leaver has made with her bot's token.
@@ -58,7 +58,7 @@ func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	o := operator{t: t, dir: c.Dir(0)}
-	o.sees("upgrade", cli.ExitOK, "is in force")
+	o.sees("upgrade", cli.ExitOK, "is active")
 	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
 	bot := realnettest.NewPerson("digest", token, c.Addresses())

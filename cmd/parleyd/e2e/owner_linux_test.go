@@ -153,8 +153,8 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 	}
 	file := filepath.Join(elsewhere, "b")
 	says(t, cli.ExitOK, "", "backup", "create", file, "--data", disk)
-	says(t, cli.ExitConfig, "mount the file system for writing", "serve", "--data", disk)
-	says(t, cli.ExitConfig, "mount the file system for writing",
+	says(t, cli.ExitConfig, "mount the file system read-write", "serve", "--data", disk)
+	says(t, cli.ExitConfig, "mount the file system read-write",
 		"init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
 	says(t, cli.ExitConfig, "choose another place for the backup",
 		"backup", "create", filepath.Join(disk, "b"), "--data", disk)
@@ -179,7 +179,7 @@ func TestFewDescriptors(t *testing.T) {
 	limited := exec.Command("sh", append([]string{"-c", `ulimit -n 12; exec "$@"`, "sh"}, server.Args...)...)
 	limited.Env = server.Env
 	s.Launch(0, limited)
-	s.AwaitText(0, "run out of file descriptors: this process may have 12")
+	s.AwaitText(0, "run out of file descriptors (this process is limited to 12")
 	s.Signal(0, syscall.SIGTERM)
 	if code := s.Wait(0); code != 0 {
 		t.Errorf("it ended with %d", code)

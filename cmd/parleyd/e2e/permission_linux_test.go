@@ -35,8 +35,8 @@ func TestHintsInAFolderOfAnotherUser(t *testing.T) {
 		"import slack FILE --data DIR",
 		"files import FILE --data DIR", "invite server --token-file FILE --data DIR",
 		"retention off --record FILE --data DIR"} {
-		fails(strings.Replace(line, "FILE", "file", 1), "may not enter the current directory")
-		fails(strings.Replace(line, "FILE", "HOME/file", 1), "may not use that path")
+		fails(strings.Replace(line, "FILE", "file", 1), "cannot access the current directory")
+		fails(strings.Replace(line, "FILE", "HOME/file", 1), "cannot access that path")
 	}
-	fails("serve --data n1", "may not enter the current directory")
+	fails("serve --data n1", "cannot access the current directory")
 }

@@ -73,7 +73,7 @@ func (p pod) exec(line, stdin string, code int, want string) string {
 
 func (p pod) awaitHeld() {
 	p.t.Helper()
-	p.AwaitText(0, "this server is held")
+	p.AwaitText(0, "this server is on hold")
 	p.AwaitText(0, "kubectl -n team annotate pod chat-0 parley/hold-")
 	realnettest.Until(p.t, "a healthy pod", func() bool {
 		r, err := http.Get("http://" + p.metrics + "/healthz")
@@ -203,7 +203,7 @@ func TestHeldPodWithAnEmptyDirectory(t *testing.T) {
 	p.AwaitText(0, "server started")
 	p.annotate("true")
 	realnettest.Until(t, "a second hold", func() bool {
-		return strings.Count(p.Servers[0].Log.String(), "this server is held") == 2
+		return strings.Count(p.Servers[0].Log.String(), "this server is on hold") == 2
 	})
 	p.Signal(0, syscall.SIGTERM)
 	if code := p.Wait(0); code != cli.ExitOK {
@@ -238,13 +238,13 @@ func TestImportSlackFromAStream(t *testing.T) {
 		operator{t: t, dir: c.Dir(0), stdin: stdin}.sees("import slack "+command, code, want)
 	}
 	sees("", "-", cli.ExitNo, "it is empty")
-	sees(export[:len(export)/2], "-", cli.ExitNo, "the zip is cut off")
+	sees(export[:len(export)/2], "-", cli.ExitNo, "the zip is truncated")
 	sees("hello", "-", cli.ExitNo, "not a zip")
 	sees(export, "- --match -", cli.ExitUsage, "the matches first")
 	sees("U1 lea\r\n"+export, "- --match - --yes", cli.ExitOK, "1 imported")
 	sees("U1 lea"+export, "- --match - --yes", cli.ExitOK, "there already")
 	sees(export, "- --verify", cli.ExitOK, "Nothing in this export would be lost")
-	operator{t: t, dir: c.Dir(0)}.sees("user suspend ada", cli.ExitNo, "no account has that name")
+	operator{t: t, dir: c.Dir(0)}.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
 
 	scratch := t.TempDir()
 	cmd := parleyd("import", "slack", "/dev/stdin", "--scratch", scratch, "--data", c.Dir(0))

@@ -38,7 +38,7 @@ func TestInitTeam(t *testing.T) {
 		o := operator{t: t, dir: t.TempDir()}
 		want := chat.DefaultSettings()
 		change(&want)
-		o.sees("init "+flags, cli.ExitOK, "made directory")
+		o.sees("init "+flags, cli.ExitOK, "Created server")
 		home, err := realnet.LoadHome(o.dir)
 		if err != nil || home.Settings != want {
 			t.Fatalf("init %s: %+v, %v", flags, home, err)

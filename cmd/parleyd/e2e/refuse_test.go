@@ -33,21 +33,21 @@ func TestRefusals(t *testing.T) {
 	s := found(t, 3)
 	other := found(t, 3)
 	empty := t.TempDir()
-	says(t, cli.ExitUsage, "serve needs --data", "serve")
+	says(t, cli.ExitUsage, "serve requires --data", "serve")
 	says(t, cli.ExitUsage, "unknown flag", "serve", "--nonsense")
 	says(t, cli.ExitUsage, "unknown command", "nonsense")
 	says(t, cli.ExitUsage, "did you mean parleyd status?", "stauts")
-	says(t, cli.ExitUsage, "takes no argument", "serve", "nonsense")
-	says(t, cli.ExitUsage, "they are n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "unexpected argument", "serve", "nonsense")
+	says(t, cli.ExitUsage, "use n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitUsage, "not a cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "invalid cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitUsage, "is in the token already", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
+	says(t, cli.ExitUsage, "the token already sets", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
 	says(t, cli.ExitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitConfig, "there is data already", "init", "--name", "n1", "--data", s.Dirs[0])
-	says(t, cli.ExitConfig, "holds no server", "serve", "--data", empty)
-	says(t, cli.ExitNoQuorum, "no server answers", "status", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "is not empty", "init", "--name", "n1", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "is not a Parley data directory", "serve", "--data", empty)
+	says(t, cli.ExitNoQuorum, "no server is responding", "status", "--data", s.Dirs[0])
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {
 		t.Errorf("something was left behind: %v %v", entries, err)
 	}
@@ -58,13 +58,13 @@ func TestRefusals(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(foreign, "store")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "no store", "serve", "--data", foreign)
+	says(t, cli.ExitConfig, "no database", "serve", "--data", foreign)
 	copyTree(t, filepath.Join(other.Dirs[0], "store"), filepath.Join(foreign, "store"))
 	says(t, cli.ExitConfig, "belongs to cluster", "serve", "--data", foreign)
 	if err := os.Chmod(filepath.Join(foreign, "node.json"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "is open to others", "serve", "--data", foreign)
+	says(t, cli.ExitConfig, "other users can access it", "serve", "--data", foreign)
 	s.startAll()
 	s.leader()
 	says(t, cli.ExitConfig, "in use", "serve", "--data", s.Dirs[0], "--listen", "127.0.0.1:0")
@@ -87,10 +87,10 @@ func TestWipedDirectoryRefused(t *testing.T) {
 	if err := os.RemoveAll(s.Dirs[victim]); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "holds no server", "serve", "--data", s.Dirs[victim])
+	says(t, cli.ExitConfig, "is not a Parley data directory", "serve", "--data", s.Dirs[victim])
 	says(t, 0, "made", "init", "--name", name(victim), "--data", s.Dirs[victim], "--cluster", token)
 	s.start(victim)
-	s.refused(victim, "made anew")
+	s.refused(victim, "was recreated")
 	c.say(10)
 	if leader := s.leader(); leader == victim {
 		t.Errorf("%s leads, having forgotten everything", name(victim))
@@ -102,7 +102,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 func (s *servers) refused(i int, why string) {
 	s.t.Helper()
 	code, log := s.Wait(i), s.Servers[i].Log.String()
-	if code != cli.ExitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server off") {
+	if code != cli.ExitDisk || !strings.Contains(log, why) || !strings.Contains(log, "hint: keep this server stopped") {
 		s.t.Errorf("%s ended with %d, and did not say %q:\n%s", name(i), code, why, log)
 	}
 }
@@ -139,7 +139,7 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 		says(t, 0, "", "verify", "--data", dir)
 	}
 	s.start(victim)
-	s.refused(victim, "in another life")
+	s.refused(victim, "a different copy of it")
 	says(t, cli.ExitDisk, "restored from an older copy", "serve", "--data", dir)
 	says(t, cli.ExitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
 	c.say(10)
@@ -162,7 +162,7 @@ func TestTwinRefused(t *testing.T) {
 	c := talk(t, s)
 	c.say(10)
 	s.level()
-	says(t, cli.ExitDisk, "runs twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
+	says(t, cli.ExitDisk, "is running twice", "serve", "--data", twin, "--listen", "127.0.0.1:0")
 	s.untilCopyIsNamed("n1")
 	if r, err := realnet.AskStatus(t.Context(), s.Addresses[1]); err != nil || len(r.GetWarnings()) > 0 {
 		t.Errorf("a status without the secret has the warnings %q (%v), so its exit code changes", r.GetWarnings(), err)
@@ -185,7 +185,7 @@ func TestForeignPeerRefused(t *testing.T) {
 	stranger := proctest.Start(t, parleyd("serve", "--data", other.Dirs[2], "--listen", s.Addresses[2]))
 	realnettest.Until(t, "the refusal", func() bool {
 		return strings.Contains(s.Servers[0].Log.String(), "another cluster") &&
-			strings.Contains(stranger.Log.String(), "refused a peer")
+			strings.Contains(stranger.Log.String(), "rejected a peer connection")
 	})
 	s.leader()
 }
@@ -219,11 +219,11 @@ func TestOpenError(t *testing.T) {
 		code           int
 		several, alone string
 	}{
-		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, cli.ExitDisk, "leave it", "there is no other server"},
+		{&sqlite.Refused{Reason: sqlite.Damaged, Hint: "leave it"}, cli.ExitDisk, "leave it", "no other server has the missing data"},
 		{sqlite.RolledBack("older"), cli.ExitDisk, cli.UnknownMajorityRemedy, "parleyd backup create"},
 		{&sqlite.Refused{Reason: sqlite.Newer, Hint: "use the newer one"}, cli.ExitConfig, "use the newer one", "use the newer one"},
-		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, cli.ExitConfig, "keep this server off", "backup restore"},
-		{syscall.EROFS, cli.ExitConfig, "mount the file system for writing", "mount the file system for writing"},
+		{&sqlite.Refused{Reason: sqlite.Missing, Hint: "init"}, cli.ExitConfig, "keep this server stopped", "backup restore"},
+		{syscall.EROFS, cli.ExitConfig, "mount the file system read-write", "mount the file system for writing"},
 		{syscall.EACCES, cli.ExitConfig, "chown", "chown"},
 		{syscall.EPERM, cli.ExitConfig, "chattr -i", "chattr -i"},
 		{syscall.EADDRINUSE, cli.ExitConfig, "--advertise", "--advertise"},

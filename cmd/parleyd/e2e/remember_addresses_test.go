@@ -57,7 +57,7 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 		t.Errorf("remembered is %v, %v; want the four flags, the advertised address and the backup schedule", r, err)
 	}
 	occupy(taken)
-	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" fails, so it is not remembered",
+	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" doesn't work, so it is not remembered",
 		"--metrics "+taken+" fails")
 	start("", "", "address="+listen, "url=https://example.com",
 		"listen="+page, "url=http://"+metrics, "--metrics off, or --metrics default")
@@ -72,8 +72,8 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	if err := os.Remove(filepath.Join(certificates, "both")); err != nil {
 		t.Fatal(err)
 	}
-	start("", "", "--metrics "+metrics+" is remembered from an earlier start, and fails",
-		"the page runs without its remembered flags", "url=http://127.0.0.1")
+	start("", "", "--metrics "+metrics+" is remembered from an earlier start, but doesn't work",
+		"the web app is ignoring its remembered flags", "url=http://127.0.0.1")
 	s.Kill(0)
 	occupy(listen)
 	says(t, cli.ExitConfig, "--listen "+listen+" is remembered", "serve", "--data", s.Dirs[0])

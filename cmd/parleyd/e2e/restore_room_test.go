@@ -47,7 +47,7 @@ func TestRestoreOneRoom(t *testing.T) {
 	s.o.sees("backup create "+file+" --recipient "+recipient, cli.ExitOK, "")
 	s.o.sees(restore+" --yes", cli.ExitNo, "needs --identity FILE")
 	restore += " --identity " + key
-	s.o.sees(restore+" --yes", cli.ExitNo, "is not deleted")
+	s.o.sees(restore+" --yes", cli.ExitNo, "has not been deleted")
 	s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
 	s.o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "")
 	ada.does(chat.Send{To: chat.General, Body: "since the backup"})
@@ -83,8 +83,8 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	s.o.sees("backup create "+file, cli.ExitOK, "")
 	s.o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "")
 	for _, c := range []struct{ room, says, has string }{
-		{"plans", "follows the cluster's present retention (30 days)", "30 days"},
-		{"contracts", "from the backup (off), instead of the cluster's (30 days)", "keeps everything"},
+		{"plans", "uses the cluster's current retention period (30 days)", "30 days"},
+		{"contracts", "from the backup (off). To use the cluster's (30 days)", "keeps everything"},
 	} {
 		restore := "room restore " + c.room + " --owner ada --from " + file
 		s.o.sees("room delete "+c.room+" --confirm "+c.room, cli.ExitOK, "")
@@ -121,10 +121,10 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 	}
 	s.newMember("eve")
 	restore := "room restore plans --with-members --owner dan --without cy --from " + file
-	s.o.sees(restore+" --without bbo --yes", cli.ExitUsage, "names no member")
+	s.o.sees(restore+" --without bbo --yes", cli.ExitUsage, "must name a member")
 	s.o.sees(restore, cli.ExitUsage,
 		"private room with 3 members: ada, owner bob, reads from message 3 dan, owner, new, reads only new messages "+
-			"These stay out: cy (--without), sue (suspended), 1 deleted or erased account.")
+			"Not restored: cy (--without), sue (suspended), 1 deleted or erased account.")
 	s.o.sees(restore+" --yes", cli.ExitOK, "as a private room of 3 members")
 	s.o.sees("room restore open --with-members --yes --from "+file, cli.ExitOK, "as a public room of 1 member")
 	after := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}

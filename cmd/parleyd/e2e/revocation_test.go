@@ -40,12 +40,12 @@ func TestOperatorRevocationsNameWhatStops(t *testing.T) {
 	for _, c := range []struct{ command, says, state string }{
 		{"user passwd lea", "parley hook resume '#ops' ci", stopped},
 		{"user passwd lea --json", `"paused_bots":["digest"]`, stopped},
-		{"user passwd lea --keep-created", "has the new password", running},
+		{"user passwd lea --keep-created", "has a new password", running},
 		{"user logout lea", "parleyd bot resume digest", stopped},
 		{"user logout lea --json", `"stopped":{"held":1,`, stopped},
 		{"user logout lea --keep-created --json", `{"ended":1,"name":"lea","v":1}`, running},
 		{"user reset-factors lea", "parley later resume", stopped},
-		{"user unlink lea", "is linked to no company account", running},
+		{"user unlink lea", "is no longer linked to an SSO identity", running},
 		{"user suspend lea", "parleyd invite --uses 5", "held=0 paused hooks=1 paused bots=1 bots=1"},
 		{"user role lea guest --rooms ops", "paused the bot digest", "held=0 paused hooks=1 paused bots=1 bots=1"},
 		{"user delete lea --yes", "parleyd bot token digest", "held=0 paused hooks=1 paused bots=0 bots=0"},
@@ -73,9 +73,9 @@ func TestOperatorResumesABot(t *testing.T) {
 	o, _, _ := startWithLea(t)
 	o.sees("user logout lea", cli.ExitOK, "paused the bot digest")
 	o.sees("bot list", cli.ExitOK, "offline paused")
-	o.sees("bot resume nobody", cli.ExitNo, "no bot has that name")
+	o.sees("bot resume nobody", cli.ExitNo, "no bot with that name exists")
 	o.sees("bot resume ada", cli.ExitNo, "is a person")
-	o.sees("bot resume digest", cli.ExitOK, "digest is not paused")
+	o.sees("bot resume digest", cli.ExitOK, "digest is no longer paused.")
 	o.sees("bot list", cli.ExitOK, "offline yes")
 	o.sees("bot revoke digest", cli.ExitOK, "has no token")
 	o.sees("bot resume digest", cli.ExitNo, "parleyd bot token digest")
@@ -103,7 +103,7 @@ func TestGuestKeepsOnlyNamedRooms(t *testing.T) {
 	o, lea, ada := startWithLea(t)
 	lea.changes(chat.CreateRoom, "#plans")
 	ada.changes(chat.JoinRoom, "#plans")
-	o.sees("user role ada member --rooms ops", cli.ExitUsage, "only for the role guest")
+	o.sees("user role ada member --rooms ops", cli.ExitUsage, "only with the guest role")
 	o.sees("user role ada guest --rooms ops,nowhere", cli.ExitNo, `no room "#nowhere"`)
 	o.sees("user role ada guest --rooms ops --json", cli.ExitOK, `"#plans"`)
 	if b, err := realnet.ReadBelongings(patient(t), o.dir, "ada"); err != nil || fmt.Sprint(b.MemberOf) != "[#ops]" {
@@ -139,8 +139,8 @@ func TestOperatorHandlesReports(t *testing.T) {
 		t.Fatal(err)
 	}
 	dismiss := fmt.Sprint("reports dismiss ", reports[0].ID)
-	o.sees("reports dismiss", cli.ExitUsage, "needs one ID")
-	o.sees(dismiss, cli.ExitOK, "is dismissed")
+	o.sees("reports dismiss", cli.ExitUsage, "requires one ID")
+	o.sees(dismiss, cli.ExitOK, "Dismissed report")
 	o.sees(dismiss, cli.ExitNo, "no open report")
 	o.sees("reports --json", cli.ExitOK, `"reports":[]`)
 }

@@ -17,10 +17,10 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
 	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
-	o.sees("upgrade", cli.ExitOK, "is in force")
+	o.sees("upgrade", cli.ExitOK, "is active")
 	o.sees("set", cli.ExitOK, "daily-bytes 67108864")
 	o.sees("set max-rooms 0", cli.ExitUsage, "want 1 to")
-	o.sees("set daily-bytes 200", cli.ExitOK, "off while send-rate is 0")
+	o.sees("set daily-bytes 200", cli.ExitOK, "has no effect while send-rate is 0")
 	o.sees("set send-rate 5", cli.ExitOK, "send-rate is 5")
 	eve := realnettest.NewPerson("eve", "password of eve", c.Addresses())
 	defer eve.Close()
@@ -39,7 +39,7 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	o.sees("user delete eve --yes", cli.ExitOK, "is deleted")
 	o.sees("room clean --yes", cli.ExitUsage, "NAME|--abandoned")
 	o.sees("room clean eve", cli.ExitUsage, "add --yes")
-	o.sees("room clean nobody --yes", cli.ExitNo, `no account has had the name "nobody"`)
-	o.sees("room clean eve --yes", cli.ExitOK, "rooms archived: 1,")
-	o.sees("room clean eve --yes", cli.ExitOK, "rooms archived: 0,")
+	o.sees("room clean nobody --yes", cli.ExitNo, `no account named "nobody"`)
+	o.sees("room clean eve --yes", cli.ExitOK, "Archived 1,")
+	o.sees("room clean eve --yes", cli.ExitOK, "Archived 0,")
 }

@@ -33,7 +33,7 @@ func TestScheduledForOperators(t *testing.T) {
 			t.Fatalf("%T: %q, %v", cmd, r.Code, err)
 		}
 	}
-	o.sees("status", cli.ExitOK, "scheduled messages and reminders: 1 waiting, 0 failed, 0 held")
+	o.sees("status", cli.ExitOK, "Scheduled messages and reminders: 1 waiting, 0 failed, 0 held")
 	s.Signal(0, syscall.SIGTERM)
 	s.Wait(0)
 	if shown := s.on(0, "log", "inspect"); strings.Contains(shown, "SECRET") || !strings.Contains(shown, "schedule") {
@@ -48,7 +48,7 @@ func TestScheduledForOperators(t *testing.T) {
 		"holds scheduled messages until you confirm")
 	s.start(next)
 	s.on(next, "set", "max-scheduled", "5") // waits for a leader
-	o.sees("status", cli.ExitNo, "holds the scheduled messages and reminders of its backup")
+	o.sees("status", cli.ExitNo, "scheduled messages and reminders are on hold")
 	o.sees("confirm-restore", cli.ExitUsage, "sends the backup's scheduled messages")
 	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
 	o.sees("status --json", cli.ExitOK, `"scheduled":{"waiting":1,"failed":0,"held":0,"unconfirmed":false`)

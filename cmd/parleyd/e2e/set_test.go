@@ -72,7 +72,7 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	o.sees("user passwd ada", cli.ExitNo, "empty")
 	o.sees("user passwd ad", cli.ExitNo, "no account")
 	o.stdin = "new\n"
-	twice("user passwd ADA", "has the new password")
+	twice("user passwd ADA", "has a new password")
 	device(login, "old", "E_BAD_PASSWORD")
 	twice("user suspend ada", "suspended")
 	device(login, "new", chat.Suspended)
@@ -115,7 +115,7 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 		}
 	}
 	o.sees("set", cli.ExitNobody, "start it")
-	o.sees("status --only", cli.ExitNoQuorum, "no server answers at")
+	o.sees("status --only", cli.ExitNoQuorum, "no server is responding at")
 }
 
 // status says so when its servers are of two clusters, and can ask one alone.
@@ -125,11 +125,11 @@ func TestStatusOfTwoClustersAndOfOneServer(t *testing.T) {
 	both := append(a.Addresses(), b.Addresses()...)
 	a.Until("the other cluster is named", func() bool {
 		code, _, stderr := outcome(t, "status", "--server", strings.Join(both, ","))
-		return code == cli.ExitNo && strings.Contains(stderr, both[1]+" answers for another cluster")
+		return code == cli.ExitNo && strings.Contains(stderr, both[1]+" belongs to another cluster")
 	})
 	a.Until("one server is shown", func() bool {
 		code, out, _ := outcome(t, "status", "--only", "--server", both[1])
 		return code == cli.ExitOK && strings.HasPrefix(out, "n1 at "+both[1])
 	})
-	says(t, cli.ExitUsage, "asks one server", "status", "--only", "--server", strings.Join(both, ","))
+	says(t, cli.ExitUsage, "checks one server", "status", "--only", "--server", strings.Join(both, ","))
 }

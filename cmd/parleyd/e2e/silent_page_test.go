@@ -27,17 +27,17 @@ func TestStatusTellsOfAnUnreachablePage(t *testing.T) {
 		})
 	}
 	serve("--web", page, "--web-proxy", "127.0.0.1", "--web-url", "https://chat.example.test")
-	await(cli.ExitOK, "page of n1")
+	await(cli.ExitOK, "Web app on n1")
 	s.Kill(0)
 	serve()
-	await(cli.ExitNo, "this start lacks --web-proxy")
+	await(cli.ExitNo, "requires --web-proxy")
 	s.Kill(0)
 	other, err := net.Listen("tcp", page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	serve("--web-proxy", "127.0.0.1")
-	await(cli.ExitNo, "the page is not served")
+	await(cli.ExitNo, "the web app cannot listen")
 	_ = other.Close()
-	await(cli.ExitOK, "page of n1")
+	await(cli.ExitOK, "Web app on n1")
 }

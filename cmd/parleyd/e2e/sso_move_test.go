@@ -25,14 +25,14 @@ func TestProviderMoves(t *testing.T) {
 
 	o.sees("sso off", cli.ExitUsage, "sets company-sign-in to optional")
 	o.sees(c.setCommand(), cli.ExitUsage, "SSO stays required")
-	o.sees(c.setCommand()+"--moved-from "+former+"/", cli.ExitUsage, "the issuer until now is")
+	o.sees(c.setCommand()+"--moved-from "+former+"/", cli.ExitUsage, "the current issuer is")
 	o.sees(c.setCommand()+"--moved-from "+former, cli.ExitOK, "Moved 1 link")
-	o.sees("sso set --moved-from "+former, cli.ExitOK, "moved already")
+	o.sees("sso set --moved-from "+former, cli.ExitOK, "already been moved")
 	o.sees("set company-sign-in", cli.ExitOK, "required")
 
 	o.sees("invite --uses 50", cli.ExitOK, "parley://")
 	o.sees("user offboard ada --dry-run", cli.ExitOK, "will be revoked, with 50 uses left")
-	o.sees("user offboard ada --yes --end-invites --refuse-address bob@example.com", cli.ExitOK, "is offboarded")
+	o.sees("user offboard ada --yes --end-invites --refuse-address bob@example.com", cli.ExitOK, "Offboarded")
 	o.sees("user offboard ada --dry-run --json", cli.ExitOK, `"other_invites":[]`)
 	c.provider.Add("bob", nil)
 	c.signIn(c.redirect(0, "ada"), chat.Suspended)

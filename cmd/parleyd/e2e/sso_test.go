@@ -141,7 +141,7 @@ func TestCompanySignInOutlivesTheLeader(t *testing.T) {
 	c := startCompany(t, 3)
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "the domain example.com")
 	for _, i := range []int{1, 2} {
-		c.awaitWarning(0, name(i)+" lacks the client secret")
+		c.awaitWarning(0, name(i)+" doesn't have the SSO client secret")
 		c.operator(i).sees("sso set --client-secret-file -", cli.ExitOK, "the domain example.com")
 	}
 	if c.warns(0, "client secret") {
@@ -180,7 +180,7 @@ func TestProviderIsAway(t *testing.T) {
 	c.start(0)
 	ada.Say(t, "bob", "after a restart")
 	c.signIn(proof, chat.ProviderAway)
-	c.AwaitText(0, "no answer in time")
+	c.AwaitText(0, "timed out")
 	rescue := wire.Secrets{Way: chat.ByRescue, Invite: c.codeOfLink(c.on(0, "user", "rescue", "ada"))}
 	c.open(chat.SignIn{Name: "ada"}, rescue, chat.OK).Say(t, "bob", "rescued")
 	c.open(chat.SignIn{Name: "ada"}, rescue, chat.NoSuchReset)
@@ -192,7 +192,7 @@ func TestProviderIsAway(t *testing.T) {
 		oidctest.Refuse(http.StatusUnauthorized, "invalid_client", oidctest.ClientSecret+" has expired"))
 	c.awaitWarning(0, "[hidden] has expired")
 	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"aud": "other"}})
-	c.awaitWarning(0, "without a check of its domain")
+	c.awaitWarning(0, "without checking the user's domain")
 
 	c.provider.Behave(oidctest.Behavior{})
 	c.awaitRefreshes(6)
@@ -230,7 +230,7 @@ func TestBadSignInsAreLogged(t *testing.T) {
 	c.fail(oidctest.TokenPath, oidctest.Endless)
 	refused(proof, chat.ProviderAway, "longer than 256 KiB")
 	os.Remove(filepath.Join(c.Dirs[0], openid.SecretFile))
-	refused(proof, chat.ProviderAway, `reason="n1 lacks the client secret`)
+	refused(proof, chat.ProviderAway, `reason="n1 doesn't have the SSO client secret`)
 	c.operator(0).sees("user list --json", cli.ExitOK, `"accounts":[]`)
 }
 
@@ -325,20 +325,20 @@ func TestSSOCommands(t *testing.T) {
 		"--issuer " + c.provider.Issuer + oidctest.DiscoveryPath: "try " + c.provider.Issuer,
 		"--client-id=": "needs --issuer", "--client-secret-file " + filepath.Join(o.dir, "none"): "no such file",
 		"--client-secret-file " + o.dir: "directory",
-		"--url https://chat.test/chat":  "without a path", "--allow-domain *.test": "whole domain",
+		"--url https://chat.test/chat":  "without a path", "--allow-domain *.test": "full domain",
 		"--allow-everybody": "limit nothing",
-		"--scopes email":    "openid", "--refresh-every 0s": "1s to 24h",
+		"--scopes email":    "openid", "--refresh-every 0s": "1s and 24h",
 	} {
 		o.sees(c.setCommand()+flags, cli.ExitUsage, want)
 	}
 	o.sees(c.setCommand()+"--issuer "+c.provider.Issuer+"/", cli.ExitNo, "slash")
-	o.sees("sso test", cli.ExitNo, "company sign-in is off")
+	o.sees("sso test", cli.ExitNo, "SSO is off")
 	o.sees(c.setCommand(), cli.ExitOK, "/signin")
 	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -",
 		cli.ExitNo, "refuses the client ID or secret")
-	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has used it")
+	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has linked")
 
-	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "would get the new account ada", "A removal was not tried")
+	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "this user would get a new account named ada", "run parleyd sso test --removal")
 	o.sees("user list --json", cli.ExitOK, `"accounts":[]`)
 	c.trial("nobody", cli.ExitNo, "access_denied")
 	c.provider.Add("eve", oidctest.Claims{"email_verified": false, "name": "\x1b[2J\u009b"})
@@ -348,7 +348,7 @@ func TestSSOCommands(t *testing.T) {
 	c.trial("ada", cli.ExitOK, "signs in as ada", "no refresh token", "up to a day")
 
 	o.sees("sso set --allow-domain example.com,example.org", cli.ExitOK, "example.com or example.org")
-	o.sees("sso set --allow-domain example.org", cli.ExitUsage, "may admit fewer")
+	o.sees("sso set --allow-domain example.org", cli.ExitUsage, "may allow fewer")
 	o.sees("sso set --yes --allow-domain= --allow-group cn=staff,dc=test",
 		cli.ExitOK, "admits: people with an invite; cn=staff,dc=test in the claim groups")
 	c.provider.Add("bob", oidctest.Claims{"groups": []string{"cn=staff,dc=test"}})
@@ -357,9 +357,9 @@ func TestSSOCommands(t *testing.T) {
 		c.provider.Answer(w, r)
 		c.provider.Add("bob", nil)
 	})
-	c.trial("bob", cli.ExitNo, "other claims when it renews")
+	c.trial("bob", cli.ExitNo, "returns different claims when it refreshes")
 	_ = os.WriteFile(filepath.Join(o.dir, openid.SecretFile), []byte("another"), 0o600)
-	c.awaitWarning(0, "not the one that was set last")
+	c.awaitWarning(0, "out of date")
 
 	o.sees("user reset ada", cli.ExitNo, "parleyd user rescue")
 	o.sees(c.setCommand()+"--issuer "+second.Issuer, cli.ExitUsage, "cannot sign in again: ada, bob")
@@ -369,7 +369,7 @@ func TestSSOCommands(t *testing.T) {
 	if !c.isSignedOut(bob) {
 		t.Error("bob is still signed in")
 	}
-	o.sees("sso off --yes", cli.ExitOK, "each link works once")
+	o.sees("sso off --yes", cli.ExitOK, "Each link works once")
 	o.sees("sso off --yes", cli.ExitOK, "--reset-links")
 	ada.Say(t, "bob", "still signed in")
 	ofAda, _, _ := strings.Cut(c.on(0, "sso", "off", "--reset-links"), "\n")
@@ -393,9 +393,9 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	}
 	o := c.operator(next)
 	before := c.provider.Requests(oidctest.TokenPath)
-	o.sees("backup restore "+file+" --name n2 --peers n2="+c.Addresses[next], cli.ExitOK, "renews no company sign-ins")
+	o.sees("backup restore "+file+" --name n2 --peers n2="+c.Addresses[next], cli.ExitOK, "renews no SSO sessions")
 	c.start(next)
-	c.awaitWarning(next, "n2 lacks the client secret")
+	c.awaitWarning(next, "n2 doesn't have the SSO client secret")
 	o.sees("sso set --client-secret-file - --refresh-every 1s", cli.ExitOK, "")
 	c.awaitWarning(next, "confirm-restore")
 	o.sees("confirm-restore", cli.ExitUsage, "renews company sign-ins")
@@ -416,7 +416,7 @@ func TestSSOOffNamesRemovedPeople(t *testing.T) {
 	ada := c.signIn(c.redirect(0, "ada"), "")
 	c.provider.Remove("ada")
 	realnettest.Until(t, "the removal", func() bool { return c.isSignedOut(ada) })
-	o.sees("sso off", cli.ExitOK, "they get no link: ada")
+	o.sees("sso off", cli.ExitOK, "they get no reset link: ada")
 }
 
 // A new domain says what company sign-in needs, unless that returns to this name already.
@@ -443,7 +443,7 @@ func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 		cli.ExitOK, "/signin")
 	isSilent()
 	o.sees("domain set next.test"+ca, cli.ExitOK, "the redirect URI https://next.test/signin")
-	o.sees("domain off", cli.ExitOK, "company sign-in still returns to https://chat.test")
+	o.sees("domain off", cli.ExitOK, "SSO still redirects to https://chat.test")
 }
 
 // The trial and the log name the suspended account for which somebody is refused.
@@ -458,7 +458,7 @@ func TestSuspendedNameIsExplained(t *testing.T) {
 	ada.Signup(t)
 	o.sees("user offboard ada --yes", cli.ExitOK, "at the provider too")
 	c.signIn(c.redirect(0, "ada"), chat.NotAdmitted)
-	c.AwaitText(0, "has the name of a suspended account")
+	c.AwaitText(0, "has the name or the blocked address of a suspended account")
 	c.trial("ada", cli.ExitNo, "the suspended account ada", "invite")
 }
 

@@ -34,7 +34,7 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	t.Parallel()
 	c := startCompany(t, 1)
 	c.operator(0).sees(c.setCommand(), cli.ExitOK, "")
-	c.trial("ada", cli.ExitOK, "does not say how long", "400 invalid_grant", "the sign-in is new", "was not tried")
+	c.trial("ada", cli.ExitOK, "lifetime: not reported", "400 invalid_grant", "Reauthentication: works", "run parleyd sso test --removal")
 	type claims = oidctest.Claims
 	noTime := claims{"auth_time": nil}
 	noToken := claims{"refresh_token": nil}
@@ -43,18 +43,18 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 		"sooner than --refresh-every 1h": {Tokens: claims{"refresh_expires_in": 1800}},
 		"lasts 24h":                      {Tokens: claims{"refresh_expires_in": 86400}},
 		"ignores prompt=login":           {IDToken: claims{"auth_time": time.Now().Unix() - 120}},
-		"cannot tell whether":            {IDToken: noTime},
-		"has not sent it": {IDToken: noTime,
+		"Reauthentication: unknown":      {IDToken: noTime},
+		"did not send it": {IDToken: noTime,
 			Discovery: claims{"claims_supported": []string{"auth_time"}}},
-		"Allow the scope": {Tokens: noToken},
+		"Allow the offline_access scope":               {Tokens: noToken},
 		"--scopes openid,email,profile,offline_access": {Tokens: noToken, Discovery: unlisted},
-		"may end with the person's session":            {Discovery: unlisted},
+		"may expire with the user's session":           {Discovery: unlisted},
 	} {
 		c.provider.Behave(b)
 		c.trial("ada", cli.ExitOK, want)
 	}
 	c.refuseWith(http.StatusTooManyRequests, "", "")
-	c.trial("ada", cli.ExitOK, "gets no refusal (status 429)")
+	c.trial("ada", cli.ExitOK, "did not clearly reject an invalid token (status 429)")
 	operator{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo,
 		"keep offline_access")
 }
@@ -79,7 +79,7 @@ func TestTrialRemoval(t *testing.T) {
 	c.refuseWith(http.StatusBadRequest, "", "")
 	try(remove, cli.ExitOK, `gets "status 400"`, "within about 3h")
 	c.refuseWith(http.StatusBadRequest, "invalid_grant", "Token is not active")
-	try(remove, cli.ExitNo, "expired meanwhile")
+	try(remove, cli.ExitNo, "expired during")
 }
 
 // sso set takes what is nearly right, and warns of flags that may surprise.
@@ -95,11 +95,11 @@ func TestNearMissesOfSSOSet(t *testing.T) {
 	if !strings.Contains(shown, "example.com; staff in the claim roles\nchecked every: 24h") {
 		t.Error(shown)
 	}
-	o.sees("sso set --refresh-every 1d1s", cli.ExitUsage, "1s to 24h")
+	o.sees("sso set --refresh-every 1d1s", cli.ExitUsage, "1s and 24h")
 	o.sees("sso set --refresh-every 1w", cli.ExitUsage, "such as 90s")
-	o.sees("sso set --allow-domain .example.com", cli.ExitUsage, "whole domain")
+	o.sees("sso set --allow-domain .example.com", cli.ExitUsage, "full domain")
 	o.sees("sso set --allow-group staff,admins", cli.ExitOK, "repeat --allow-group")
-	o.sees("sso set --scopes openid,email", cli.ExitOK, "lacks offline_access")
+	o.sees("sso set --scopes openid,email", cli.ExitOK, "doesn't include offline_access")
 	o.sees("sso set --allow-everybody --allow-group= --allow-domain=", cli.ExitOK, "only at a sign-in")
 }
 
@@ -126,7 +126,7 @@ func TestSignInWithoutUserInfo(t *testing.T) {
 	c.signIn(c.redirect(0, "eve"), chat.ProviderAway) // her domain might admit her
 	c.signIn(c.redirect(0, "lea"), chat.NotAdmitted)  // her address is refused, verified or not
 	c.provider.Add("bob", oidctest.Claims{"email_verified": nil})
-	c.awaitWarning(0, "In doubt: bob.")
+	c.awaitWarning(0, "Not checked: bob.")
 	ada.Say(t, "bob", "confirmed")
 	bob.Say(t, "ada", "a missing claim is no lost domain")
 }

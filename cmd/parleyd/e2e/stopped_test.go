@@ -49,7 +49,7 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 		if code, _, stderr := outcome(t, "verify", "--data", s.Dirs[0]); code != cli.ExitOK || stderr != "" {
 			t.Errorf("verify exits with %d, and tells a pipe %q", code, stderr)
 		}
-		says(t, cli.ExitOK, "the log of n1 ends with entry", "log", "inspect", "--data", s.Dirs[0])
+		says(t, cli.ExitOK, "the log of n1 ends at entry", "log", "inspect", "--data", s.Dirs[0])
 		follows(t, s.Dirs[0], "an empty cluster", "--deep")
 		follows(t, s.Dirs[0], "the backup", "--since", file)
 	}
@@ -67,7 +67,7 @@ func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
 	}
 	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.Dirs[0])
 	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") ||
-		!strings.Contains(stderr, "of n1 ends with entry") {
+		!strings.Contains(stderr, "of n1 ends at entry") {
 		t.Errorf("%d\n%s%s", code, out, stderr)
 	}
 }

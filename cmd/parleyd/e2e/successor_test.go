@@ -84,7 +84,7 @@ func TestOldServersStopForGood(t *testing.T) {
 	s.on(2, "recover", "--advertise", s.Addresses[2])
 	s.startAndWait(2)
 	s.returns(0)
-	s.warns(2, "n1 of the cluster before this one was started", true)
+	s.warns(2, "n1 of the old cluster was started", true)
 
 	says(t, cli.ExitConfig, "stopped for good", "status", "--data", s.Dirs[0])
 
@@ -98,7 +98,7 @@ func TestOldServersStopForGood(t *testing.T) {
 	s.on(0, "recover")
 	s.start(0)
 	s.start(2)
-	s.warns(2, "was recovered, too", true)
+	s.warns(2, "was also recovered", true)
 }
 
 // A backup that is restored at a member's address stops the old servers when they return, before they elect a leader.
@@ -146,11 +146,11 @@ func TestDrillsStopNobody(t *testing.T) {
 	restored := s.machine(s.Addresses[2])
 	s.on(restored, "backup", "restore", file, "--name", "n1", "--peers", "n1="+s.Addresses[2])
 	s.start(restored)
-	s.AwaitText(0, "counts as a trial")
-	s.warns(restored, "n1 of the cluster before this one runs", true)
+	s.AwaitText(0, "is treated as a test")
+	s.warns(restored, "n1 of the old cluster is still running", true)
 	s.Kill(0)
 	s.Kill(1)
-	s.warns(restored, "n1 of the cluster before this one runs", false)
+	s.warns(restored, "n1 of the old cluster is still running", false)
 	s.startAndWait(0)
 	s.start(1)
 	old.Servers = s.Servers[:2]

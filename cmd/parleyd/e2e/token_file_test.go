@@ -32,7 +32,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 
 	printed := s.on(0, "init", "--advertise", free[0])
 	s.Launch(1, parleyd(append(second, "--no-serve", "--metrics", free[2])...))
-	s.AwaitText(1, "waiting up to")
+	s.AwaitText(1, "Waiting up to")
 	s.Launch(0, parleyd(first...))
 	if code := s.Wait(1); code != cli.ExitOK {
 		t.Fatalf("join ends with %d", code)
@@ -60,7 +60,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 	}
 
 	empty := operator{t: t, dir: t.TempDir()}
-	empty.sees("init --serve --token-file "+file, cli.ExitConfig, "the token of a cluster that was made before")
+	empty.sees("init --serve --token-file "+file, cli.ExitConfig, "the token of an existing cluster")
 	empty.sees("join --token-file "+filepath.Join(root, "typo", "token"), cli.ExitConfig, "read the token")
 	empty.sees("join --web :80 --token-file "+file, cli.ExitUsage, "clear text")
 }

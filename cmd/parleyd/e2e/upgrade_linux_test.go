@@ -27,7 +27,7 @@ func TestUpgradeAsksAtATerminal(t *testing.T) {
 			t.Fatalf("after a no: exit code %d\n%s", code, told)
 		}
 		code, told = answerAtTerminal(t, consent.answer, append(args, consent.flags...))
-		warned := strings.Contains(told, "no answer from n3") // so the no has changed nothing
+		warned := strings.Contains(told, "no response from n3") // so the no has changed nothing
 		if code != cli.ExitOK || !warned || strings.Contains(told, question) != (consent.flags != nil) {
 			t.Errorf("%+v: exit code %d\n%s", consent, code, told)
 		}

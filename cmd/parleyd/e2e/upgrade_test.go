@@ -15,14 +15,14 @@ import (
 // is told what is wrong.
 func TestUpgrade(t *testing.T) {
 	s := found(t, 1)
-	says(t, cli.ExitUsage, "needs --data", "upgrade")
-	says(t, cli.ExitConfig, "holds no server", "upgrade", "--data", t.TempDir())
+	says(t, cli.ExitUsage, "requires --data", "upgrade")
+	says(t, cli.ExitConfig, "is not a Parley data directory", "upgrade", "--data", t.TempDir())
 	says(t, cli.ExitNobody, "start it: parleyd serve", "upgrade", "--data", s.Dirs[0])
 	s.startAll()
 	s.leader()
 	for range 2 {
 		if code, out, stderr := outcome(t, "upgrade", "--data", s.Dirs[0]); code != cli.ExitOK ||
-			!strings.Contains(out, fmt.Sprintf("feature level %d is in force", chat.NewestLevel)) {
+			!strings.Contains(out, fmt.Sprintf("Feature level %d is active.", chat.NewestLevel)) {
 			t.Errorf("%d %s%s", code, out, stderr)
 		}
 	}
@@ -48,13 +48,13 @@ func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
 	t.Parallel()
 	c := upgradableWithoutN3(t)
 	o := operator{t: t, dir: c.Dir(c.Leader())}
-	o.sees("upgrade --ask", cli.ExitNo, "no terminal to ask at")
+	o.sees("upgrade --ask", cli.ExitNo, "not a terminal")
 	for i := range 2 {
 		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)
-		if code != cli.ExitOK || out != fmt.Sprintf("feature level %d is in force\n", chat.NewestLevel) {
+		if code != cli.ExitOK || out != fmt.Sprintf("Feature level %d is active.\n", chat.NewestLevel) {
 			t.Fatalf("%d %s%s", code, out, stderr)
 		}
-		if strings.Contains(stderr, "no answer from n3") != (i == 0) {
+		if strings.Contains(stderr, "no response from n3") != (i == 0) {
 			t.Errorf("run %d says %q", i+1, stderr)
 		}
 	}

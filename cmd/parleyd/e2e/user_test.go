@@ -42,9 +42,9 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 	first(c.Addresses(), chat.Signup{Name: "ada"}, c.Birth.FirstInvite(), chat.OK)
 	first(c.Addresses(), chat.Signup{Name: "bob"}, c.Birth.FirstInvite(), chat.OK)
 	says(t, cli.ExitUsage, "admin|member", "user", "role", "bob", "king", "--data", dir)
-	says(t, cli.ExitNo, "no account has that name", "user", "role", "eve", "admin", "--data", dir)
+	says(t, cli.ExitNo, "no account with that name exists", "user", "role", "eve", "admin", "--data", dir)
 	for range 2 {
-		prints("bob has the role admin", "user", "role", "bob", "admin")
+		prints("bob is now an administrator.", "user", "role", "bob", "admin")
 	}
 	c.Stop(0)
 	says(t, cli.ExitNobody, "start it", "user", "role", "bob", "member", "--data", dir)

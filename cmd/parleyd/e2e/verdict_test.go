@@ -21,13 +21,13 @@ func TestCanStopWaitsForTheWebPort(t *testing.T) {
 	for i, web := range append(realnettest.FreeAddresses(t, 2), taken.Addr().String()) {
 		s.Launch(i, parleyd("serve", "--data", s.Dirs[i], "--web", web, "--metrics", "off"))
 	}
-	wantCanStop(t, 0, "n3 may stop", "--data", s.Dirs[2], "--wait", "1m")
+	wantCanStop(t, 0, "n3 can be stopped safely", "--data", s.Dirs[2], "--wait", "1m")
 	realnettest.Until(t, "a no because of the web port", func() bool {
 		code, _, errOut := outcome(t, "status", "--can-stop", "--data", s.Dirs[1])
 		return code == 1 && strings.Contains(errOut, "n3 is not serving the web app yet")
 	})
 	wantNil(t, taken.Close())
-	wantCanStop(t, 0, "n2 may stop", "--data", s.Dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, "n2 can be stopped safely", "--data", s.Dirs[1], "--wait", "1m")
 }
 
 // A server that has been killed three times in a row is reported without a change in the exit code.

@@ -25,7 +25,7 @@ func TestAdministratorsHearOfADeadServer(t *testing.T) {
 	heard := func(word string) (n int) {
 		r, _ := ada.client.Ask(patient(t), replica.History{With: chat.WarningRoom}, false)
 		for i := 0; r.Thread != nil && i < len(r.Thread.Messages); i++ {
-			if r.Thread.Messages[i].Body == word+": n3 does not answer at "+s.Addresses[2] {
+			if r.Thread.Messages[i].Body == word+": n3 is not responding at "+s.Addresses[2] {
 				n++
 			}
 		}

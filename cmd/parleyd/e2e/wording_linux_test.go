@@ -10,19 +10,19 @@ import (
 	"parley/internal/proctest"
 )
 
-// Each output stream gets the new wording only if that stream is a terminal.
-func TestOnlyATerminalIsReworded(t *testing.T) {
+// A message is the same at a terminal and in a pipe.
+func TestOneWording(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "n1")
 	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", "127.0.0.1:1"))
 	for _, c := range []struct {
-		line, released, reworded string
-		toStdout                 bool
+		line, want string
+		toStdout   bool
 	}{
-		{"user list", "no server runs there", "the server is not running", false},
-		{"serve --metrics off --log xml", `--log is "xml"`, "--log must be text or json", false},
-		{"invite --uses ten", "strconv.Parse", `invalid value "ten" for "--uses": expected a number`, false},
-		{"verify", "sound, but the log was not replayed", "No corruption found.", true},
+		{"user list", "the server is not running", false},
+		{"serve --metrics off --log xml", "--log must be text or json", false},
+		{"invite --uses ten", `invalid value "ten" for --uses: expected a number`, false},
+		{"verify", "No corruption found.", true},
 	} {
 		for _, stdoutIsTerminal := range []bool{false, true} {
 			screen, terminal := proctest.OpenPTY(t)
@@ -35,13 +35,13 @@ func TestOnlyATerminalIsReworded(t *testing.T) {
 				cmd.Stderr = &pipe
 			}
 			_ = cmd.Run() // only the output matters
-			got, want := pipe.String(), c.released
+			got := pipe.String()
 			if stdoutIsTerminal == c.toStdout {
 				got = readScreen(screen, terminal)
-				want = c.reworded
+
 			}
-			if !strings.Contains(got, want) {
-				t.Errorf("%s (stdout is a terminal: %v) prints %q, want %q", c.line, stdoutIsTerminal, got, want)
+			if !strings.Contains(got, c.want) {
+				t.Errorf("%s (stdout is a terminal: %v) prints %q, want %q", c.line, stdoutIsTerminal, got, c.want)
 			}
 		}
 	}

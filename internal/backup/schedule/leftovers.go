@@ -114,7 +114,7 @@ func (f *Folder) leftoverNotes() (notes []string) {
 			continue
 		}
 		names := f.Path(list[0].Name) + textformat.AndMore(len(list)-1)
-		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.Description, names)
+		text := fmt.Sprintf("%s are not pruned automatically, so they keep erased data: %s", kind.Description, names)
 		if kind == LeftoverUnencrypted {
 			text = "unencrypted backups remain until they are pruned: " + names
 		} else if plain := slices.DeleteFunc(list, func(l Leftover) bool { return !l.IsUnencrypted }); len(plain) > 0 {

@@ -117,7 +117,7 @@ func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 	n.pass(day)
 	n.leftoversAre("renamed removed-servers")
 	n.shows(0, "", removed+". To list and delete them:  parleyd backup delete --data "+data+" --removed-servers")
-	n.shows(0, "", "on the server's own disk")
+	n.shows(0, "", "on the same disk")
 	n.must(n.folder.DeleteLeftovers(t.Context(), func(string) {}))
 	n.pass(time.Second)
 	n.leftoversAre("")

@@ -156,8 +156,7 @@ func (s *scheduler) cleanUp(ctx context.Context, base string) {
 }
 
 // KeptBackupsWarning is the warning for a backup bucket that keeps deleted objects.
-const KeptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " +
-	bucket.KeptVersionsRemedy
+const KeptBackupsWarning = "the bucket keeps old versions of deleted objects, so it still contains pruned backups. " + bucket.KeptVersionsRemedy
 
 // probeDeletion writes and deletes a small object to find out whether the bucket keeps deleted versions, long before
 // the first backup is pruned.

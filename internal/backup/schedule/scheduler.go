@@ -447,10 +447,9 @@ func (s *scheduler) publishStatus() {
 		r.problems = append(r.problems, err.Error())
 		if s.newFolderFails() {
 			r.notes = append(r.notes,
-				"--backups "+s.data.Quote(s.plan.Dir)+" is not remembered until it has taken a backup")
+				"--backups "+s.data.Quote(s.plan.Dir)+" will be remembered after the first successful backup")
 		} else if s.plan.fromFlags.dir != "" {
-			r.notes = append(r.notes, "--backups "+s.data.Quote(s.plan.Dir)+
-				" is remembered; a start with --backups default or --backups off ends that")
+			r.notes = append(r.notes, "still using --backups "+s.data.Quote(s.plan.Dir)+" from an earlier start. To reset it, pass --backups default or --backups off")
 		}
 	}
 	switch lost := s.folder.Path(s.lostBackup.name) + " is lost: " + s.lostBackup.why; {
@@ -468,10 +467,10 @@ func (s *scheduler) publishStatus() {
 	// This also happens after a server is replaced or restored, because both forget --backups.
 	if s.sameDisk {
 		r.notes = append(r.notes,
-			"they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
+			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
 	} else if s.folder.directory() == "" && s.recipients == nil {
 		r.notes = append(r.notes,
-			"whoever can read the bucket can read all messages. parleyd set backup-recipient KEY encrypts them")
+			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them: parleyd set backup-recipient KEY")
 	}
 	if s.lastFileCheck.problem != "" {
 		r.problems = append(r.problems, s.lastFileCheck.problem)

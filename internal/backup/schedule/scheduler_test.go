@@ -336,14 +336,14 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 	n.start(n.data.Path, remembered.Settings{"backups": other})
 	n.fails = errors.New("permission denied")
 	n.pass(time.Second)
-	n.shows(-1, "permission denied", "is not remembered")
+	n.shows(-1, "permission denied", "will be remembered after")
 	remembers(n.dir)
 	n.fails = nil
 	n.pass(time.Minute)
 	remembers(other)
 	n.fails = errors.New("permission denied")
 	n.pass(day)
-	n.shows(day, "permission denied", "is remembered")
+	n.shows(day, "permission denied", "still using --backups")
 	remembers(other)
 }
 

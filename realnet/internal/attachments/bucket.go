@@ -57,7 +57,7 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 	defer r.Close()
 	got, err := io.ReadAll(io.LimitReader(r, int64(len(name))+1))
 	if err == nil && (string(got) != name || sizes[name] != int64(len(name))) {
-		err = fmt.Errorf("the bucket has acknowledged the object %s, but does not list it or gives other bytes", name)
+		err = fmt.Errorf("the bucket accepted the object %s, but doesn't list it or returns different contents", name)
 	}
 	return err
 }

@@ -60,7 +60,7 @@ func (s *Service) checkUnmounted() bool {
 	s.disk.reportMu.Lock()
 	defer s.disk.reportMu.Unlock()
 	if !s.disk.unmounted.Swap(true) {
-		s.host.Warn(unmountedTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
+		s.host.Warn(unmountedTopic, fmt.Sprintf("this server cannot store or serve attachments, because %v. %s",
 			err, MountRemedy(s.store)))
 		s.host.Post(replica.FilesDisk{Away: true})
 	}
@@ -69,7 +69,7 @@ func (s *Service) checkUnmounted() bool {
 
 // MountRemedy returns advice for the operator about a disk that is not mounted.
 func MountRemedy(store *blob.Store) string {
-	return "Mount the disk. If it is lost for good, put an empty one in its place, and delete " + store.NotePath()
+	return "Mount the disk. If it is permanently lost, mount an empty one and delete " + store.NotePath()
 }
 
 // scan reports the copies on the disk to the replica, at startup and after the disk is mounted again. It does nothing
@@ -81,7 +81,7 @@ func (s *Service) scan(ctx context.Context) {
 	if s.disk.unmounted.Load() {
 		if err := MayUseFiles(s.cfg.Dir); err != nil {
 			s.host.Warn(unmountedTopic,
-				fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
+				fmt.Sprintf("this server cannot store or serve attachments: %v. Mount this server's own disk", err))
 			return
 		}
 		s.claim()
@@ -97,7 +97,7 @@ func (s *Service) scan(ctx context.Context) {
 	if err != nil {
 		s.disk.rescanAt = s.host.Now() + rescanInterval
 		s.host.Warn(scanTopic,
-			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
+			fmt.Sprintf("this server cannot read some of its attachments and treats them as missing: %v. Check the disk, then restart the server", err))
 	}
 	if separate {
 		s.disk.separate.Store(true)
@@ -150,7 +150,7 @@ func (s *Service) pollDisk(ctx context.Context) {
 	if d.probeDue.Swap(false) || d.writesFailing.Load() {
 		text := ""
 		if err := s.probeWrite(ctx); err != nil && ctx.Err() == nil {
-			text = fmt.Sprintf("it cannot store files: %v. %s", err, writeRemedy(err))
+			text = fmt.Sprintf("this server cannot store attachments: %v. %s", err, writeRemedy(err))
 		}
 		d.writesFailing.Store(text != "")
 		s.host.Warn(failingTopic, text)
@@ -186,11 +186,11 @@ func (s *Service) probeWrite(ctx context.Context) error {
 func writeRemedy(err error) string {
 	switch {
 	case blob.NoSpace(err):
-		return "Make room on that disk. If it has room, check its inodes (df -i) and the user's quota"
+		return "Free some space on that disk. If it has space, check its inodes (df -i) and the user's quota"
 	case errors.Is(err, fs.ErrPermission):
-		return "Give that folder to the user who runs the server"
+		return "Make the user who runs the server the owner of that folder"
 	}
-	return "Check that disk (see dmesg), and that it is mounted for writing. The service also needs its folder in ReadWritePaths"
+	return "Check that disk (see dmesg), and that it is mounted read-write. The service also needs its folder in ReadWritePaths"
 }
 
 // Describe adds the state of the files, the bucket and the disk to a status. quota is the cluster's quota in bytes.
@@ -213,8 +213,8 @@ func (s *Service) describeDisk(reply *wire.StatusReply, quota int64) {
 	if used := files.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
 		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")
 		reply.Warnings = append(reply.Warnings,
-			fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+
-				"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)),
+			fmt.Sprintf("attachments use %s of the %s quota, and uploads that exceed it are rejected. Erase old files, or raise the quota: parleyd set file-quota-cluster SIZE",
+				humanize.IBytes(uint64(used)),
 				humanize.IBytes(uint64(quota))))
 	}
 }

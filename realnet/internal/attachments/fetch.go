@@ -38,7 +38,7 @@ func (s *Service) ServeFetch(r *wire.FetchFileRequest, stream grpc.ServerStream)
 	switch {
 	case errors.Is(err, blob.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		s.reportBadCopy(key)
-		return status.Errorf(codes.NotFound, "%s has no good copy of the file", s.host.ID().String())
+		return status.Errorf(codes.NotFound, "%s has no valid copy of the file", s.host.ID().String())
 	case err != nil:
 		return status.Error(codes.Internal, publicErrorText(err))
 	}

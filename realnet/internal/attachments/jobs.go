@@ -109,7 +109,7 @@ func publicErrorText(err error) string {
 	case errors.Is(err, blob.ErrAway):
 		return blob.ErrAway.Error()
 	case blob.NoSpace(err):
-		return "this server's disk has no room for the file"
+		return "this server's disk has no space for the file"
 	case (errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))) && errors.As(err, &errno):
 		return "the server's disk: " + errno.Error()
 	}
@@ -119,7 +119,7 @@ func publicErrorText(err error) string {
 var jobNames = map[replica.FileJobKind]string{
 	replica.KeepFile: "keep an upload", replica.PullFile: "fetch a file", replica.CheckFile: "check a file",
 	replica.RemoveFile:  "remove a file",
-	replica.PutInBucket: "put a file into the bucket", replica.RemoveFromBucket: "remove a file from the bucket",
+	replica.PutInBucket: "upload a file to the bucket", replica.RemoveFromBucket: "remove a file from the bucket",
 	replica.ListBucket: "list the bucket",
 }
 
@@ -130,12 +130,12 @@ func (s *Service) logFailure(job *replica.FileJob, failure replica.FileFailure, 
 	case s.ctx.Err() != nil:
 	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrDamaged)):
 		if s.cfg.Logged.IsNews("bad copy "+job.Key.String(), s.host.Now()) {
-			s.host.Log().Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk",
+			s.host.Log().Warn("an attachment is corrupt or missing, and will be fetched again. Check the disk",
 				"file", job.Key.String(), "err", err)
 		}
 	case failure != replica.FileMissing &&
 		s.cfg.Logged.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.host.Now()):
-		s.host.Log().Warn("cannot "+jobNames[job.Kind]+", and will try again", "file", job.Key.ID, "err", err)
+		s.host.Log().Warn("cannot "+jobNames[job.Kind]+"; will retry", "file", job.Key.ID, "err", err)
 	}
 }
 

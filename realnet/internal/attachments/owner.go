@@ -36,7 +36,7 @@ type ForeignFilesError struct {
 
 func (e *ForeignFilesError) Error() string {
 	return fmt.Sprintf(
-		"%s belongs to another server's directory, which was at %q. Two servers would delete each other's files",
+		"%s belongs to another server, whose data directory was %q. Two servers that share it would delete each other's files",
 		e.Folder, e.Owner,
 	)
 }
@@ -113,7 +113,7 @@ func (s *Service) claim() {
 		return
 	}
 	if err := Claim(s.cfg.Disk, s.cfg.Dir); err != nil {
-		s.host.Log().Warn("cannot record that the folder of files belongs to this directory", "err", err)
+		s.host.Log().Warn("cannot record that the attachments folder belongs to this data directory", "err", err)
 	}
 }
 
@@ -125,5 +125,5 @@ func isCopiedDir(d disk.Disk, dir string) bool {
 
 // copiedDirWarning explains why a server whose directory may be a copy deletes nothing from the bucket. The original
 // server may still be running, and may have newer files in the same bucket folder.
-const copiedDirWarning = "it deletes nothing in the bucket, because its directory is a copy or came from another disk. " +
-	"If the original never runs again, stop this server, delete " + lastcontact.Name + " in its directory, and start it"
+const copiedDirWarning = "this server deletes nothing from the bucket, because its data directory was copied or moved from another disk. If the original will never run again, stop this server, delete " +
+	lastcontact.Name + " in its directory, and start it"

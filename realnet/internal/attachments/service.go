@@ -47,7 +47,7 @@ type Service struct {
 func Open(h Host, cfg Config) (*Service, error) {
 	store, err := blob.OpenOn(cfg.Disk, datadir.FilesPath(cfg.Dir))
 	if err != nil {
-		return nil, fmt.Errorf("open the directory of files: %w", err)
+		return nil, fmt.Errorf("open the attachments folder: %w", err)
 	}
 	// If the disk is unmounted, scan checks the owner when it is mounted again.
 	if err := MayUseFiles(cfg.Dir); err != nil && store.Mounted() == nil {

@@ -27,8 +27,8 @@ func (s *Service) watchStalls(ctx context.Context) {
 func (s *Service) updateStallWarning() {
 	text := ""
 	if s.store.IO.Stalled() {
-		text = fmt.Sprintf("it cannot store files, because the disk of %s does not respond. "+
-			"Check that disk (see dmesg), and whether its file system is frozen", s.folder())
+		text = fmt.Sprintf("this server cannot store attachments, because the disk of %s is not responding. Check that disk (see dmesg), and whether its file system is frozen",
+			s.folder())
 	}
 	s.host.Warn(stalledTopic, text)
 }

@@ -106,7 +106,7 @@ func (s *Service) upload(ctx context.Context, c requester, u transfer.Upload, se
 	defer s.store.IO.Run(draft.Discard)
 	if u.Sum != nil && !bytes.Equal(u.Sum(), draft.Sum[:]) {
 		return chat.File{}, &transfer.Refusal{Code: string(chat.BadFile),
-			Why: "the bytes that arrived have another SHA-256 than the client has named"}
+			Why: "the uploaded data doesn't match the SHA-256 that the client sent"}
 	}
 	return s.awaitStored(ctx, c, &u, draft)
 }
@@ -192,7 +192,7 @@ func (s *Service) receive(
 			return nil, refusal
 		}
 		return nil, &transfer.Refusal{Code: transfer.Stalled,
-			Why: fmt.Sprintf("the upload broke off after %d of %d bytes", u.Size-body.remaining, u.Size)}
+			Why: fmt.Sprintf("the upload was interrupted after %d of %d bytes", u.Size-body.remaining, u.Size)}
 	}
 	return nil, s.diskError(err)
 }
@@ -287,10 +287,10 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 				return r, s.diskError(blob.ErrStalled)
 			}
 			lastBusy = s.host.Now()
-			refusal.Why = cmp.Or(r.Why, "the servers have not passed the file on in time")
+			refusal.Why = cmp.Or(r.Why, "the servers did not replicate the file in time")
 		case replica.Unavailable, replica.NotLeader:
 			refusal.Code = string(replica.Unavailable)
-			refusal.Why = cmp.Or(r.Why, s.host.ID().String()+" does not reach a majority of the servers")
+			refusal.Why = cmp.Or(r.Why, s.host.ID().String()+" cannot reach a majority of the servers")
 		default:
 			refusal.Again = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal

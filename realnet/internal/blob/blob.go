@@ -30,9 +30,9 @@ import (
 
 var (
 	// ErrDamaged means that a stored copy differs from the original file, or that the disk can't read it.
-	ErrDamaged = errors.New("the copy is damaged")
+	ErrDamaged = errors.New("the copy is corrupt")
 	// ErrWrong means that the data received for a file has the wrong size or hash.
-	ErrWrong = errors.New("the bytes are not those of the file")
+	ErrWrong = errors.New("the data doesn't match the file")
 	// ErrDiscarded means that Keep was called on a draft that has already been discarded.
 	ErrDiscarded = errors.New("the draft was discarded before")
 )

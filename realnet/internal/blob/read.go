@@ -45,7 +45,7 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		err = checkSize(f, size)
 	}
 	if err == nil && int64(len(blocks)) != (size+blockSize-1)/blockSize {
-		err = fmt.Errorf("%s: %w: it has not %d bytes", f.Name(), ErrDamaged, size)
+		err = fmt.Errorf("%s: %w: its size is not %d bytes", f.Name(), ErrDamaged, size)
 	}
 	if err != nil {
 		_ = f.Close()
@@ -149,7 +149,7 @@ func (c *verifyingReader) readPart(b []byte, at int64) (int, error) {
 func (c *verifyingReader) readBlocks(b []byte, at int64) error {
 	defer c.store.BeginRead()()
 	if _, err := c.file.ReadAt(b, at); err == io.EOF {
-		return fmt.Errorf("%s: %w: it has become shorter", c.file.Name(), ErrDamaged)
+		return fmt.Errorf("%s: %w: it was truncated", c.file.Name(), ErrDamaged)
 	} else if err != nil {
 		return wrapCorruption(err)
 	}

@@ -85,7 +85,7 @@ func isReserved(name string) bool {
 }
 
 // proxyAdvice is appended to advice about DNS records. A proxy that terminates TLS can't forward the challenge.
-const proxyAdvice = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
+const proxyAdvice = "DNS records must not point to a proxy: at Cloudflare, choose \"DNS only\""
 
 // orderCertificate obtains a certificate for name from the CA. publish must not return until all servers can respond to
 // the challenge with the given token.
@@ -94,8 +94,7 @@ func orderCertificate(
 ) (chat.UpdateOrder, error) {
 	var none chat.UpdateOrder
 	if d.Directory == chat.LetsEncrypt && isReserved(name) {
-		return none, permanentError("Let's Encrypt issues none for examples and private names. " +
-			"Choose a name of your own, or a private CA: parleyd domain set NAME --acme-directory URL")
+		return none, permanentError("Let's Encrypt doesn't issue certificates for example domains or private names. Use a domain that you own, or a private CA: parleyd domain set NAME --acme-directory URL")
 	}
 	client, err := newClient(d)
 	if err != nil {
@@ -141,7 +140,7 @@ func authorize(ctx context.Context, client *acme.Client, url string, publish fun
 		return c.Type == "tls-alpn-01" && len(c.Token) <= maxErrorLength
 	})
 	if i < 0 {
-		return permanentError("the CA does not offer the challenge tls-alpn-01. Turn that on at the CA")
+		return permanentError("the CA doesn't offer the tls-alpn-01 challenge. Enable it at the CA")
 	}
 	if err := publish(authorization.Challenges[i].Token); err != nil {
 		return err
@@ -171,7 +170,7 @@ func validateIssuedChain(name string, ders [][]byte, key string) (chat.UpdateOrd
 	case len(chain) > maxChainBytes:
 		err = fmt.Errorf("its chain has %d bytes", len(chain))
 	case pair.Leaf.NotAfter.Sub(pair.Leaf.NotBefore) < minCertLifetime:
-		err = fmt.Errorf("it lasts less than %v", minCertLifetime)
+		err = fmt.Errorf("it is valid for less than %v", minCertLifetime)
 	default:
 		err = pair.Leaf.VerifyHostname(name)
 	}
@@ -195,8 +194,8 @@ func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
 	}
 	if invalid, ok := errors.AsType[*acme.AuthorizationError](err); ok {
 		return failed(false,
-			"the CA could not validate the name (%s). Check the DNS records of %[2]s, and that the CA reaches port 443 at each of "+
-				"their addresses, from all countries. "+proxyAdvice+". Then parleyd domain renew tries at once",
+			"the CA could not validate the name (%s). Check the DNS records of %[2]s, and that port 443 at each of their addresses is reachable from all countries. "+
+				proxyAdvice+". To retry immediately, run parleyd domain renew",
 			errorDetail(errors.Join(invalid.Errors...)))
 	}
 	if invalid, ok := errors.AsType[*acme.OrderError](err); ok && invalid.Problem != nil {
@@ -211,15 +210,15 @@ func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
 			"the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE",
 			err.Error())
 	case limited || (answered && problem.StatusCode == http.StatusTooManyRequests):
-		u = failed(false, "a rate limit of the CA is reached (%[1]s). The servers wait as long as the CA asks",
+		u = failed(false, "the CA's rate limit was reached (%[1]s). The servers will wait as long as the CA asks",
 			errorDetail(err))
 	case answered && problem.StatusCode < 500 && problem.ProblemType != "":
 		u = failed(false,
-			"the CA refuses (%[1]s). Remove that cause, and run parleyd domain renew; or choose another name or CA with parleyd domain set NAME",
+			"the CA rejected the request (%[1]s). Fix the cause and run parleyd domain renew, or choose another name or CA with parleyd domain set NAME",
 			errorDetail(err))
 	default:
 		u = failed(true,
-			"no CA answers at %[3]s (%[1]s). Check that address, and that this server may reach it. The servers keep trying",
+			"no CA is responding at %[3]s (%[1]s). Check that address, and that this server can reach it. The servers keep retrying",
 			errorDetail(err))
 	}
 	u.HoldNs = int64(hold)
@@ -231,7 +230,7 @@ func errorDetail(err error) string {
 	problem, ok := errors.AsType[*acme.Error](err)
 	switch {
 	case err == nil:
-		return "it gives no reason"
+		return "no reason given"
 	case !ok:
 		return err.Error()
 	case problem.ProblemType == "":

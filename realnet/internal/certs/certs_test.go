@@ -32,12 +32,12 @@ func TestFailuresOfTheCA(t *testing.T) {
 		away       bool
 		hold       time.Duration
 	}{
-		{429, problem("rateLimited", "too many"), "a rate limit of the CA is reached (too many)", false, time.Hour},
+		{429, problem("rateLimited", "too many"), "the CA's rate limit was reached (too many)", false, time.Hour},
 		{403, problem("externalAccountRequired", `a\u001b[2J\nb`+strings.Repeat("x", 9000)),
-			"the CA refuses (a [2J bxx", false, 0},
+			"the CA rejected the request (a [2J bxx", false, 0},
 		{503, problem("serverInternal", "maintenance"), "(maintenance). Check that address", true, 0},
 		{404, "<html>", "(HTTP status 404). Check that address", true, 0},
-		{200, "<html>", "no CA answers at https://127.0.0.1", true, 0},
+		{200, "<html>", "no CA is responding at https://127.0.0.1", true, 0},
 		{0, "", "--acme-root FILE", true, 0},
 	} {
 		ca := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -121,9 +121,9 @@ func TestWarningsAboutACertificate(t *testing.T) {
 		failure, want string
 	}{
 		{70, "", ""},
-		{76, "", "is not renewed, and ends on 1970-04-01 00:00 UTC: a renewal needs"},
-		{61, "invalid", "invalid. The CA may have tried n2, which is down"},
-		{91, "invalid", "so browsers refuse that name"},
+		{76, "", "has not been renewed and expires on1970-04-01 00:00 UTC: renewal requires"},
+		{61, "invalid", "invalid. The CA may have contacted n2, which is down"},
+		{91, "invalid", "so browsers reject it"},
 	} {
 		cert := chat.Certificate{Name: "chat", Chain: "x", NotAfterMs: 90 * 86400e3, Error: c.failure}
 		got := certificateWarning(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))

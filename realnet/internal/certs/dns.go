@@ -50,10 +50,9 @@ func recordAdvice(r *wire.DNSRecord) string {
 	case r.GetState() == recordMissing:
 		return record + " is missing: create it"
 	case r.GetServer() == 0:
-		return record +
-			" belongs to no server that serves the page: delete it, or let that server join and give it a record of its own"
+		return record + " doesn't point to a server that serves the web app: delete it, or add that server to the cluster and create a record for it"
 	}
-	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + proxyAdvice
+	return record + " doesn't point to this server: correct it, or forward port 443 to this server. " + proxyAdvice
 }
 
 // Record returns the DNS record that points name to a server whose peer address is address. If that isn't a usable IP

@@ -119,7 +119,7 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 		// Close an order that an interrupted attempt of this server has left open.
 		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self {
 			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
-				Error: "the order was interrupted. The servers try again"})
+				Error: "the certificate request was interrupted. The servers will retry"})
 			return
 		}
 		if begin := k.beginCommand(d, name, now); d.Wait(begin, now.Time) <= 0 {
@@ -142,7 +142,7 @@ func (k *Keeper) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	end, err := orderCertificate(limited, d, begin.Name, func(token string) error {
 		code, err := k.cluster.Decide(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
 		if err != nil || code != chat.OK {
-			return permanentError("the challenge did not reach the other servers. Check that a majority runs")
+			return permanentError("the challenge did not reach the other servers. Check that a majority is running")
 		}
 		return nil
 	})
@@ -196,8 +196,7 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult)
 		sharedCertificate = certificateWarning(d.Certificate(k.sharedName), members, time.Now())
 		strayRecords = advice(k.sharedName, 0)
 		if d.Inherited(k.cluster.Fork) {
-			unconfirmed = "this cluster was restored, so it orders and renews no certificates of " + k.sharedName +
-				". If it replaces the old cluster, say so with parleyd confirm-restore"
+			unconfirmed = "certificates for " + k.sharedName + " are not requested or renewed, because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore"
 		}
 	}
 	return map[string]string{
@@ -218,20 +217,20 @@ func certificateWarning(cert chat.Certificate, servers []Member, now time.Time) 
 	end := time.UnixMilli(cert.NotAfterMs)
 	date := end.UTC().Format("2006-01-02 15:04 UTC")
 	overdue := cert.Chain != "" && now.UnixMilli() > (cert.RenewAtMs()+cert.NotAfterMs)/2
-	state := fmt.Sprintf("the certificate of %s is not renewed, and ends on %s", cert.Name, date)
+	state := fmt.Sprintf("the certificate for %s has not been renewed and expires on %s", cert.Name, date)
 	switch {
 	case cert.Error == "" && !overdue:
 		return ""
 	case cert.Chain == "":
 		state = cert.Name + " has no certificate"
 	case now.After(end):
-		state = fmt.Sprintf("the certificate of %s ended on %s, so browsers refuse that name", cert.Name, date)
+		state = fmt.Sprintf("the certificate for %s expired on %s, so browsers reject it", cert.Name, date)
 	}
 	text := state + ": " + cmp.Or(cert.Error,
-		"a renewal needs a majority and port 443. Check those, and this server's clock")
+		"renewal requires a majority of the servers and port 443. Check both, and this server's clock")
 	for _, m := range servers {
 		if !m.Up && cert.Error != "" && !cert.Away {
-			text += fmt.Sprintf(". The CA may have tried n%d, which is down: if it stays down, delete its record of %s",
+			text += fmt.Sprintf(". The CA may have contacted n%d, which is down. If it stays down, delete its DNS record for %s",
 				m.ID, cert.Name)
 		}
 	}

@@ -78,8 +78,7 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 		if old.Urgent = now.Sub(time.UnixMilli(used)) < recentUseWindow && end.Sub(now) < warnBeforeExpiry; old.Urgent {
 			status.WarningTopics = append(status.WarningTopics, "cluster old name "+cert.Name)
 			status.Warnings = append(status.Warnings,
-				fmt.Sprintf("the old name %s is still used, and does not work after %s. "+
-					"Put %s into the URLs of all webhooks and bots, and have people sign in there", cert.Name,
+				fmt.Sprintf("the previous domain %s is still in use, but stops working after %s. Change the URLs of all webhooks and bots to %s, and ask users to sign in there", cert.Name,
 					end.UTC().Format("2006-01-02 15:04 UTC"), d.Name))
 		}
 	}

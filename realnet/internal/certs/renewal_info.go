@@ -60,7 +60,7 @@ func (k *Keeper) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.
 			} else {
 				pause = pollIntervalAfterError
 				if ctx.Err() == nil {
-					k.cluster.Log.Info("the CA does not say when to renew a certificate",
+					k.cluster.Log.Info("cannot get renewal information from the CA",
 						"name", name, "err", oneLine(err.Error()))
 				}
 			}
@@ -88,8 +88,7 @@ func (k *Keeper) earlyRenewalWarning(cert chat.Certificate, now time.Time) strin
 	if a := k.renewalInfoFor(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
 	}
-	return "the CA wants the certificate of " + cert.Name +
-		" replaced early, and may have revoked it. The servers order a new one: parleyd domain shows how far that is"
+	return "the CA asks for the certificate for " + cert.Name + " to be replaced early, and may have revoked it. The servers are requesting a new one. To check the progress, run parleyd domain"
 }
 
 // fetchRenewalWindow requests the renewal window for cert and returns it with the delay until the next poll. The window

@@ -51,7 +51,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 	cmd, err := Requested(c.Dir)
 	if err != nil {
 		c.Warn(topic, fmt.Sprintf(
-			"the domain that was asked for is ignored: %v. Start the server once with --domain NAME, or --domain off",
+			"ignoring the requested domain: %v. Start the server once with --domain NAME, or --domain off",
 			err,
 		))
 	}

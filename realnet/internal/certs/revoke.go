@@ -43,7 +43,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s",
 				cert.Name, cert.Directory, oneLine(errorDetail(err))))
 		} else {
-			done = append(done, "the certificate of "+cert.Name+" is revoked")
+			done = append(done, "Revoked the certificate for "+cert.Name+".")
 		}
 	}
 	if problems != nil {
@@ -65,7 +65,7 @@ func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ erro
 	problem, _ := errors.AsType[*acme.Error](err)
 	switch {
 	case errors.Is(err, acme.ErrNoAccount):
-		return "the CA knows no account with the cluster's key. If it has issued certificates, a thief may have changed that key: tell the CA", nil
+		return "the CA has no account with the cluster's key. If it has issued certificates, an attacker may have changed that key: contact the CA", nil
 	case problem != nil && strings.HasSuffix(problem.ProblemType, ":unauthorized"):
 		// The account is already deactivated (RFC 8555, section 7.3.6).
 		err = nil
@@ -73,7 +73,7 @@ func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ erro
 		client.KID = acme.KeyID(account.URI)
 		err = client.DeactivateReg(ctx)
 	}
-	return "the account at " + d.Directory + " is deactivated", err
+	return "Deactivated the account at " + d.Directory + ".", err
 }
 
 func allReserved(d *chat.Domain) bool {

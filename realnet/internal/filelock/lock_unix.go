@@ -78,7 +78,8 @@ func (l *Lock) Close() error {
 
 func wrapLock(f *os.File, err error) error {
 	if hasNoLocks(err) {
-		return fmt.Errorf("lock %s: this file system has no locks, without which two processes would spoil each other's files: %w", f.Name(), err)
+		return fmt.Errorf("lock %s: this file system doesn't support locks, which prevent two processes from corrupting each other's files: %w",
+			f.Name(), err)
 	}
 	return fmt.Errorf("lock %s: %w", f.Name(), err)
 }
@@ -90,7 +91,7 @@ func LockDir(dir string) (*Lock, error) {
 		return nil, err
 	}
 	if ok, err := lock.TryLock(); err != nil || !ok {
-		return nil, errors.Join(err, fmt.Errorf("%s is being made by another process", dir), lock.file.Close())
+		return nil, errors.Join(err, fmt.Errorf("%s is being created by another process", dir), lock.file.Close())
 	}
 	return lock, nil
 }

@@ -29,17 +29,17 @@ func Complete(list []string) ([]string, error) {
 		}
 		switch {
 		case err != nil && !IsName(text):
-			return nil, fmt.Errorf("%s: an IPv6 address stands in brackets: [%s]:%s", text, text, DefaultPort)
+			return nil, fmt.Errorf("%s: put an IPv6 address in brackets, as in [%s]:%s", text, text, DefaultPort)
 		case err != nil || host == "" || strings.ContainsAny(text, "/ \t"):
-			return nil, fmt.Errorf("%q is no server: write HOST:PORT, or HOST for port %s", text, DefaultPort)
+			return nil, fmt.Errorf("%q is not a valid server address; use HOST:PORT, or HOST for port %s", text, DefaultPort)
 		}
 		if n, err := net.LookupPort("tcp", port); err != nil || n == 0 {
-			return nil, fmt.Errorf("%s: %q is no port: 1 to 65535, usually %s", text, port, DefaultPort)
+			return nil, fmt.Errorf("%s: %q is not a valid port; use 1 to 65535 (the default is %s)", text, port, DefaultPort)
 		}
 		addresses = append(addresses, net.JoinHostPort(host, port))
 	}
 	if len(addresses) == 0 {
-		return nil, errors.New("no server is named")
+		return nil, errors.New("no server was specified")
 	}
 	return addresses, nil
 }

@@ -16,15 +16,15 @@ func TestServerAddresses(t *testing.T) {
 		"::1":                  "! [::1]:2056",
 		"fe80::1%eth0":         "! [fe80::1%eth0]:2056",
 		"[fe80::1%eth0]":       "[fe80::1%eth0]:2056",
-		"localhost:99999":      "! is no port",
-		"localhost:0":          "! is no port",
-		"localhost:":           "! is no port",
+		"localhost:99999":      "! is not a valid port",
+		"localhost:0":          "! is not a valid port",
+		"localhost:":           "! is not a valid port",
 		":2056":                "! is no server",
 		"http://localhost":     "! is no server",
 		"http://localhost:80/": "! is no server",
 		"127.0.0.1 2056":       "! is no server",
-		"":                     "! no server is named",
-		" , ":                  "! no server is named",
+		"":                     "! no server was specified",
+		" , ":                  "! no server was specified",
 	} {
 		got, err := Complete(strings.Split(in, ","))
 		if part, bad := strings.CutPrefix(want, "! "); bad {

@@ -201,7 +201,7 @@ func (w *Worker) Maintain(ctx context.Context) {
 		warning := ""
 		if relay := w.settings.Load().Relay; relay.IsOn() {
 			if _, failure := w.withPassword(relay); failure != nil {
-				warning = failure.Problem + ". No email is sent while this server leads: " + failure.Hint
+				warning = failure.Problem + ". No email is sent while this server is the leader: " + failure.Hint
 			}
 		}
 		w.host.Warn("mail password", warning)
@@ -252,8 +252,8 @@ func Describe(reply *wire.StatusReply, st replica.MailStatus) {
 	switch {
 	case reply.Role != wire.Role_ROLE_LEADER || !st.On:
 	case st.Unconfirmed:
-		worker.AddClusterWarning(reply, "mail unconfirmed", "this cluster was restored and sends no email. "+
-			"If the old cluster has been shut down permanently, run parleyd confirm-restore")
+		worker.AddClusterWarning(reply, "mail unconfirmed",
+			"email is paused because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore")
 	case st.RejectsEveryone:
 		worker.AddClusterWarning(reply, "mail relay", "the SMTP relay is rejecting every recipient: "+st.Failure+
 			". The emails stay queued. If the relay works, or once you have repaired it, run parleyd mail test ADDRESS")

@@ -220,6 +220,5 @@ func DNSAdvice(server string, note *wire.PageNote) string {
 	if note.GetAddress() != "" {
 		records += ", and all of " + Host(note.GetAddress())
 	}
-	return "delete " + records +
-		": whoever gets its IP address next could pass for the page. Keep those that a new server uses"
+	return "Delete " + records + ", because whoever gets that IP address next could impersonate the web app. Keep any record that a new server uses."
 }

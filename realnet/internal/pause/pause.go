@@ -57,14 +57,14 @@ func NewWatch(dir string, log *slog.Logger, when Tracing) *Watch {
 // Note reports a pause if the operation named by of, which blocks other work, took at least Long. It never blocks.
 func (w *Watch) Note(of string, took time.Duration) {
 	if took >= Long {
-		w.add(pauseEvent{"a long pause: messages had to wait", []any{"of", of, "took", took.Round(time.Millisecond)}})
+		w.add(pauseEvent{"a long pause delayed messages", []any{"cause", of, "took", took.Round(time.Millisecond)}})
 	}
 }
 
 // Deposed reports that this server lost leadership while it had at least Crowd clients. A short delay can cause that,
 // but all the clients must then reconnect, which they experience as a long pause. It never blocks.
 func (w *Watch) Deposed() {
-	w.add(pauseEvent{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
+	w.add(pauseEvent{"a long pause: this server lost leadership, and its clients are reconnecting to the new leader", nil})
 }
 
 func (w *Watch) add(p pauseEvent) {

@@ -41,8 +41,8 @@ func TestSecondPauseLeavesATrace(t *testing.T) {
 	second := <-log
 	stop()
 	running.Wait()
-	if !strings.HasSuffix(first, `of="a save" took=1s`+"\n") ||
-		!strings.Contains(second, `of="a commit" took=1.5s trace=`) {
+	if !strings.HasSuffix(first, `cause="a save" took=1s`+"\n") ||
+		!strings.Contains(second, `cause="a commit" took=1.5s trace=`) {
 		t.Fatalf("the log has\n%s%s", first, second)
 	}
 	kept, _ := filepath.Glob(filepath.Join(dir, "*"))

@@ -83,9 +83,9 @@ func (w *Worker) send(job replica.Notification) {
 	switch {
 	case !w.shouldLog(job.Service, done.Outcome, w.host.Now()):
 	case done.Outcome == replica.Failed:
-		w.host.Log().Warn("a push service has not accepted a notification", "service", job.Service, "reason", done.Why)
+		w.host.Log().Warn("a push service did not accept a notification", "service", job.Service, "reason", done.Why)
 	default:
-		w.host.Log().Info("a push service accepts notifications again", "service", job.Service)
+		w.host.Log().Info("a push service is accepting notifications again", "service", job.Service)
 	}
 	w.host.Post(done)
 }
@@ -118,12 +118,12 @@ func Describe(reply *wire.StatusReply, st *replica.WebPushStatus) {
 		switch {
 		case s.Subscriptions == 0:
 		case st.Unconfirmed:
-			warn("notifications unconfirmed", "this cluster was restored, and sends no notifications to closed pages. "+
-				"If the old cluster never runs again, run parleyd confirm-restore")
+			warn("notifications unconfirmed",
+				"push notifications are paused because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore")
 			return
 		case s.FailingFor >= failureWarningDelay:
 			warn("push service "+s.Name,
-				fmt.Sprintf("the push service %s has accepted no notification for %d minutes: %s. parleyd status says what to check",
+				fmt.Sprintf("the push service %s has not accepted any notifications for %d minutes: %s",
 					s.Name, s.FailingFor/time.Minute, s.Failure))
 		}
 	}

@@ -56,7 +56,7 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 	cmd, _ := chat.DecodeCommand(command)
 	set, ok := cmd.(chat.SetProvider)
 	if !ok {
-		return errors.New("the server cannot read the configuration: it is of another version")
+		return errors.New("the server cannot read the configuration, because it runs a different version")
 	}
 	client := openid.New(set.Provider)
 	defer client.Close()
@@ -85,7 +85,7 @@ func (w *Worker) trySignIn(
 	if err := w.tryRefresh(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
 		return err
 	}
-	return fmt.Errorf("the sign-in works, but its renewal fails: %s", reply.Reason)
+	return fmt.Errorf("the sign-in works, but refreshing its token fails: %s", reply.Reason)
 }
 
 // tryRefresh tests a refresh token. A failure at the provider goes into the response instead of the error, because the

@@ -15,7 +15,7 @@ import (
 // This file handles the steps of SSO that any server can perform, not just the leader: redirecting a browser to sign in
 // or out, and back-channel logout. Only signing out needs the client secret.
 
-var errNoProvider = errors.New("company sign-in is off")
+var errNoProvider = errors.New("SSO is off")
 
 // SignInAddress returns the provider's URL at which a browser signs in. challenge is the S256 challenge of the
 // browser's PKCE verifier. With fresh, the provider is asked to authenticate the user again. The cause of an error
@@ -29,7 +29,7 @@ func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fre
 	address, err := w.client.Load().Address(ctx, state, challenge, fresh)
 	if err != nil {
 		w.logLimited(signInFailed, "reason", err)
-		return "", errors.New("the company's provider gives no usable answer")
+		return "", errors.New("the SSO provider returned an unusable response")
 	}
 	return address, nil
 }
@@ -55,7 +55,7 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	case w.exchangeSlots <- struct{}{}:
 		defer func() { <-w.exchangeSlots }()
 	case <-ctx.Done():
-		w.logLimited(signOutFailed, "reason", "the provider has not answered earlier requests in time")
+		w.logLimited(signOutFailed, "reason", "the provider has not responded to earlier requests")
 		return nil
 	}
 	var address *url.URL
@@ -70,7 +70,7 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	return address
 }
 
-const signOutFailed = "a sign-out at the provider has failed"
+const signOutFailed = "a sign-out at the SSO provider failed"
 
 // EndProviderSession signs out the devices that a back-channel logout token identifies, and returns chat.OK once that
 // is committed. After chat.ProviderAway, a retry may succeed. Any other code is final. It calls throttle before
@@ -80,7 +80,7 @@ func (w *Worker) EndProviderSession(ctx context.Context, token string, throttle 
 		return chat.NoProvider
 	}
 	reject := func(code chat.Code, reason any) chat.Code {
-		w.logLimited("a logout token was refused", "reason", reason)
+		w.logLimited("rejected a logout token", "reason", reason)
 		return code
 	}
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
@@ -97,7 +97,7 @@ func (w *Worker) EndProviderSession(ctx context.Context, token string, throttle 
 	case err != nil:
 		return reject(chat.ProviderAway, worker.ErrNoMajority)
 	case r.Code == string(chat.BadProof):
-		return reject(chat.BadProof, "it names no valid subject or session")
+		return reject(chat.BadProof, "it has no valid subject or session")
 	case r.Code != "": // a disk is full, or the configuration has just changed
 		return reject(chat.ProviderAway, r.Code)
 	}

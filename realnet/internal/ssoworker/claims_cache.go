@@ -106,9 +106,9 @@ func (w *Worker) noteReply(c *cachedClaims, code string) {
 	if code != string(chat.ProofNeeded) || !c.person.OldSession {
 		return
 	}
-	reason := "auth_time is old, so the provider has ignored prompt=login and max_age: the person must sign out there"
+	reason := "auth_time is too old, so the provider ignored prompt=login and max_age. The user must sign out at the provider first"
 	if c.person.All["auth_time"] == nil {
-		reason = "the provider offers the claim auth_time, but its ID token lacks it: add the claim at the provider"
+		reason = "the provider supports the auth_time claim, but its ID token doesn't contain it. Add the claim at the provider"
 	}
-	w.logLimited("a company sign-in does not count as a confirmation", "subject", c.person.Subject, "reason", reason)
+	w.logLimited("an SSO sign-in was not accepted as reauthentication", "subject", c.person.Subject, "reason", reason)
 }

@@ -129,7 +129,7 @@ func (w *Worker) StartRefresh(job replica.Refresh) {
 	w.running.Go(func() { w.host.Post(w.refresh(job)) })
 }
 
-const signInFailed = "a company sign-in has failed"
+const signInFailed = "an SSO sign-in failed"
 
 // signIn exchanges an authorisation code for the user's claims, or takes them from the cache if the browser is
 // confirming an account name.
@@ -147,7 +147,7 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 	case w.exchangeSlots <- struct{}{}:
 		defer func() { <-w.exchangeSlots }()
 	case <-ctx.Done():
-		return reject(chat.ProviderAway, errors.New("the provider has not answered earlier sign-ins in time"))
+		return reject(chat.ProviderAway, errors.New("the provider has not responded to earlier sign-ins"))
 	}
 	secret, err := w.secretFor(job.Provider)
 	if err != nil {
@@ -174,10 +174,10 @@ func (w *Worker) logRejection(s *chat.State, person openid.Person) {
 	if v := s.Verdict(person.Claims); v.Code == chat.BadProof {
 		w.logLimited(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
-		w.logLimited("somebody with a company account has the name of a suspended account, or its refused address",
+		w.logLimited("rejected an SSO user who has the name or the blocked address of a suspended account",
 			"why", v.Why, "subject", person.Subject, "account", v.Account)
 	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
-		w.logLimited("somebody with a company account is in no allowed domain or group",
+		w.logLimited("rejected an SSO user who is not in an allowed domain or group",
 			"subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
 	}
 }
@@ -203,15 +203,15 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	switch {
 	case person.RefreshToken != "":
 		w.lastUncheckedRefresh.Store(&uncheckedRefresh{err, w.host.Now()})
-		w.logLimited("a company sign-in was renewed, but its domain and groups were not checked",
+		w.logLimited("an SSO session was renewed without checking the user's domain and groups",
 			"subject", job.Subject, "reason", err)
 		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
 			return done
 		}
 	case failure >= chat.TokenInvalid:
-		w.logLimited("the provider has refused to renew a company sign-in", "subject", job.Subject, "reason", err)
+		w.logLimited("the provider refused to renew an SSO session", "subject", job.Subject, "reason", err)
 	default:
-		w.logLimited("a company sign-in could not be renewed, and goes on", "subject", job.Subject, "reason", err)
+		w.logLimited("cannot renew an SSO session; the user stays signed in for now", "subject", job.Subject, "reason", err)
 	}
 	done.Failure = failure
 	done.Trouble = err.Error()
@@ -238,7 +238,7 @@ func (w *Worker) logLimited(message string, args ...any) {
 func (w *Worker) secretFor(p chat.Provider) (string, error) {
 	secret, err := openid.ReadSecret(cmp.Or(w.cfg.SecretFile, filepath.Join(w.cfg.Dir, openid.SecretFile)))
 	if err != nil {
-		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", w.host.ID(), openid.SecretFile, err)
+		return "", fmt.Errorf("%s doesn't have the SSO client secret (%s: %w)", w.host.ID(), openid.SecretFile, err)
 	}
 	switch {
 	case p.Issuer == "":
@@ -272,15 +272,15 @@ func (w *Worker) WatchSecret(ctx context.Context) {
 func (w *Worker) checkSecret() {
 	remedy := ". On that server, run parleyd sso set --client-secret-file FILE"
 	if w.cfg.SecretFile != "" {
-		remedy = ". That server reads it from its own --client-secret-file: give parleyd sso set the same secret"
+		remedy = ". That server reads it from its own --client-secret-file, so pass the same secret to parleyd sso set"
 	}
 	warning := ""
 	if p := w.Provider(); p.Issuer != "" {
 		secret, err := w.secretFor(p)
 		if mark := openid.MarkOf(secret); err != nil {
-			warning = fmt.Sprintf("%v, so company sign-in fails while it leads%s", err, remedy)
+			warning = fmt.Sprintf("%v, so SSO fails while that server is the leader%s", err, remedy)
 		} else if mark != cmp.Or(openid.OptionsOf(p).SecretMark, mark) {
-			warning = "its client secret for company sign-in is not the one that was set last" + remedy
+			warning = "this server's SSO client secret is out of date" + remedy
 		}
 	}
 	w.host.Warn("client secret", warning)
@@ -302,12 +302,11 @@ func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	if p, last := w.Provider(), w.lastUncheckedRefresh.Load(); last != nil &&
 		w.host.Now()-last.at < 2*time.Duration(p.RefreshNs()) {
 		warn("provider claims",
-			fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test",
+			fmt.Sprintf("an SSO session was renewed without checking the user's domain and groups: %.200v. To investigate, run parleyd sso test",
 				last.cause))
 	}
 	if d := r.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
-		warn("provider page", fmt.Sprintf("company sign-in returns to %s, but the cluster's domain is %s. "+
-			"Change the redirect URI at the provider, and run parleyd sso set --url %s", page,
+		warn("provider page", fmt.Sprintf("SSO redirects to %s, but the cluster's domain is %s. Change the redirect URI at the provider and run parleyd sso set --url %s", page,
 			d.Name, "https://"+d.Name))
 	}
 }

@@ -158,7 +158,7 @@ type Proof struct {
 // maxProofBytes is the maximum size of an encoded proof.
 const maxProofBytes = 16 << 10
 
-var errForged = errors.New("the proof of succession is damaged or forged")
+var errForged = errors.New("the proof of succession is corrupt or forged")
 
 // Verify reads a proof and checks its signatures.
 func Verify(text []byte) (*Proof, error) {

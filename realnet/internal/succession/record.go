@@ -30,7 +30,7 @@ func ReadRecord(d disk.Disk, dir string) (Record, error) {
 		err = json.Unmarshal(text, &r)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return r, fmt.Errorf("read %s: %w. If no other cluster has taken the place of this one, remove the file",
+		return r, fmt.Errorf("read %s: %w. If no other cluster has replaced this one, remove the file",
 			path, err)
 	}
 	return r, nil

@@ -99,17 +99,17 @@ func describeRequestError(err error) string {
 	case errors.As(err, &private):
 		return private.Error()
 	case errors.Is(err, context.Canceled):
-		return "had not answered when the server stopped sending"
+		return "had not responded when the server stopped sending"
 	case errors.As(err, &op) && op.Op == "proxyconnect":
-		return "cannot be reached, because the proxy in HTTPS_PROXY cannot"
+		return "cannot be reached, because the proxy in HTTPS_PROXY is unreachable"
 	case errors.As(err, &dns):
 		return "cannot be found in DNS; check the server's resolver"
 	case errors.As(err, &certificate):
 		return "has a certificate that the server does not accept; check the server's clock and root certificates"
 	case errors.As(err, &network) && network.Timeout():
-		return "did not answer in time; check that the server may connect to it"
+		return "did not respond in time; check that the server can connect to it"
 	case errors.As(err, &system):
 		return "cannot be reached: " + system.Err.Error()
 	}
-	return "gave no valid answer: it closed the connection, does not speak HTTP, or a proxy refused the request"
+	return "sent no valid response: it closed the connection or doesn't speak HTTP, or a proxy rejected the request"
 }

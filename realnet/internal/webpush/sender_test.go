@@ -231,7 +231,7 @@ func TestProxy(t *testing.T) {
 	// so a mistake looks up no name
 	s.publicOnly.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
 	n.Endpoint = "https://push.example.org/secret"
-	wantFailure(t, s.Send(t.Context(), n), "a proxy refused")
+	wantFailure(t, s.Send(t.Context(), n), "a proxy rejected")
 	if len(asked) != 1 || <-asked != "CONNECT push.example.org:443" {
 		t.Error("the proxy was not asked for just the named service")
 	}
@@ -279,9 +279,9 @@ func TestBadInput(t *testing.T) {
 func TestBadAnswers(t *testing.T) {
 	for _, c := range []struct{ start, endless, why string }{
 		{"HTTP/1.1 500 secret\r\n\r\n", "secret ", "answered 500 Internal Server Error"},
-		{"HTTP/1.1 201 Created\r\n", "Secret: secret\r\n", "gave no valid answer"},
-		{"POST /secret\r\n", "", "gave no valid answer"},
-		{"", "", "gave no valid answer"},
+		{"HTTP/1.1 201 Created\r\n", "Secret: secret\r\n", "sent no valid response"},
+		{"POST /secret\r\n", "", "sent no valid response"},
+		{"", "", "sent no valid response"},
 	} {
 		written := make(chan int, 1)
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -317,14 +317,14 @@ func TestServiceThatNeverAnswers(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var sending sync.WaitGroup
 	for range maxConnections {
-		sending.Go(func() { wantFailure(t, s.Send(ctx, mention(d)), "had not answered") })
+		sending.Go(func() { wantFailure(t, s.Send(ctx, mention(d)), "had not responded") })
 	}
 	for range maxConnections {
 		d.Next(t)
 	}
 	brief, stop := context.WithTimeout(ctx, 20*time.Millisecond)
 	defer stop()
-	wantFailure(t, s.Send(brief, mention(d)), "did not answer in time")
+	wantFailure(t, s.Send(brief, mention(d)), "did not respond in time")
 	if done := s.Send(ctx, mention(pushtest.Start(t).NewDevice(clusterKey.Public))); done.Outcome != replica.Accepted {
 		t.Errorf("another service: %+v", done)
 	}

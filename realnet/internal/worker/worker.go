@@ -74,7 +74,7 @@ func AddClusterWarning(reply *wire.StatusReply, topic, text string) {
 const ReadTimeout = 10 * time.Second
 
 // ErrNoMajority reports that a read or a command timed out, which usually means that the cluster has no quorum.
-var ErrNoMajority = errors.New("no answer in time: is there a majority?")
+var ErrNoMajority = errors.New("timed out, possibly because most servers are down")
 
 // ErrorText returns an error's text as valid UTF-8, which protobuf strings require. It returns "" for nil.
 func ErrorText(err error) string {

@@ -20,7 +20,7 @@ import (
 // awaitLevel returns when feature level 7 is in force.
 func (c *cluster) awaitLevel() {
 	c.t.Helper()
-	c.AwaitMatch(`(feature level in force).* level=(?:[7-9]|\d\d)`)
+	c.AwaitMatch(`(feature level activated).* level=(?:[7-9]|\d\d)`)
 }
 
 // give gives a command as an operator. A new cluster refuses some until it has raised its feature level.

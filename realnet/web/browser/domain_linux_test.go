@@ -82,7 +82,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	phone.until("location.origin === $[0]", "https://"+teamName)
 	phone.say("from the phone")
 	laptop.shows("from the laptop", "from the phone")
-	n2.status(0, "certificate of "+teamName+" on n1, n2, n3: ends on", "certificate of n3."+teamName+" on n3: ends on")
+	n2.status(0, "certificate of "+teamName+" on n1, n2, n3: expires on", "certificate of n3."+teamName+" on n3: ends on")
 	n2.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 
 	n1.kill()
@@ -92,7 +92,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	phone.shows("from the laptop", "from the phone", "without n1")
 
 	// Pebble validates at the first address, which is the dead one. Its DNS server does not rotate them as others do.
-	n2.status(1, "the CA could not validate", "The CA may have tried n1, which is down")
+	n2.status(1, "the CA could not validate", "The CA may have contacted n1, which is down")
 	n.setRecords(teamName, n3.ip, n1.ip, n2.ip)
 	run(t, "ip", "link", "set", n1.name, "down")
 	renewed := n2.serves(teamName, shared)
@@ -107,7 +107,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 
 	n2.parleyd([]string{"members", "remove", "n1"},
 		"delete the DNS records of "+teamName+" that point at n1, and all of n1."+teamName)
-	n2.status(1, `"`+teamName+" A "+n1.ip+`" belongs to no server`)
+	n2.status(1, `"`+teamName+" A "+n1.ip+`" doesn't point to a server`)
 	n2.kill()
 	n3.kill()
 	n3.serve("serve")
@@ -136,10 +136,10 @@ func TestDomainWithBadInput(t *testing.T) {
 		return answer != nil
 	})
 	m.serve("serve", "--domain", teamName, "--acme-directory", acmeDirectory, "--metrics", m.ip+":2057")
-	m.status(1, "address already in use", "End the program that has the port",
+	m.status(1, "address already in use", "Stop the program that uses the port",
 		`"`+own+" A "+m.ip+`" is missing: create it`)
 	other.Interrupt()
-	m.status(1, teamName+" has no certificate: no CA answers at "+acmeDirectory, "connection refused")
+	m.status(1, teamName+" has no certificate: no CA is responding at "+acmeDirectory, "connection refused")
 
 	ca, _ := n.startCA(90*24*time.Hour, refused)
 	m.parleyd([]string{"domain", "renew"})
@@ -151,10 +151,10 @@ func TestDomainWithBadInput(t *testing.T) {
 	n.setRecords(teamName, m.ip)
 	n.setRecords(own, routerAddress)
 	first := m.serves(teamName, nil)
-	m.status(1, `"`+own+" A "+routerAddress+`" does not lead to this server`, "certificate of "+own+" on n1: none yet")
+	m.status(1, `"`+own+" A "+routerAddress+`" doesn't point to this server`, "certificate of "+own+" on n1: none yet")
 	n.setRecords(own, m.ip)
-	m.status(0, "certificate of "+own+" on n1: ends on")
-	m.parleyd([]string{"status", "--only"}, "certificate of "+own+" on n1: ends on")
+	m.status(0, "certificate of "+own+" on n1: expires on")
+	m.parleyd([]string{"status", "--only"}, "certificate of "+own+" on n1: expires on")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
 		metrics, `parley_certificate_lifetime_seconds{name="`+own+`"} 7.77`,
 	) {
@@ -162,12 +162,12 @@ func TestDomainWithBadInput(t *testing.T) {
 	}
 
 	m.parleyd([]string{"domain", "set", refused}, acmeDirectory)
-	m.status(1, refused+" has no certificate: the CA refuses")
+	m.status(1, refused+" has no certificate: the CA rejected the request")
 	m.serves(teamName, nil)
 	m.parleyd([]string{"domain", "set", teamName})
 	ca.Interrupt()
 	m.parleyd([]string{"domain", "renew"})
-	m.status(1, "the certificate of "+teamName+" is not renewed", "no CA answers")
+	m.status(1, "the certificate of "+teamName+" has not been renewed", "no CA is responding")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
 		metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`,
 	) {
@@ -189,7 +189,7 @@ func TestDomainWithBadInput(t *testing.T) {
 		t.Error("the restored cluster has another certificate")
 	}
 	m.parleyd([]string{"domain", "off"})
-	m.status(0, "page of n1: http://127.0.0.1")
+	m.status(0, "Web app on n1: http://127.0.0.1")
 	if answer, why := get(m.ip, "https://"+teamName, n.roots); answer != nil || !strings.Contains(why, "refused") {
 		t.Errorf("port 443 answers %s", why)
 	}

@@ -58,7 +58,7 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	leaves := []*x509.Certificate{old, m.serves(next, nil), m.serves("n1."+next, nil)}
 	m.status(0, "not used since")
 	n.post("https://"+teamName+"/hooks/x", n.roots, "")
-	m.status(1, "last used by a webhook", "the old name "+teamName+" is still used")
+	m.status(1, "last used by a webhook", "the previous domain "+teamName+" is still in use")
 
 	wantAtCA := func(status string) {
 		t.Helper()
@@ -92,6 +92,6 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	m.parleyd(append([]string{"domain", "set", next}, n.caFlags()...))
 	n.until("a new certificate", func() bool { return !m.serves(next, nil).Equal(leaves[1]) })
 	ca.Interrupt()
-	refused(m, "the domain and its keys stay")
+	refused(m, "the domain and its keys are unchanged")
 	m.serves(next, nil)
 }

@@ -94,12 +94,12 @@ func TestLemonLDAP(t *testing.T) {
 
 	l.control("/directory/away")
 	l.awaitRefusals(3 * 5) // more than the three intervals after which a refusal ends devices
-	if !l.statusSays("In doubt: ada, lea, leo") {
+	if !l.statusSays("Not checked: ada, lea, leo") {
 		t.Error("status does not name who is in doubt")
 	}
 	talks("during the outage", ada, lea, leo)
 	l.control("/directory/back")
-	realnettest.Until(t, "the doubt to end", func() bool { return !l.statusSays("In doubt") })
+	realnettest.Until(t, "the doubt to end", func() bool { return !l.statusSays("Not checked") })
 	talks("after the outage", ada, lea, leo)
 
 	l.control("/revoke?name=lea")
@@ -121,7 +121,7 @@ func TestTrialRemovalAtLemonLDAP(t *testing.T) {
 	p.signInAtLemonLDAP("lea")
 	p.sees("body", "This is a test sign-in")
 	fmt.Fprintln(typed, value[string](p, "all('[name=address]')[0].value"))
-	trial.AwaitMatch(`(?s)dead token: .*invalid_request.*press Enter`)
+	trial.AwaitMatch(`(?s)Invalid tokens: .*invalid_request.*press Enter`)
 	l.control("/remove?name=lea")
 	fmt.Fprintln(typed)
 	if code := trial.Wait(); code != 0 || !strings.Contains(trial.Log.String(), "removal: seen") {

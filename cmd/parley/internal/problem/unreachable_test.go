@@ -23,7 +23,7 @@ func TestTroubles(t *testing.T) {
 		web.Listener.Addr().String():       "something other than Parley answers there",
 		realnettest.FreeAddresses(t, 1)[0]: "nobody listens there",
 		"no..host:2056":                    "there is no such host",
-		far:                                "it speaks without TLS",
+		far:                                "it doesn't use TLS",
 	} {
 		cfg := client.Config{Servers: []string{address}, Timeout: 10 * time.Second}
 		c, err := client.New(cfg)

@@ -51,7 +51,10 @@ for setting up another device, or when sign-up is open to everyone.`,
 					return problem.Usage("--email cannot be combined with --uses or --no-code")
 				}
 				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest}
-				list := strings.Split(strings.Join(addresses, ","), ",")
+				list := invites.SplitAddresses(addresses...)
+				if len(list) == 0 {
+					return problem.Usage("--email requires at least one address")
+				}
 				return runSingle(cmd.Context(), a, emailInvites(invite, list...))
 			}
 			s, err := cluster.OpenLoggedIn(a, nil)
@@ -86,7 +89,7 @@ for setting up another device, or when sign-up is open to everyone.`,
 	cmd.Flags().BoolVar(&admin, "admin", false, "make the invited users administrators")
 	cmd.Flags().BoolVar(&guest, "guest", false, "make the invited users guests")
 	cmd.Flags().BoolVar(&noCode, "no-code", false, "print only server addresses and keys, with no sign-up code")
-	cmd.Flags().StringArrayVar(&addresses, "email", nil, "email invites to these comma-separated `ADDRESSES`")
+	cmd.Flags().StringArrayVar(&addresses, "email", nil, "email invites to these `ADDRESSES`, separated by commas, semicolons or lines")
 	for _, flag := range []string{"uses", "expires", "admin"} {
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}

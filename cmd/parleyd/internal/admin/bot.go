@@ -14,7 +14,6 @@ import (
 	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/trust"
@@ -35,8 +34,7 @@ func BotCommand(io cli.Stdio) *cobra.Command {
 		Long: `Manage bot accounts through any running server. A bot signs in with a token instead of a password.
 The token is a secret and is shown only once, when it is created.
 
-Administrators can do the same with parley bot. To suspend or delete a bot, see parleyd user. Bots
-require feature level 7 (see parleyd upgrade).`,
+Administrators can do the same with parley bot. To suspend or delete a bot, see parleyd user.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cli.DataFlag(bot.PersistentFlags(), &f.data, cli.RunningServer)
@@ -45,7 +43,7 @@ require feature level 7 (see parleyd upgrade).`,
 		cmd := &cobra.Command{Use: use + " --data DIR", Short: short}
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || f.data == "" {
-				return cli.Usage("it is parleyd bot %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			return run(cmd.Context(), strings.ToValidUTF8(strings.Join(args, ""), "?"))
 		}
@@ -85,7 +83,7 @@ func (f *botFlags) token(ctx context.Context, name string) error {
 }
 
 func (f *botFlags) revoke(ctx context.Context, name string) error {
-	return f.replaceToken(ctx, chat.SetBotToken{Name: name}, "", name+" has no token, and is logged out everywhere")
+	return f.replaceToken(ctx, chat.SetBotToken{Name: name}, "", "Revoked the token of "+name+" and signed the bot out everywhere.")
 }
 
 // replaceToken is like submit, and also names what has stopped with the old token.
@@ -119,25 +117,18 @@ func (f *botFlags) resume(ctx context.Context, name string) error {
 	}
 	stillStopped := change.watch.Changed(ctx)
 	defer printStopped(f.io, stillStopped)
-	return f.print(botResult{1, bot.Name, bot.UID, "", stillStopped}, bot.Name+" is not paused")
+	return f.print(botResult{1, bot.Name, bot.UID, "", stillStopped}, bot.Name+" is no longer paused.")
 }
 
 func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	if len(args) != 3 || f.data == "" {
-		return cli.Usage("it is parleyd bot %s", cmd.Use)
+		return cli.BadArguments(cmd)
 	}
 	set, err := overview.ParseBotSetting(strings.ToValidUTF8(args[0], "?"), args[1], args[2])
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
-	err = f.submit(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
-	if legacy, isLegacy := strings.CutPrefix(args[1], "legacy-"); err != nil && isLegacy && set.Value == 0 {
-		if level := status.AskOwn(cmd.Context(), f.data).GetLevel(); level != 0 && level < uint32(chat.Everyday) {
-			return cli.Fail(cli.ExitNo, err,
-				"to turn it off for all bots now, restart every server with --no-legacy "+legacy)
-		}
-	}
-	return err
+	return f.submit(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
 }
 
 // submit sends cmd to the cluster. It then prints the bot's new token, or the message done if there is no token.
@@ -163,10 +154,10 @@ func (f *botFlags) print(r botResult, done string) (err error) {
 	case f.json:
 		return json.NewEncoder(f.io.Out).Encode(r)
 	case r.Token == "":
-		_, err = cli.Println(f.io.Out, done)
+		_, err = fmt.Fprintln(f.io.Out, done)
 		return err
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, overview.TokenNote(r.Name)))
+	fmt.Fprintln(f.io.Err, "parleyd:", overview.TokenNote(r.Name))
 	_, err = fmt.Fprintln(f.io.Out, r.Token)
 	return err
 }
@@ -178,16 +169,16 @@ func explainBotError(err error, did chat.Result, name string) error {
 	}
 	switch did.Code {
 	case chat.BadName:
-		return cli.Fail(cli.ExitUsage, fmt.Errorf("%.40q cannot be a bot's name", name),
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("%.40q is not a valid bot name", name),
 			"use 1 to 32 ASCII letters, digits, '.', '_' or '-', starting with a letter or digit. "+
 				"The names parley, system, channel, here and everyone are reserved")
 	case chat.NameTaken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s is taken", name),
 			"choose another name. To replace an existing bot's token, run parleyd bot token "+name)
 	case chat.NoSuchUser:
-		return cli.Fail(cli.ExitNo, errors.New("no bot has that name"), "to see all bots, run parleyd bot list")
+		return cli.Fail(cli.ExitNo, errors.New("no bot with that name exists"), "to see all bots, run parleyd bot list")
 	case chat.NotBot:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and has no token", name),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is a person, and only bots have tokens", name),
 			"to see all bots, run parleyd bot list")
 	}
 	return err
@@ -205,6 +196,13 @@ func (f *botFlags) list(ctx context.Context, _ string) error {
 	}
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "bots": bots})
+	}
+	if !cli.OnScreen(f.io) {
+		for _, a := range bots {
+			for _, detail := range overview.BotDetails(a) {
+				fmt.Fprintf(f.io.Err, "%s: %s\n", a.Name, strings.TrimSpace(detail))
+			}
+		}
 	}
 	_, err := fmt.Fprint(f.io.Out, botTable(bots, cli.OnScreen(f.io)))
 	return err

@@ -35,11 +35,11 @@ It cannot be undone. The command shows how much will be erased and asks you to r
 script, pass the name with --confirm.
 
 Write ROOM as ops or '#ops'. For an archived room, add the ID that parleyd room list shows, as in
-ops:12. You can run this command on any running server. It requires feature level 7.`,
+ops:12. You can run this command on any running server.`,
 		Example: "  parleyd room delete ops --data DIR\n  parleyd room delete ops:12 --confirm ops --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" || f.data == "" {
-				return cli.Usage("it is parleyd room %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			return f.delete(cmd.Context(), io, args[0])
 		},
@@ -69,7 +69,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 	}
 	did, err := submitErasure(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
 	if did.Code == chat.NotConfirmed {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed meanwhile: nothing was changed", p.Name),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed in the meantime; nothing was changed", p.Name),
 			listRoomsRemedy)
 	} else if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
 			"erased": overview.PreviewOf(p)})
 	}
-	_, err = cli.Printf(io.Out, "%s is deleted, with %s\n", p.Name, overview.Erased(p))
+	_, err = fmt.Fprintf(io.Out, "Deleted %s, including %s.\n", p.Name, overview.Erased(p))
 	return err
 }
 
@@ -90,10 +90,10 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	p, err := previewErasure(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
 	if cli.RefusalOf(err) == chat.NoSuchUser {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already",
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount named %.40q was found; it may already have been erased",
 			cli.Either(f.deleted, "deleted ", ""), name),
-			"parleyd user list shows the current accounts"+cli.Either(f.deleted, "",
-				"; --deleted means an earlier account of that name"))
+			"to see the current accounts, run parleyd user list"+cli.Either(f.deleted, "",
+				". To select an earlier account with that name, pass --deleted"))
 	} else if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		return err
 	}
 	printPurgeNote(f.io, f.data)
-	const state = "is deleted, and what it wrote is erased"
+	const state = "has been deleted, and their messages have been erased."
 	if p.Deleted {
 		return f.printChange(p.Name, state, departure.Stopped{})
 	}
@@ -151,21 +151,21 @@ func (f *userFlags) hasDeletedNamesake(ctx context.Context, p chat.Preview) (boo
 // confirmName prints warning and requires the operator to repeat the name, either at a prompt or with --confirm
 // (given). It returns an error if the name doesn't match.
 func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string, isName func(string) bool) error {
-	cli.Println(io.Err, warning)
-	remedy := "--confirm " + shell.Word(name) + " skips the prompt"
+	fmt.Fprintln(io.Err, warning)
+	remedy := "to skip the prompt, pass --confirm " + shell.Word(name)
 	switch _, typed := cli.TerminalOf(io); {
 	case given != "" && isName(given):
 		return nil
 	case given != "":
 		return cli.Fail(cli.ExitUsage,
-			fmt.Errorf("--confirm %.40q is not the name: nothing was changed", given), remedy)
+			fmt.Errorf("--confirm %.40q doesn't match the name; nothing was changed", given), remedy)
 	case !typed:
 		return cli.Fail(cli.ExitUsage,
-			errors.New("nothing was changed: this needs the name again, and there is no terminal to ask at"), remedy)
+			errors.New("cannot ask for confirmation because standard input is not a terminal; nothing was changed"), remedy)
 	}
-	answer, err := cli.PromptLine(ctx, io, "Type "+name+" to go on: ", false)
+	answer, err := cli.PromptLine(ctx, io, "Type "+name+" to confirm: ", false)
 	if err == nil && !isName(strings.TrimSpace(answer)) {
-		err = errors.New("that is not the name: nothing was changed")
+		err = errors.New("the name doesn't match; nothing was changed")
 	}
 	return err
 }
@@ -196,10 +196,10 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 	rooms, _ := realnet.ReadRooms(ctx, data) // used only to improve the hint
 	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
 		return p, cli.Fail(cli.ExitNo,
-			fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
-			"name it with its id, such as "+shell.Word(overview.RoomName(r))+". "+listRoomsRemedy)
+			fmt.Errorf("%s, so its name alone is ambiguous", whyInactive(r)),
+			"add its ID, as in "+shell.Word(overview.RoomName(r))+"; "+listRoomsRemedy)
 	}
-	return p, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", q.Name), listRoomsRemedy)
+	return p, cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists", q.Name), listRoomsRemedy)
 }
 
 // normalizeRoomArg converts a room argument to the cluster's spelling. The # is optional, because it starts a comment
@@ -215,13 +215,13 @@ func submitErasure(ctx context.Context, data, record string, cmd chat.Command) (
 	}
 	did, err := cli.OperateFor(ctx, data, cmd)
 	if did.Code == chat.NoSuchRoom {
-		return did, errors.New("the room was deleted meanwhile")
+		return did, errors.New("the room was deleted in the meantime")
 	}
 	return did, err
 }
 
 func printPurgeNote(io cli.Stdio, data string) {
-	cli.Printf(io.Err,
-		"the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
+	fmt.Fprintf(io.Err,
+		"The servers will erase the data within ten minutes, but backups keep it until they are pruned. To check the progress: %s\n",
 		cli.DirOf(data).Command("parleyd status"))
 }

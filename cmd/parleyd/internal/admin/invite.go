@@ -21,7 +21,8 @@ import (
 )
 
 type inviteFlags struct {
-	data, record, email  string
+	data, record         string
+	emails               []string
 	uses                 int
 	lifetime             trust.Lifetime
 	admin, guest, noCode bool
@@ -55,7 +56,8 @@ The server in DIR must be running. Administrators can do the same with parley in
 	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
 	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that members add them to")
 	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
-	fl.StringVar(&f.email, "email", "", "send a single-use invite to `ADDRESS` instead of printing it")
+	fl.StringArrayVar(&f.emails, "email", nil,
+		"email a single-use invite to each of these `ADDRESSES`, separated by commas, semicolons or lines")
 	fl.StringVar(&f.record, "record", "", recordUsage)
 	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io), newInviteResend(io))
 	return cmd
@@ -63,13 +65,13 @@ The server in DIR must be running. Administrators can do the same with parley in
 
 func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if f.data == "" {
-		return cli.Usage("invite needs --data DIR")
+		return cli.ErrNoData
 	}
 	if f.uses < 1 || f.uses > chat.MaxInviteUses {
-		return cli.Usage("--uses is %d, want 1 to %d", f.uses, chat.MaxInviteUses)
+		return cli.Usage("--uses must be between 1 and %d", chat.MaxInviteUses)
 	}
 	if f.guest && (f.admin || f.noCode) {
-		return cli.Usage("--guest goes with neither --admin nor --no-code")
+		return cli.Usage("--guest cannot be combined with --admin or --no-code")
 	}
 	keys, err := realnet.ReadKeys(f.data)
 	if err != nil {
@@ -78,12 +80,9 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	in := keys.Invitation(nil)
 	if len(in.Keys) == 0 {
 		return cli.Misconfigured(errors.New("this server has no key yet"),
-			"start it with this version: "+cli.DirOf(f.data).StartCommand())
+			"start it once to create a key: "+cli.DirOf(f.data).StartCommand())
 	}
-	if !keys.Required {
-		cli.Println(io.Err,
-			"parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
-	}
+
 	if !f.noCode {
 		code, create := trust.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
 		create.Guest = f.guest
@@ -99,12 +98,17 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	return err
 }
 
-// sendEmail sends a single-use invite to the address given with --email.
+// sendEmail sends a single-use invite to each address given with --email. It sends none if an address is invalid.
 func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
-	address, err := parseEmail("--email", f.email)
+	addresses := invites.SplitAddresses(f.emails...)
+	for _, address := range addresses {
+		if _, err := parseEmail("--email", address); err != nil {
+			return err
+		}
+	}
 	switch {
-	case err != nil:
-		return err
+	case len(addresses) == 0:
+		return cli.Usage("--email requires at least one address")
 	case f.uses != 1 || f.noCode || f.record != "":
 		return cli.Usage("--email cannot be combined with --uses, --no-code or --record")
 	case f.guest && f.admin:
@@ -113,12 +117,17 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 	if err := cli.RequireMail(ctx, f.data); err != nil {
 		return err
 	}
-	invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest}
-	if err := cli.Operate(ctx, f.data, invite); err != nil {
-		return err
+	for i, address := range addresses {
+		invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest}
+		if err := cli.Operate(ctx, f.data, invite); err != nil {
+			if i > 0 {
+				fmt.Fprintln(io.Err, "Not yet invited:", strings.Join(addresses[i:], ", "))
+			}
+			return err
+		}
+		fmt.Fprintf(io.Out, "Sending an invite to %s.\n", address)
 	}
-	_, err = fmt.Fprintln(io.Out, "queued an invite for", address)
-	return err
+	return nil
 }
 
 func newInviteList(io cli.Stdio) *cobra.Command {
@@ -131,19 +140,17 @@ func newInviteList(io cli.Stdio) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			open := list.Open
+			open := invites.All(list)
 			asTable := !asJSON && (emailed || cli.OnScreen(io))
 			if emailed {
 				open = invites.Emailed(list)
-			} else if asTable {
-				open = invites.All(list)
 			}
 			switch {
 			case asJSON:
 			case len(open) == 0 && emailed:
-				cli.Println(io.Err, "There are no active emailed invites.")
+				fmt.Fprintln(io.Err, "There are no active emailed invites.")
 			case len(open) == 0:
-				cli.Println(io.Err, "parleyd: no open invites")
+				fmt.Fprintln(io.Err, "There are no active invites.")
 			case asTable:
 				_, err := fmt.Fprintln(io.Out, strings.Join(invites.Table(open), "\n"))
 				return err
@@ -165,24 +172,17 @@ func newInviteRevoke(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke ID --data DIR", Short: "Revoke an invite",
 		Long: `Revoke an invite, regardless of who created it. Pass an ID from parleyd invite list, the address it
-was emailed to, or the invite itself. Accounts that were created with it are not affected.
-
-This command requires feature level 7 and does not activate it automatically (see parleyd upgrade).`,
+was emailed to, or the invite itself. Accounts that were created with it are not affected.`,
 		Example: "  parleyd invite revoke 3f9a1c2e",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return cli.Usage("it is parleyd invite %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			revoked, err := revokeInvite(cmd.Context(), data, args[0])
 			if err != nil {
 				return err
 			}
-			return printInvites(io, revoked, asJSON, "revoked", func(v chat.OpenInvite) string {
-				if cli.OnScreen(io) {
-					return invites.Revoked(v)
-				}
-				return "revoked: " + invites.Describe(v).String()
-			})
+			return printInvites(io, revoked, asJSON, "revoked", invites.Revoked)
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
@@ -202,7 +202,7 @@ To correct a mistyped address, revoke the invite and create another.`,
 		Example: "  parleyd invite resend ada@example.com",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return cli.Usage("invite resend needs one ID or email address")
+				return cli.Usage("invite resend requires one ID or email address")
 			}
 			replaced, err := resendInvite(cmd.Context(), data, args[0])
 			if err != nil {
@@ -223,7 +223,7 @@ func readInvites(ctx context.Context, data string) ([]chat.OpenInvite, error) {
 
 func readInviteList(ctx context.Context, data string) (list replica.InviteList, err error) {
 	if data == "" {
-		return list, cli.Usage("invite needs --data DIR")
+		return list, cli.ErrNoData
 	}
 	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
 		list, err = realnet.ReadInviteList(ctx, data)

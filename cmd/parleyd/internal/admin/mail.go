@@ -32,8 +32,7 @@ func MailCommand(io cli.Stdio) *cobra.Command {
 	mail := &cobra.Command{
 		Use: "mail --data DIR", Short: "Show or configure the SMTP relay for email", Args: cli.NoArgs,
 		Long: `Show the SMTP relay that sends invitations, password resets and emails about missed messages. For
-setup instructions, see docs/operating/email.md. Email requires feature level 11 (see
-parleyd upgrade).`,
+setup instructions, see docs/operating/email.md.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
 	}
 	test := &cobra.Command{
@@ -43,7 +42,7 @@ unless the relay accepts all of the emails.`,
 		Example: "  parleyd mail test ada@example.com",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return cli.Usage("it is parleyd mail %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			return f.test(cmd.Context(), args[0])
 		},
@@ -75,7 +74,7 @@ func (f *mailFlags) show(ctx context.Context) error {
 			"password_resets": relay.IsOn() && !relay.NoResets, "delay_ms": delay.Milliseconds(),
 			"unconfirmed": reply.GetUnconfirmed()})
 	case !relay.IsOn():
-		_, err = fmt.Fprintln(f.io.Out, "email is off")
+		_, err = fmt.Fprintln(f.io.Out, "Email is off.")
 	default:
 		_, err = fmt.Fprintf(f.io.Out, `relay:           %s
 TLS:             %s
@@ -126,7 +125,7 @@ func (f *mailFlags) test(ctx context.Context, address string) error {
 		return err
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the test failed on %s", strings.Join(failed, ", ")),
-		"docs/operating/email.md lists the usual causes")
+		"for common causes, see docs/operating/email.md")
 }
 
 func (f *mailFlags) printTest(results []mailTestResult) error {

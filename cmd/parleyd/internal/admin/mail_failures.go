@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -18,8 +17,7 @@ func newMailFailures(f *mailFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "failures --data DIR", Short: "List failed emails and bounced addresses", Args: cli.NoArgs,
 		Long: `List the emails that are being retried or were not delivered in the last seven days, with the relay's
-response, and the users whose address has bounced. Below feature level 12, only those users are
-listed.`,
+response, and the users whose address has bounced.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.listFailures(cmd.Context()) },
 	}
 	cli.JSONFlag(cmd.Flags(), &f.json)
@@ -31,10 +29,7 @@ func (f *mailFlags) listFailures(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if reply.GetFailures() == nil {
-		return cli.Fail(cli.ExitNo, errors.New("the running server is too old to list failed emails"),
-			"restart the server with this version of parleyd")
-	}
+
 	failures, err := wire.DecodeMailFailures(reply.GetFailures())
 	if err != nil {
 		return err
@@ -49,7 +44,7 @@ func (f *mailFlags) listFailures(ctx context.Context) error {
 			return err
 		}
 	}
-	fmt.Fprintln(cli.Remarks(f.io), overview.MailSummary(len(list), failures.More, failures.Waiting))
+	fmt.Fprintln(f.io.Err, overview.MailSummary(len(list), failures.More, failures.Waiting))
 	return nil
 }
 
@@ -57,16 +52,15 @@ func newMailResume(f *mailFlags) *cobra.Command {
 	return &cobra.Command{
 		Use: "resume --data DIR", Short: "Resume email to addresses that have bounced", Args: cli.NoArgs,
 		Long: `Resume emails about missed messages for every user whose address has bounced. Users who have
-unsubscribed stay unsubscribed, and an address that doesn't exist bounces again. This command needs
-feature level 12.`,
+unsubscribed stay unsubscribed, and an address that doesn't exist bounces again.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.data == "" {
-				return cli.Usage("mail needs --data DIR")
+				return cli.ErrNoData
 			}
 			if err := cli.Operate(cmd.Context(), f.data, chat.ResumeMail{}); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintln(f.io.Out, "resumed email to the addresses that had bounced")
+			_, err := fmt.Fprintln(f.io.Out, "Resumed email to the addresses that had bounced.")
 			return err
 		},
 	}

@@ -137,7 +137,7 @@ func (f *mailSetFlags) storePassword(password string, relay chat.MailRelay, isEx
 	return setup.ReplaceFile(filepath.Join(f.data, mailconfig.PasswordFile), []byte(password+"\n"))
 }
 
-// warnOfLocalLinks warns at a terminal if emails link to an address that only this machine can open.
+// warnOfLocalLinks warns if emails link to an address that only this machine can open.
 func (f *mailSetFlags) warnOfLocalLinks(publicURL string) {
 	u, err := url.Parse(publicURL)
 	if err != nil {
@@ -146,7 +146,7 @@ func (f *mailSetFlags) warnOfLocalLinks(publicURL string) {
 	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
 	ip := net.ParseIP(host)
 	if ip.IsLoopback() || ip.IsUnspecified() || strings.HasSuffix("."+host, ".localhost") {
-		fmt.Fprintf(cli.Remarks(f.io), "\nwarning: emails will link to %s, which works only on this machine.\n"+
+		fmt.Fprintf(f.io.Err, "\nwarning: emails will link to %s, which works only on this machine.\n"+
 			"Set up HTTPS with parleyd domain set NAME, then run: %s\n",
 			publicURL, cli.DirOf(f.data).Command("parleyd mail set --url URL"))
 	}
@@ -157,11 +157,11 @@ func (f *mailSetFlags) checkChoices() error {
 	f.options.User = strings.TrimSpace(f.options.User)
 	switch {
 	case f.flags.Changed("tls") && !slices.Contains([]string{mailconfig.StartTLS, mailconfig.ImplicitTLS, mailconfig.NoTLS}, f.tls):
-		return cli.Usage("--tls is %q, want starttls or implicit, or none for a local relay", f.tls)
+		return cli.Usage("--tls must be starttls, implicit or none (for a local relay), not %q", f.tls)
 	case f.resets != "on" && f.resets != "off":
-		return cli.Usage("--password-resets is %q, want on or off", f.resets)
+		return cli.Usage("--password-resets must be on or off, not %q", f.resets)
 	case f.delay < time.Second || f.delay > 24*time.Hour:
-		return cli.Usage("--delay is %v, want 1s to 24h", f.delay)
+		return cli.Usage("--delay must be between 1s and 24h")
 	case len(f.options.User) > 255 || strings.ContainsFunc(f.options.User, unicode.IsControl):
 		return cli.Usage("--user must be one line of at most 255 bytes")
 	}
@@ -209,13 +209,13 @@ func (f *mailSetFlags) applyFlags(ctx context.Context, old chat.MailRelay) (chat
 	setIfGiven(f.flags, "ca-file", &o.CA, f.options.CA)
 	if o.NoTLS {
 		if f.caFile != "" {
-			return next, cli.Usage("--ca-file needs --tls starttls or implicit")
+			return next, cli.Usage("--ca-file requires --tls starttls or implicit")
 		}
 		o.CA = ""
 	}
 	next.Options = o.String()
 	if next.Server == "" || next.From == "" {
-		return next, cli.Usage("turning on email needs --relay HOST:PORT and --from ADDRESS")
+		return next, cli.Usage("turning on email requires --relay HOST:PORT and --from ADDRESS")
 	}
 	if next.PublicURL == "" {
 		home, err := realnet.LoadHome(f.data)
@@ -241,11 +241,11 @@ func (f *mailSetFlags) readPassword(ctx context.Context, old, next chat.MailRela
 	stdin := f.io.In
 	switch _, typed := cli.TerminalOf(f.io); {
 	case f.passwordFile == "" && isNewLogin && !isExternal:
-		return "", cli.Usage(`a new relay or user needs --password-file. If the relay needs no password, pass --user ""`)
+		return "", cli.Usage("a new relay or user requires --password-file. If the relay needs no password, pass --user \"\"")
 	case f.passwordFile == "":
 		return "", nil
 	case user == "":
-		return "", cli.Usage("--password-file needs --user")
+		return "", cli.Usage("--password-file requires --user")
 	case f.passwordFile == "-" && typed:
 		line, err := cli.PromptLine(ctx, f.io, "SMTP password: ", true)
 		if err != nil {

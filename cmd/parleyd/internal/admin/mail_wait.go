@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -16,42 +15,35 @@ import (
 	"parley/realnet/wire"
 )
 
-// SMTP allows a relay minutes for each step. A person can watch the progress and press Ctrl+C, so a test at a terminal
-// waits that long. A script gets a quick failure unless it passes --wait.
+// SMTP allows a relay minutes for each step, so a test waits as long as the queue does.
 
 const (
-	terminalMailWait = 15 * time.Minute
-	maxMailWait      = time.Hour
+	defaultMailWait = 15 * time.Minute
+	maxMailWait     = time.Hour
 	// mailProgressEvery is how often the servers are asked what their test is waiting for.
 	mailProgressEvery = 2 * time.Second
 )
 
 func (f *mailFlags) addWaitFlag(flags *pflag.FlagSet) {
-	cli.DurationFlag(flags, &f.wait, "wait", 0,
-		"how long to wait for a slow relay (default: 15m at a terminal, otherwise 30s, and 10s for its greeting)")
+	cli.DurationFlag(flags, &f.wait, "wait", defaultMailWait, "how long to wait for a slow relay")
 }
 
 func (f *mailFlags) checkWait() error {
-	if f.wait != 0 && (f.wait < time.Second || f.wait > maxMailWait) {
-		return cli.Usage("--wait is %v, want 1s to 1h", f.wait)
+	if f.wait < time.Second || f.wait > maxMailWait {
+		return cli.Usage("--wait must be between 1s and 1h, not %v", f.wait)
 	}
 	return nil
 }
 
-// runTest has the servers test the relay. At a terminal, it shows what they are waiting for.
+// runTest has the servers test the relay, and shows what they are waiting for.
 func (f *mailFlags) runTest(ctx context.Context, request *wire.MailRequest) (*wire.MailReply, error) {
 	request.WaitMs = f.wait.Milliseconds()
-	if cli.Remarks(f.io) != io.Discard {
-		if f.wait == 0 && cli.OnScreen(f.io) {
-			request.WaitMs = terminalMailWait.Milliseconds()
-		}
-		request.TestId = rand.Uint64()
-		watching, stop := context.WithCancel(ctx)
-		var watcher sync.WaitGroup
-		defer watcher.Wait()
-		defer stop()
-		watcher.Go(func() { f.showProgress(watching, request.GetTestId()) })
-	}
+	request.TestId = rand.Uint64()
+	watching, stop := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer stop()
+	watcher.Go(func() { f.showProgress(watching, request.GetTestId()) })
 	_, reply, err := cli.AskMail(ctx, f.data, request)
 	return reply, err
 }
@@ -69,8 +61,8 @@ func (f *mailFlags) showProgress(ctx context.Context, testID uint64) {
 		for _, trial := range reply.GetTrials() {
 			if awaits := trial.GetWaitingFor(); awaits != "" && awaits != shown[trial.GetServer()] {
 				shown[trial.GetServer()] = awaits
-				fmt.Fprintf(f.io.Err, "%s: waiting for %s. Press Ctrl+C to give up.\n",
-					realnet.NodeName(raft.ID(trial.GetServer())), awaits)
+				fmt.Fprintf(f.io.Err, "%s: waiting for %s. Giving up after %s (see --wait).\n",
+					realnet.NodeName(raft.ID(trial.GetServer())), awaits, cli.SpellDuration(f.wait))
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -48,11 +47,12 @@ copy of every attachment.`,
 			advice := dnsAdvice(data, args)
 			left, err := removeMembers(cmd.Context(), io, data, args)
 			if err == nil {
-				cli.Printf(io.Out, "removed %s: %s from now on\n",
+				fmt.Fprintf(io.Out, "Removed %s. %s\n",
 					strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
 				status.AdviseOdd(io.Out, len(left.Voters))
 				fmt.Fprint(io.Out, advice)
-				fmt.Fprintf(io.Err, "erasure no longer reaches the data directory or the backups of %s. Delete them, and then run:  %s\n",
+				fmt.Fprintf(io.Err,
+					"Erasure no longer applies to the data directory or backups of %s. Delete them, and then run:  %s\n",
 					strings.Join(args, ", "), cli.DirOf(data).Command("parleyd members confirm-deleted "+strings.Join(args, " ")))
 			}
 			return err
@@ -77,7 +77,7 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 		return cli.ErrNoData
 	}
 	if len(names) == 0 {
-		return cli.Usage("name a removed server, such as n4: parleyd status shows them")
+		return cli.Usage("specify a removed server, such as n4. To list them, run parleyd status")
 	}
 	home, err := realnet.LoadHome(data)
 	if err != nil {
@@ -94,14 +94,14 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 		}
 		if !slices.Contains(home.RemovedServers(), id) {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was changed: %s is not a removed server", name),
-				"parleyd status shows the removed servers")
+				"to list the removed servers, run parleyd status")
 		}
 		ids = append(ids, id)
 	}
 	if err := realnet.ConfirmDeleted(data, ids); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	fmt.Fprintf(io.Out, "confirmed that the data of %s was deleted\n", strings.Join(names, ", "))
+	fmt.Fprintf(io.Out, "Confirmed that the data of %s was deleted.\n", strings.Join(names, ", "))
 	return nil
 }
 
@@ -114,11 +114,11 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 		Example: "  parleyd lead n2",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return cli.Usage("lead takes one server, such as n2")
+				return cli.Usage("specify one server, as in parleyd lead n2")
 			}
 			_, err := changeMembers(cmd.Context(), data, replica.Lead, args)
 			if err == nil {
-				cli.Printf(io.Out, "%s leads\n", args[0])
+				fmt.Fprintf(io.Out, "%s is now the leader.\n", args[0])
 			}
 			return err
 		},
@@ -130,10 +130,6 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 // fileCopyTimeout is how long a removal waits for attachments to be replicated without seeing any progress.
 const fileCopyTimeout = 30 * time.Second
 
-// waitingForFilesPattern matches the leader's reasons for rejecting a membership change until attachments have been
-// replicated.
-var waitingForFilesPattern = regexp.MustCompile(`must have all files first|folder of files`)
-
 // removeMembers removes servers from the cluster. If the removal has to wait for attachments, it retries for as long as
 // replication makes progress.
 func removeMembers(ctx context.Context, io cli.Stdio, data string, names []string) (*raft.Members, error) {
@@ -143,7 +139,7 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 		left, err := changeMembers(ctx, data, replica.Remove, names)
 		refused, is := errors.AsType[*realnet.ChangeRefused](err)
 		switch {
-		case !is || !waitingForFilesPattern.MatchString(refused.Why):
+		case !is || !errors.Is(err, realnet.ErrAwaitingFiles):
 			return left, err
 		case refused.Why != why:
 			why = refused.Why
@@ -151,7 +147,7 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
 		case time.Since(changed) > fileCopyTimeout:
 			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)),
-				status.ChangeWaitsRemedy+". Then give this command again")
+				status.ChangeWaitsRemedy+". Then run this command again")
 		}
 	}
 }
@@ -168,7 +164,8 @@ func changeMembers(
 		change.IDs = append(change.IDs, id)
 	}
 	if len(names) == 0 {
-		return nil, cli.Usage("name a server, such as n2: parleyd members shows them")
+		return nil, cli.Fail(cli.ExitUsage, errors.New("specify a server, such as n2"),
+			"run parleyd members to list the servers")
 	}
 	err = requestMemberChange(ctx, data, func(ctx context.Context) (err error) {
 		members, err = realnet.ChangeMembers(ctx, data, change)
@@ -185,12 +182,12 @@ func requestMemberChange(ctx context.Context, data string, call func(context.Con
 	}
 	var refused *realnet.ChangeRefused
 	switch err := cli.AskServer(ctx, data, call); {
-	case errors.As(err, &refused) && strings.Contains(refused.Error(), "disks are full"):
+	case errors.As(err, &refused) && errors.Is(err, realnet.ErrDisksFull):
 		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "to see which disks are full and how to free space, run parleyd status")
 	case errors.As(err, &refused):
 		return refused
 	case errors.Is(err, realnet.ErrUndecided) && errors.As(err, new(*cli.FullDisksError)):
-		return cli.Fail(cli.ExitNobody, err, "to see how to free space, run parleyd status")
+		return cli.Fail(cli.ExitNo, err, "to see how to free space, run parleyd status")
 	case errors.Is(err, realnet.ErrUndecided):
 		return cli.Fail(cli.ExitNobody, err, cli.UndecidedRemedy(ctx, data))
 	default:
@@ -217,8 +214,7 @@ func newInviteServer(io cli.Stdio) *cobra.Command {
 after one hour.
 
 To replace a server, pass --instead-of. The old server can be running or down, and is removed as
-soon as the new server has all the data. If the old server's version does not support membership
-changes, it is locked out immediately, so upgrade it first.`,
+soon as the new server has all the data.`,
 		Example: `  parleyd invite server
   parleyd invite server --instead-of n3`,
 		Args: cli.NoArgs,
@@ -240,7 +236,7 @@ changes, it is locked out immediately, so upgrade it first.`,
 					setup.TellToken(io, cli.DirOf(data), "the new machine", token)
 				}
 				if err == nil && setup.OnlyLoopback(token) {
-					cli.Println(io.Err, "only this machine can reach the addresses in it: "+setup.LoopbackRemedy)
+					fmt.Fprintln(io.Err, "This token works only on this machine; "+setup.LoopbackRemedy+".")
 				}
 				return err
 			})

@@ -11,7 +11,6 @@ import (
 
 	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
@@ -44,17 +43,17 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		text := strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n")
 		return f.printDeparture(listed, listed.Held, departure.Stopped{}, text)
 	}
-	plan := departure.Plan(before, cmd, func(outcome string) string { return cli.Reword(f.io.Err, outcome) })
-	_, _ = cli.PrintLines(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
+	plan := departure.Plan(before, cmd, func(outcome string) string { return outcome })
+	_, _ = fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
 	for _, note := range departure.HoldNotes(before, cmd) {
-		fmt.Fprintln(cli.Remarks(f.io), note)
+		fmt.Fprintln(f.io.Err, note)
 	}
 	if f.offboardOptions.EndInvites && back.Unknown {
-		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"),
+		return cli.Fail(cli.ExitNo, errors.New("cannot list the active invites; nothing was changed"),
 			"try again")
 	}
 	if len(before.Hooks) > 0 && cmd.To == "" && !cmd.EndHooks {
-		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name),
+		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks; nothing was changed", cmd.Name),
 			"pass --to NAME to transfer them, or --end-hooks to delete them")
 	}
 	if err := confirmYes(ctx, f.io, f.offboardOptions.Yes, "offboarding", "Offboarding"); err != nil {
@@ -71,7 +70,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 func (f *userFlags) beginOffboarding(ctx context.Context, name string) (accessChange, error) {
 	change := beginAccessChange(ctx, f.data, name)
 	if change.Level == 0 {
-		return change, cli.Fail(cli.ExitNo, errors.New("the server did not report its feature level: nothing was changed"),
+		return change, cli.Fail(cli.ExitNo, errors.New("the server did not report its feature level; nothing was changed"),
 			"try again, or check the server with parleyd status")
 	}
 	provider, _, err := readProvider(ctx, f.data)
@@ -95,10 +94,10 @@ func (f *userFlags) submitOffboarding(
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
 	stopped, err := change.watch.Offboarded(ctx, cmd)
-	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, cmd.Name+" is offboarded"))
+	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+"."))
 	f.printNotes(departure.ToDo(before, after, cmd, f.commandHint))
 	printStopped(f.io, stopped)
-	f.printNotes(f.warningRoomNotes(ctx, before))
+
 	if did.Discarded > 0 {
 		fmt.Fprintln(f.io.Err, "parleyd:", departure.HeldNote(did.Discarded))
 	}
@@ -108,7 +107,7 @@ func (f *userFlags) submitOffboarding(
 // dryRunPlan returns the lines that --dry-run prints. Piped output keeps a stable format for scripts.
 func (f *userFlags) dryRunPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	if cli.OnScreen(f.io) {
-		plan := departure.Plan(b, cmd, func(outcome string) string { return cli.Reword(f.io.Out, outcome) })
+		plan := departure.Plan(b, cmd, func(outcome string) string { return outcome })
 		return append(plan, departure.HoldNotes(b, cmd)...)
 	}
 	return departure.PlanForPipe(b, cmd)
@@ -128,20 +127,11 @@ func (f *userFlags) remainingAccess(ctx context.Context, b *chat.Belongings) dep
 func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) error {
 	for _, v := range list {
 		if err := cli.Operate(ctx, f.data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
-			f.printNotes([]string{"some invites may still be open: repeat the command"})
+			f.printNotes([]string{"some invites may still be active; run the command again"})
 			return err
 		}
 	}
 	return nil
-}
-
-// warningRoomNotes warns that a demoted administrator stays in the private room where the servers post their warnings,
-// as happens below feature level chat.Continuity. The operator can't remove anyone from a room.
-func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []string {
-	if !b.Admin || status.AskOwn(ctx, f.data).GetLevel() >= uint32(chat.Continuity) {
-		return nil
-	}
-	return []string{departure.InWarningRoom(b.Name)}
 }
 
 func (f *userFlags) printDeparture(listed departure.Listed, held uint64, stopped departure.Stopped, text string) error {
@@ -149,7 +139,7 @@ func (f *userFlags) printDeparture(listed departure.Listed, held uint64, stopped
 		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
 			"held": held, "belongings": listed}, stopped))
 	}
-	_, err := cli.PrintLines(f.io.Out, text)
+	_, err := fmt.Fprintln(f.io.Out, text)
 	return err
 }
 
@@ -175,7 +165,7 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 
 func badHandover(name string) error {
 	return cli.Fail(cli.ExitNo,
-		fmt.Errorf("%.40q cannot take over: that needs another member or administrator, who is not suspended and not a bot", name),
+		fmt.Errorf("%.40q cannot take over; choose another active member or administrator who is not a bot", name),
 		"to see all accounts, run parleyd user list")
 }
 
@@ -186,7 +176,7 @@ func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belo
 }
 
 // consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
-// if the query fails, as it does on an older server, because the change must not depend on it.
+// if the query fails, because the change must not depend on it.
 func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change departure.Change) []string {
 	b := c.watch.Before
 	if b == nil {
@@ -194,7 +184,7 @@ func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change
 	}
 	notes := c.Consequences(b, change)
 	if change == departure.Demotion {
-		return append(notes, f.warningRoomNotes(ctx, b)...)
+		return notes
 	}
 	return append(notes, f.remainingAccess(ctx, b).Notes(b.Name, false, f.commandHint)...)
 }
@@ -216,13 +206,13 @@ func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt s
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo"), "add --yes to confirm")
+		return cli.Fail(cli.ExitUsage, errors.New(inError+" is hard to undo, so it requires confirmation"), "add --yes to confirm")
 	}
 	return askForYes(ctx, io, inPrompt+" is hard to undo.")
 }
 
 func askForYes(ctx context.Context, io cli.Stdio, warning string) error {
-	answer, err := cli.PromptLine(ctx, io, warning+" Type yes to go on: ", false)
+	answer, err := cli.PromptLine(ctx, io, warning+" Type yes to continue: ", false)
 	if err == nil && strings.TrimSpace(answer) != "yes" {
 		err = errors.New("nothing was changed")
 	}

@@ -43,7 +43,7 @@ func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	}
 	f, err := os.OpenFile(path, mode, 0o600)
 	if err != nil {
-		return cli.Misconfigured(fmt.Errorf("--record: %w", err), "each command records into a file of its own")
+		return cli.Misconfigured(fmt.Errorf("--record: %w", err), "pass a new file to each command")
 	}
 	multi := slices.ContainsFunc(settings, func(s chat.Setting) bool {
 		return s.Name == "login-policy" && s.Value == "multi"

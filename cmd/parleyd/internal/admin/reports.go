@@ -60,7 +60,7 @@ text that the reports have kept is erased. This requires feature level 13.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(strings.Join(args, " "), 10, 64)
 			if err != nil {
-				return cli.Usage("reports dismiss needs one ID from parleyd reports")
+				return cli.Usage("reports dismiss requires one ID from parleyd reports")
 			}
 			return f.dismiss(cmd.Context(), id)
 		},
@@ -70,7 +70,7 @@ text that the reports have kept is erased. This requires feature level 13.`,
 
 func (f *reportFlags) read(ctx context.Context) (reports []replica.Report, err error) {
 	if f.data == "" {
-		return nil, cli.Usage("reports needs --data DIR")
+		return nil, cli.ErrNoData
 	}
 	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error {
 		reports, err = realnet.ReadReports(ctx, f.data)
@@ -142,6 +142,6 @@ func (f *reportFlags) dismiss(ctx context.Context, id uint64) error {
 	case f.json:
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "dismissed": id})
 	}
-	_, err = fmt.Fprintf(f.io.Out, "report %d is dismissed\n", id)
+	_, err = fmt.Fprintf(f.io.Out, "Dismissed report %d.\n", id)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -40,17 +41,17 @@ missing ROOM can't erase the history of every room.
 
 By default, the age of an imported message is counted from the time of the import. Pass --imported
 by-date to use the original dates instead. This choice applies to all retention periods and to
-future imports. It also asks for confirmation, and requires feature level 8.
+future imports. It also asks for confirmation.
 
 Write ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to
-retry. It requires feature level 7.`,
+retry.`,
 		Example: "  parleyd retention 365 --data DIR\n  parleyd retention random 30 --data DIR\n  parleyd retention decisions off --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 2 || slices.Contains(args, "") || f.data == "":
-				return cli.Usage("it is parleyd %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			case cmd.Flags().Changed("imported") && len(args) > 0:
-				return cli.Usage("--imported holds for all retentions, so give it in a command of its own")
+				return cli.Usage("--imported applies to all retention periods, so pass it in a separate command")
 			case cmd.Flags().Changed("imported"):
 				return f.setImportAging(cmd.Context(), io)
 			case len(args) == 2 && f.allRooms:
@@ -62,7 +63,7 @@ retry. It requires feature level 7.`,
 			case f.yes:
 				// --yes without a value probably comes from a broken script, which would mistake exit code 0 for
 				// success.
-				return cli.Usage("--yes needs a retention to set: it is parleyd %s", cmd.Use)
+				return cli.Usage("--yes requires a retention period; expected: parleyd %s", cmd.Use)
 			case len(args) == 1:
 				return f.showRoom(cmd.Context(), io, args[0])
 			}
@@ -122,7 +123,7 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 		return json.NewEncoder(io.Out).Encode(object)
 	}
 	defer age.printNote(io)
-	_, err = cli.PrintLines(io.Out, strings.Join(lines, "\n"))
+	_, err = fmt.Fprintln(io.Out, strings.Join(lines, "\n"))
 	return err
 }
 
@@ -192,16 +193,16 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 	if warning == "" {
 		return nil
 	}
-	_, _ = cli.PrintLines(io.Err, warning)
+	_, _ = fmt.Fprintln(io.Err, warning)
 	if f.yes {
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
 		return cli.Fail(cli.ExitUsage,
-			errors.New("nothing was changed: this needs a confirmation, and there is no terminal to ask at"),
+			errors.New("cannot ask for confirmation because standard input is not a terminal; nothing was changed"),
 			"add --yes to confirm")
 	}
-	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
+	answer, err := cli.PromptLine(ctx, io, "Type yes to continue: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
 		err = errors.New("nothing was changed")
 	}
@@ -223,6 +224,6 @@ func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec
 	if f.json {
 		return json.NewEncoder(io.Out).Encode(shown)
 	}
-	_, err := cli.Println(io.Out, text)
+	_, err := fmt.Fprintln(io.Out, text)
 	return err
 }

@@ -19,7 +19,7 @@ type importedAge struct {
 	Staying uint64 `json:"staying"` // imported messages that are kept although their original dates have expired
 }
 
-const agesByDate = "imported messages age by their own dates"
+const agesByDate = "The age of imported messages is counted from their original dates"
 
 // readImportedAge determines how retention applies to imported messages, by previewing the cluster's retention period
 // and that of each room that has its own.
@@ -51,7 +51,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 
 func (a importedAge) printNote(io cli.Stdio) {
 	if a.ByDate {
-		fmt.Fprintln(io.Err, agesByDate+", so a retention erases the older ones at once")
+		fmt.Fprintln(io.Err, agesByDate+", so a retention period erases the older ones immediately.")
 	} else if a.Staying > 0 {
 		fmt.Fprintln(io.Err, overview.ImportedStay(a.Staying))
 	}
@@ -67,7 +67,7 @@ func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
 // setImportAging implements parleyd retention --imported.
 func (f *retentionFlags) setImportAging(ctx context.Context, io cli.Stdio) error {
 	if f.imported != "by-date" && f.imported != "from-import" {
-		return cli.Usage("--imported is %.40q, want by-date or from-import", f.imported)
+		return cli.Usage("--imported must be by-date or from-import, not %.40q", f.imported)
 	}
 	now := time.Now()
 	byDate := f.imported == "by-date"
@@ -82,8 +82,7 @@ func (f *retentionFlags) setImportAging(ctx context.Context, io cli.Stdio) error
 		if byDate {
 			cmd.DateMs = now.UnixMilli()
 			erased = before.Staying
-			warning := fmt.Sprintf("Imported messages will age by their own dates. By this machine's clock, today is %s.\n"+
-				"This erases %s now, with any files. Pinned ones go too. Erasing cannot be undone.",
+			warning := fmt.Sprintf("The age of imported messages will be counted from their original dates. According to this machine's clock, today is %s.\nThis immediately erases %s, including pinned messages and attachments. It cannot be undone.",
 				now.Format(time.DateOnly), overview.Count(erased, "message"))
 			if err := f.confirm(ctx, io, warning); err != nil {
 				return err
@@ -99,6 +98,7 @@ func (f *retentionFlags) setImportAging(ctx context.Context, io cli.Stdio) error
 	if f.json {
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "by_date": byDate, "erased_messages": erased})
 	}
-	_, err = fmt.Fprintln(io.Out, cli.Either(byDate, agesByDate, "imported messages age from their import"))
+	_, err = fmt.Fprintln(io.Out, cli.Either(byDate, agesByDate,
+		"The age of imported messages is counted from the time of the import."))
 	return err
 }

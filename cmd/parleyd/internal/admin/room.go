@@ -33,17 +33,16 @@ func RoomCommand(io cli.Stdio) *cobra.Command {
 are removed from the rooms in which they never posted. No messages are deleted, but archiving is
 hard to undo.
 
-At feature level 8 and later, groups stay open and private rooms keep their members unless you pass
---spam. If a colleague is leaving, see parleyd user offboard.
+Groups stay open and private rooms keep their members unless you pass --spam. If a colleague is
+leaving, see parleyd user offboard.
 
-You can run this command on any running server, and it is safe to retry. It requires feature level
-7.`,
+You can run this command on any running server, and it is safe to retry.`,
 		Example: "  parleyd room clean eve --data DIR\n  parleyd room clean --abandoned --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.Join(args, "")
 			hasOneTarget := len(args) <= 1 && (name == "") == f.abandoned
 			if !hasOneTarget || (f.abandoned && f.deleted) || f.data == "" {
-				return cli.Usage("it is parleyd room %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			return f.clean(cmd.Context(), io, chat.CleanRooms{Name: name, Deleted: f.deleted, Spam: f.spam})
 		},
@@ -72,13 +71,14 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 		did, err := cli.OperateFor(ctx, f.data, cmd)
 		switch {
 		case did.Code == chat.NoSuchUser:
-			return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %q",
+			return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount named %q was found",
 				cli.Either(f.deleted, "deleted ", ""), cmd.Name),
-				"the first message of a room names its creator")
+				"check the spelling. The first message in a room shows who created it")
 		case err != nil:
 			return err
 		case did.Seq+did.Discarded == 0:
-			_, err = cli.Printf(io.Out, "rooms archived: %d, memberships ended: %d\n", rooms, memberships)
+			_, err = fmt.Fprintf(io.Out, "Archived %s and removed %s.\n",
+				overview.Count(rooms, "room"), overview.Count(memberships, "membership"))
 			if did.Queued > 0 {
 				fmt.Fprintln(io.Err, "parleyd:", overview.SparedNote(did.Queued))
 			}

@@ -65,10 +65,10 @@ func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cob
 		Use: use + " --data DIR", Short: short,
 		Long: short +
 			".\n\nWrite ROOM as ops or '#ops'. You can run this command on any running server, and it is safe to\n" +
-			"retry. It requires feature level 7.",
+			"retry.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
-				return cli.Usage("it is parleyd room %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			return f.manage(cmd.Context(), io, normalizeRoomArg(args[0]), strings.Join(args[1:], ""))
 		},
@@ -80,7 +80,7 @@ func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cob
 
 func (f *roomFlags) read(ctx context.Context) ([]chat.RoomOverview, error) {
 	if f.data == "" {
-		return nil, cli.Usage("room needs --data DIR")
+		return nil, cli.ErrNoData
 	}
 	rooms, err := realnet.ReadRooms(ctx, f.data)
 	return rooms, cli.ExplainCallError(ctx, f.data, err)
@@ -94,7 +94,7 @@ func (f *roomFlags) find(ctx context.Context, name string) (chat.RoomOverview, e
 	if r, ok := overview.FindRoom(rooms, name); ok {
 		return r, nil
 	}
-	return chat.RoomOverview{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", name), listRoomsRemedy)
+	return chat.RoomOverview{}, cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists", name), listRoomsRemedy)
 }
 
 // whyInactive describes a room that is not active. The cluster counts a room as archived until its import has finished.
@@ -123,7 +123,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	}
 	switch did, err := cli.OperateFor(ctx, f.data, cmd); {
 	case did.Code == chat.NotAllowed:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, and only owners manage it", room.Name),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, so only its owners can manage it", room.Name),
 			"to see the owners, run parleyd room list")
 	case did.Code == chat.NotMember:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name),
@@ -139,6 +139,6 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	if isEmptied && owner != "" {
 		defer fmt.Fprintf(io.Err, "%s can now read the whole history of %s.\n", owner, room.Name)
 	}
-	_, err = fmt.Fprintln(io.Out, cli.Either(owner == "", room.Name+" is archived", owner+" is an owner of "+room.Name))
+	_, err = fmt.Fprintln(io.Out, cli.Either(owner == "", "Archived "+room.Name+".", owner+" is now an owner of "+room.Name+"."))
 	return err
 }

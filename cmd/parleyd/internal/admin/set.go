@@ -37,10 +37,6 @@ func SetCommand(io cli.Stdio) *cobra.Command {
 cluster; the command waits until the change takes effect. You can run it on any running server, and
 it is safe to retry.
 
-Changing a setting activates feature level 5, after which older versions cannot participate in the
-cluster. min-password and the settings listed after it require at least level 7 (see
-parleyd upgrade).
-
 Until someone sets registration to open, people on other machines need an invite to sign up. Until
 someone sets backup-every to off, servers on a network take daily backups. parleyd status says when
 these defaults apply. Below feature level 13, make either choice on every server.
@@ -53,11 +49,10 @@ Set take-back to always to let authors delete their messages at any time instead
 day. To erase old messages automatically, see parleyd retention.
 
 Set backup-recipient to a comma-separated list of age public keys to encrypt scheduled backups, or
-to off to stop encrypting them. This requires level 8. If you lose the secret keys, you cannot
-restore those backups.
+to off to stop encrypting them. If you lose the secret keys, you cannot restore those backups.
 
 Set backup-continuous to on to back up every change within seconds, and to restore to a point in
-time. This requires level 12 and backup-recipient, and enables daily backups if backup-every is off.
+time. This requires backup-recipient, and enables daily backups if backup-every is off.
 Deleted text and files then remain in the encrypted backups until those are pruned.
 
 Set push to off to prevent the servers from contacting any push service. push-hosts is a
@@ -67,7 +62,7 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 2 || f.data == "":
-				return cli.Usage("it is parleyd %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			case len(args) == 2:
 				return f.change(cmd.Context(), io, overview.ConvertUnits(chat.Set{Name: args[0], Value: args[1]}))
 			}
@@ -86,8 +81,8 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error {
 	if set.Name == "retention" {
 		return cli.Fail(cli.ExitUsage,
-			errors.New("retention has a command of its own, which first says how much will go"),
-			"parleyd retention DAYS")
+			errors.New("use parleyd retention to change the retention period; it first shows how much would be erased"),
+			"run parleyd retention DAYS")
 	}
 	if set.Name == backupcrypt.Setting && set.Value != setup.Off {
 		keys, err := backupcrypt.ParseRecipients(set.Value)
@@ -120,25 +115,30 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if exposure.NeedsChoice(set) {
 		defer f.printLocalChoiceNote(ctx, io)
 	}
+	defer f.printEffects(ctx, io, set)
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
 	}
-	fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.effectiveValue(ctx, set))
+	_, err := fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.effectiveValue(ctx, set))
+	return err
+}
+
+// printEffects prints what the operator should know about a setting that has just changed.
+func (f *setFlags) printEffects(ctx context.Context, io cli.Stdio, set chat.Set) {
 	if set == (chat.Set{Name: "push", Value: setup.Off}) {
-		cli.Println(io.Err, "only open pages notify now. Subscriptions are kept, and work again once push is on")
+		fmt.Fprintln(io.Err, "Only open browser tabs show notifications now. Subscriptions resume if you turn push on again.")
 	}
 	switch set.Value {
 	case "exclusive":
-		cli.Println(io.Err, "people who were logged in on several devices log in again on one")
+		fmt.Fprintln(io.Err, "People who were signed in on several devices must sign in again on one.")
 	case "invite":
-		cli.Printf(io.Err, "new people need an invite: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
+		fmt.Fprintf(io.Err, "New users now need an invite. To create one: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
 	}
 	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting && set.Name != continuousBackup {
-		cli.Printf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n",
+		fmt.Fprintf(io.Err, "A server's backup flags override this setting. To see the schedule in effect: %s\n",
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
 	f.warnIfLimitInactive(ctx, io, set)
-	return nil
 }
 
 // printLocalChoiceNote says if the other servers can't learn that an unsafe value was chosen deliberately.
@@ -152,12 +152,13 @@ func (f *setFlags) printLocalChoiceNote(ctx context.Context, io cli.Stdio) {
 
 func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {
 	if keys == setup.Off {
-		cli.Println(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
+		fmt.Fprintln(io.Err,
+			"New backups will not be encrypted. Keep the secret key for as long as you have encrypted backups.")
 		return
 	}
-	cli.Printf(io.Err,
-		"%s\neach server with a schedule makes an encrypted backup now. Earlier backups stay as they are, and need their own keys\n"+
-			"this names the unencrypted ones: %s\n", backupcrypt.LostKeyWarning,
+	fmt.Fprintf(io.Err,
+		"%s\nEvery server with a schedule is creating an encrypted backup now. Earlier backups are unchanged and still need their own keys.\nTo list the unencrypted ones: %s\n",
+		backupcrypt.LostKeyWarning,
 		cli.DirOf(f.data).Command("parleyd status"))
 }
 
@@ -215,7 +216,7 @@ func (f *setFlags) warnIfLimitInactive(ctx context.Context, io cli.Stdio, set ch
 	}
 	list, _ := cli.ReadSettings(ctx, f.data)
 	if slices.ContainsFunc(list, func(s chat.Setting) bool { return s.Name == "send-rate" && s.Value == "0" }) {
-		cli.Printf(io.Err, "this limit is off while send-rate is 0; to put it in force: %s\n",
+		fmt.Fprintf(io.Err, "This limit has no effect while send-rate is 0. To enable it: %s\n",
 			cli.DirOf(f.data).Command("parleyd set send-rate 5"))
 	}
 }
@@ -232,8 +233,11 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	}
 	if len(named) > 0 {
 		if list = slices.DeleteFunc(list, func(s chat.Setting) bool { return s.Name != named[0] }); len(list) == 0 {
-			return f.usageError(fmt.Errorf("there is no setting %.40q", named[0]))
+			return f.usageError(fmt.Errorf("unknown setting %.40q", named[0]))
 		}
+	}
+	for i, s := range list {
+		list[i].Meaning = settingtext.Meaning(s.Name, s.Meaning)
 	}
 	switch {
 	case f.json:
@@ -245,9 +249,7 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
 	for _, s := range list {
-		if cli.OnScreen(io) {
-			s.Meaning = settingtext.Meaning(s.Name, s.Meaning)
-		}
+
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
 	}
 	return t.Flush()

@@ -33,8 +33,7 @@ func SSOCommand(io cli.Stdio) *cobra.Command {
 	sso := &cobra.Command{
 		Use: "sso --data DIR", Short: "Show or configure single sign-on (SSO)", Args: cli.NoArgs,
 		Long: `Show the OpenID Connect provider used for single sign-on (SSO), such as Google, Entra or Keycloak.
-For setup instructions, see docs/admin/sso.md. SSO requires feature level 8 (see
-parleyd upgrade).`,
+For setup instructions, see docs/admin/sso.md.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.show(cmd.Context()) },
 	}
 	var removal bool
@@ -70,12 +69,12 @@ in the meantime.`,
 
 func askProvider(ctx context.Context, data string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	if data == "" {
-		return nil, cli.Usage("sso needs --data DIR")
+		return nil, cli.ErrNoData
 	}
 	reply, err := realnet.AskProvider(ctx, data, request)
 	if reply.GetProblem() != "" {
 		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()),
-			"nothing was changed. docs/admin/sso.md lists the usual causes")
+			"nothing was changed. For common causes, see docs/admin/sso.md")
 	}
 	return reply, cli.ExplainCallError(ctx, data, err)
 }
@@ -91,7 +90,7 @@ func readProvider(ctx context.Context, data string) (p chat.Provider, lockedOut 
 	return set.Provider, reply.GetLockedOut(), err
 }
 
-const ssoIsOff = "company sign-in is off"
+const ssoIsOff = "SSO is off"
 
 func refreshInterval(p chat.Provider) string { return shortDuration(time.Duration(p.RefreshNs())) }
 
@@ -112,7 +111,7 @@ func (f *ssoFlags) show(ctx context.Context) error {
 			"everybody": p.Everybody, "groups_claim": claim,
 			"scopes": append([]string{}, o.Scopes...), "refresh_every_ms": time.Duration(p.RefreshNs()).Milliseconds()})
 	case p.Issuer == "":
-		_, err = cli.Println(f.io.Out, ssoIsOff)
+		_, err = fmt.Fprintln(f.io.Out, ssoIsOff)
 	default:
 		_, err = fmt.Fprintf(f.io.Out,
 			"issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",
@@ -124,7 +123,7 @@ func (f *ssoFlags) show(ctx context.Context) error {
 
 func describeAdmission(p chat.Provider, groupsClaim string) string {
 	if p.Everybody {
-		return "everybody who can sign in at the provider"
+		return "anyone who can sign in at the provider"
 	}
 	text := "people with an invite"
 	if len(p.Domains) > 0 {
@@ -159,13 +158,14 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		}
 	}
 	cli.Note(f.io.Err, ssoIsOff+cli.Either(p.Issuer == "" && len(lockedOut) == 0, "",
-		". People who are suspended, or whose sign-in the provider had ended, get no link"))
+		". Users who are suspended or were signed out by the provider don't get a reset link."))
 	// Read the list again, because users may have signed in while the prompt was waiting.
 	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 {
 		return err
 	}
 	if p.Issuer == "" && !f.resetLinks { // new links would replace those that were already handed out
-		cli.Note(f.io.Err, "for those who have no way in: "+cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
+		cli.Note(f.io.Err, "To create reset links for users who can no longer sign in: "+
+			cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
 		return nil
 	}
 	return f.printResetLinks(ctx, lockedOut, openid.OptionsOf(p).Page)
@@ -186,8 +186,8 @@ func (f *ssoFlags) printRemovedUsers(ctx context.Context) error {
 		}
 	}
 	if len(names) > 0 {
-		cli.Printf(f.io.Err,
-			"The provider has signed these people out, so they get no link: %s\nFor one who has not left, run afterwards: %s\n",
+		fmt.Fprintf(f.io.Err,
+			"These users were signed out by the provider, so they get no reset link: %s\nIf any of them still needs access, run this afterwards: %s\n",
 			strings.Join(names, ", "), cli.DirOf(f.data).Command("parleyd user reset NAME"))
 	}
 	return nil
@@ -199,9 +199,9 @@ func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOu
 	if len(lockedOut) == 0 {
 		return nil
 	}
-	fmt.Fprintf(f.io.Err, "Without %s, these people stay signed in, but cannot sign in again: %s\n",
+	fmt.Fprintf(f.io.Err, "Without %s, these users stay signed in, but cannot sign in again: %s\n",
 		p.Issuer, strings.Join(lockedOut, ", "))
-	if f.yes || f.askYesNo(ctx, "Go on?") {
+	if f.yes || f.askYesNo(ctx, "Continue?") {
 		return nil
 	}
 	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), hint)
@@ -212,7 +212,7 @@ func (f *ssoFlags) askYesNo(ctx context.Context, question string) bool {
 	if _, typed := cli.TerminalOf(f.io); !typed {
 		return false
 	}
-	answer, _ := cli.PromptLine(ctx, f.io, cli.Reword(f.io.Err, question)+" (y/n) ", false)
+	answer, _ := cli.PromptLine(ctx, f.io, question+" (y/n) ", false)
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes"
 }
@@ -222,14 +222,14 @@ func (f *ssoFlags) printResetLinks(ctx context.Context, names []string, page str
 	if err != nil {
 		return err
 	}
-	cli.Printf(f.io.Err,
-		"parleyd: each link works once, within %v. Whoever has it gets the account, so pass it on in private\n",
-		overview.ResetLife)
+	fmt.Fprintf(f.io.Err,
+		"Each link works once and expires in %v. Share it privately, because anyone who has it can take over the account.\n",
+		cli.SpellDuration(time.Duration(overview.ResetLife)))
 	for _, name := range names {
 		code, create := trust.NewReset(name, time.Duration(overview.ResetLife))
 		switch err = cli.Operate(ctx, f.data, create); {
 		case cli.RefusalOf(err) != chat.OK:
-			_, err = fmt.Fprintf(f.io.Err, "parleyd: no link for %s: %v\n", name, err)
+			_, err = fmt.Fprintf(f.io.Err, "parleyd: cannot create a link for %s: %v\n", name, err)
 		case err == nil:
 			_, err = fmt.Fprintf(f.io.Out, "%s\t%s\n", name, link(name, code))
 		}

@@ -27,21 +27,20 @@ func admitsWithoutInvite(p chat.Provider) bool {
 func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
 	for _, group := range f.provider.Groups {
 		if strings.Contains(group, ",") {
-			cli.Printf(f.io.Err, "\nnote: %q is one group, because a comma is part of a group's name. "+
-				"For several, repeat --allow-group\n", group)
+			fmt.Fprintf(f.io.Err,
+				"\nnote: %q is treated as one group, because a group's name may contain commas. For several groups, repeat --allow-group\n", group)
 		}
 	}
 	if f.provider.Everybody {
-		cli.Println(f.io.Err, "\nwarning: "+cli.Reword(f.io.Err, everybodyWarning))
+		fmt.Fprintln(f.io.Err, "\nwarning: "+everybodyWarning)
 	}
 	if len(f.options.Scopes) > 0 && openid.LacksOffline(next.Issuer, f.options.Scopes) {
-		cli.Println(f.io.Err, "\nwarning: --scopes replaces the usual list, and lacks offline_access. "+
-			"The provider may then give no refresh token, or one that ends with its own session")
+		fmt.Fprintln(f.io.Err,
+			"\nwarning: --scopes replaces the default list and doesn't include offline_access. The provider may then issue no refresh token, or one that expires with its own session")
 	}
 }
 
-const everybodyWarning = "some providers check who may use Parley only at a sign-in. With --allow-everybody, " +
-	"somebody who loses that right there then stays signed in. Parley checks --allow-group at each renewal"
+const everybodyWarning = "some providers check access only at sign-in, so with --allow-everybody a user who loses access stays signed in. Use --allow-group, which Parley checks whenever it refreshes a token"
 
 // unlinkedUsers returns the active members and administrators whose accounts are not linked to an SSO identity.
 // Imported users who have never signed in are returned as unclaimed.
@@ -76,13 +75,12 @@ func abbreviateNames(names []string) string {
 func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
 	claimed, unclaimed := unlinkedUsers(ctx, data)
 	if len(claimed) > 0 {
-		cli.Printf(w, "\nwarning: the new button gives these people a second, empty account: %s\n"+
-			"Ask them to link theirs first, in the page under Settings, Signing in\n", abbreviateNames(claimed))
+		fmt.Fprintf(w, "\nwarning: signing in with SSO would give these users a second, empty account: %s\nAsk them to link their existing account first, in the web app under Settings > Sign-in methods.\n",
+			abbreviateNames(claimed))
 	}
 	if len(unclaimed) > 0 {
-		cli.Printf(w,
-			"\nwarning: these imported people get a second account unless they open their personal invite: %s\n"+
-				"That does not happen after an import with --claim-by-email, which you can still add by repeating it\n",
+		fmt.Fprintf(w,
+			"\nwarning: these imported users will get a second account unless they open their personal invite first: %s\nTo prevent this, run the import again with --claim-by-email.\n",
 			abbreviateNames(unclaimed))
 	}
 }
@@ -90,9 +88,9 @@ func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
 // warnOfUnlinked lists the users who can no longer sign in now that SSO is required.
 func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
 	if claimed, _ := unlinkedUsers(ctx, data); len(claimed) > 0 {
-		cli.Printf(w,
-			"warning: these people stay signed in, but cannot sign in again until they link their account: %s\n"+
-				"Whoever is signed in to no page needs a reset link for that: %s\n", abbreviateNames(claimed),
+		fmt.Fprintf(w,
+			"warning: these users stay signed in, but cannot sign in again until they link their account: %s\nAnyone who is not signed in to the web app needs a reset link to do that: %s\n",
+			abbreviateNames(claimed),
 			cli.DirOf(data).Command("parleyd user reset NAME"))
 	}
 }
@@ -103,7 +101,7 @@ func remindOfSecret(ctx context.Context, w io.Writer, data string) {
 	ctx, stop := context.WithTimeout(ctx, adviceTimeout)
 	defer stop()
 	if p, _, _ := readProvider(ctx, data); p.Issuer != "" {
-		cli.Println(w,
-			"once the new server runs, give it the client secret of company sign-in. Run this there:  parleyd sso set --client-secret-file FILE")
+		fmt.Fprintln(w,
+			"Once the new server is running, store the SSO client secret on it:  parleyd sso set --client-secret-file FILE")
 	}
 }

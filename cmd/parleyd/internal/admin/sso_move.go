@@ -22,9 +22,9 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 	switch from := strings.TrimSpace(f.movedFrom); {
 	case !f.flags.Changed("moved-from"):
 	case from == "" || from == next.Issuer:
-		return cli.Usage("--moved-from needs the former issuer, and --issuer the new one")
+		return cli.Usage("--moved-from must be the previous issuer, and --issuer the new one")
 	case replacesIssuer && from != old.Issuer:
-		return cli.Usage("--moved-from is %q, but the issuer until now is %s", from, old.Issuer)
+		return cli.Usage("--moved-from is %q, but the current issuer is %s", from, old.Issuer)
 	default:
 		// Moving to a new issuer URL keeps accounts linked to their SSO identities, so only stricter access rules can
 		// lock users out.
@@ -35,9 +35,9 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 		return f.move(ctx, chat.MoveProvider{Provider: next, From: from})
 	}
 	if replacesIssuer {
-		cli.Printf(f.io.Err,
-			"Another issuer knows none of the linked accounts. If it is the same provider at a new address, "+
-				"with the same subjects, add --moved-from %s\n", shell.Word(old.Issuer))
+		fmt.Fprintf(f.io.Err,
+			"Changing the issuer unlinks all accounts. If the same provider has moved and kept its subject IDs, pass --moved-from %s\n",
+			shell.Word(old.Issuer))
 		if err := f.checkRequirement(ctx); err != nil {
 			return err
 		}
@@ -54,16 +54,17 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 		return err
 	}
 	if did.Seq > 0 {
-		cli.Printf(f.io.Err, "Moved %s to %s. Each person must sign in again within a day.\n",
+		fmt.Fprintf(f.io.Err, "Moved %s to %s. Each user must sign in again within a day.\n",
 			overview.Count(did.Seq, "link"), cmd.Provider.Issuer)
 	}
 	if did.Queued > 0 {
-		cli.Printf(f.io.Err, "warning: %s cannot move, because the person has a second account at the new issuer.\n"+
-			"Unlink each second account, and then repeat this command: %s\n",
+		fmt.Fprintf(f.io.Err,
+			"warning: %s cannot be moved, because the user has a second account at the new issuer.\nUnlink each second account, and then repeat this command: %s\n",
 			overview.Count(did.Queued, "link"), cli.DirOf(f.data).Command("parleyd user unlink NAME"))
 	}
 	if did.Seq+did.Queued == 0 {
-		cli.Printf(f.io.Err, "No account is linked to %q: the links have moved already, or the issuer was another.\n",
+		fmt.Fprintf(f.io.Err,
+			"No account is linked to %q: the links have already been moved, or the previous issuer was different.\n",
 			cmd.From)
 	}
 	return nil
@@ -77,7 +78,7 @@ func (f *ssoFlags) checkRequirement(ctx context.Context) error {
 	}
 	if status.AskOwn(ctx, f.data).GetLevel() < uint32(chat.SafeDefaults) {
 		return cli.Fail(cli.ExitNo,
-			errors.New("below feature level 13, a new issuer would let users sign in with passwords: nothing was changed"),
+			errors.New("below feature level 13, a new issuer would let users sign in with passwords; nothing was changed"),
 			"run parleyd upgrade first. To accept passwords instead, run parleyd set company-sign-in optional")
 	}
 	fmt.Fprintf(f.io.Err, "SSO stays required, so passwords and passkeys still don't sign users in.\n"+
@@ -89,9 +90,8 @@ func (f *ssoFlags) checkRequirement(ctx context.Context) error {
 func (f *ssoFlags) warnOfPasswords(ctx context.Context) error {
 	required, err := f.isRequired(ctx)
 	if required {
-		cli.Printf(f.io.Err,
-			"warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\n"+
-				"Once an administrator is linked anew: %s\n",
+		fmt.Fprintf(f.io.Err,
+			"warning: this sets company-sign-in to optional, so passwords and passkeys sign people in again.\nTo require SSO again once an administrator has linked their account: %s\n",
 			cli.DirOf(f.data).Command("parleyd set company-sign-in required"))
 	}
 	return err

@@ -52,7 +52,7 @@ replaces the previous list, and "" clears it.`,
 	f.flags = cmd.Flags()
 	f.flags.StringVar(&f.provider.Issuer, "issuer", "", "the issuer `URL`, exactly as the provider reports it")
 	f.flags.StringVar(&f.movedFrom, "moved-from", "",
-		"the provider's previous issuer `URL`, to keep accounts linked (requires feature level 9)")
+		"the provider's previous issuer `URL`, to keep accounts linked")
 	f.flags.StringVar(&f.provider.ClientID, "client-id", "", "Parley's client `ID` at the provider")
 	f.flags.StringVar(&f.secretFile, "client-secret-file", "",
 		"read the client secret from `FILE` (- for standard input)")
@@ -135,10 +135,10 @@ func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider
 	if !mayLockOut {
 		return nil
 	}
-	cli.Printf(f.io.Err,
-		"The new rules may admit fewer people. Whoever no longer matches loses all devices and invites within %s.\n",
+	fmt.Fprintf(f.io.Err,
+		"The new rules may allow fewer users. Anyone who no longer matches is signed out and loses their invites within %s.\n",
 		refreshInterval(next))
-	if f.yes || f.askYesNo(ctx, "Go on?") {
+	if f.yes || f.askYesNo(ctx, "Continue?") {
 		return nil
 	}
 	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
@@ -156,10 +156,10 @@ func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, s
 	}
 	f.warnOfFlags(next)
 	if storedSecret {
-		cli.Println(f.io.Err, "\nThis server has stored the client secret.")
+		fmt.Fprintln(f.io.Err, "\nThis server has stored the client secret.")
 	}
 	if changesClient(old, next) {
-		cli.Printf(f.io.Err, "On each other server, run parleyd sso set --client-secret-file FILE\nThen try it: %s\n",
+		fmt.Fprintf(f.io.Err, "On each other server, run parleyd sso set --client-secret-file FILE\nThen test it: %s\n",
 			cli.DirOf(f.data).Command("parleyd sso test"))
 	}
 	return nil
@@ -197,7 +197,7 @@ func (f *ssoSetFlags) normalize() (err error) {
 		}
 	}
 	if f.refreshEvery < time.Second || f.refreshEvery > 24*time.Hour {
-		return cli.Usage("--refresh-every is %v, want 1s to 24h", f.refreshEvery)
+		return cli.Usage("--refresh-every must be between 1s and 24h")
 	}
 	if f.options.Scopes = strings.Fields(strings.ReplaceAll(f.scopes, ",", " ")); f.scopes != "" &&
 		!slices.Contains(f.options.Scopes, "openid") {
@@ -207,7 +207,7 @@ func (f *ssoSetFlags) normalize() (err error) {
 		domain := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(typed), "@"), "."))
 		f.provider.Domains[i] = domain
 		if strings.ContainsAny(domain, "@*/: ") || slices.Contains(strings.Split(domain, "."), "") {
-			return cli.Usage("--allow-domain is %q, want a whole domain such as example.com", typed)
+			return cli.Usage("--allow-domain must be a full domain such as example.com, not %q", typed)
 		}
 	}
 	for i, typed := range f.provider.Groups {
@@ -258,13 +258,13 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 	isNewClient := p.Issuer != old.Issuer || p.ClientID != old.ClientID
 	switch {
 	case p.Issuer == "" || p.ClientID == "" || (secret == "" && isNewClient):
-		return p, cli.Usage("a new provider or client needs --issuer, --client-id and --client-secret-file")
+		return p, cli.Usage("a new provider or client requires --issuer, --client-id and --client-secret-file")
 	case p.Everybody && len(p.Domains)+len(p.Groups) > 0:
 		return p, cli.Usage(
-			`domains and groups limit nothing while everybody is admitted: add --allow-everybody=false, or --allow-domain "" --allow-group ""`,
+			"--allow-domain and --allow-group have no effect while everybody is allowed. Pass --allow-everybody=false, or --allow-domain \"\" --allow-group \"\"",
 		)
 	case p.Everybody && openid.IsPublic(p.Issuer):
-		return p, cli.Usage("anybody can get an account at %s: use --allow-domain in place of --allow-everybody",
+		return p, cli.Usage("anyone can create an account at %s, so use --allow-domain instead of --allow-everybody",
 			p.Issuer)
 	}
 	home, err := realnet.LoadHome(f.data)
@@ -274,7 +274,7 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 	if o.Page == "" {
 		if o.Page, err = findWebURL(ctx, f.data, home); err != nil {
 			return p, cli.Fail(cli.ExitConfig,
-				errors.New("the provider needs a page to return to, and no server names one"),
+				errors.New("SSO requires the web app's URL, but no server reports one"),
 				"set up HTTPS with parleyd domain set NAME, or pass --url https://NAME")
 		}
 	}

@@ -46,10 +46,10 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 		return err
 	}
 	t := ssoTrial{ssoFlags: f, provider: p, began: time.Now(), authParams: queryOf(reply.GetAddress())}
-	cli.Printf(f.io.Err, "Open this address in a browser, and sign in%s:\n",
-		cli.Either(removal, " as a trial person, whom you will then remove", ""))
+	fmt.Fprintf(f.io.Err, "Open this URL in a browser and sign in%s:\n",
+		cli.Either(removal, " as a test user that you can remove afterwards", ""))
 	fmt.Fprintln(f.io.Out, cli.OneLine(reply.GetAddress()))
-	pasted, err := cli.PromptLine(ctx, f.io, "Paste the address at which you arrive: ", false)
+	pasted, err := cli.PromptLine(ctx, f.io, "Paste the URL that you were redirected to: ", false)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	reply, err = askProvider(ctx, f.data, &wire.ProviderRequest{Proof: proof.JSON()})
 	if reply.GetSignIn() != nil {
 		f.printVerdict(reply.GetSignIn())
-		cli.Println(f.io.Err, describeReauthentication(reply.GetSignIn(), t.authParams, time.Since(t.began)))
+		fmt.Fprintln(f.io.Err, describeReauthentication(reply.GetSignIn(), t.authParams, time.Since(t.began)))
 	}
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 		return err
 	}
 	if reply.GetSignIn().GetCode() != "" {
-		return errors.New("the provider works, but this person does not get in")
+		return errors.New("the provider works, but this user is not allowed to sign in")
 	}
 	return nil
 }
@@ -93,17 +93,13 @@ func describeReauthentication(v *wire.TrialVerdict, asked url.Values, took time.
 	const roundingSec = 2
 	switch {
 	case at.SignedIn == 0 && v.GetOldSession():
-		return "warning: the provider offers the claim auth_time, but has not sent it. " +
-			"Nobody can confirm a step such as approving a terminal until you add that claim to the ID token"
+		return "warning: the provider supports the auth_time claim but did not send it. Add it to the ID token, or users won't be able to confirm actions such as approving a terminal"
 	case at.SignedIn == 0 || !strings.Contains(asked.Get("prompt"), "login"):
-		return "confirming: Parley cannot tell whether this provider asks again who is there. " +
-			"A browser that is signed in there may be enough to approve a terminal"
+		return "Reauthentication: unknown. Any browser that is signed in at the provider may be able to approve a terminal."
 	case at.Issued-at.SignedIn > took.Seconds()+roundingSec:
-		return "warning: the provider ignores prompt=login: auth_time is from before this test. " +
-			"People must sign out there before a step such as approving a terminal, and at a shared computer"
+		return "warning: the provider ignores prompt=login, because auth_time predates this test. Users must sign out at the provider before they approve a terminal, and after using a shared computer"
 	}
-	return "confirming: the sign-in is new. " +
-		"That proves something only if this browser was signed in at the provider, and you were asked again"
+	return "Reauthentication: works, provided that your browser was already signed in and the provider asked you to sign in again."
 }
 
 func queryOf(address string) url.Values {
@@ -117,12 +113,13 @@ func queryOf(address string) url.Values {
 func parseAuthCode(pasted, state string) (string, error) {
 	switch query := queryOf(pasted); {
 	case query.Has("error"):
-		return "", fmt.Errorf("the provider has refused the sign-in: %.400s",
+		return "", fmt.Errorf("the provider rejected the sign-in: %.400s",
 			cli.OneLine(query.Get("error")+" "+query.Get("error_description")))
 	case query.Get("code") == "":
-		return "", errors.New("that is not the address: want all of …" + openid.ReturnPath + "?code=…")
+		return "", errors.New("that is not the redirect URL; paste the whole URL, which contains " +
+			openid.ReturnPath + "?code=")
 	case query.Get("state") != state:
-		return "", errors.New("the address is cut off, or belongs to another sign-in")
+		return "", errors.New("the URL is incomplete or belongs to another sign-in")
 	default:
 		return query.Get("code"), nil
 	}
@@ -132,30 +129,28 @@ func (f *ssoFlags) printVerdict(v *wire.TrialVerdict) {
 	var claims map[string]json.RawMessage
 	_ = json.Unmarshal(v.GetClaims(), &claims) // our server encoded the claims, so they are valid
 	delete(claims, "_claim_sources")           // may contain access tokens
-	cli.Println(f.io.Out, "claims:")
+	fmt.Fprintln(f.io.Out, "claims:")
 	for _, name := range slices.Sorted(maps.Keys(claims)) {
 		fmt.Fprintln(f.io.Out, cli.OneLine(fmt.Sprintf("  %s: %s", name, claims[name])))
 	}
 	for _, doubt := range v.GetDoubts() {
 		fmt.Fprintln(f.io.Out, "note:", cli.OneLine(doubt))
 	}
-	cli.Println(f.io.Out, "verdict: "+cli.Reword(f.io.Out, describeVerdict(v)))
+	fmt.Fprintln(f.io.Out, "verdict: "+describeVerdict(v))
 	if v.GetNew() && v.GetCode() == "" {
-		cli.Println(f.io.Err,
-			"If this person has an account already, they must link it first: in the page under Settings, Signing in")
+		fmt.Fprintln(f.io.Err,
+			"If this user already has an account, they must link it first, in the web app under Settings > Sign-in methods.")
 	}
 }
 
 func describeVerdict(v *wire.TrialVerdict) string {
 	switch code := chat.Code(v.GetCode()); {
 	case code == chat.NotAdmitted && v.GetAccount() != "":
-		return "refused: the suspended account " + v.GetAccount() +
-			" has this person's name, or was offboarded with this address. " +
-			"An invite lets a namesake in"
+		return "refused: the suspended account " + v.GetAccount() + " has the same name, or was offboarded with this address. If this is a different person, send them an invite"
 	case code == chat.NotAdmitted:
-		return "refused: no allowed domain or group matches. A new person can still get in with an invite"
+		return "refused: no allowed domain or group matches. A new user can still sign up with an invite"
 	case code == chat.RegistrationClosed:
-		return "refused: the setting registration is closed"
+		return "refused: registration is closed"
 	case code == chat.Suspended:
 		return "refused: the account is suspended"
 	case code == chat.BadProof:
@@ -163,9 +158,9 @@ func describeVerdict(v *wire.TrialVerdict) string {
 	case code != chat.OK:
 		return "refused: " + string(code)
 	case v.GetLinked():
-		return "signs in as " + v.GetAccount()
+		return "this user signs in as " + v.GetAccount()
 	case v.GetNew():
-		return "would get the new account " + v.GetAccount()
+		return "this user would get a new account named " + v.GetAccount()
 	}
-	return "would claim the imported account " + v.GetAccount()
+	return "this user would claim the imported account " + v.GetAccount()
 }

@@ -28,35 +28,30 @@ func (t ssoTrial) checkRenewals(ctx context.Context, first *wire.ProviderReply, 
 	renewed := first.GetRefresh()
 	switch {
 	case renewed == nil:
-		cli.Println(t.io.Out, "removal: the provider gives no refresh token. So people sign in again each day, "+
-			"and somebody who is removed there stays for up to a day. "+
-			cmp.Or(t.scopeAdvice(), "Allow the scope offline_access at the provider"))
+		fmt.Fprintln(t.io.Out,
+			"removal: the provider issued no refresh token, so users must sign in every day, and a removed user keeps access for up to a day. "+
+				cmp.Or(t.scopeAdvice(), "Allow the offline_access scope at the provider"))
 		if removal {
-			return errors.New("a removal cannot be tried without a refresh token")
+			return errors.New("cannot test a removal without a refresh token")
 		}
 		return nil
 	case renewed.GetCode() != "" && first.GetSignIn().GetCode() == "":
-		cli.Println(t.io.Out, "\nAfter a renewal:")
+		fmt.Fprintln(t.io.Out, "\nAfter refreshing the token:")
 		t.printVerdict(renewed)
-		return fmt.Errorf("the provider names other claims when it renews a sign-in, so people would be signed out after %v",
+		return fmt.Errorf("the provider returns different claims when it refreshes a token, so users would be signed out after %v",
 			refreshInterval(t.provider))
 	}
-	var dead *wire.ProviderReply
-	if first.GetToken() != "" { // older servers don't return the token
-		t.printLifetime(tokenLifetime(first))
-		dead = t.tryInvalidToken(ctx)
-		cli.Println(t.io.Err, describeInvalidToken(dead))
-	}
+	t.printLifetime(tokenLifetime(first))
+	dead := t.tryInvalidToken(ctx)
+	fmt.Fprintln(t.io.Err, describeInvalidToken(dead))
 	if t.provider.Everybody {
-		cli.Println(t.io.Err, "warning: "+cli.Reword(t.io.Err, everybodyWarning))
+		fmt.Fprintln(t.io.Err, "warning: "+everybodyWarning)
 	}
-	switch {
-	case !removal:
-		cli.Println(t.io.Out,
-			"removal: the refresh token works. A removal was not tried: parleyd sso test --removal leads through one")
+	if !removal {
+		fmt.Fprintln(t.io.Out,
+			"The refresh token works. To check that Parley detects a removed user, run parleyd sso test --removal.")
 		return nil
-	case dead == nil:
-		return errors.New("the server runs an older version, which cannot try a removal: restart it with this one")
+
 	}
 	return t.tryRemoval(ctx, first, dead)
 }
@@ -67,7 +62,7 @@ func (t ssoTrial) scopeAdvice() string {
 	if !openid.LacksOffline(t.provider.Issuer, scopes) {
 		return ""
 	}
-	return "Parley has not asked for offline_access, which some providers allow and do not list. Try parleyd sso set --scopes " +
+	return "Parley did not request offline_access, which some providers support without listing it. Try parleyd sso set --scopes " +
 		strings.Join(append(scopes, "offline_access"), ",")
 }
 
@@ -80,17 +75,17 @@ func tokenLifetime(r *wire.ProviderReply) time.Duration {
 func (t ssoTrial) printLifetime(life time.Duration) {
 	switch every := refreshInterval(t.provider); {
 	case life == 0:
-		cli.Printf(t.io.Err,
-			"lifetime: the provider does not say how long its refresh token lasts. It must last more than %s\n", every)
+		fmt.Fprintf(t.io.Err,
+			"Refresh token lifetime: not reported. Check at the provider that it is longer than %s.\n", every)
 	case life < 2*time.Duration(t.provider.RefreshNs()):
-		cli.Printf(t.io.Err,
+		fmt.Fprintf(t.io.Err,
 			"warning: the refresh token lasts only %s, so Parley renews it sooner than --refresh-every %s. "+
 				"An outage of %s can make people sign in again\n", shortDuration(life), every, shortDuration(life/2))
 	default:
-		cli.Println(t.io.Err, "lifetime: the provider says that the refresh token lasts "+shortDuration(life))
+		fmt.Fprintln(t.io.Err, "Refresh token lifetime: "+shortDuration(life))
 	}
 	if advice := t.scopeAdvice(); advice != "" {
-		cli.Println(t.io.Err, "warning: the token may end with the person's session at the provider. "+advice)
+		fmt.Fprintln(t.io.Err, "warning: the token may expire with the user's session at the provider. "+advice)
 	}
 }
 
@@ -120,21 +115,22 @@ func providerResponse(r *wire.ProviderReply) string {
 func describeInvalidToken(r *wire.ProviderReply) string {
 	switch failureOf(r) {
 	case 0:
-		return "warning: the provider has renewed a made-up token, so its renewals prove nothing"
+		return "warning: the provider accepted an invalid refresh token, so Parley cannot detect removed users"
 	case chat.TokenUnanswered:
-		return fmt.Sprintf("warning: a dead token gets no refusal (%s). Parley takes that for an outage", providerResponse(r))
+		return fmt.Sprintf("warning: the provider did not clearly reject an invalid token (%s), so Parley would mistake a removal for an outage",
+			providerResponse(r))
 	case chat.TokenRefused:
-		return fmt.Sprintf("dead token: a made-up one gets %q. Parley believes such a refusal if it lasts, "+
-			"and other accounts are renewed", providerResponse(r))
+		return fmt.Sprintf("Invalid tokens: rejected with %q. Parley treats this as a removal if it persists while other users' tokens still work.",
+			providerResponse(r))
 	}
-	return fmt.Sprintf("dead token: a made-up one gets %q, which is a clear refusal", providerResponse(r))
+	return fmt.Sprintf("Invalid tokens: rejected as expected (%q).", providerResponse(r))
 }
 
 // tryRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
 // terminal, the operator can retry, because the provider may need time or a different kind of removal.
 func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
-	cli.Println(t.io.Err,
-		"\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
+	fmt.Fprintln(t.io.Err,
+		"\nNow remove this user at the provider, as you would a departing employee. Then press Enter.")
 	token := first.GetToken()
 	life := tokenLifetime(first)
 	renewedAt := time.Now()
@@ -152,19 +148,19 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 			renewedAt = time.Now()
 		}
 		if failureOf(reply) == chat.TokenExpired || (life != 0 && time.Since(renewedAt) >= life) {
-			return errors.New("the token has expired meanwhile, so the trial shows nothing: begin again")
+			return errors.New("the refresh token expired during the test; run the test again")
 		}
 		text, seen := t.evaluateRemoval(ctx, first, dead, reply)
-		cli.Println(t.io.Out, "removal: "+cli.Reword(t.io.Out, text))
+		fmt.Fprintln(t.io.Out, "removal: "+text)
 		if failure := failureOf(reply); seen && failure.IsRefusal() && failure != chat.TokenDisowned {
-			cli.Println(t.io.Err, "note: this answer does not say that the person has left. "+
-				"So administrators hear only of a sign-out, and must remember to offboard leavers")
+			fmt.Fprintln(t.io.Err,
+				"note: this response doesn't say that the user was removed, so administrators are only told of a sign-out and must offboard the user themselves")
 		}
 		if seen {
 			return nil
 		}
 		if !t.askYesNo(ctx, "Ask the provider again?") {
-			return errors.New("the trial has seen no removal")
+			return errors.New("the removal was not detected")
 		}
 	}
 }
@@ -172,22 +168,22 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 // evaluateRemoval describes how the leader would interpret the result of refreshing the test user's token. seen reports
 // that it would detect the user's removal at the identity provider.
 func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
-	const effect = "Somebody who is removed in this way loses all devices within about "
-	const condition = ", if other accounts are renewed meanwhile"
+	const effect = "A user who is removed in this way is signed out everywhere within about "
+	const condition = ", as long as other users' tokens still work."
 	every := time.Duration(t.provider.RefreshNs())
 	noRuleMatches := chat.Code(r.GetRefresh().GetCode()) == chat.NotAdmitted && r.GetRefresh().GetAccount() == ""
 	switch failure := failureOf(r); {
 	case noRuleMatches && first.GetSignIn().GetCode() == "":
-		return "seen: no allowed domain or group matches any more. " + effect + shortDuration(every), true
+		return "detected, because no allowed domain or group matches any more. " + effect + shortDuration(every) + ".", true
 	case failure == 0:
-		return "not seen: the provider still renews the token, so somebody who is removed in this way stays signed in. " +
-			"Delete the person there, revoke their tokens, or take them out of a group that --allow-group names", false
+		return "not detected. The provider still refreshes the token, so the user stays signed in. Delete the user, revoke their tokens, or remove them from the groups in --allow-group.", false
 	case !failure.IsRefusal() || t.invalidTokenStatusChanged(ctx, dead):
-		return fmt.Sprintf("not seen: this looks like an outage (%s)", providerResponse(r)), false
+		return fmt.Sprintf("not detected, because the response looks like an outage (%s)", providerResponse(r)), false
 	case failure == chat.TokenRefused:
 		every *= 3
 	}
-	return fmt.Sprintf("seen: the provider answers %q. %s", providerResponse(r), effect+shortDuration(every)+condition), true
+	return fmt.Sprintf("detected (the provider responded %q). %s",
+		providerResponse(r), effect+shortDuration(every)+condition), true
 }
 
 // invalidTokenStatusChanged reports whether an invalid token now gets a different HTTP status than before. This is how

@@ -14,9 +14,6 @@ import (
 	"parley/realnet"
 )
 
-const upgradeErases = "From level 7 on, servers erase texts that were replaced by an edit or taken back, earlier ones too.\n" +
-	"The upgrade erases nothing that a person can still read."
-
 // UpgradeCommand returns the parleyd upgrade command.
 func UpgradeCommand(io cli.Stdio) *cobra.Command {
 	var data string
@@ -37,14 +34,8 @@ to be prompted for confirmation in that case.
 
 The exit code is 1 if any server still runs an older version than this program.
 
-An upgrade from level 9 or lower stores the current legacy settings of each bot and webhook. All
-running servers must have the same --no-legacy flag (see parleyd serve).
-
 An upgrade cannot be undone. Versions that don't support the new level can no longer participate in
-the cluster or open its data.
-
-At level 7 and later, servers erase the text of deleted messages and the previous text of edited
-messages, including those from before the upgrade. Nothing that users can still read is erased.`,
+the cluster or open its data.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), io, data, ask) },
 	}
@@ -55,17 +46,14 @@ messages, including those from before the upgrade. Nothing that users can still 
 
 func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	if data == "" {
-		return cli.Usage("upgrade needs --data DIR")
+		return cli.ErrNoData
 	}
 	home, err := realnet.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
 	before := status.AskCluster(ctx, data, home)
-	if conflict := before.LegacyConflict(); conflict != "" {
-		return cli.Fail(cli.ExitNo, errors.New(conflict),
-			"the upgrade stores this choice for each bot and webhook, so first restart all servers with the same value")
-	}
+
 	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && adminsocket.IsOpen(ctx, data) {
 		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err
@@ -81,7 +69,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	reportUpgrade(io, before.Level, level)
 	if level < uint32(chat.NewestLevel) {
 		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("level %d is not in force, because this server still runs an older version", chat.NewestLevel),
+			fmt.Errorf("feature level %d is not active, because this server still runs an older version", chat.NewestLevel),
 			"restart each server with this version, and then repeat the command")
 	}
 	return nil
@@ -90,13 +78,13 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 // confirmUpgradeWithout warns that the servers in missed didn't respond. It asks for confirmation only if ask is set,
 // because existing scripts expect no prompt, even at a terminal.
 func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask bool) error {
-	cli.Printf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
-		"is locked out until it runs the new one\n", missed)
+	fmt.Fprintf(io.Err,
+		"warning: no response from %s. After the upgrade, a server with an older version cannot rejoin until you update it\n", missed)
 	if !ask {
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitNo, errors.New("nothing was changed, because there is no terminal to ask at"),
+		return cli.Fail(cli.ExitNo, errors.New("cannot ask for confirmation because standard input is not a terminal; nothing was changed"),
 			"start "+missed+" first, or omit --ask to continue")
 	}
 	return askForYes(ctx, io, "The upgrade cannot be undone.")
@@ -104,15 +92,13 @@ func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask
 
 // reportUpgrade prints the result of an upgrade. before is the previous feature level, or 0 if it is unknown.
 func reportUpgrade(io cli.Stdio, before, level uint32) {
-	cli.Printf(io.Out, "feature level %d is in force\n", level)
+	fmt.Fprintf(io.Out, "Feature level %d is active.\n", level)
 	if before >= level {
-		cli.Println(cli.Remarks(io), "nothing was changed: that level was in force already")
+		fmt.Fprintln(cli.Remarks(io), "The cluster was already at that level, so nothing was changed.")
 	} else if before != 0 {
-		cli.Printf(cli.Remarks(io),
-			"the level has risen from %d to %d: no server can go back to a version without it\n",
+		fmt.Fprintf(cli.Remarks(io),
+			"Upgraded from feature level %d to %d. Servers can no longer run a version that doesn't support it.\n",
 			before, level)
 	}
-	if before < uint32(chat.Teams) {
-		fmt.Fprintln(io.Err, upgradeErases)
-	}
+
 }

@@ -50,11 +50,7 @@ func UserCommand(io cli.Stdio) *cobra.Command {
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
 		Long: `List and manage accounts through any running server. Each command waits until its change takes
 effect and is safe to retry. Administrators can do most of this from their own client (see
-parley user --help).
-
-Changing a role activates feature level 4, and most other changes activate level 5. After that,
-older versions cannot participate in the cluster. logout, reset, delete --erase and the guest role
-require level 7 (see parleyd upgrade).`,
+parley user --help).`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cli.DataFlag(user.PersistentFlags(), &f.data, cli.RunningServer)
@@ -63,7 +59,7 @@ require level 7 (see parleyd upgrade).`,
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			if most := strings.Count(use, " "); len(args) > most ||
 				len(args) < most-strings.Count(use, "[") || f.data == "" {
-				return cli.Usage("it is parleyd user %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			// An erasure is recorded later, once the account's ID is known.
 			if historyKinds[cmd.Name()] != "" && !f.erases {
@@ -95,7 +91,7 @@ require level 7 (see parleyd upgrade).`,
 	unlink := add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
 	add("remove-email NAME", "ada", "Remove a user's email address and cancel the links sent to it",
 		func(ctx context.Context, args []string) error {
-			return f.printState(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "has no email address")
+			return f.printState(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "no longer has an email address.")
 		})
 	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
@@ -161,7 +157,7 @@ func example(parent string, cmd *cobra.Command, args string) string {
 // printState prints an account's new state if err is nil, and otherwise returns err.
 func (f *userFlags) printState(err error, name, state string) error {
 	if err == nil {
-		_, err = fmt.Fprintln(f.io.Out, name, cli.Reword(f.io.Out, state))
+		_, err = fmt.Fprintln(f.io.Out, name, state)
 	}
 	return err
 }
@@ -186,12 +182,12 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "accounts": accounts})
 	}
-	onScreen := cli.OnScreen(f.io)
+
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
-		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), onScreen)
-		if onScreen && a.Email != "" {
+		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), true)
+		if a.Email != "" {
 			remark = strings.TrimSuffix(a.Email+", "+remark, ", ")
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%d\t%s\n",
@@ -232,21 +228,8 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 		return err
 	}
 	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
-	if account.Admin {
-		defer f.warnOfInvites(ctx, account.Name)
-	}
-	return cmp.Or(err, f.printChange(args[0], "has the new password, and is logged out everywhere", stopped))
-}
 
-// warnOfInvites warns about invites that remain valid after their creator's password was reset, as they do below
-// feature level 7.
-func (f *userFlags) warnOfInvites(ctx context.Context, name string) {
-	open, _ := readInvites(ctx, f.data) // the password has been set regardless
-	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.By == name }) {
-		fmt.Fprintf(f.io.Err,
-			"parleyd: warning: the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
-				"To end them: %s\n", name, cli.DirOf(f.data).Command("parleyd user role "+name+" member"))
-	}
+	return cmp.Or(err, f.printChange(args[0], "has a new password and has been signed out everywhere.", stopped))
 }
 
 func (f *userFlags) suspend(ctx context.Context, args []string) error {
@@ -257,7 +240,7 @@ func (f *userFlags) suspend(ctx context.Context, args []string) error {
 	}
 	defer f.printNotes(notes)
 	stopped, err := change.watch.Departed(ctx)
-	return cmp.Or(err, f.printChange(args[0], "is suspended, and logged out everywhere", stopped))
+	return cmp.Or(err, f.printChange(args[0], "is suspended and has been signed out everywhere.", stopped))
 }
 
 // resume ends a suspension, and names whatever stays paused for another reason.
@@ -266,7 +249,7 @@ func (f *userFlags) resume(ctx context.Context, args []string) error {
 	if err := cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}); err != nil {
 		return err
 	}
-	return f.printChange(args[0], "can log in", change.watch.Changed(ctx))
+	return f.printChange(args[0], "can sign in again.", change.watch.Changed(ctx))
 }
 
 func (f *userFlags) release(ctx context.Context, args []string) error {
@@ -280,11 +263,11 @@ func (f *userFlags) release(ctx context.Context, args []string) error {
 	case err != nil:
 		return err
 	}
-	return f.printChange(name, "can be used as the name of a new account", departure.Stopped{})
+	return f.printChange(name, "can now be used as the name of a new account.", departure.Stopped{})
 }
 
 func (f *userFlags) warnOfReusedName(name string, deletedMs int64) {
-	fmt.Fprintf(f.io.Err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
+	fmt.Fprintf(f.io.Err, "parleyd: %s is a new account; an earlier account with that name was deleted on %s\n",
 		name, time.UnixMilli(deletedMs).Format(time.DateOnly))
 }
 
@@ -293,7 +276,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 		return f.erase(ctx, args[0])
 	}
 	if f.deleted || f.confirmed != "" {
-		return cli.Usage("--confirm and --deleted need --erase: nothing was changed")
+		return cli.Usage("--confirm and --deleted require --erase; nothing was changed")
 	}
 	account, err := f.find(ctx, args[0])
 	if err != nil {
@@ -312,7 +295,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err := cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}); err != nil {
 		return err
 	}
-	return f.finishDeletion(ctx, change, args[0], "is deleted")
+	return f.finishDeletion(ctx, change, args[0], "has been deleted.")
 }
 
 // finishDeletion reports the deletion of an account, and says if its name stays reserved.
@@ -328,12 +311,12 @@ func (f *userFlags) finishDeletion(ctx context.Context, change accessChange, nam
 
 func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone"),
+		return cli.Fail(cli.ExitUsage, errors.New("deleting an account cannot be undone, so it requires confirmation"),
 			"add --yes to confirm. For a reversible alternative, use parleyd user suspend NAME")
 	}
 	answer, err := cli.PromptLine(ctx, io, "This cannot be undone. Type the name to delete "+name+": ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), name) {
-		err = errors.New("that is not the name: nothing was changed")
+		err = errors.New("the name doesn't match; nothing was changed")
 	}
 	return err
 }

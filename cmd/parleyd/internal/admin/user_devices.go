@@ -32,7 +32,7 @@ func (f *userFlags) devices(ctx context.Context, args []string) error {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": list.Name, "devices": shown})
 	}
 	if len(shown) == 0 {
-		cli.Printf(f.io.Err, "parleyd: %s is logged in nowhere\n", list.Name)
+		fmt.Fprintf(f.io.Err, "%s is not signed in on any device.\n", list.Name)
 	}
 	for _, d := range shown {
 		if _, err := fmt.Fprintln(f.io.Out, d); err != nil {
@@ -64,7 +64,7 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 		return json.NewEncoder(f.io.Out).Encode(
 			withStopped(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded}, stopped))
 	}
-	_, err = cli.Println(f.io.Out, overview.Ended(did.Discarded))
+	_, err = fmt.Fprintln(f.io.Out, overview.Ended(did.Discarded))
 	return err
 }
 

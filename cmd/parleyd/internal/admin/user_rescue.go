@@ -20,14 +20,13 @@ import (
 const rescueHelp = `Create a link that signs in one device without a password, SSO or 2FA. Use it when the SSO provider
 is down or the last administrator has lost their phone. The account's credentials do not change.
 
-The audit log records both the creation and the use of the link. This command requires feature level
-8.`
+The audit log records both the creation and the use of the link.`
 
 func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	name := args[0]
 	life := time.Duration(f.rescueLifetime)
 	if life > time.Duration(chat.MaxRescueLifeNs) {
-		return cli.Usage("--expires is %v, want at most %v", f.rescueLifetime, trust.Lifetime(chat.MaxRescueLifeNs))
+		return cli.Usage("--expires must be at most %v", trust.Lifetime(chat.MaxRescueLifeNs))
 	}
 	p, _, err := readProvider(ctx, f.data)
 	if err != nil {
@@ -40,8 +39,8 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 		return err
 	}
 	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLifetime,
-		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded",
-			name, shortDuration(life)))
+		fmt.Sprintf("this sign-in link for %s works once and expires in %v. Share it privately, because it bypasses SSO and 2FA. Its use is recorded in the audit log",
+			name, cli.SpellDuration(life)))
 }
 
 // createLink submits the command that registers a secret code for a password reset or rescue link, and returns the link
@@ -51,7 +50,7 @@ func (f *userFlags) createLink(
 ) (string, error) {
 	did, err := cli.OperateFor(ctx, f.data, create)
 	if did.Code == chat.Suspended {
-		return "", cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", name), "parleyd user resume "+name+" comes first")
+		return "", cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", name), "first run parleyd user resume "+name)
 	} else if err != nil {
 		return "", err
 	}
@@ -70,7 +69,7 @@ func (f *userFlags) printLink(name, link string, life trust.Lifetime, note strin
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "name": name, "link": link,
 			"expires_in_ms": time.Duration(life).Milliseconds()})
 	}
-	fmt.Fprintln(f.io.Err, "parleyd:", cli.Reword(f.io.Err, note))
+	fmt.Fprintln(f.io.Err, "parleyd:", note)
 	_, err := fmt.Fprintln(f.io.Out, link)
 	return err
 }
@@ -107,6 +106,7 @@ func (f *userFlags) unlink(ctx context.Context, args []string) error {
 	if account.Linked { // otherwise no access was revoked
 		stopped, err = change.watch.Revoked(ctx, 0)
 	}
-	state := "is linked to no company account. To link one or choose a password: " + f.commandHint("user reset "+args[0])
+	state := "is no longer linked to an SSO identity. To let them link one or choose a password: " +
+		f.commandHint("user reset "+args[0])
 	return cmp.Or(err, f.printChange(args[0], state, stopped))
 }

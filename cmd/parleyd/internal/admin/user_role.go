@@ -11,7 +11,6 @@ import (
 	"parley/cmd/internal/departure"
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/linearizability/transcribe"
 )
@@ -20,9 +19,9 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	set := chat.SetRole{Name: args[0], Admin: args[1] == "admin", Guest: args[1] == "guest"}
 	switch {
 	case !overview.IsRole(args[1]):
-		return cli.Usage("it is parleyd user role NAME admin|member|guest --data DIR")
+		return cli.Usage("missing or invalid arguments\nusage: parleyd user role NAME admin|member|guest --data DIR")
 	case f.rooms != nil && !set.Guest:
-		return cli.Usage("--rooms is only for the role guest")
+		return cli.Usage("--rooms can be used only with the guest role")
 	case set.Admin:
 		return f.promoteToAdmin(ctx, set)
 	}
@@ -48,11 +47,11 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	}
 	if !becomesGuest {
 		defer f.printNotes(notes)
-		return f.printChange(set.Name, "has the role "+args[1], change.watch.Changed(ctx))
+		return f.printChange(set.Name, "is now a "+args[1]+".", change.watch.Changed(ctx))
 	}
 	defer f.printNotes(slices.Concat(notes, change.StillInRooms(set.Name)))
 	stopped, err := change.watch.Departed(ctx)
-	return cmp.Or(err, f.printChange(set.Name, "has the role guest", stopped))
+	return cmp.Or(err, f.printChange(set.Name, "is now a guest.", stopped))
 }
 
 // roomsToKeep returns the rooms in which a new guest stays. Without --rooms, it asks if there is a terminal.
@@ -72,13 +71,12 @@ func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) error {
 	}
 	did, err := cli.OperateFor(ctx, f.data, set)
 	if did.Code == chat.NoSuchRoom {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q: nothing was changed", did.Label), listRoomsRemedy)
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists; nothing was changed", did.Label), listRoomsRemedy)
 	}
 	return err
 }
 
-// promoteToAdmin makes a user an administrator. Below feature level Upkeep, the cluster doesn't resend open warnings to
-// a new administrator, so the operator is asked to pass them on.
+// promoteToAdmin makes a user an administrator.
 func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error {
 	if err := f.confirmReusedName(ctx, set.Name); err != nil {
 		return err
@@ -86,13 +84,8 @@ func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error 
 	if err := f.submitRole(ctx, set); err != nil {
 		return err
 	}
-	own := status.AskOwn(ctx, f.data)
-	if open := len(own.GetToldWarnings()); open > 0 && own.GetLevel() < uint32(chat.Upkeep) {
-		defer fmt.Fprintf(f.io.Err,
-			"parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
-			overview.Count(open, "open warning"), set.Name, f.commandHint("status"))
-	}
-	return f.printChange(set.Name, "has the role admin", departure.Stopped{})
+
+	return f.printChange(set.Name, "is now an administrator.", departure.Stopped{})
 }
 
 // confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for
@@ -108,10 +101,10 @@ func (f *userFlags) confirmReusedName(ctx context.Context, name string) error {
 	}
 	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
 	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || (answer != "y" && answer != "yes") {
-		return cmp.Or(err, errors.New("not confirmed: nothing was changed"))
+		return cmp.Or(err, errors.New("not confirmed; nothing was changed"))
 	}
 	if present, err := f.find(ctx, name); present.UID != meant.UID {
-		return cmp.Or(err, fmt.Errorf("%s was deleted meanwhile: nothing was changed", meant.Name))
+		return cmp.Or(err, fmt.Errorf("%s was deleted in the meantime; nothing was changed", meant.Name))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func prepareDirectory(cfg Config) error {
 		return cmp.Or(err, realnet.ErrExists)
 	}
 	if _, err := os.Lstat(filepath.Join(cfg.Dir, "store")); err == nil {
-		return fmt.Errorf("%s has a store, but no node.json: put that file back, or empty the directory", cfg.Dir)
+		return fmt.Errorf("%s contains a database, but no node.json: put that file back, or empty the directory", cfg.Dir)
 	}
 	if err := checkCanCreate(cfg); err != nil {
 		return err
@@ -78,7 +78,7 @@ func MakePrivate(dir string) error {
 		}
 	}
 	if err := cmp.Or(unread, os.Chmod(dir, 0o700)); err != nil {
-		return cli.Misconfigured(err, "name a --data that belongs to this user, such as a new folder inside the volume")
+		return cli.Misconfigured(err, "choose a --data directory that this user owns, such as a new folder inside the volume")
 	}
 	return nil
 }

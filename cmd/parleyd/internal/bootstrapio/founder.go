@@ -134,7 +134,7 @@ func (s *shell) create(token string) error {
 	if err := realnet.CreateHome(s.Dir, home, nil); err != nil {
 		return err
 	}
-	s.Log.Info("founded a cluster; parleyd invite --admin prints the first invite", "node", realnet.NodeName(home.ID))
+	s.Log.Info("created a cluster. To create the first invite, run parleyd invite --admin", "node", realnet.NodeName(home.ID))
 	return realnet.MakeKey(s.Dir)
 }
 
@@ -148,7 +148,7 @@ func isComplete(dir string) bool {
 // logWaitReason logs why the founder is waiting, whenever the reason changes and otherwise once a minute.
 func (s *shell) logWaitReason(why string) {
 	if why != "" && (why != s.loggedReason || time.Since(s.loggedAt) > time.Minute) {
-		s.Log.Warn("this directory holds no server yet", "why", why)
+		s.Log.Warn("waiting to create or join a cluster", "why", why)
 		s.loggedReason = why
 		s.loggedAt = time.Now()
 	}
@@ -166,8 +166,7 @@ func (s *shell) waitReason(replies []reply) (why string) {
 		case r.Server && !s.record.hasBegun():
 			return joinAdvice(s.Advertise, replies)
 		case first != 0 && cmp.Or(r.Promised, s.record.Promised, first) != first:
-			return "the first founder lost its directory while the cluster was founded. " +
-				"If a majority runs, replace the others. If not, empty the directories of all, and start them again"
+			return "the first founder lost its directory while the cluster was being created. If a majority is running, replace the others. If not, empty the directories of all, and start them again"
 		case r.err != nil:
 			why = fmt.Sprintf("every founder must confirm that it is empty, and %s has not: %v", r.address, r.err)
 		}

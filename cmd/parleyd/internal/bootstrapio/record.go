@@ -33,7 +33,7 @@ func readRecord(dir string) (r founderRecord, err error) {
 	path := filepath.Join(dir, recordFileName)
 	text, err := os.ReadFile(path)
 	if err == nil && (json.Unmarshal(text, &r) != nil || r.Volume == 0) {
-		err = fmt.Errorf("%s is damaged: delete it", path)
+		err = fmt.Errorf("%s is corrupt: delete it", path)
 	}
 	return r, err
 }
@@ -57,7 +57,7 @@ func openRecord(cfg Config) (founderRecord, error) {
 		return r, err
 	}
 	if r.hasBegun() && (!slices.Equal(r.Founders, cfg.Founders) || r.Advertise != cfg.Advertise) {
-		return r, fmt.Errorf("founding has begun with --advertise %s --founders %s: give these until it is done",
+		return r, fmt.Errorf("creation of the cluster was started with --advertise %s --founders %s. Keep these flags until it has finished",
 			r.Advertise, strings.Join(r.Founders, ","))
 	}
 	r.Founders = cfg.Founders

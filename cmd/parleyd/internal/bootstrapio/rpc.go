@@ -158,11 +158,9 @@ func joinAdvice(address string, replies []reply) string {
 		}
 	}
 	if health.Judge(health.Evidence{Reports: reports}).Leader.ID == 0 {
-		return "the cluster exists already, but has no majority, so no server can join. Start the servers that are " +
-			"down and still have their data, and this log will show the next step. " + cli.UnknownMajorityRemedy
+		return "the cluster already exists, but has no majority, so no server can join. Start the servers that are down and still have their data, and this log will show the next step. " + cli.UnknownMajorityRemedy
 	}
-	return fmt.Sprintf("the cluster exists already. Run  %s  on one of its servers, "+
-		"and pass the token to  parleyd found join  here", invite)
+	return fmt.Sprintf("the cluster already exists. Run  %s  on one of its servers, and pass the token to  parleyd found join  here", invite)
 }
 
 // ---- Server side.

@@ -25,7 +25,7 @@ const (
 	alpnProtocol   = "parley-founding/1"
 )
 
-var errNoSecret = errors.New("there is no founding secret here, so no cluster is founded")
+var errNoSecret = errors.New("cannot create a cluster without the founding secret")
 
 // CheckSecret returns an error if the file exists but doesn't contain a valid secret.
 func CheckSecret(file string) error {
@@ -49,7 +49,8 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 		return nil, fmt.Errorf("read the founding secret: %w", err)
 	}
 	if secret = bytes.TrimSpace(secret); len(secret) < minSecretBytes {
-		return nil, fmt.Errorf("the founding secret in %s has %d bytes, want at least %d", file, len(secret), minSecretBytes)
+		return nil, fmt.Errorf("the founding secret in %s has %d bytes, but needs at least %d",
+			file, len(secret), minSecretBytes)
 	}
 	seed := sha256.Sum256(append([]byte(alpnProtocol), secret...))
 	return ed25519.NewKeyFromSeed(seed[:]), nil
@@ -71,7 +72,7 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 		InsecureSkipVerify: true, // VerifyConnection checks the peer instead
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if !public.Equal(s.PeerCertificates[0].PublicKey) {
-				return errors.New("it has another founding secret")
+				return errors.New("it has a different founding secret")
 			}
 			return nil
 		},

@@ -22,7 +22,7 @@ type Stdio struct {
 // NoArgs is a cobra argument validator that rejects all positional arguments.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return Usage("%s takes no argument %q", cmd.CommandPath(), args[0])
+		return Fail(ExitUsage, fmt.Errorf("unexpected argument %.80q", args[0]), "run "+cmd.CommandPath()+" --help for usage")
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func OutliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPI
 func OneFile(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
 		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")
-		return Fail(ExitUsage, fmt.Errorf("%s takes one FILE, not %d arguments", cmd.CommandPath(), len(args)),
+		return Fail(ExitUsage, fmt.Errorf("%s requires exactly one FILE", cmd.CommandPath()),
 			Either(example == "", "", "for example: "+example))
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"parley/cmd/internal/overview"
 )
 
 // DurationFlag is like pflag's DurationVar, but also accepts days (such as 1d), as the cluster's settings do.
@@ -34,8 +36,22 @@ func (d *duration) Set(text string) error {
 	}
 	parsed, err := time.ParseDuration(text)
 	if err != nil {
-		return errors.New("want a duration such as 90s, 30m, 12h or 1d")
+		return errors.New("expected a duration such as 90s, 30m, 12h or 1d")
 	}
 	*d = duration(parsed)
 	return nil
+}
+
+// SpellDuration formats d in words if it is a whole number of days, hours or minutes.
+func SpellDuration(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d%day == 0:
+		return overview.Count(int64(d/day), "day")
+	case d%time.Hour == 0:
+		return overview.Count(int64(d/time.Hour), "hour")
+	case d%time.Minute == 0:
+		return overview.Count(int64(d/time.Minute), "minute")
+	}
+	return d.String()
 }

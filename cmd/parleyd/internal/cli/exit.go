@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"parley/cmd/internal/exitcode"
 )
 
@@ -45,28 +47,40 @@ func Usage(format string, args ...any) error {
 // Misconfigured returns an error with the exit code ExitConfig.
 func Misconfigured(err error, hint string) error { return &Error{ExitConfig, err, hint} }
 
+// BadArguments returns a usage error that shows how to call cmd.
+func BadArguments(cmd *cobra.Command) error {
+	return Usage("missing or invalid arguments\nusage: %s %s", cmd.Parent().CommandPath(), cmd.Use)
+}
+
 // Report prints err and its hint to w, and returns the exit code.
 func Report(err error, w io.Writer) int {
 	if err == nil {
 		return ExitOK
 	}
-	err = explainPermission(err)
-	code := ExitNo
-	hint := ""
-	var exit *Error
-	switch {
-	case errors.As(err, &exit):
-		code = exit.Code
-		hint = exit.Hint
-	case strings.HasPrefix(err.Error(), "unknown command"):
-		code = ExitUsage
-		hint = "run parleyd help to list the commands"
-	}
-	if text := rewordError(w, err, hint != ""); text != "" {
+	exit := classify(err)
+	if text := exit.Error(); text != "" {
 		fmt.Fprintf(w, "parleyd: %s\n", text)
 	}
-	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", Reword(w, hint))
+	if exit.Hint != "" {
+		fmt.Fprintf(w, "hint: %s\n", exit.Hint)
 	}
-	return code
+	return exit.Code
 }
+
+// classify returns err with its exit code and hint.
+func classify(err error) *Error {
+	err = explainPermission(err)
+	if exit, ok := errors.AsType[*Error](err); ok {
+		return &Error{exit.Code, err, exit.Hint}
+	}
+	if strings.HasPrefix(err.Error(), "unknown command") { // cobra has no type for this error
+		return &Error{ExitUsage, err, "run parleyd help to list the commands"}
+	}
+	return &Error{ExitNo, err, ""}
+}
+
+// Problems is an error that lists several messages.
+type Problems []string
+
+// Error joins the messages.
+func (p Problems) Error() string { return strings.Join(p, "; ") }

@@ -33,7 +33,7 @@ func FindCluster() (string, error) {
 	}
 	for _, dir := range dirs[1:] {
 		if clusterOf(dir) != clusterOf(dirs[0]) {
-			return "", &Error{ExitUsage, fmt.Errorf("%s and %s are of different clusters", dirs[0], dir),
+			return "", &Error{ExitUsage, fmt.Errorf("%s and %s belong to different clusters", dirs[0], dir),
 				"choose one with --data DIR"}
 		}
 	}
@@ -49,7 +49,7 @@ func FindServer() (string, error) {
 	case 1:
 		return dirs[0], nil
 	default:
-		return "", &Error{ExitUsage, fmt.Errorf("there are several servers here: %s", strings.Join(dirs, ", ")),
+		return "", &Error{ExitUsage, fmt.Errorf("found several data directories: %s", strings.Join(dirs, ", ")),
 			"choose one with --data DIR"}
 	}
 }
@@ -75,7 +75,7 @@ func ServerDirs() (dirs []string, err error) {
 		case why == nil:
 			dirs = append(dirs, dir)
 		case dir == ServiceData && errors.Is(why, fs.ErrPermission):
-			err = &Error{ExitUsage, fmt.Errorf("this user may not read %s", dir), sudoRemedy}
+			err = &Error{ExitUsage, fmt.Errorf("you don't have permission to read %s", dir), sudoRemedy}
 		}
 	}
 	return dirs, err
@@ -91,7 +91,7 @@ func clusterOf(dir string) (id [16]byte) {
 }
 
 // ErrNoData means that no data directory was specified or found.
-var ErrNoData = Usage("name the directory of a server with --data DIR")
+var ErrNoData = Usage("this command requires --data DIR, the server's data directory")
 
 // Exists reports whether dir contains an entry called name, even if it is a broken symlink.
 func Exists(dir, name string) bool {

@@ -1,6 +1,13 @@
 package cli
 
-import "github.com/spf13/pflag"
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
 
 // These are the standard help texts for --data, which say what kind of server a command needs.
 const (
@@ -18,4 +25,18 @@ func DataFlag(flags *pflag.FlagSet, dir *string, help string) {
 func JSONFlag(flags *pflag.FlagSet, asJSON *bool) *pflag.Flag {
 	flags.BoolVar(asJSON, "json", false, "print the result as a JSON object")
 	return flags.Lookup("json")
+}
+
+// ExplainFlagError converts an error from parsing the flags of cmd to a usage error without Go's own terms.
+func ExplainFlagError(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		cause := invalid.Unwrap()
+		if number, ok := errors.AsType[*strconv.NumError](cause); ok && errors.Is(cause, strconv.ErrSyntax) {
+			cause = errors.New(Either(number.Func == "ParseBool", "expected true or false", "expected a number"))
+		} else if ok {
+			cause = number.Err
+		}
+		err = fmt.Errorf("invalid value %.80q for --%s: %w", invalid.GetValue(), invalid.GetFlag().Name, cause)
+	}
+	return Fail(ExitUsage, err, "run "+cmd.CommandPath()+" --help to list its flags")
 }

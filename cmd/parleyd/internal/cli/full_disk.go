@@ -10,28 +10,24 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
 
-const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. " +
-	"Delete nothing in the folders store and files. The server resumes automatically"
+const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. Don't delete anything in the store and files folders. The server resumes automatically"
 
 // FullDiskRemedy returns the hint for a server that rejects messages because its disk is full. canErase says whether
 // the cluster still accepts commands that erase data.
 func FullDiskRemedy(canErase bool) string {
 	if canErase {
-		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes:" +
-			"\n  parleyd room delete ROOM\n  parleyd retention DAYS"
+		return freeSpaceRemedy + ".\nOr erase data, which frees space within ten minutes:\n  parleyd room delete ROOM\n  parleyd retention DAYS"
 	}
-	return freeSpaceRemedy +
-		".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
+	return freeSpaceRemedy + ".\nTo free enough space for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
 }
 
 // NoRoomForSnapshot reports whether err means that a running server couldn't provide a snapshot, which it first writes
-// to its own disk. It matches the message, because only the error's text crosses the admin socket.
-func NoRoomForSnapshot(err error) bool {
-	return err != nil && strings.Contains(err.Error(), "no room for a snapshot")
-}
+// to its own disk.
+func NoRoomForSnapshot(err error) bool { return errors.Is(err, sqlite.ErrNoRoomForSnapshot) }
 
 // noSpaceError explains that the server in data rejected a command for lack of disk space.
 func noSpaceError(data string, refused *realnet.RefusedError) error {
@@ -40,7 +36,7 @@ func noSpaceError(data string, refused *realnet.RefusedError) error {
 		free, _ := realnet.FreeSpace(data)
 		text = fmt.Sprintf("the disk of %s is too full for this command: %s are free", data, Size(free).Rounded())
 	}
-	return &Error{ExitNo, explainedRejection{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
+	return &Error{ExitNo, explainedRejection{refused, text}, freeSpaceRemedy + "; parleyd status shows how much space is needed"}
 }
 
 // FullDisksError reports a call that timed out while some servers had full disks. It wraps the call's error, which
@@ -50,14 +46,10 @@ type FullDisksError struct {
 	Err     error
 }
 
-// noMajorityText appears in the error message of every call that timed out.
-const noMajorityText = "is there a majority?"
-
-// Error returns the call's error message, with the suggestion of a lost majority replaced by the names of the full
-// servers.
+// Error names the full servers instead of suggesting a lost majority.
 func (e *FullDisksError) Error() string {
-	cause := "the disk is full on " + strings.Join(e.Servers, ", ") + "."
-	return strings.TrimSuffix(strings.Replace(e.Err.Error(), noMajorityText, cause, 1), ".")
+	return "timed out, because the disk is full on " + strings.Join(e.Servers, ", ") +
+		Either(errors.Is(e.Err, realnet.ErrUndecided), ". The command may still take effect", "")
 }
 
 // Unwrap returns Err.
@@ -99,7 +91,7 @@ func explainFullDisks(ctx context.Context, data string, unanswered error) error 
 	}
 	hint := FullDiskRemedy(false)
 	if 2*len(full) < len(servers) {
-		hint = freeSpaceRemedy + ".\nMeanwhile run the command on another server, and start those that are down"
+		hint = freeSpaceRemedy + ".\nMeanwhile, run the command on another server, and start those that are down"
 	}
 	return &Error{ExitNo, &FullDisksError{full, unanswered}, hint}
 }

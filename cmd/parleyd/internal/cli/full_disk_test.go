@@ -9,10 +9,10 @@ import (
 
 // Naming full disks keeps the call's error, and what that says of the command's effect.
 func TestFullDisksKeepTheError(t *testing.T) {
-	const named = "no answer in time: the disk is full on n1, n2"
+	const named = "timed out, because the disk is full on n1, n2"
 	for cause, want := range map[error]string{
-		realnet.ErrUndecided: named + ". The command may still take effect",
-		errors.New("no answer in time: is there a majority?"): named,
+		realnet.ErrUndecided:  named + ". The command may still take effect",
+		realnet.ErrNoMajority: named,
 	} {
 		if err := (&FullDisksError{[]string{"n1", "n2"}, cause}); err.Error() != want || !errors.Is(err, cause) {
 			t.Errorf("%v, want %q around its cause", err, want)

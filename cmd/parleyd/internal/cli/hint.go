@@ -58,7 +58,7 @@ func (d ServerDir) Command(line string) string {
 // StartCommand returns the shell command that starts the server.
 func (d ServerDir) StartCommand() string {
 	if d.inPod() {
-		return d.pod.ReleaseCommand() + "  (only if the pod is held: otherwise its server starts by itself)"
+		return d.pod.ReleaseCommand() + "  (only if the pod is held: otherwise its server starts automatically)"
 	}
 	if d.Service {
 		return "sudo systemctl enable --now parleyd"
@@ -81,8 +81,7 @@ func (d ServerDir) StartCommandWith(flags string) (preparation, command string) 
 // frozenRemedy returns the hint for a server whose process exists but doesn't respond.
 func (d ServerDir) frozenRemedy() string {
 	if d.inPod() {
-		return d.pod.expand("check the pod's volume and node. Then  {kubectl} delete pod {pod}  restarts it, and keeps the volume. " +
-			"Other pods take this command too")
+		return d.pod.expand("check the pod's volume and node. Then  {kubectl} delete pod {pod}  restarts it, and keeps the volume. You can also run this command in another pod")
 	}
 	restart := Either(d.Service, "sudo systemctl restart parleyd",
 		"kill it with kill -9 PID, and start it again: "+d.StartCommand())

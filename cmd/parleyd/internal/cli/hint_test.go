@@ -24,7 +24,7 @@ func TestHintsAreCompleted(t *testing.T) {
 		{service.Complete(MovedRemedy), MovedRemedy + ". " + serviceFlags},
 		{service.StartCommand(), "sudo systemctl enable --now parleyd"},
 		{service.ownerRemedy("parley", "ada"), sudoRemedy},
-		{service.ownerRemedy("root", "parley"), "have root give parley all of it:  chown -R parley /var/lib/parley"},
+		{service.ownerRemedy("root", "parley"), "as root, make parley the owner of the whole directory:  chown -R parley /var/lib/parley"},
 	} {
 		if c.got != c.want {
 			t.Errorf("got  %s\nwant %s", c.got, c.want)

@@ -23,8 +23,7 @@ func undecidedRemedy(replies []*wire.StatusReply) string {
 	if slices.ContainsFunc(replies, func(r *wire.StatusReply) bool { return r.GetLeader() != 0 }) {
 		return "the cluster has a leader, so check the other servers with parleyd status, and run this command again"
 	}
-	return "if parleyd status shows a leader, the cluster is only slow: run this command again. " +
-		"Otherwise parleyd members shows who is missing. " + UnknownMajorityRemedy
+	return "if parleyd status shows a leader, the cluster is only slow: run this command again. Otherwise, parleyd members shows which servers are missing. " + UnknownMajorityRemedy
 }
 
 // RecoverCommand returns the shell command that recovers the cluster from this server, outside a pod. It is only for a

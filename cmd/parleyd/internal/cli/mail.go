@@ -15,7 +15,7 @@ var ErrMailUnconfirmed = errors.New("this cluster sends no email until its resto
 // AskMail is realnet.AskMail with exit codes and hints.
 func AskMail(ctx context.Context, data string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
 	if data == "" {
-		return chat.MailRelay{}, nil, Usage("mail needs --data DIR")
+		return chat.MailRelay{}, nil, ErrNoData
 	}
 	relay, reply, err := realnet.AskMail(ctx, data, request)
 	return relay, reply, ExplainCallError(ctx, data, err)

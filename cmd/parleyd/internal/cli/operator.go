@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
-	"parley/realnet/trust"
 )
 
 // Operate submits an operator command to the server that is running in the directory data.
@@ -38,7 +36,7 @@ func AskServer(ctx context.Context, data string, call func(context.Context) erro
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
 func ExplainCallError(ctx context.Context, data string, err error) error {
-	if err != nil && strings.Contains(err.Error(), noMajorityText) {
+	if errors.Is(err, realnet.ErrNoMajority) {
 		if full := explainFullDisks(ctx, data, err); full != nil {
 			return full
 		}
@@ -48,26 +46,35 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
 		return noSpaceError(data, refused)
 	case NoRoomForSnapshot(err):
-		return &Error{ExitNo, fmt.Errorf("the disk of %s has no room for a copy of the server's rows", data),
+		return &Error{ExitNo, fmt.Errorf("the disk of %s has no space for a copy of the database", data),
 			FullDiskRemedy(true)}
 	case errors.Is(err, realnet.ErrNotRunning):
-		if _, err := realnet.LoadHome(data); err != nil {
-			return ExplainDataError(data, err)
-		}
-		return &Error{ExitNobody, err, "start it: " + DirOf(data).StartCommand()}
+		return explainNotRunning(data, err)
 	case errors.Is(err, realnet.ErrNotAnswering):
 		return &Error{ExitNo, err, DirOf(data).frozenRemedy()}
 	case errors.As(err, &refused):
 		return ExplainRefused(refused)
 	case errors.Is(err, realnet.ErrBadPassword):
 		return err
-	case err != nil && strings.Contains(err.Error(), "waits for parleyd upgrade"):
+	case errors.As(err, new(*realnet.LevelError)):
 		return &Error{ExitNo, err,
-			"once all servers run this version: parleyd upgrade. Older versions cannot take part afterwards"}
+			"once all servers run this version, run parleyd upgrade. Older versions cannot join the cluster afterwards"}
 	case err != nil:
 		return &Error{ExitNo, err, "it is safe to repeat this command. To check the servers, run parleyd status"}
 	}
 	return nil
+}
+
+// explainNotRunning uses ExitNobody only if the server can be started, because scripts retry after that code.
+func explainNotRunning(data string, stopped error) error {
+	home, err := realnet.LoadHome(data)
+	switch {
+	case err != nil:
+		return ExplainDataError(data, err)
+	case home.Configuration().Removed(home.ID):
+		return ExplainDataError(data, realnet.ErrRemoved)
+	}
+	return &Error{ExitNobody, stopped, "start it: " + DirOf(data).StartCommand()}
 }
 
 // explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
@@ -85,25 +92,26 @@ func (e explainedRejection) Unwrap() error { return e.refused }
 func ExplainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
-		return &Error{ExitNo, explainedRejection{err, "no account has that name"},
+		return &Error{ExitNo, explainedRejection{err, "no account with that name exists"},
 			"check the spelling. To see all accounts, run parleyd user list"}
 	case chat.RegistrationClosed:
-		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
+		return &Error{ExitNo, errors.New("registration is closed, so invites don't work"),
+			"to allow them, run parleyd set registration invite"}
 	case chat.BadInvite:
-		return Usage("an invite has 1 to %d uses, and lasts %d days at most",
+		return Usage("an invite must allow 1 to %d uses and expire within %d days",
 			chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.BadReset:
-		return Usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
-			trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
+		return Usage("a reset link must expire within %v, or within %v for an unclaimed imported account",
+			SpellDuration(time.Duration(chat.MaxResetLifeNs)), SpellDuration(time.Duration(chat.MaxClaimLifeNs)))
 	case chat.IsBot:
-		return &Error{ExitNo, explainedRejection{err, "a bot has a token, and no password"},
+		return &Error{ExitNo, explainedRejection{err, "bots use a token instead of a password"},
 			"to replace its token, run parleyd bot token NAME"}
 	case chat.CompanySignIn:
 		return &Error{ExitNo,
-			explainedRejection{err, "this account signs in with the company's account, and gets no password"},
+			explainedRejection{err, "this account uses SSO, so it cannot have a password"},
 			"create a one-time sign-in link with parleyd user rescue NAME, or disconnect SSO with parleyd user unlink NAME"}
 	case chat.NoProvider:
-		return &Error{ExitNo, explainedRejection{err, "company sign-in is off"},
+		return &Error{ExitNo, explainedRejection{err, "SSO is off"},
 			"to turn it on, see parleyd sso set --help"}
 	case chat.MailOff:
 		return &Error{ExitNo, explainedRejection{err, "email is off"}, "to turn it on, see parleyd mail set --help"}
@@ -112,11 +120,11 @@ func ExplainRefused(err *realnet.RefusedError) error {
 			"check the queue with parleyd status, and try again later"}
 	case chat.LinkNeeded:
 		return explainedRejection{err,
-			"company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}
+			"SSO can be required only after an administrator has linked their account in the web app, under Settings > Sign-in methods"}
 	case chat.NoPasswords:
-		return errors.New("this cluster has no passwords: its auth is open")
+		return errors.New("this cluster doesn't use passwords, because it was created with --auth open")
 	case chat.TooManyInvites:
-		return &Error{ExitNo, fmt.Errorf("the cluster has %d open invites, and takes no more", chat.MaxInvites),
+		return &Error{ExitNo, fmt.Errorf("the cluster has reached its limit of %d active invites", chat.MaxInvites),
 			"list them with parleyd invite list, and revoke one with parleyd invite revoke ID"}
 	}
 	return err

@@ -33,11 +33,10 @@ func explainPermission(err error) error {
 	relative := (named && !filepath.IsAbs(denied.Path)) || (!named && !strings.Contains(err.Error(), " /"))
 	switch _, here := os.Stat("."); {
 	case relative && errors.Is(here, fs.ErrPermission):
-		return &Error{exit.Code, fmt.Errorf("%s may not enter the current directory: %w", who, err),
-			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
+		return &Error{exit.Code, fmt.Errorf("%s cannot access the current directory: %w", who, err),
+			"change to an accessible folder, for example with cd /tmp, or pass an absolute path"}
 	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !permissionHintPattern.MatchString(exit.Hint):
-		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. " +
-			"Choose a place that this user may use. If the command reads a file, copy the file there"}
+		return &Error{exit.Code, err, who + " cannot access that path or one of its parent folders. Choose an accessible location. If the command reads a file, copy the file there"}
 	}
 	return err
 }

@@ -55,8 +55,7 @@ func (p Pod) ReleaseCommand() string { return p.expand("{unhold}") }
 
 // EndedRemedy returns the hint to print after an error that terminates the pod's container.
 func (p Pod) EndedRemedy() string {
-	return p.expand("Kubernetes will start this container again, and it takes no commands meanwhile. To give one here, " +
-		"first hold the pod:\n  {hold}\nFrom its next start, within 5 minutes, it runs without a server. To end that:\n  {unhold}")
+	return p.expand("Kubernetes will restart this container, and you cannot run commands in it meanwhile. To run one, first hold the pod:\n  {hold}\nAfter its next restart, within 5 minutes, the pod runs without a server. To release the hold:\n  {unhold}")
 }
 
 // ForPod rewrites the hints in text for Kubernetes if parleyd is running in a pod. Otherwise it returns text unchanged.

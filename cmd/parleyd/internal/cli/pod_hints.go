@@ -16,7 +16,7 @@ import (
 var podHints = []struct{ pattern, instead string }{
 	// Hints about addresses. A pod keeps its DNS name, and the chart sets the flags.
 	{`Open or forward port (\S+) \(firewall, NAT\), or start it once with the right --advertise HOST:PORT`,
-		"If its pod has just started, their DNS caches still have its old address, and this passes by itself. " +
+		"If its pod has just started, their DNS caches still have its old address, which resolves automatically. " +
 			"If it lasts for minutes, check that the network policies allow port $1 between the pods"},
 	{regexp.QuoteMeta(MovedRemedy), "{kubectl} get pods  shows which pods run"},
 	{`A firewall can make a running server look stopped, so check on its own machine`,
@@ -26,19 +26,19 @@ var podHints = []struct{ pattern, instead string }{
 	{`If the others run at new addresses, start this server once with --peer HOST:PORT of any of them`,
 		"{kubectl} get pods  shows which run. DNS may need a minute to find a new one"},
 	{`Start it once with  --advertise \S+ --listen \S+  ` +
-		`(if it is behind NAT[^"\n]*if all have moved|or, if that is meant[^"\n]*--listen [^\s"]+)`,
+		`(if it is behind NAT[^"\n]*if all have moved|or, if that is intended[^"\n]*--listen [^\s"]+)`,
 		"Take --listen and --advertise out of extraArgs, and {upgrade}"},
 	{`start it once with  --advertise \S+ --listen [^\s"]+`, "take --listen out of extraArgs, and {upgrade}"},
-	{`(for other machines, )start the servers once with --advertise HOST:PORT, and make a new token`,
-		"${1}make a token in a pod"},
-	{`check that its process is not stopped, the firewall and --advertise\. Behind NAT, [^"\n]* asks it where it listens`,
+	{`(for other machines, )start the servers once with --advertise HOST:PORT, and create a new token`,
+		"${1}create a token in a pod"},
+	{`check the firewall and --advertise, and that its process is not stopped\. Behind NAT, [^"\n]*`,
 		"DNS may need a minute to find a new pod. If this lasts, check the cluster's DNS and the network policies"},
 	{`check the name and the firewall between`, "wait a minute for DNS, and check the network policies between"},
 	{`no firewall is in the way`, "no network policy is in the way"},
-	{`If something else listens there, --advertise HOST:PORT moves this server, and tells the others`,
+	{`If another program uses that address, move this server with --advertise HOST:PORT`,
 		"If not, a flag in extraArgs or another container of the pod has its port"},
-	{`give --advertise an address of its own\. If \S+ has moved too, add --peer HOST:PORT with the new address of any member`,
-		"this pod has the volume of another. Give each pod its own claim"},
+	{`Pass its own address with --advertise\. If \S+ has moved too, add --peer HOST:PORT with the new address of any member`,
+		"This pod has the volume of another. Give each pod its own claim"},
 	{`start all with the same list`, "wait until the rollout has reached all pods"},
 
 	// Hints about repairs. A pod has one data directory, and can run commands only while its container is running.
@@ -46,10 +46,10 @@ var podHints = []struct{ pattern, instead string }{
 		"{exec} parleyd backup create - --data {data} > FILE"},
 	{`(they are permanently lost), restart this server`, "$1, delete this pod"},
 	{regexp.QuoteMeta(damagedRemedy),
-		"there is no other server that has what is missing. Both of these need a held pod, and keep " +
-			"the damaged store.  {exec} parleyd recover --data {data}  goes on with all that is sound. With --from NAME it restores " +
+		"no other server has the missing data. Both of these commands require a held pod, and keep " +
+			"the corrupt database.  {exec} parleyd recover --data {data}  continues with what is intact. With --from NAME, it restores " +
 			"one of the backups that  {exec} parleyd backup list  shows"},
-	{regexp.QuoteMeta(restoreCommand) + `( makes a new cluster of a backup)`,
+	{regexp.QuoteMeta(restoreCommand) + "( creates a new cluster from a backup)",
 		"{exec} parleyd recover --data {data} --from NAME$1 that parleyd backup list shows"},
 	{regexp.QuoteMeta(restoreCommand), "{exec} parleyd recover --data {data} --from - < FILE"},
 	{`parleyd backup create FILE((?: --data [^\s,"\\]+| --damaged)*)`, "parleyd backup create -$1 > FILE"},
@@ -67,8 +67,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`parleyd condemn --help`, "hold the pods that are wrong, and see parleyd help condemn"},
 	{`parleyd join --data NEW_DIR here(, with an empty directory)?`,
 		"parleyd found join here, after  {empty}  has deleted all of this pod's data and the pod has been recreated"},
-	{`parleyd join --data NEW_DIR makes a new one, in an empty directory`,
-		"parleyd found join makes a new one, in a pod with an empty volume"},
+	{`parleyd join --data NEW_DIR with an empty directory`,
+		"parleyd found join in a pod with an empty volume"},
 	{`run  parleyd join --data DIR  on [^\n]* and paste`,
 		"run  {kubectl} exec -i POD -- parleyd found join  for the empty pod, and paste"},
 	{`parleyd init --token-file FILE writes one, and so does (parleyd invite server --token-file FILE)`,
@@ -79,32 +79,32 @@ var podHints = []struct{ pattern, instead string }{
 	{`put that file back, or empty the directory`,
 		"in a held pod, parleyd backup cat saves the newest backup. Then  {empty}  deletes all"},
 	{`empty the directories of all, and start them again`, "delete all pods together with their volume claims"},
-	{`check --data(\. parleyd init --data DIR makes the first one of a new cluster|, or create a cluster with parleyd init --data DIR)`,
-		"the pod is held, or waits for a cluster or a token.  {kubectl} logs {pod}  says which"},
+	{`Check --data, or create a cluster with parleyd init --data DIR`,
+		"The pod is held, or is waiting for a cluster or a token. To see which, run  {kubectl} logs {pod}"},
 	{`Run the same parleyd init, join or backup restore again`,
 		"Run the same parleyd found join or backup restore again"},
-	{`parleyd init makes a store, for a server that never had one|run parleyd init again`,
+	{`if this server has never had a database, create one with parleyd init|run parleyd init again`,
 		"see Replacing a server, and Backups and restoring, in docs/operating/kubernetes.md"},
 	{`Stop it,? and disable its service`, "Hold its pod, or uninstall what runs it"},
-	{`stop (n\S+), and disable its service`, "hold the pod of $1, or uninstall what runs it"},
+	{`stop (n\S+) and disable its service`, "hold the pod of $1, or uninstall what runs it"},
 	{`Disable its service\. parleyd backup create - --data OLD_DIR > FILE saves`,
 		"Hold its pod: parleyd backup create - > FILE there saves"},
 	{`stop the other, and let its machines join with empty directories`,
 		"hold the other's pods, and let them join with empty volumes"},
-	{`parleyd dev starts three on this machine`, "{kubectl} get pods  shows which pods run"},
+	{`start a local cluster with parleyd dev`, "{kubectl} get pods  shows which pods run"},
 
 	// Hints about starting and stopping.
 	{`is in use: stop (its|the) server`, "is in use: first hold the pod with  {hold}"},
-	{`is parleyd running already\?|a server is probably running with this data directory\. Stop it first, or check --data`,
-		"the pod's server runs, or another command is at work. This needs a held pod:  {hold}"},
-	{`give this command where an empty server waits`,
-		"give this command in a pod that has an empty volume, and is not held"},
-	{`stop the server and give this command again`, "hold the pod with  {hold}  and give this command again"},
+	{`a server is probably running with this data directory\. Stop it first, or check --data`,
+		"the pod's server or another command is running. First hold the pod:  {hold}"},
+	{`run this command where an empty server is waiting`,
+		"run this command in a pod that has an empty volume and is not held"},
+	{`stop the server and (?:give|run) this command again`, "hold the pod with  {hold}  and run this command again"},
 	{`stop this server, delete (\S+) in its directory, and start it`,
 		"hold its pod, delete $1 in its directory ({shell}), and end the hold"},
 	{`start the server: it fetches`, "end the pod's hold, if it has one: the server fetches"},
 	{`start it, and run parleyd verify`, "end the hold with  {unhold}  and run parleyd verify"},
-	{`[,;]? then start the server again`, ". Kubernetes starts the server again by itself"},
+	{`[,;]? then start the server again`, ". Kubernetes restarts the server automatically"},
 	{`then restart the server`, "then delete its pod, which keeps the volume"},
 	{`Restart each server with this version`, "Wait until the rollout of this version has ended"},
 	{`(restart it|(end it, and )?start it) with this (version|one)`,
@@ -122,35 +122,34 @@ var podHints = []struct{ pattern, instead string }{
 
 	// Hints about the machine and its disk.
 	{`\((the system's log has more, )?see dmesg\)`, "(see the pod's events, and the kernel log of its node)"},
-	{`mount the file system for writing\. If it became read-only by itself its disk has failed: see dmesg`,
+	{`mount the file system read-write\. If it became read-only unexpectedly, its disk has failed: see dmesg`,
 		"a pod can write only to its volume and to /tmp. If the volume has become read-only, see the kernel log of its node"},
 	{`\. The service also needs its folder in ReadWritePaths`, ""},
-	{`if it answers only now and then, copy the whole directory to another disk first`,
-		"if it answers only now and then, first save a backup with  {exec} parleyd backup cat > FILE"},
+	{"if the disk fails intermittently, copy the whole directory to another disk first",
+		"if the disk fails intermittently, first save a backup with  {exec} parleyd backup cat > FILE"},
 	{`delete other files on that disk, such as logs or old backups, or enlarge it`,
 		"enlarge the volume as docs/operating/kubernetes.md says, or see parleyd backup delete"},
 	{`Make room, or delete the oldest backups`, "Enlarge the volume, or send the backups to a bucket"},
 	{`Mount its disk, or make it again:  mkdir -p [^\s"]+`,
 		"Mount its volume into the pod again, or name another folder with --backups"},
 	{`make it first:  mkdir -p [^"\n]*`, "write to standard output instead: FILE is -"},
-	{`run parleyd as [^"\n]*have root give [^"\n]*:  ?chown -R [^"\n]*|have root give [^"\n]*:  chown -R [^"\n]*`,
+	{`(run parleyd as [^"\n]*)?as root[^"\n]*:  ?chown -R [^"\n]*`,
 		"the volume must belong to the pod's user: give the pod the user id that it had before, or have the volume's owner changed"},
-	{`chmod 600 it`, "the pod mends that when it starts, so delete the pod, which keeps the volume"},
+	{`Restrict it with chmod 600`, "The pod fixes that when it starts, so delete the pod, which keeps the volume"},
 	{`a file made immutable \(lsattr -d shows it, chattr -i undoes it\), or a security module`,
 		"the storage driver, or a security module of the node"},
 	{`(aise the limit): ulimit -n, or LimitNOFILE= in its systemd unit`, "$1 in the container runtime of the node"},
 	{`raise the limit: sysctl fs.file-max`, "raise fs.file-max on the node"},
 	{`stop other programs, or give the server more memory`, "{upgrade} with more memory in resources"},
-	{`End the program that has the port \(ss -ltnp names it\): the server then takes it\. Or`,
+	{`Stop the program that uses the port \(see ss -ltnp\), and the server will take it over\. Or`,
 		"Leave HTTPS to the Ingress, or"},
-	{`Run the server with the package's systemd unit, or allow it the port: [^"\n]* and start it again`,
+	{`Run the server with the package's systemd unit, or let it bind the port: [^"\n]* and start it again`,
 		"In a pod, the Ingress serves the domain: run parleyd domain off"},
 	{` \(see /etc/hosts\)`, " (see the pod's hostAliases)"},
 	{`With ssh, leave out -t`, "With kubectl exec, leave out -t"},
-	{`change to a folder that this user may use, such as with cd /tmp, or give`, "use the folder /tmp: give"},
+	{`change to an accessible folder, for example with cd /tmp, or pass`, "use the folder /tmp, and pass"},
 
 	// Hints about individual files.
-	{`(before-recover-EPOCH\. )Delete that folder`, "${1}parleyd recover clean --data {data} in its pod deletes that"},
 	{`(from the old files here): delete them (once the new cluster has all that you need)`,
 		"$1: $2, delete their volumes, and run  {exec} parleyd recover clean --data {data}"},
 	{`, and delete it (when nobody misses anything)`, ", which parleyd recover clean --data {data} deletes $1"},
@@ -179,7 +178,7 @@ func (p Pod) rewrite(text string) string {
 // needsShell matches, up to the end of the clause, the rare hints that involve an individual file. Those hints are
 // kept, with instructions for getting a shell appended.
 var needsShell = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(Delete that folder|[Rr]emove the (file|link)|is damaged: delete it|is damaged, remove it|` +
+	return regexp.MustCompile(`(Delete that folder|[Rr]emove the (file|link)|is damaged: delete it|is corrupt, remove it|` +
 		`Delete it, if no other server|uses that folder, delete|delete it yourself|delete its line|[Dd]elete (the )?damaged copies)` +
 		`(\.?[^.:,;"\\\n ]| \.?[^.:,;"\\\n ])*`)
 })

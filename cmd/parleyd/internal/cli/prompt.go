@@ -52,7 +52,7 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 		read = in.Password
 	}
 	if fd, ok := TerminalOf(io); ok {
-		fmt.Fprint(io.Err, Reword(io.Err, prompt))
+		fmt.Fprint(io.Err, prompt)
 		if secret {
 			state, err := term.GetState(fd)
 			if err != nil {
@@ -81,7 +81,7 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 		}
 		return line, nil
 	case <-ctx.Done():
-		return "", errors.New("interrupted: nothing was changed")
+		return "", errors.New("interrupted; nothing was changed")
 	}
 }
 
@@ -97,13 +97,13 @@ func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	}
 	if _, typed := TerminalOf(io); !typed {
 		if strings.TrimSpace(password) != password {
-			_, _ = Println(io.Err, "the password begins or ends with a space, which is taken as part of it")
+			fmt.Fprintln(io.Err, "warning: the password begins or ends with a space, which counts as part of it")
 		}
 		return password, nil
 	}
-	again, err := PromptLine(ctx, io, "Again: ", true)
+	again, err := PromptLine(ctx, io, "Repeat the password: ", true)
 	if err == nil && again != password {
-		err = errors.New("the passwords differ: nothing was changed")
+		err = errors.New("the passwords don't match; nothing was changed")
 	}
 	return password, err
 }
@@ -115,7 +115,7 @@ func ReadToken(token string, io Stdio) (string, error) {
 	}
 	token, err := textio.NewReader(io.In).Token(io.Err, "Token: ")
 	if errors.Is(err, goio.EOF) {
-		return "", &Error{ExitNo, errors.New("read the token: the input has none"),
+		return "", &Error{ExitNo, errors.New("no token found on standard input"),
 			"run this in a terminal and paste the token when it asks, or pipe the token in"}
 	}
 	if err != nil {
@@ -123,3 +123,7 @@ func ReadToken(token string, io Stdio) (string, error) {
 	}
 	return token, nil
 }
+
+// SharesScreen reports whether standard output and standard error are both terminals, so that an error needn't repeat
+// what the output says.
+func SharesScreen(std Stdio) bool { return isTerminal(std.Out) && isTerminal(std.Err) }

@@ -19,7 +19,7 @@ func PublicAddresses() (map[string]string, error) {
 	for pair := range strings.FieldsSeq(strings.ReplaceAll(os.Getenv(publicVariable), ",", " ")) {
 		advertised, address, _ := strings.Cut(pair, "=")
 		if err := cmp.Or(realnet.CheckAdvertised(advertised), realnet.CheckAdvertised(address)); err != nil {
-			return nil, Usage("%s has %q, want ADVERTISED=PUBLIC: %v", publicVariable, pair, err)
+			return nil, Usage("%s contains %q, but must list ADVERTISED=PUBLIC pairs: %v", publicVariable, pair, err)
 		}
 		public[advertised] = address
 	}

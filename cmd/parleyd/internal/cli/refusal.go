@@ -31,25 +31,23 @@ const (
 
 var (
 	diskRemedy = remedy{
-		several: "nothing acknowledged is lost, and the other servers keep working as long as they are a majority. Check the disk " +
-			"(see dmesg), then start the server again",
-		alone: "check the disk (see dmesg), then start the server again. No other server has this data: if it " +
-			"answers only now and then, copy the whole directory to another disk first",
+		several: "no acknowledged data is lost, and the other servers keep working as long as they are a majority. Check the disk (see dmesg), then start the server again",
+		alone:   "check the disk (see dmesg), then start the server again. No other server has this data: if the disk fails intermittently, copy the whole directory to another disk first",
 	}
 	missingRemedy = remedy{
-		several: "if its store was moved, move it back. If it is lost, keep this server off: it has lost its votes and acknowledged entries",
-		alone:   "if its store was moved, move it back. If it is lost, " + restoreCommand + " makes a new cluster of a backup",
+		several: "if its database was moved, move it back. If it is lost, keep this server stopped, because it has lost its votes and acknowledged entries",
+		alone: "if its database was moved, move it back. If it is lost, " +
+			restoreCommand + " creates a new cluster from a backup",
 	}
-	damagedRemedy = "keep the directory as it is: there is no other server that has what is missing. All that is sound in it goes into a " +
-		"backup with  parleyd backup create FILE --data DIR --damaged,  and " + restoreCommand + " makes a new cluster of that"
+	damagedRemedy    = "keep the directory unchanged, because no other server has the missing data. Save what is intact with  parleyd backup create FILE --data DIR --damaged  and create a new cluster from that backup with  " + restoreCommand
 	rolledBackRemedy = "if you still have its newest data directory, put all of it back. If it is lost, create a new cluster from this " +
 		"server's data: parleyd backup create FILE, then " + restoreCommand
 )
 
 // replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
 func replaceRemedy(h *realnet.Home) string {
-	return fmt.Sprintf(".\nIf a majority of the servers runs, bring this machine back as a new member: parleyd invite server --instead-of %s on one of them, "+
-		"and %s.\n%s", realnet.NodeName(h.ID), joinHere, UnknownMajorityRemedy)
+	return fmt.Sprintf(".\nIf a majority of the servers is running, add this machine as a new member: run parleyd invite server --instead-of %s on one of them, and %s.\n%s",
+		realnet.NodeName(h.ID), joinHere, UnknownMajorityRemedy)
 }
 
 // ExplainDataError says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look
@@ -71,13 +69,14 @@ func ExplainDataError(dir string, err error) error {
 	case errors.As(err, &foreign):
 		return Misconfigured(err, "if this directory is a copy, "+OwnFilesRemedy+". If no other server uses that folder, delete "+shell.Path(foreign.Record))
 	case errors.Is(err, realnet.ErrRemoved):
-		return Misconfigured(err, "this data directory cannot be used again. To bring the machine back as a new member: parleyd invite server on any server, "+
-			"and "+joinHere)
+		return Misconfigured(err,
+			"this data directory cannot be used again. To add the machine as a new member, run parleyd invite server on any server, and "+joinHere)
 	case errors.Is(err, realnet.ErrSuperseded):
-		return Misconfigured(err, "nothing was deleted: parleyd backup create FILE saves what this server has. To bring the machine back: "+
-			"parleyd invite server on the new cluster, and "+joinHere)
+		return Misconfigured(err,
+			"nothing was deleted, and parleyd backup create FILE saves this server's data. To add the machine to the new cluster, run parleyd invite server on the new cluster, and "+joinHere)
 	case errors.Is(err, realnet.ErrTwin):
-		return Misconfigured(err, "do not start this copy again. For one more server: parleyd invite server on any server, and "+joinHere)
+		return Misconfigured(err,
+			"do not start this copy again. To add another server, run parleyd invite server on any server, and "+joinHere)
 	case isLogConflict(err):
 		return &Error{ExitDisk, err, conflictRemedy}
 	case errors.As(err, &old):
@@ -93,12 +92,13 @@ func ExplainDataError(dir string, err error) error {
 		return &Error{ExitDisk, err, hint.of(alone)}
 	case errors.As(err, &refused) && refused.Reason == sqlite.Missing && unknown == nil:
 		return Misconfigured(err, remedy{missingRemedy.several + replaceRemedy(home), missingRemedy.alone}.of(alone))
-	case errors.As(err, &refused) && strings.Contains(refused.Hint, "the file is damaged") && unknown == nil:
+	case errors.As(err, &refused) && refused.MayBeCorrupt && unknown == nil:
 		return Misconfigured(err, remedy{refused.Hint + replaceRemedy(home), refused.Hint}.of(alone)) // damage can look like another version
 	case errors.As(err, &refused):
 		return Misconfigured(err, refused.Hint)
 	case path != "" && (errors.Is(err, fs.ErrPermission) || sqlite.Failed(err)):
-		return Misconfigured(fmt.Errorf("%w: %s belongs to %s, and this is %s", err, path, owner, us), DirOf(dir).ownerRemedy(owner, us))
+		return Misconfigured(fmt.Errorf("%w: %s is owned by %s, but parleyd is running as %s",
+			err, path, owner, us), DirOf(dir).ownerRemedy(owner, us))
 	}
 	return openError(err, alone)
 }
@@ -127,7 +127,7 @@ func (d ServerDir) ownerRemedy(owner, us string) string {
 	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeSymlink != 0 {
 		path += "/" // else chown changes only the link
 	}
-	chown := fmt.Sprintf("have root give %s all of it:  chown -R %[1]s %s", us, shell.Path(path))
+	chown := fmt.Sprintf("as root, make %s the owner of the whole directory:  chown -R %[1]s %s", us, shell.Path(path))
 	return Either(d.Service, chown, "run parleyd as "+owner+", or "+chown)
 }
 
@@ -137,15 +137,19 @@ func openError(err error, alone bool) error {
 	what, more := realnet.Shortage(err)
 	switch {
 	case errors.Is(err, syscall.EROFS):
-		return Misconfigured(err, "mount the file system for writing. If it became read-only by itself its disk has failed: see dmesg")
+		return Misconfigured(err,
+			"mount the file system read-write. If it became read-only unexpectedly, its disk has failed: see dmesg")
 	case errors.Is(err, syscall.EPERM): // not for want of rights: that is EACCES
 		return Misconfigured(err, "even the owner is denied access, so check for a file made immutable (lsattr -d shows it, chattr -i undoes it), or a security module")
 	case errors.Is(err, fs.ErrPermission):
-		return Misconfigured(err, "run parleyd as the user who owns the directory, or have root give it all of it: chown -R USER DIR")
+		return Misconfigured(err,
+			"run parleyd as the user who owns the directory, or change the owner as root: chown -R USER DIR")
 	case errors.Is(err, syscall.EADDRINUSE):
-		return Misconfigured(err, "is the server running already? If something else listens there, --advertise HOST:PORT moves this server, and tells the others")
+		return Misconfigured(err,
+			"check whether the server is already running. If another program uses that address, move this server with --advertise HOST:PORT")
 	case what != "":
-		return &Error{ExitDisk, err, fmt.Sprintf("it has run out of %s. Nothing acknowledged is lost; %s, then try again", what, more)}
+		return &Error{ExitDisk, err, fmt.Sprintf("the machine has run out of %s. No acknowledged data is lost; %s, then try again",
+			what, more)}
 	case replica.EndingOf(err) == replica.TryAgain, errors.As(err, new(*realnet.FatalError)):
 		return &Error{ExitDisk, err, diskRemedy.of(alone)}
 	}
@@ -153,4 +157,4 @@ func openError(err error, alone bool) error {
 }
 
 // OwnFilesRemedy is for a directory that shares its folder of files with another.
-const OwnFilesRemedy = "give it files of its own: put a copy of the folder in the place of the link, or remove the link to go on without files"
+const OwnFilesRemedy = "it needs its own attachments folder: replace the link with a copy of the folder, or remove the link to continue without attachments"

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"fmt"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -43,7 +43,7 @@ func (b *Size) Set(text string) error {
 		*b = Size(n) * u.bytes
 		return nil
 	}
-	return fmt.Errorf("%q is no size: want 64MiB, 512KiB or 0", text)
+	return errors.New("expected a size such as 64MiB, 512KiB or 0")
 }
 
 // Type names the value in the help.

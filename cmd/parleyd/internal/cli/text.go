@@ -1,6 +1,14 @@
 package cli
 
-import "parley/internal/textformat"
+import (
+	"fmt"
+	"io"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"parley/internal/textformat"
+)
 
 // Either returns a if yes is true, and b otherwise.
 func Either(yes bool, a, b string) string {
@@ -16,3 +24,12 @@ var (
 	CountOfFiles  = textformat.Files
 	AmountOfFiles = textformat.FilesAndBytes
 )
+
+// Note prints a note. A fragment follows the program's name, whereas a sentence or a list item stands alone.
+func Note(w io.Writer, note string) {
+	first, _ := utf8.DecodeRuneInString(note)
+	if !unicode.IsUpper(first) && first != ' ' && !strings.HasSuffix(note, ".") {
+		note = "parleyd: " + note
+	}
+	fmt.Fprintln(w, note)
+}

@@ -32,7 +32,7 @@ const exitCodesHelp = `  0  Success. For status: the cluster is healthy, or (wit
      For status: something needs attention, or (with --can-stop) the server cannot be stopped.
   2  For status: the cluster has no leader or no majority, or no server is responding.
  64  Usage error: an unknown command or flag, or an invalid argument.
- 69  The server is not responding because it is stopped or frozen.
+ 69  No server is responding. Retrying can help once the server is running.
  74  The disk failed, the data is corrupt, or the machine ran out of a resource.
  75  The failure may be temporary, so restart the server. Its disk hung during shutdown, or (with
      --supervised) the disk is failing or a port or directory is in use. Under systemd, init, join
@@ -40,4 +40,8 @@ const exitCodesHelp = `  0  Success. For status: the cluster is healthy, or (wit
  78  Configuration error, such as a wrong directory, owner or address, or the server was removed.
 
 Restarting does not help after 64, 74 or 78. Follow the printed hint instead. A crash also exits
-with 2, and prints a stack trace.`
+with 2, and prints a stack trace.
+
+With --json, an error is printed to standard error as one JSON object with the fields code, text and
+hint. The code is that of the cluster's rejection, such as E_NO_SUCH_USER, or one of E_FAILED,
+E_TIMEOUT, E_NO_QUORUM, E_USAGE, E_UNREACHABLE, E_DISK, E_TRY_AGAIN and E_CONFIG.`

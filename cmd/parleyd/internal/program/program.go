@@ -28,10 +28,14 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	root := NewRoot(io)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
-		return cli.Report(cli.Fail(cli.ExitUsage, err, hint), io.Err)
+	report := cli.Report
+	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
+		report = cli.ReportJSON
 	}
-	return cli.Report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
+	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
+		return report(cli.Fail(cli.ExitUsage, err, hint), io.Err)
+	}
+	return report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
 }
 
 // explainMissingData adds a hint to a usage error that asks for --data, if the command searched for a data directory
@@ -103,9 +107,7 @@ parleyd dev. To set up a real cluster, start with parleyd init.`,
 	root.SetIn(io.In)
 	root.SetOut(io.Out)
 	root.SetErr(io.Err)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return cli.Fail(cli.ExitUsage, err, "run "+cmd.CommandPath()+" --help to list its flags")
-	})
+	root.SetFlagErrorFunc(cli.ExplainFlagError)
 	for _, group := range groups {
 		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
 		for _, newCommand := range group.commands {

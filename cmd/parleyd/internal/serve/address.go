@@ -56,7 +56,7 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 				"the server keeps its old address. "+setup.MissingAddressRemedy(w.advertised))
 		}
 		if time.Since(said) >= logAddressEvery {
-			w.log.Error("the server waits for its address, and starts by itself when that is there. "+
+			w.log.Error("waiting for the server's address to become available on this machine. "+
 				setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
 			said = time.Now()
 		}

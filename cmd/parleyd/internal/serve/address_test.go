@@ -47,7 +47,7 @@ func TestWaitForAddress(t *testing.T) {
 					return false, nil
 				}}
 			code := cli.Report(w.await(t.Context(), missing), &log)
-			lines := strings.Count(log.String(), "waits for its address")
+			lines := strings.Count(log.String(), "waiting for the server's address")
 			startsAtWrongTime := code == cli.ExitOK && time.Since(begin) != c.comes
 			if code != c.code || lines != c.lines || startsAtWrongTime ||
 				!strings.HasPrefix(states[len(states)-2], c.last) {
@@ -66,7 +66,7 @@ func TestJoinHintNamesTheCause(t *testing.T) {
 		err    error
 		want   string
 	}{
-		{"a.test:1", realnet.ErrNoMember, "a majority must run"},
+		{"a.test:1", realnet.ErrNoMember, "a majority of the servers must be running"},
 		{"a.test:1", refused, "firewall"},
 		{"localhost:1", refused, "--advertise"},
 	} {

@@ -41,11 +41,11 @@ not remembered between runs.`,
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			missing := func(lines int) []byte {
-				return fmt.Appendf(nil, "%d lines are missing here: nobody read them\n", lines)
+				return fmt.Appendf(nil, "%d lines were dropped because the output was not read in time\n", lines)
 			}
 			f.verbose = f.verbose || progress.New(io.Out) == nil
 			line := progress.From(cmd.Context())
-			io := cli.Stdio{In: io.In, Out: cli.Through(line.Above, io.Out), Err: cli.Through(line.Above, io.Err)}
+			io := cli.Stdio{In: io.In, Out: line.Above(io.Out), Err: line.Above(io.Err)}
 			return unhurried(io, missing, func(io cli.Stdio) error { return f.run(cmd, io) })
 		},
 	}
@@ -185,8 +185,8 @@ func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
 			return err
 		}
 	case len(missing) > 0:
-		return cli.Misconfigured(fmt.Errorf("%s is gone, with its votes and log: it is not safe to create it again",
-			strings.Join(missing, " and ")), "bring it back, or move "+f.data+" away to begin anew")
+		return cli.Misconfigured(fmt.Errorf("%s is missing. Recreating it would be unsafe, because its votes and log are lost",
+			strings.Join(missing, " and ")), "restore it, or move "+f.data+" away to start over")
 	}
 	return f.check(cmd, members, settings)
 }
@@ -213,12 +213,12 @@ func (f *devFlags) check(cmd *cobra.Command, members []realnet.Member, settings 
 			return cli.ExplainDataError(f.dir(m), err)
 		}
 		if home.ID != m.ID || home.Address(m.ID) != m.Address || len(home.Members) != len(members) {
-			return cli.Misconfigured(fmt.Errorf("%s was made for %s at %s", f.dir(m), realnet.NodeName(home.ID), home.Address(home.ID)),
+			return cli.Misconfigured(fmt.Errorf("%s was created for %s at %s", f.dir(m), realnet.NodeName(home.ID), home.Address(home.ID)),
 				"pass the same --peers as before, or choose another --data")
 		}
 		for _, name := range policyNames {
 			if cmd.Flags().Changed(name) && home.Settings != settings {
-				return cli.Misconfigured(fmt.Errorf("%s was made with other settings than --%s", f.data, name),
+				return cli.Misconfigured(fmt.Errorf("%s was created with a different value for --%s", f.data, name),
 					"omit the flag or choose another --data. To change a running cluster's settings, use parleyd set")
 			}
 		}

@@ -50,17 +50,17 @@ func (a *devAddresses) check(servers int) error {
 	switch host, _, err := splitAddress(a.web); {
 	case !isExplicitAddress(a.web):
 	case err != nil:
-		return cli.Usage("--web wants HOST:PORT or off: %v", err)
+		return cli.Usage("--web must be HOST:PORT or off: %v", err)
 	case !isLoopbackHost(host):
-		return cli.Usage("--web is %s, but dev serves its page without TLS: want loopback, such as 127.0.0.1:8080",
+		return cli.Usage("dev serves the web app without TLS, so --web must be a loopback address such as 127.0.0.1:8080, not %s",
 			a.web)
 	}
 	switch _, port, err := splitAddress(a.metrics); {
 	case !isExplicitAddress(a.metrics):
 	case err != nil:
-		return cli.Usage("--metrics wants HOST:PORT or off: %v", err)
+		return cli.Usage("--metrics must be HOST:PORT or off: %v", err)
 	case port+servers-1 > math.MaxUint16:
-		return cli.Usage("--metrics is %s, but %d servers need as many ports from there on", a.metrics, servers)
+		return cli.Usage("--metrics %s leaves too few consecutive ports for %d servers", a.metrics, servers)
 	}
 	return nil
 }
@@ -99,7 +99,8 @@ func (a *devAddresses) servePage(members []realnet.Member) (devWebProxy, error) 
 		go page.proxy.Serve(l) // runs until close is called
 		page.url = "http://" + l.Addr().String()
 	case isExplicitAddress(a.web):
-		return page, cli.Misconfigured(fmt.Errorf("serve the page: %w", err), "choose another --web address, or omit the flag")
+		return page, cli.Misconfigured(fmt.Errorf("cannot serve the web app: %w", err),
+			"choose another --web address, or omit the flag")
 	}
 	page.startErr = err
 	return page, nil
@@ -144,7 +145,7 @@ func dialAnyWebServer(ctx context.Context, servers []string) (net.Conn, error) {
 	address, ok := strings.CutPrefix(status.AnyPage(ctx, trust.ClusterKeys{}, servers, "http://", time.Minute),
 		"http://")
 	if !ok {
-		return nil, errors.New("no server answers")
+		return nil, errors.New("no server is responding")
 	}
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }

@@ -128,13 +128,14 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 			d.stop()
 			return nil
 		case c := <-d.ended:
-			fmt.Fprintf(d.log, "%s  has ended (%v); start it again with:  %s\n", c.name, describeExit(c.err), d.startCommand(c))
+			fmt.Fprintf(d.log, "%s  has exited (%v); start it again with:  %s\n",
+				c.name, describeExit(c.err), d.startCommand(c))
 		}
 	}
 	d.stop()
 	switch {
 	case !d.adopted:
-		return &cli.Error{Code: cli.ExitNo, Err: errors.New("no server is left")}
+		return &cli.Error{Code: cli.ExitNo, Err: errors.New("all servers have exited")}
 	case slices.ContainsFunc(d.children, (*child).failedToStart):
 		return cli.Fail(cli.ExitNo, errors.New("a server failed to start"),
 			"fix the error above and run parleyd dev again. The servers that were already running were not stopped")

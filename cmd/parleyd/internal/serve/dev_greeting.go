@@ -36,7 +36,7 @@ func (g devGreeting) serverFlag() string {
 	return " --server " + shell.Word(strings.Join(addressesOf(g.members), ","))
 }
 
-// forLog formats the greeting for non-terminal output. Scripts parse it, so its wording must not change.
+// forLog formats the greeting for non-terminal output.
 func (g devGreeting) forLog() string {
 	client := "parley" + g.serverFlag() + "   (try 1|ada)"
 	switch {
@@ -47,7 +47,7 @@ func (g devGreeting) forLog() string {
 	}
 	page := "or open    " + g.link() + "   in a browser"
 	if g.page.startErr != nil {
-		page = fmt.Sprintf("no page for browsers: %v", g.page.startErr)
+		page = fmt.Sprintf("the web app is not available: %v", g.page.startErr)
 	}
 	return strings.TrimSpace("chat with  " + client + "\n" + page + "\n" + g.signIn)
 }

@@ -22,11 +22,11 @@ const sampleFile = "sample.txt"
 func (f *devFlags) checkSample(members []realnet.Member) error {
 	for _, m := range members {
 		if host, _, _ := net.SplitHostPort(m.Address); !isLoopbackHost(host) {
-			return cli.Usage("--sample has a well-known password, so it needs --peers on loopback, not %s", m.Address)
+			return cli.Usage("--sample has a well-known password, so it requires loopback addresses in --peers, not %s", m.Address)
 		}
 		if cli.Exists(f.dir(m), "lives") && !cli.Exists(f.data, sampleFile) {
-			return cli.Misconfigured(fmt.Errorf("%s has a cluster already, and --sample fills only a new one", f.data),
-				"choose another --data, or leave --sample out")
+			return cli.Misconfigured(fmt.Errorf("%s already contains a cluster, and --sample requires a new one", f.data),
+				"choose another --data, or omit --sample")
 		}
 	}
 	return nil
@@ -45,7 +45,7 @@ func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (st
 		err = cli.Operate(ctx, dir, chat.Set{Name: "login-policy", Value: "multi"})
 	}
 	if err != nil {
-		return "", cli.Misconfigured(fmt.Errorf("make the sample: %w", err), "move "+f.data+" away to begin anew")
+		return "", cli.Misconfigured(fmt.Errorf("create the sample data: %w", err), "move "+f.data+" away to start over")
 	}
 	return signIn + "\n", os.WriteFile(path, []byte(signIn+"\n"), 0o600)
 }

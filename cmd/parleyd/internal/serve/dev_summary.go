@@ -39,8 +39,8 @@ type logRecord struct {
 }
 
 var accountEvents = map[string]string{
-	"account made": "has signed up", "account ended": "is deleted", "logged in": "has signed in",
-	"logged out": "has signed out",
+	"account created": "has signed up", "account deleted": "was deleted", "signed in": "has signed in",
+	"signed out": "has signed out",
 }
 
 func newDevSummary(out io.Writer, servers int) *devSummary {
@@ -79,9 +79,9 @@ func (s *devSummary) handleLine(server string, line []byte) {
 	case accountEvents[r.Msg] != "" && r.Index > s.index:
 		s.index = r.Index
 		s.printf("    %s %s", r.Name, accountEvents[r.Msg])
-	case r.Msg == "peer linked":
+	case r.Msg == "peer connected":
 		s.peerLinked(r.Peer)
-	case r.Msg == "no link to peer":
+	case r.Msg == "cannot connect to peer":
 		s.peerLost(r.Peer)
 	case r.Level == "ERROR":
 		fmt.Fprintf(s.out, "%s  error: %s%s\n", server, r.Msg, formatFields(fields))
@@ -98,7 +98,7 @@ func (s *devSummary) printf(format string, args ...any) {
 
 func (s *devSummary) printLeader() {
 	if s.leader != "" {
-		s.printf("%s  leads", s.leader)
+		s.printf("%s  is the leader", s.leader)
 	}
 }
 

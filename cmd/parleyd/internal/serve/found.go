@@ -49,7 +49,7 @@ commands that require a stopped server, such as parleyd recover.`,
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.serve.data == "" || f.serve.advertise == "" || len(f.founders) == 0 {
-				return cli.Usage("found needs --founders, --advertise and --data")
+				return cli.Usage("found requires --founders, --advertise and --data")
 			}
 			run := func(ctx context.Context) error {
 				if err := f.prepare(ctx, io); err != nil || ctx.Err() != nil {
@@ -113,7 +113,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	if err := bootstrapio.CheckSecret(f.secretFile); err != nil {
-		return cli.Misconfigured(err, "openssl rand -hex 32 prints a good secret")
+		return cli.Misconfigured(err, "to generate a secret, run openssl rand -hex 32")
 	}
 	log, err := newLogger(s.log, io.Err)
 	if err != nil {
@@ -145,7 +145,7 @@ func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 	}
 	if !slices.Contains(f.founders, f.serve.advertise) {
 		return birth, cli.Fail(cli.ExitUsage, fmt.Errorf("%s is not among --founders", f.serve.advertise),
-			"give all servers the longer list. With the Helm chart, set the value replicas")
+			"add it to --founders on all servers. With the Helm chart, increase the replicas value")
 	}
 	listensOnNetwork := f.serve.listen != "" && !exposure.IsLocal(f.serve.listen)
 	f.policy.selectDefaults(members, listensOnNetwork || f.serve.isPublished())
@@ -176,8 +176,8 @@ process, which then runs the new server.`,
 			}
 			advertise, listen, err := bootstrapio.Addresses(data)
 			if err != nil {
-				return cli.Misconfigured(fmt.Errorf("no founder waits in %s: %w", data, err),
-					"give this command where an empty server waits; parleyd members shows those that have joined")
+				return cli.Misconfigured(fmt.Errorf("no server is waiting to join in %s: %w", data, err),
+					"run this command where an empty server is waiting. To list the servers that have joined, run parleyd members")
 			}
 			token, err := joinToken(cmd.Context(), io, "-", "")
 			if err != nil {
@@ -185,7 +185,8 @@ process, which then runs the new server.`,
 			}
 			home, err := joinAt(cmd.Context(), io, token, data, listen, advertise)
 			if err == nil {
-				cli.Printf(io.Err, "joined as %s; parleyd members shows when it votes\n", realnet.NodeName(home.ID))
+				fmt.Fprintf(io.Err, "Joined as %s. Run parleyd members to see when it becomes a voter.\n",
+					realnet.NodeName(home.ID))
 			}
 			return err
 		},
@@ -206,7 +207,7 @@ this check before it stops pods. It makes no changes and does not need a data di
 		Args:    cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(keep) == 0 {
-				return cli.Usage("check needs --keep")
+				return cli.Usage("check requires --keep")
 			}
 			for _, address := range slices.Concat(keep, stop) {
 				if err := realnet.CheckAdvertised(address); err != nil {
@@ -216,13 +217,13 @@ this check before it stops pods. It makes no changes and does not need a data di
 			voters, answered := bootstrapio.VotersOutside(cmd.Context(), keep, stop)
 			switch names := strings.Join(voters, " "); {
 			case !answered && !mayBeNew:
-				return cli.Fail(cli.ExitNobody, errors.New("no server answers, so the voters are not known"),
+				return cli.Fail(cli.ExitNobody, errors.New("cannot list the voters because no server is responding"),
 					"start the servers first")
 			case names != "":
-				return cli.Fail(cli.ExitNo, fmt.Errorf("voters would stop: %s", names),
+				return cli.Fail(cli.ExitNo, fmt.Errorf("this would stop voters: %s", names),
 					"remove them first: parleyd members remove "+names)
 			}
-			fmt.Fprintln(io.Out, cli.Either(answered, "all voters stay", "no server answers"))
+			fmt.Fprintln(io.Out, cli.Either(answered, "no voter would be stopped", "no server is responding"))
 			return nil
 		},
 	}

@@ -72,7 +72,7 @@ func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 			return true
 		}
 		if err != nil && !failed {
-			log.Error("cannot read --hold-file, so all stays as it is", "err", err)
+			log.Error("cannot read --hold-file, so the hold is unchanged", "err", err)
 		}
 		failed = err != nil
 	}
@@ -92,7 +92,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	held, err := file.isHeld()
 	if err != nil {
 		return cli.Misconfigured(fmt.Errorf("read --hold-file: %w", err),
-			"name a file that this user may read, or one that is not there")
+			"choose a file that this user can read, or one that doesn't exist")
 	}
 	lines := newLogWriter(io.Err, f.serve.missing)
 	log, err := newLogger(f.serve.log, lines)
@@ -108,7 +108,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	watcher.Go(func() {
 		held = file.await(running, true, log)
 		if held {
-			log.Info("--hold-file asks for a hold, so the server stops")
+			log.Info("stopping the server, because --hold-file requests a hold")
 			stop()
 		}
 	})
@@ -147,13 +147,12 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	}
 	defer stop()
 	for ctx.Err() == nil {
-		log.Warn("this server is held: it does not run, and takes the commands for a stopped server. To end that: " +
-			file.releaseRemedy())
+		log.Warn("this server is on hold: it is stopped, so you can run commands that require a stopped server. To release the hold: " + file.releaseRemedy())
 		quiet, cancel := context.WithTimeout(ctx, logHeldEvery)
 		ended := file.await(quiet, false, log)
 		cancel()
 		if ended {
-			log.Info("the hold has ended")
+			log.Info("the hold was released")
 			break
 		}
 	}
@@ -169,5 +168,5 @@ func reexec() error {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("begin the hold: %w", err),
-		"the server has stopped. The same command begins held")
+		"the server has stopped. Run the same command again to start the hold")
 }

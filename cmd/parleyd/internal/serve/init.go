@@ -73,9 +73,9 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	alone := !fl.Changed("name") && !fl.Changed("peers") && !fl.Changed("cluster")
 	switch {
 	case !alone && f.advertise != "":
-		return cli.Usage("--advertise is for a server that begins alone: founders have their addresses in --peers")
+		return cli.Usage("--advertise cannot be used when several servers create a cluster; list their addresses in --peers")
 	case !alone && (f.thenServe || f.tokenFile != ""):
-		return cli.Usage("--serve and --token-file are for a server that begins alone")
+		return cli.Usage("--serve and --token-file can only be used when a cluster starts with one server")
 	}
 	f.serve.data = cmp.Or(f.Data, filepath.Join("parley-data", cmp.Or(f.Name, "n1")))
 	if f.thenServe { // they may have changed since the server was made
@@ -111,7 +111,7 @@ func (f *initFlags) birth(members []realnet.Member) (realnet.Birth, error) {
 	return f.policy.birth(f.Cluster, members, listensOnNetwork || f.serve.isPublished())
 }
 
-// warnOfExposure warns at a terminal if the new cluster will be open to anyone. With --serve, the server's log does that.
+// warnOfExposure warns if the new cluster will be open to anyone. With --serve, the server's log does that.
 func (f *initFlags) warnOfExposure(io cli.Stdio) {
 	home, err := realnet.LoadHome(f.serve.data)
 	if err != nil { // serve reports it
@@ -122,7 +122,7 @@ func (f *initFlags) warnOfExposure(io cli.Stdio) {
 		webURL = "https://" + domain
 	}
 	if warning := exposure.Warning(webURL, home.Settings); warning != "" {
-		fmt.Fprintf(cli.Remarks(io), "parleyd: warning: %s\n", warning)
+		fmt.Fprintf(io.Err, "parleyd: warning: %s\n", warning)
 	}
 }
 
@@ -130,7 +130,7 @@ func (f *initFlags) warnOfExposure(io cli.Stdio) {
 func (f *initFlags) foundAlone(ctx context.Context, io cli.Stdio, dir string) error {
 	switch made := f.thenServe && cli.Exists(dir, "node.json"); {
 	case made && !isNewFounder(dir):
-		cli.Printf(io.Err, "%s holds a server already, so no cluster is made and no setting changes\n", dir)
+		fmt.Fprintf(io.Err, "%s already contains a server, so its cluster and settings are unchanged.\n", dir)
 		return nil
 	case !made:
 		if err := f.makeFirst(ctx, io, dir); err != nil {
@@ -156,21 +156,21 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 		return err
 	}
 	if setup.HasToken(f.tokenFile) && !cli.Exists(dir, "node.json") { // this server has lost its data, and must not begin a second cluster
-		return cli.Misconfigured(fmt.Errorf("%s holds no server, but %s has the token of a cluster that was made before", dir, f.tokenFile),
-			"to bring this server back: parleyd invite server --instead-of n1 --token-file FILE on another server, and "+
-				"parleyd join --token-file FILE --data DIR here. That needs a majority of the other servers. "+
-				cli.UnknownMajorityRemedy+". To begin a new cluster, delete the file")
+		return cli.Misconfigured(fmt.Errorf("%s contains no server, but %s contains the token of an existing cluster",
+			dir, f.tokenFile),
+			"to add this server again, run parleyd invite server --instead-of n1 --token-file FILE on another server, and parleyd join --token-file FILE --data DIR here. That requires a majority of the other servers. "+
+				cli.UnknownMajorityRemedy+". To create a new cluster, delete the file")
 	}
 	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
 		return setup.ExplainNotMade(dir, err, initExists)
 	}
-	cli.Printf(io.Err, "made directory %s for server n1 of cluster %s, at %s\n", dir, birth.Name, address)
+	fmt.Fprintf(io.Err, "Created server n1 of cluster \"%s\" in %s. Its address is %s.\n", birth.Name, dir, address)
 	if f.advertise+f.Listen == "" {
-		cli.Println(io.Err, "only this machine can reach it there: for others, give init --advertise HOST:PORT")
+		fmt.Fprintln(io.Err, "Only this machine can reach that address. To allow others, pass --advertise HOST:PORT to init.")
 	}
 	setup.WarnOfAddress(ctx, io.Err, address, cmp.Or(f.Listen, address))
 	if !f.thenServe {
-		cli.Printf(io.Err, "run it with:  %s\n", cli.DirOf(dir).StartCommand())
+		fmt.Fprintf(io.Err, "Start the server with:  %s\n", cli.DirOf(dir).StartCommand())
 	}
 	return nil
 }
@@ -192,7 +192,8 @@ func (f *initFlags) introduce(io cli.Stdio, dir string) error {
 		setup.TellToken(io, cli.DirOf(dir), cli.Either(f.advertise+f.Listen == "", "this machine, twice,", "two more machines"), token)
 		return setup.TellFirstInvite(io, dir, &home.Birth)
 	case !home.Settings.ClosedRegistration:
-		cli.Printf(io.Err, "once the server runs, this prints an invite for the first administrator:  %s\n", cli.DirOf(dir).Command("parleyd invite --admin"))
+		fmt.Fprintf(io.Err, "Once the server is running, create an invite for the first administrator:  %s\n",
+			cli.DirOf(dir).Command("parleyd invite --admin"))
 	}
 	return setup.WriteToken(io, f.tokenFile, token)
 }

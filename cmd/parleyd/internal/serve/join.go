@@ -19,6 +19,7 @@ import (
 	"parley/internal/host"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/trust"
 )
 
 // JoinCommand returns the parleyd join command, which creates the data directory and then behaves like parleyd serve,
@@ -48,7 +49,7 @@ By default, the server advertises the address that it uses to reach the cluster,
 		"read the token from `FILE`, unless the directory already contains a server")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 1 || (len(args) == 1 && *tokenFile != "") || f.data == "" {
-			return cli.Usage("join takes one token at most, and needs --data DIR: a new directory for this server")
+			return cli.Usage("join requires --data DIR, a new directory for this server, and accepts at most one token")
 		}
 		// Save --listen first, because check may replace it with a remembered value.
 		listen := f.listen
@@ -56,7 +57,7 @@ By default, the server advertises the address that it uses to reach the cluster,
 			return err
 		}
 		if *tokenFile != "" && cli.Exists(f.data, "node.json") {
-			cli.Printf(io.Err, "%s holds a server already, so no token is read\n", f.data)
+			fmt.Fprintf(io.Err, "%s already contains a server, so no token is needed.\n", f.data)
 		} else if token, err := joinToken(cmd.Context(), io, append(args, "-")[0], *tokenFile); err != nil {
 			return err
 		} else if err := join(cmd.Context(), io, token, f.data, listen, f.advertise); err != nil {
@@ -94,7 +95,7 @@ const (
 
 func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
 	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
-		cli.Printf(io.Err, "%s has joined already\n", data)
+		fmt.Fprintf(io.Err, "%s has already joined the cluster.\n", data)
 		return nil
 	}
 	address, err := joinAddress(ctx, token, listen, advertise) // validate the address before consuming the token
@@ -105,8 +106,8 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 	if err != nil {
 		return err
 	}
-	cli.Printf(io.Err, "made directory %s for server %s of cluster %s, at %s\nfrom now on, start it with:  %s\n",
-		data, realnet.NodeName(home.ID), home.Name, address, cli.DirOf(data).StartCommand())
+	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s. Its address is %s.\nFrom now on, start it with:  %s\n",
+		realnet.NodeName(home.ID), home.Name, data, address, cli.DirOf(data).StartCommand())
 	setup.TellRecordsOfNewServer(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
 	return nil
 }
@@ -122,38 +123,39 @@ func joinAt(
 	}
 	home, err := try(joinTimeout)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		cli.Printf(io.Err, "no answer from %s within %v: trying for %v more\n",
+		fmt.Fprintf(io.Err, "No response from %s after %v. Retrying for another %v.\n",
 			strings.Join(token.Servers, ", "), joinTimeout, joinRetryTimeout)
 		home, err = try(joinRetryTimeout)
 	}
 	switch {
 	case errors.As(err, new(*realnet.ChangeRefused)):
 		return nil, err
+	case errors.As(err, new(*trust.TLSError)):
+		return nil, cli.Misconfigured(err,
+			"the token doesn't belong to the server at that address. To get a new one, run parleyd invite server")
 	case errors.Is(err, realnet.ErrNoMember):
 		return nil, cli.Fail(cli.ExitNobody, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
 	case err != nil:
 		return nil, setup.ExplainNotMade(data, err,
-			"a new member needs an empty directory: choose another --data, or move this one away")
+			"a new member requires an empty directory: choose another --data, or move this one away")
 	}
 	return home, nil
 }
 
 // otherTokenRemedy suggests getting a new token. A token lists only the servers that existed when it was created, which
 // for parleyd init is just one.
-const otherTokenRemedy = "If those servers stay down or frozen, parleyd invite server on another one prints a token that names all"
+const otherTokenRemedy = "If those servers stay down or frozen, get a new token with parleyd invite server on another server"
 
 // noMemberRemedy returns the hint for a failed join. It distinguishes a cluster that is unreachable from one that has
 // no majority.
 func noMemberRemedy(token realnet.JoinToken, err error) string {
 	switch {
 	case !errors.As(err, new(net.Error)):
-		return "a majority must run, and be reachable from here. Then give the same command again"
+		return "a majority of the servers must be running and reachable from here. Then run the same command again"
 	case setup.OnlyLoopback(token):
-		return "start the servers, and give the same command again. The token's addresses work on their own machine only: " +
-			setup.LoopbackRemedy
+		return "start the servers, and run the same command again. The token's addresses work only on the servers' own machine: " + setup.LoopbackRemedy
 	}
-	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the " +
-		"firewall between here and there. Then give the same command again"
+	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the firewall between here and there. Then run the same command again"
 }
 
 // joinAddress returns the address that the new server advertises. It rejects an address at which the other servers
@@ -174,19 +176,19 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 	}
 	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()
 	if elsewhere && realnet.MeansLoopback(address) {
-		return "", cli.Usage("other machines cannot reach %s: this one is %s to them", address, local)
+		return "", cli.Usage("other machines cannot reach %s; they see this machine as %s", address, local)
 	}
 	host, port, _ := net.SplitHostPort(address)
-	remedy := fmt.Sprintf("give  --advertise %s --listen :%s", shell.Word(address), port)
+	remedy := fmt.Sprintf("pass  --advertise %s --listen :%s", shell.Word(address), port)
 	switch loopback, err := realnet.TryListen(ctx, cmp.Or(listen, address)); {
 	case listen == "" && errors.As(err, new(*realnet.MissingAddressError)):
 		return "", cli.Misconfigured(err,
-			"correct --advertise. If the others do reach this machine there, as behind NAT or in most clouds, "+remedy)
+			"correct --advertise. If the other servers can reach this machine at that address, as with NAT or in most clouds, "+remedy)
 	case err != nil:
 		return "", cli.Misconfigured(err, "choose an address of this machine and a free port with --listen HOST:PORT")
 	case elsewhere && loopback && cmp.Or(listen, address) == address:
 		return "", cli.Misconfigured(fmt.Errorf(
-			"other machines could not reach this server: %s is a loopback address here (see /etc/hosts)", host,
+			"other machines would not reach this server, because %s resolves to a loopback address here (see /etc/hosts)", host,
 		), remedy)
 	}
 	return address, nil

@@ -74,7 +74,7 @@ func showFetchedFiles(
 			started = true
 		}
 		line.Set(held.GetBytes())
-		status("fetching the files: it lacks " + cli.AmountOfFiles(lacking.GetFiles(), lacking.GetBytes()))
+		status("fetching the files: missing " + cli.AmountOfFiles(lacking.GetFiles(), lacking.GetBytes()))
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():

@@ -19,8 +19,8 @@ func TestJoinShowsTheFiles(t *testing.T) {
 			return &wire.StatusReply{Files: &wire.FileStatus{Scanned: true, All: &wire.FileCount{Files: 2},
 				Lacking: &wire.FileCount{Files: left, Bytes: 5 * left}}}, nil
 		}, func(s string) { got = append(got, s) })
-		if want := []string{"fetching the files: it lacks 2 files (10 B)",
-			"fetching the files: it lacks 1 file (5 B)"}; !slices.Equal(got, want) {
+		if want := []string{"fetching the files: missing 2 files (10 B)",
+			"fetching the files: missing 1 file (5 B)"}; !slices.Equal(got, want) {
 			t.Errorf("it said %q", got)
 		}
 	})

@@ -57,9 +57,6 @@ func (l *logWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Destination returns the underlying writer, so that callers can tell whether the log goes to a terminal.
-func (l *logWriter) Destination() io.Writer { return l.w }
-
 func (l *logWriter) run() {
 	defer close(l.done)
 	failed := 0 // consecutive lines that could not be written

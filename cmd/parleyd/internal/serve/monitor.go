@@ -51,11 +51,11 @@ func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), 
 		_, err = net.LookupPort("tcp", port)
 	}
 	if err != nil {
-		return nil, cli.Usage("--metrics wants HOST:PORT or off: %v", err)
+		return nil, cli.Usage("--metrics must be HOST:PORT or off: %v", err)
 	}
 	return daemon.Background(ctx, func(ctx context.Context) {
 		if l := m.listen(ctx, log); l != nil {
-			log.Info("metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
+			log.Info("serving metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 			profiles := m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()
 			monitor.Serve(ctx, l, monitor.HandlerWithVerdict(m.status, m.clusterVerdict, &m.latencies, profiles))
 		}
@@ -73,7 +73,7 @@ func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener 
 			return l
 		}
 		if first && ctx.Err() == nil {
-			log.Error("no metrics and no health checks until their address is there and free: --metrics chooses another",
+			log.Error("cannot serve metrics and health checks until their address is available. To use another address, pass --metrics",
 				"err", err)
 		}
 		select {

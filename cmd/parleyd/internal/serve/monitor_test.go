@@ -24,7 +24,7 @@ func TestMetricsWaitForTheirAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
-	realnettest.Until(t, "the wait", func() bool { return strings.Contains(log.String(), "no metrics") })
+	realnettest.Until(t, "the wait", func() bool { return strings.Contains(log.String(), "cannot serve metrics") })
 	_ = taken.Close()
 	realnettest.Until(t, "metrics", func() bool { return strings.Contains(log.String(), m.address+"/metrics") })
 	for _, address := range []string{"2057", "127.0.0.1:70000"} {

@@ -2,9 +2,9 @@ package serve
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -96,7 +96,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	var err error
 	choose := func(name, value, no, yes string) bool {
 		if value != no && value != yes {
-			err = errors.Join(err, cli.Usage("--%s is %q, want %s or %s", name, value, no, yes))
+			err = errors.Join(err, cli.Usage("--%s must be %s or %s, not %q", name, no, yes, value))
 		}
 		return value == yes
 	}
@@ -105,7 +105,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	s.ClosedRegistration = p.registration == "closed"
 	s.InviteOnly = p.registration == "invite"
 	if !s.ClosedRegistration && !s.InviteOnly && p.registration != "open" {
-		err = errors.Join(err, cli.Usage("--registration is %q, want open, invite or closed", p.registration))
+		err = errors.Join(err, cli.Usage("--registration must be open, invite or closed, not %q", p.registration))
 	}
 	s.SendPerSec = p.rate
 	s.MaxQueue = p.queue
@@ -155,20 +155,14 @@ func (p *policyFlags) birth(name string, members []realnet.Member, isPublished b
 	return b, nil
 }
 
-// tellTeam prints the settings that resulted from the team defaults, for the cluster of the server in dir.
+// tellTeam says that the team defaults were applied to the cluster of the server in dir.
 func (p *policyFlags) tellTeam(w io.Writer, dir string) {
-	home, err := realnet.LoadHome(dir)
-	if err != nil || !p.team {
+	if !p.team {
 		return
 	}
-	var list []string
-	for _, s := range home.Settings.Describe() {
-		if slices.ContainsFunc(teamSettings, func(set chat.Set) bool { return set.Name == s.Name }) {
-			list = append(list, s.Name+" "+s.Value)
-		}
-	}
-	cli.Printf(w, "settings for a team: %s; parleyd set changes them\n", strings.Join(list, ", "))
+
+	fmt.Fprintf(w, "Applied the team settings. To review or change them, run parleyd set.\n")
 	if plan, _ := schedule.LastKnownPlan(storage.DataDir(dir), nil); plan.Dir != "" {
-		cli.Printf(w, "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n", plan.Dir)
+		fmt.Fprintf(w, "Backups will be saved in %s. We recommend another disk: pass --backups DIR to serve.\n", plan.Dir)
 	}
 }

@@ -279,16 +279,16 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 	for _, name := range setup.AddressFlags {
 		switch err := m.listenErrors[name]; {
 		case name == "web" && m.webErr != nil && m.hasWebFlags():
-			complain("the page's new flags are not remembered, because they do not go with the remembered ones",
+			complain("the new web flags are not remembered, because they conflict with the remembered ones",
 				m.webErr)
 		case err == nil:
 			continue
 		case m.isRemembered(name):
-			complain(fmt.Sprintf("%s is remembered from an earlier start, and fails. To be rid of it, start the server once with %s",
+			complain(fmt.Sprintf("%s is remembered from an earlier start, but doesn't work. To clear it, start the server once with %s",
 				m.formatFlags(name), howToClear(name, m.stored[name])), err)
 			continue
 		default:
-			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
+			complain(fmt.Sprintf("--%s %s doesn't work, so it is not remembered", name, shell.Word(m.value(name))), err)
 		}
 		maps.DeleteFunc(saved, func(flag, _ string) bool {
 			dependsOnIt := (name == "web" && slices.Contains(setup.PageFlags, flag)) ||
@@ -302,8 +302,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 		err = setup.Remember(m.data, saved)
 	}
 	if err != nil {
-		complain("no address is remembered; if "+setup.RememberedFile(m.data)+
-			" is damaged, remove it and give all flags again", err)
+		complain("cannot remember the address flags. If "+setup.RememberedFile(m.data)+" is corrupt, remove it and pass all flags again", err)
 		return nil
 	}
 	return saved
@@ -315,25 +314,25 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 	m.probe(ctx, "web", "domain-listen")
 	saved := m.save(func(text string, err error) { log.Error(text, "err", err) })
 	if home, err := realnet.LoadHome(m.data); err == nil {
-		log.Info("the server remembers its address; --advertise HOST:PORT and --listen HOST:PORT change it",
+		log.Info("using the remembered address. To change it, pass --advertise HOST:PORT or --listen HOST:PORT",
 			"advertise", m.advertised(home), "listen", server.Addr())
 	}
 	for _, name := range setup.AddressFlags {
 		value, changed := saved[name]
 		switch {
 		case m.isRemembered(name):
-			log.Info("remembered from an earlier start",
-				"flag", m.formatFlags(name), "to end it", howToClear(name, m.stored[name]))
+			log.Info("using a flag remembered from an earlier start",
+				"flag", m.formatFlags(name), "to_clear", howToClear(name, m.stored[name]))
 		case value != "":
-			log.Info("remembered for later starts",
-				"flag", "--"+name+" "+shell.Word(value), "to end it", howToClear(name, value))
+			log.Info("remembered a flag for later starts",
+				"flag", "--"+name+" "+shell.Word(value), "to_clear", howToClear(name, value))
 		case changed && m.stored[name] != "":
-			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.stored[name]))
+			log.Info("cleared a remembered flag", "flag", "--"+name+" "+shell.Word(m.stored[name]))
 		}
 	}
 	if len(m.withoutProxy) > 0 {
-		log.Warn("the page is for this machine only, because --web-proxy is never remembered. Give it at each start, "+
-			"or forget the flags that need it: --web default --web-url off", "not in use", m.formatFlags(m.withoutProxy...))
+		log.Warn("the web app is reachable only from this machine, because --web-proxy is never remembered. Pass it at every start, or clear the flags that require it: --web default --web-url off",
+			"ignored", m.formatFlags(m.withoutProxy...))
 	}
 }
 
@@ -343,11 +342,9 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 	var text string
 	switch {
 	case m.webErr != nil:
-		text = fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.webErr, m.webFlagsHint())
+		text = fmt.Sprintf("the web app is ignoring its remembered flags: %v. %s", m.webErr, m.webFlagsHint())
 	case len(m.withoutProxy) > 0 && serve != nil:
-		text = "its proxy cannot use the page, because this start lacks --web-proxy, which " +
-			m.formatFlags(m.withoutProxy...) + " needs. " +
-			"Give it at each start. If there is no proxy any more, start the server once with --web default --web-url off"
+		text = "the proxy cannot reach the web app, because " + m.formatFlags(m.withoutProxy...) + " requires --web-proxy. Pass it at every start. If there is no longer a proxy, start the server once with --web default --web-url off"
 	default:
 		return serve
 	}
@@ -382,7 +379,7 @@ func (m *addressMemory) listenRemedy() string {
 	advertised := m.advertised(home)
 	if listen := cmp.Or(m.value("listen"), home.ListenFor(advertised)); listen != advertised {
 		return fmt.Sprintf(
-			"--listen %s is remembered. To be rid of it, start the server once with another, or with --listen default for %s",
+			"--listen %s is remembered from an earlier start. To change it, start the server once with another address, or with --listen default to use %s",
 			shell.Word(listen), advertised,
 		)
 	}
@@ -395,7 +392,7 @@ func (m *addressMemory) explain(err error) error {
 	op, ok := errors.AsType[*net.OpError](err)
 	cannotListenOnPort := ok && op.Op == "listen" && op.Net != "unix"
 	if cannotListenOnPort && exit != nil && m.listenRemedy() != "" {
-		return cli.Fail(exit.Code, err, "is the server running already? "+m.listenRemedy())
+		return cli.Fail(exit.Code, err, "check whether the server is already running. "+m.listenRemedy())
 	}
 	return err
 }

@@ -33,7 +33,6 @@ type serveFlags struct {
 	public                          map[string]string // see cli.PublicAddresses
 	insecure, attached, noSearch    bool
 	recordPauses, paceLargeRooms    bool
-	noLegacy                        legacyFlag
 	upgradeAfter                    upgradeDelay
 	supervised                      bool
 	ballast, answers, buffers       cli.Size
@@ -60,7 +59,7 @@ var flagGroups = []cli.FlagGroup{
 	{Topic: "Storage", Names: "ballast file-cache file-grace purge-after no-search stale-for"},
 	{Topic: "Authentication", Names: "client-secret-file mail-password-file min-password guesses login-within calls-before-login"},
 	{Topic: "Resource Limit", Names: "max-connections max-per-address requests feeds answers buffers share pace-large-rooms"},
-	{Topic: "Compatibility", Names: "upgrade-after no-legacy"},
+	{Topic: "Upgrade", Names: "upgrade-after"},
 	{Topic: "Monitoring and Debugging", Names: "log metrics warn-after profiles record-pauses diary"},
 }
 
@@ -96,7 +95,7 @@ restart does not undo parleyd domain set.`,
 				f.password = -1 // see ServerConfig.Password
 			}
 			f.progress = progress.From(cmd.Context())
-			io := cli.Stdio{In: io.In, Out: cli.Through(f.progress.Above, io.Out), Err: cli.Through(f.progress.Above, io.Err)}
+			io := cli.Stdio{In: io.In, Out: f.progress.Above(io.Out), Err: f.progress.Above(io.Err)}
 			return unhurried(io, f.missing, func(io cli.Stdio) error { return cli.CompleteHints(cmd, f.run(cmd.Context(), io)) })
 		},
 	}
@@ -116,7 +115,7 @@ restart does not undo parleyd domain set.`,
 	fl.StringVar(&f.mailPassword, "mail-password-file", "",
 		"read the SMTP password from `FILE` instead of the data directory")
 	fl.BoolVar(&f.insecure, "insecure", false,
-		"also accept unencrypted connections from other machines, for older servers and clients")
+		"also accept unencrypted connections from other machines")
 	fl.BoolVar(&f.supervised, "supervised", false,
 		"exit with 75 if the disk fails or a port or directory is in use, so that a supervisor restarts the server")
 	fl.BoolVar(&f.noSearch, "no-search", false, "disable search and its index")
@@ -138,8 +137,7 @@ restart does not undo parleyd domain set.`,
 		"rate-limit each account's messages to large rooms; bursts may be rejected")
 	fl.Var(&f.upgradeAfter, upgradeDelayName, "postpone the cluster's automatic upgrade until this server has run "+
 		"a new version for this long, such as 14d; pass default for 1d (remembered)")
-	fl.Var(&f.noLegacy, "no-legacy", "below feature level 10, turn off these legacy settings for all bots and webhooks: "+
-		"a comma-separated `LIST` of api, mentions and retries (see parleyd bot set)")
+
 	fl.IntVar(&f.feeds, "feeds", 1024, "maximum open feeds per account; the server-wide limit is 64 times this value")
 	fl.IntVar(&f.guesses, "guesses", 10,
 		"failed password attempts allowed per address and user name before throttling starts")
@@ -179,29 +177,30 @@ func (f *serveFlags) check() (err error) {
 		return err
 	}
 	if f.answers < 1<<20 || f.requests < 1 || f.requests > 1<<20 {
-		return cli.Usage("--answers is %v and --requests %d: want at least 1MiB, and 1 to %d", &f.answers, f.requests, 1<<20)
+		return cli.Usage("--answers must be at least 1MiB, and --requests must be between 1 and %d", 1<<20)
 	}
 	if f.buffers < 1<<20 || f.share < 1 || f.share > 100 {
-		return cli.Usage("--buffers is %v and --share %d: want at least 1MiB, and 1 to 100", &f.buffers, f.share)
+		return cli.Usage("--buffers must be at least 1MiB, and --share must be between 1 and 100")
 	}
 	if min(f.feeds, f.guesses) < 1 || max(f.feeds, f.guesses) > 1<<20 {
-		return cli.Usage("--feeds is %d and --guesses %d: want 1 to %d", f.feeds, f.guesses, 1<<20)
+		return cli.Usage("--feeds and --guesses must be between 1 and %d", 1<<20)
 	}
 	if l := f.limits; l.Connections < 0 || l.OfOne < 0 || l.Login <= 0 || l.Calls <= 0 {
-		return cli.Usage("limits must be above 0: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
+		return cli.Usage("limits must be greater than 0: --max-connections %d, --max-per-address %d, --login-within %v, --calls-before-login %d",
 			l.Connections, l.OfOne, l.Login, l.Calls)
 	}
 	if f.fileGrace < time.Second || f.fileGrace > time.Hour {
-		return cli.Usage("--file-grace is %v: want 1s to 1h", f.fileGrace)
+		return cli.Usage("--file-grace must be between 1s and 1h")
 	}
 	if f.purgeAfter < minPurgeAfter || f.purgeAfter > maxPurgeAfter {
-		return cli.Usage("--purge-after is %v: want %v to %v, so that what is erased is gone within ten minutes", f.purgeAfter, minPurgeAfter, maxPurgeAfter)
+		return cli.Usage("--purge-after must be between %v and %v, so that erasure finishes within ten minutes",
+			minPurgeAfter, maxPurgeAfter)
 	}
 	if f.staleFor < 0 {
-		return cli.Usage("--stale-for is %v: want a time above 0", f.staleFor)
+		return cli.Usage("--stale-for must be greater than 0")
 	}
 	if f.warnAfter != 0 && f.warnAfter < time.Second {
-		return cli.Usage("--warn-after is %v: want at least 1s, or 0 for never", f.warnAfter)
+		return cli.Usage("--warn-after must be at least 1s, or 0 to turn warnings off")
 	}
 	for _, address := range []string{f.advertise, f.peer} {
 		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
@@ -236,13 +235,13 @@ var lastingFlags = slices.Concat(setup.AddressFlags, strings.Fields(
 func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 	complain := func(text string, err error) { fmt.Fprintf(w, "warning: %s: %v\n", text, err) }
 	if err := f.check(); err != nil { // version 0.2 ignores these flags here
-		complain("no address is remembered", err)
+		complain("the address flags are not remembered", err)
 	} else {
 		f.memory.leave(ctx, complain)
 	}
 	f.flags.VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed && !slices.Contains(lastingFlags, flag.Name) {
-			fmt.Fprintf(w, "warning: --%s is never remembered: give it at each start\n", flag.Name)
+			fmt.Fprintf(w, "warning: --%s is never remembered, so pass it at every start\n", flag.Name)
 		}
 	})
 	if err := f.backups.Check(f.flags); err != nil {
@@ -253,7 +252,7 @@ func (f *serveFlags) leave(ctx context.Context, w io.Writer) error {
 
 func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 	if f.data == "" {
-		return cli.Fail(cli.ExitUsage, errors.New("serve needs --data DIR"), noDirectoryRemedy())
+		return cli.Fail(cli.ExitUsage, errors.New("serve requires --data DIR, the server's data directory"), noDirectoryRemedy())
 	}
 	if err := f.check(); err != nil {
 		return err
@@ -298,7 +297,7 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 // noDirectoryRemedy names the server that is here, if there is one: a second init would begin another cluster.
 func noDirectoryRemedy() string {
 	if dir, _ := cli.FindServer(); dir != "" {
-		return "there is a server here: " + cli.DirOf(dir).StartCommand()
+		return "to start the server that was found here, run: " + cli.DirOf(dir).StartCommand()
 	}
 	return "create a data directory with parleyd init, or try a local cluster with parleyd dev"
 }
@@ -316,7 +315,7 @@ func (f *serveFlags) serverConfig(logger *slog.Logger) (cfg realnet.ServerConfig
 	cfg.Tuning.Share, cfg.Tuning.Feeds, cfg.Tuning.Guesses, cfg.Limits.Buffers = f.share, f.feeds, f.guesses, int(f.buffers)
 	cfg.Web, cfg.RecordPauses = f.memory.warning(f.web.domain.Noting(f.web.serve)), f.recordPauses
 	cfg.NoSearch, cfg.PaceLargeRooms = f.noSearch, f.paceLargeRooms
-	cfg.Tuning.NoLegacy = f.noLegacy.LegacySet
+
 	cfg.Tuning.RaiseAfter = f.upgradeAfter.resolve(f.data, logger)
 	cfg.Tuning.StaleFor, cfg.Tuning.PurgeAfter = f.staleFor, f.purgeAfter
 	cfg.Tuning.FileCache = max(int64(f.fileCache), 1) // 0 would be the default
@@ -338,7 +337,7 @@ func (f *serveFlags) opened(ctx context.Context, io cli.Stdio, server *realnet.S
 		logger.Error("cannot remember --upgrade-after, so pass it again at the next start", "err", err)
 	}
 	if err := f.web.domain.RequestIfChanged(f.data, logger); err != nil {
-		logger.Error("the domain stays as it is", "err", err)
+		logger.Error("cannot apply --domain, so the domain is unchanged", "err", err)
 	}
 	notifyOpened(ctx, server)
 	f.monitoring.server.Store(server)
@@ -354,7 +353,7 @@ func (f *serveFlags) opened(ctx context.Context, io cli.Stdio, server *realnet.S
 func (f *serveFlags) missing(lines int) []byte {
 	var b bytes.Buffer
 	if log, err := newLogger(f.log, &b); err == nil {
-		log.Warn("lines are missing here: nobody read the log, or it could not be written", "lines", lines)
+		log.Warn("dropped log lines, because the log was not read in time or could not be written", "lines", lines)
 	}
 	return b.Bytes()
 }
@@ -366,7 +365,7 @@ func newLogger(kind string, w io.Writer) (*slog.Logger, error) {
 	case "json":
 		return slog.New(slog.NewJSONHandler(w, nil)), nil
 	}
-	return nil, cli.Usage("--log is %q, want text or json", kind)
+	return nil, cli.Usage("--log must be text or json, not %q", kind)
 }
 
 // endWith cancels when there is no more to read.

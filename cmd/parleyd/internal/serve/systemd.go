@@ -35,7 +35,7 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 				return server.Status(ctx, nil)
 			}, status)
 		}
-		status(realnet.NodeName(server.ID()) + " listens on " + server.Addr())
+		status(realnet.NodeName(server.ID()) + " is listening on " + server.Addr())
 		<-serving.Done()
 		if ctx.Err() != nil {
 			_ = notifySystemd("STOPPING=1") // systemd notices the exit anyway

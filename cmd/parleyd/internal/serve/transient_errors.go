@@ -28,13 +28,13 @@ func (f *serveFlags) exitFor(err error) error {
 	explained := f.memory.explain(cli.ExplainDataError(f.data, err))
 	if exit, ok := errors.AsType[*cli.Error](explained); ok && f.supervised && isTransient(err) {
 		return cli.Fail(cli.ExitTryAgain, exit.Err,
-			"the server is started again, and goes on by itself if this passes. If not: "+exit.Hint)
+			"the server will be restarted, and resumes automatically if the problem is temporary. Otherwise: "+exit.Hint)
 	}
 	return explained
 }
 
 // errNoRoute means that none of a join token's servers has a route or a name that resolves.
-var errNoRoute = errors.New("find this machine's address")
+var errNoRoute = errors.New("cannot determine this machine's address")
 
 // restartable handles an error that prevented parleyd found, join or init from creating a server. Under systemd, a
 // transient error gets the exit code that causes a restart. Docker and Kubernetes restart after any exit code.

@@ -38,7 +38,7 @@ func parseUpgradeDelay(text string) (time.Duration, error) {
 		return 0, err
 	}
 	if time.Duration(delay) < replica.DefaultRaiseAfter {
-		return 0, errors.New("want at least 1d, such as 14d, or default. To upgrade sooner, run parleyd upgrade")
+		return 0, errors.New("expected at least 1d, such as 14d, or default. To upgrade sooner, run parleyd upgrade")
 	}
 	return time.Duration(delay), nil
 }

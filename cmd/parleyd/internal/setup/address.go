@@ -28,8 +28,8 @@ func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) 
 		fmt.Fprintf(w, "warning: %v. The server will wait for it.\n%s\n", missing, MissingAddressRemedy(advertised))
 	case loopback && listen == advertised && !realnet.MeansLoopback(listen):
 		fmt.Fprintf(w,
-			"warning: %s is a loopback address here (see /etc/hosts), so other machines will not reach the server.\n"+
-				"Start it once with  --advertise %s --listen :%s\n", host, shell.Word(advertised), port)
+			"warning: %s resolves to a loopback address here (see /etc/hosts), so other machines will not reach the server.\nStart it once with  --advertise %s --listen :%s\n",
+			host, shell.Word(advertised), port)
 	}
 }
 

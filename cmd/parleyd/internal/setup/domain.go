@@ -71,7 +71,7 @@ func (f *DomainFlags) Request(dir string) error {
 		return nil
 	}
 	if err := web.RequestDomain(dir, *f.command); err != nil {
-		return fmt.Errorf("keep --domain: %w", err)
+		return fmt.Errorf("save --domain: %w", err)
 	}
 	f.isRequested = true
 	return f.saveFlags(dir)
@@ -122,13 +122,13 @@ func (f *DomainFlags) AfterCreating(
 }
 
 func printCANotice(w io.Writer, domain, directory string) {
-	cli.Printf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n",
+	fmt.Fprintf(w, "The web app will be at https://%s. The servers will request certificates from %s, under that CA's terms.\n",
 		domain, directory)
 }
 
 // printDNSRecords prints the DNS records that the given servers need.
 func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
-	cli.Println(w, "create these DNS records, and open port 443:")
+	fmt.Fprintln(w, "Create these DNS records and open port 443:")
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	private := false
 	for _, server := range servers {
@@ -140,7 +140,8 @@ func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
 	}
 	_ = t.Flush()
 	if private {
-		cli.Println(w, "if browsers and the CA reach a machine at another address, such as a public one, use that")
+		fmt.Fprintln(w,
+			"If browsers and the CA reach a machine at a different address, such as a public one, use that address instead.")
 	}
 }
 
@@ -171,8 +172,7 @@ func DomainCommand(io cli.Stdio) *cobra.Command {
 		Use:   "domain --data DIR",
 		Short: "Show or change the web app's domain",
 		Long: `Show the cluster's domain, DNS records and certificates. When a domain is set, all servers serve the
-web app on port 443 and obtain and renew their certificates automatically. This requires feature
-level 7 (see parleyd upgrade).`,
+web app on port 443 and obtain and renew their certificates automatically.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return status.ShowDomain(cmd.Context(), io, data) },
 	}
@@ -185,7 +185,7 @@ previous domain keeps working until its certificate expires.`,
 		Example: "  parleyd domain set chat.example.com --data DIR",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return cli.Usage("it is parleyd domain %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			f.name = args[0]
 			return f.change(cmd.Context(), io, data)
@@ -200,7 +200,7 @@ the CA.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := operateDomain(cmd.Context(), data, chat.RenewCertificates{})
 			if err == nil {
-				cli.Printf(io.Out, "the servers order new certificates; this shows the result: %s\n",
+				fmt.Fprintf(io.Out, "The servers are requesting new certificates. To see the result: %s\n",
 					cli.DirOf(data).Command("parleyd domain"))
 			}
 			return err
@@ -233,7 +233,7 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 		return cli.ExplainCallError(ctx, data, err)
 	}
 	if outside.Domain == "" {
-		return errors.New("nothing was revoked: the cluster has no domain, and so no keys")
+		return errors.New("nothing was revoked: the cluster has no domain")
 	}
 	ctx, stop := context.WithTimeout(ctx, 5*time.Minute)
 	defer stop()
@@ -247,14 +247,14 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 			"never revoke certificates during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	case err != nil:
 		return cli.Fail(cli.ExitNo, err,
-			"the domain and its keys stay, so you can give this command again. To forget the keys without the CA: parleyd domain off")
+			"the domain and its keys are unchanged, so you can run this command again. To delete the keys without contacting the CA: parleyd domain off")
 	}
 	return nil
 }
 
 func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
 	if data == "" {
-		return cli.Usage("domain needs --data DIR")
+		return cli.ErrNoData
 	}
 	err := cli.Operate(ctx, data, cmd)
 	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoDomain {
@@ -273,9 +273,9 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	defer warnOfPasskeys(ctx, io.Err, data, f.command.Name) // printed last, so that it is noticed
 	defer warnOfRedirect(ctx, io.Err, data, f.command.Name)
 	if f.command.Name == "" {
-		cli.Println(io.Out,
-			"the domain is off, and the cluster has forgotten its keys. Its DNS records can be deleted")
-		cli.Println(io.Err,
+		fmt.Fprintln(io.Out,
+			"The domain is off and its keys are deleted. You can remove its DNS records.")
+		fmt.Fprintln(io.Err,
 			"Webhooks and web app URLs on that domain no longer work. To turn it on again, run parleyd domain set NAME")
 		return nil
 	}
@@ -294,7 +294,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)
 	cluster.PrintOldNames(io.Out, f.command.Name)
 	cluster.PrintSafeDefaults(io.Err)
-	cluster.PrintExposure(cli.Remarks(io))
-	cli.Printf(io.Out, "this shows how far it is: %s\n", cli.DirOf(data).Command("parleyd domain"))
+	cluster.PrintExposure(io.Err)
+	fmt.Fprintf(io.Out, "To check the progress: %s\n", cli.DirOf(data).Command("parleyd domain"))
 	return nil
 }

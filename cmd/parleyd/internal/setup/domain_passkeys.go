@@ -18,17 +18,17 @@ func warnOfPasskeys(ctx context.Context, w io.Writer, data, domain string) {
 	owners := map[string][]string{}
 	for a, err := range realnet.ReadAccounts(ctx, data, "") {
 		if err != nil {
-			fmt.Fprintf(w, "parleyd: warning: passkeys stop working when the page's name changes, and their owners cannot be listed: %v\n", err)
+			fmt.Fprintf(w, "parleyd: warning: passkeys stop working when the web app's domain changes, and their owners cannot be listed: %v\n", err)
 		} else if a.Passkeys > 0 && a.PasskeyHost != domain {
 			owners[a.PasskeyHost] = append(owners[a.PasskeyHost], a.Name)
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(owners)) {
-		fmt.Fprintf(w, "parleyd: warning: passkeys that were made at %s stop working under any other name. These people have one: %s\n",
+		fmt.Fprintf(w, "parleyd: warning: passkeys that were created for %s don't work on any other domain. These users have one: %s\n",
 			host, strings.Join(owners[host], ", "))
 	}
 	if len(owners) > 0 {
-		fmt.Fprintf(w, "they sign in with their password and a one-time or recovery code, and add a new passkey. For somebody without codes: %s\n",
+		fmt.Fprintf(w, "They must sign in with their password and a 2FA or recovery code, and add a new passkey. For a user without codes: %s\n",
 			cli.DirOf(data).Command("parleyd user reset-factors NAME"))
 	}
 }

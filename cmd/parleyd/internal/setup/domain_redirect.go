@@ -17,7 +17,7 @@ import (
 // warnOfRedirect prints instructions if the SSO redirect URI uses a host name other than domain, which may be empty.
 func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
 	reply, err := realnet.AskProvider(ctx, data, &wire.ProviderRequest{})
-	if err != nil { // an older server has no SSO, and a newer one also warns in its status
+	if err != nil { // parleyd status shows the same warning
 		return
 	}
 	cmd, _ := chat.DecodeCommand(reply.GetProvider())
@@ -28,8 +28,8 @@ func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
 	}
 	next := "https://" + cmp.Or(domain, "NAME")
 	fmt.Fprintf(w,
-		"parleyd: warning: company sign-in still returns to %s, and works only while the page is served there\n", page)
+		"parleyd: warning: SSO still redirects to %s, and works only while the web app is served there\n", page)
 	fmt.Fprintf(w,
-		"to move it, give the provider the redirect URI %s and, if it has one, the logout URI %s. Then run: %s\n",
+		"To move it, set the provider's redirect URI to %s and its logout URI, if it has one, to %s. Then run: %s\n",
 		next+openid.ReturnPath, next+openid.LogoutPath, cli.DirOf(data).Command("parleyd sso set --url "+next))
 }

@@ -17,7 +17,7 @@ import (
 
 const domainFlagsName = "domain-flags"
 
-const domainFlagIgnored = "--domain is not new, so the cluster keeps its domain. To change it, run parleyd domain set NAME"
+const domainFlagIgnored = "--domain is unchanged since the last start, so the cluster keeps its current domain. To change it, run parleyd domain set NAME"
 
 // RequestIfChanged is like Request for a server that is starting. It ignores flags that have been applied before.
 func (f *DomainFlags) RequestIfChanged(dir string, log *slog.Logger) error {

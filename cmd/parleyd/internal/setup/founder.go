@@ -8,14 +8,15 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/realnet"
-	"parley/realnet/trust"
 )
 
 // DefaultPeers is the default of --peers: three servers on this machine.
@@ -74,7 +75,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	if err := realnet.MakeKey(dir); err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
-	cli.Printf(io.Err, "made %s for %s of cluster %s\n", dir, f.Name, birth.Name)
+	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s.\n", f.Name, birth.Name, dir)
 	if f.Token == "" {
 		f.printToken(io, &birth, how.Command)
 		if err := TellFirstInvite(io, dir, &birth); err != nil {
@@ -86,21 +87,13 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	return nil
 }
 
-// printToken prints the cluster token. A single server doesn't need it, so a terminal omits it, but scripts may still
-// read it.
+// printToken prints the cluster token, unless there are no other servers to use it.
 func (f *Founder) printToken(io cli.Stdio, birth *realnet.Birth, command string) {
-	switch {
-	case len(birth.Members) > 1:
-		printMinVersion(io, birth.Token())
-		sameData := cli.Either(f.Data == "", "", " --data DIR")
-		cli.Printf(io.Err,
-			"on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n",
-			command, sameData)
-	case cli.SharesScreen(io):
+	if len(birth.Members) == 1 {
 		return
-	default:
-		cli.Println(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
 	}
+	fmt.Fprintf(io.Err, "On each of the other servers, run  %s%s --cluster -  and paste this token (secret):\n",
+		command, cli.Either(f.Data == "", "", " --data DIR"))
 	fmt.Fprintln(io.Out, birth.Token())
 }
 
@@ -116,20 +109,7 @@ func printStartCommand(w io.Writer, dir cli.ServerDir, bucket string) {
 		fmt.Fprint(w, preparation)
 		start = command
 	}
-	cli.Printf(w, "run it with:  %s\n", start)
-}
-
-// minVersionByPrefix maps a cluster token's prefix to the first release that can read it. Every release reads parley1.
-var minVersionByPrefix = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley4": "0.4"}
-
-// printMinVersion prints the version that the other founders need, because older versions can't distinguish a newer
-// token from an invalid one.
-func printMinVersion(io cli.Stdio, token string) {
-	prefix, _, _ := strings.Cut(token, "-")
-	if version := minVersionByPrefix[prefix]; version != "" {
-		cli.Printf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n",
-			version)
-	}
+	fmt.Fprintf(w, "Start the server with:  %s\n", start)
 }
 
 // birth returns the bootstrap configuration from the token or, if there is no token, creates a new one.
@@ -143,7 +123,7 @@ func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realn
 	}
 	for _, name := range append([]string{"peers", "cluster-name"}, how.Settled...) {
 		if cmd.Flags().Changed(name) {
-			return b, cli.Usage("--%s is in the token already; only the first founder says it", name)
+			return b, cli.Usage("the token already sets --%s; pass that flag only on the first server", name)
 		}
 	}
 	return birthOfToken(f.Token, io)
@@ -189,23 +169,23 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 		return err
 	}
 	code := birth.FirstInvite()
-	what := "people run  parley join  and paste this invite"
+	what := "To sign up, run  parley join  and paste this invite"
 	text, isLink := firstInviteText(dir, cli.Invitation(keys, code))
 	if isLink {
-		what = "people open this link in a browser"
+		what = "To sign up, open this link in a browser"
 	}
 	switch {
 	case code != nil:
 		// If a server has run here, another invite may have created an administrator.
 		condition := cli.Either(cli.Exists(dir, "lives"), " if the team has none", "")
-		what = fmt.Sprintf("%s, a secret for %d people and %v. The first becomes administrator%s",
-			what, chat.FirstInviteUses, trust.Lifetime(chat.FirstInviteLifeNs), condition)
+		what = fmt.Sprintf("Invite (secret, %s, expires in %v). The first person to use it becomes the administrator%s.\n%s",
+			overview.Count(chat.FirstInviteUses, "use"), cli.SpellDuration(time.Duration(chat.FirstInviteLifeNs)), condition, what)
 	case birth.Backup != "":
-		what = "to log in on another device, people run  parley join --login  and paste this"
+		what = "To sign in on another device, run  parley join --login  and paste this invite"
 	case birth.Settings.ClosedRegistration:
 		return nil
 	}
-	fmt.Fprintf(io.Err, "%s:\n  %s\n", cli.Reword(io.Err, what), text)
+	fmt.Fprintf(io.Err, "%s:\n  %s\n", what, text)
 	return nil
 }
 
@@ -220,5 +200,5 @@ func ExplainNotMade(dir string, err error, exists string) error {
 	case errors.Is(err, realnet.ErrExists):
 		return cli.Misconfigured(err, exists)
 	}
-	return cli.ExplainDataError(dir, fmt.Errorf("make %s: %w", dir, err))
+	return cli.ExplainDataError(dir, fmt.Errorf("cannot create %s: %w", dir, err))
 }

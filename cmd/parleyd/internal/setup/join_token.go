@@ -30,13 +30,13 @@ func HasToken(file string) bool {
 func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
 		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file),
-			"name another --token-file")
+			"choose another --token-file")
 	}
 	if err := ReplaceFile(file, fmt.Appendln(nil, token)); err != nil {
 		return cli.Misconfigured(fmt.Errorf("write the token to %s: %w", file, err),
-			"name a --token-file in a directory that this user may write to")
+			"choose a --token-file in a directory that you can write to")
 	}
-	cli.Printf(io.Err, "wrote a token for new servers to %s. It is a secret, and good for an hour\n", file)
+	fmt.Fprintf(io.Err, "Wrote a join token to %s (secret, expires in 1 hour).\n", file)
 	return nil
 }
 
@@ -53,14 +53,14 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 			return cli.ReadToken("-", cli.Stdio{In: bytes.NewReader(text), Out: io.Out, Err: io.Err})
 		case err != nil && (noFolder != nil || !errors.Is(err, fs.ErrNotExist)):
 			return "", cli.Misconfigured(fmt.Errorf("read the token: %w", err),
-				"name a --token-file that this user may read: "+remedy)
+				"choose a --token-file that you can read; "+remedy)
 		case first:
-			fmt.Fprintf(io.Err, "waiting up to %v for a token in %s\n", tokenFileTimeout, file)
+			fmt.Fprintf(io.Err, "Waiting up to %v for a token in %s.\n", tokenFileTimeout, file)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return "", cli.Fail(cli.ExitNobody, fmt.Errorf("there is no token in %s", file), remedy)
+			return "", cli.Fail(cli.ExitNobody, fmt.Errorf("no token appeared in %s", file), remedy)
 		}
 	}
 }
@@ -72,12 +72,13 @@ func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.Join
 	if dir.Service && !OnlyLoopback(token) {
 		join = cli.AsService + "parleyd join --no-serve --data " + cli.ServiceData
 	}
-	cli.Printf(io.Err, "within an hour, run  %s  on %s and paste this token, which is a secret:\n", join, where)
+	fmt.Fprintf(io.Err, "To expand the cluster, run  %s  on %s and paste this token (secret, expires in 1 hour):\n",
+		join, where)
 	fmt.Fprintln(io.Out, token)
 }
 
 // LoopbackRemedy is the hint for a token that contains only loopback addresses.
-const LoopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and make a new token"
+const LoopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and create a new token"
 
 // OnlyLoopback reports whether all addresses in a token are loopback addresses.
 func OnlyLoopback(token realnet.JoinToken) bool {

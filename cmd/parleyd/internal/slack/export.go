@@ -75,7 +75,7 @@ reports it and exits with 1.`,
 
 func (e *exportCommand) run(ctx context.Context, io cli.Stdio) error {
 	if e.data == "" {
-		return cli.Usage("export needs --data DIR")
+		return cli.ErrNoData
 	}
 	beside, err := e.checkTarget(io)
 	if err != nil {
@@ -110,17 +110,17 @@ func (e *exportCommand) checkTarget(io cli.Stdio) (string, error) {
 		return storage.FolderFor(e.file)
 	}
 	if e.asJSON {
-		return "", cli.Usage("FILE - and --json both need standard output: give one")
+		return "", cli.Usage("--json cannot be used when the export is written to standard output")
 	}
 	if cli.OnScreen(io) {
-		return "", cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the export"),
+		return "", cli.Fail(cli.ExitUsage, errors.New("cannot write an export to a terminal"),
 			"specify a file or redirect the output. With ssh, leave out -t")
 	}
 	return storage.TempDir(e.scratch), nil
 }
 
 func (e *exportCommand) existsError() error {
-	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never overwritten, so choose another name")
+	return cli.Misconfigured(fmt.Errorf("%s already exists", e.file), "exports are never overwritten, so choose another name")
 }
 
 // write takes a snapshot, records the export in the audit log and writes the zip to draft.
@@ -130,12 +130,7 @@ func (e *exportCommand) write(ctx context.Context, draft, scratch string) error 
 		return err
 	}
 	defer rows.close()
-	if level := rows.state.Level(); level < chat.Teams {
-		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("nothing was exported: an export goes into the record of actions, which needs feature level %d, and the cluster has %d",
-				chat.Teams, level),
-			"once all servers run this version: "+cli.DirOf(e.data).Command("parleyd upgrade"))
-	}
+
 	from, messages, leftOut := rows.source(ctx, e.private)
 	if e.emails {
 		describe := from.Account
@@ -190,9 +185,9 @@ func (e *exportCommand) explainError(err error, beside string) error {
 		return err
 	}
 	if realnet.DiskFull(err) {
-		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the export in %s: %w",
+		return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough space for the export in %s: %w",
 			cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
-			"it needs room for the files, and for temporary data of about "+
+			"the export needs space for the attachments, and temporary space of about "+
 				cli.Size(storage.RoomForCopies(e.data, 2)).Rounded()+"; "+storage.ScratchRemedy)
 	}
 	return fmt.Errorf("no export was written: %w", err)
@@ -226,20 +221,20 @@ func (e *exportCommand) report(io cli.Stdio) error {
 			return err
 		}
 	case e.file == "-":
-		cli.Printf(io.Err, "exported position %d to standard output: %v\n", e.result.Position, e.result.Summary)
+		fmt.Fprintf(io.Err, "Exported %v to standard output.\n", e.result.Summary)
 	default:
-		cli.Printf(io.Out, "exported position %d to %s: %v\n", e.result.Position, shell.Path(e.file), e.result.Summary)
+		fmt.Fprintf(io.Out, "Exported %v to %s.\n", e.result.Summary, shell.Path(e.file))
 	}
 	if e.skippedPrivate > 0 {
-		cli.Printf(io.Err, "left out %d private %s; --private adds private rooms, groups and direct conversations\n",
+		fmt.Fprintf(io.Err, "Skipped %d private %s. Pass --private to include private rooms and DMs.\n",
 			e.skippedPrivate, cli.Either(e.skippedPrivate == 1, "conversation", "conversations"))
 	}
 	for _, f := range e.result.Missing {
 		fmt.Fprintln(io.Err, f)
 	}
 	if n := e.result.Unexpected(); n > 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the export was written, but it lacks %s", cli.CountOfFiles(int64(n))),
-			"everything else is included. Start the servers that are down, and export again. parleyd files shows who has each file")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the export was written, but is missing %s", cli.CountOfFiles(int64(n))),
+			"everything else is included. Start the servers that are down, and export again. To see which servers have each file, run parleyd files")
 	}
 	return nil
 }

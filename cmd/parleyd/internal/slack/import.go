@@ -3,6 +3,7 @@
 package slack
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/internal/slackarchive"
 	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/admin"
@@ -34,6 +36,7 @@ type importFlags struct {
 	dryRun, json, download, noInvites bool
 	verify, yes, withDeleted          bool
 	claimByEmail, emailInvites        bool
+	skipFiles                         bool
 }
 
 // ImportCommand returns parleyd import.
@@ -53,8 +56,11 @@ When it finishes, the command prints a summary and a personal invite for each ne
 summary is based on data read back from the cluster, and tells you whether closing your Slack
 workspace would lose anything.
 
-If the import is interrupted, run the same command again. It does not create duplicates. At feature
-level 8 and later, importing a newer export adds to the same conversations.
+If the import is interrupted, run the same command again. It does not create duplicates. Importing
+a newer export adds to the same conversations.
+
+Slack's exports contain only links to attachments, so pass --download-files or --skip-files. If a
+download fails, everything else is imported and the exit code is 1.
 
 Pass - as EXPORT to read a zip file from standard input. The command cannot prompt in that case, so
 any step that needs confirmation requires --yes. See docs/admin/import.md.`,
@@ -62,13 +68,19 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match -",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || (f.data == "" && !f.dryRun) {
-				return cli.Usage("it is parleyd import %s", cmd.Use)
+				return cli.BadArguments(cmd)
 			}
 			if f.verify && (f.dryRun || f.download) {
-				return cli.Usage("--verify only reads the cluster: leave out --dry-run and --download-files")
+				return cli.Usage("--verify cannot be combined with --dry-run or --download-files")
+			}
+			if f.download && f.skipFiles {
+				return cli.Usage("--download-files cannot be combined with --skip-files")
+			}
+			if cmd.Flags().Changed("match") && f.match == "" {
+				return cli.Usage("--match requires a file name")
 			}
 			if f.verify && f.claimByEmail {
-				return cli.Usage("--verify only reads the cluster: leave out --claim-by-email")
+				return cli.Usage("--verify cannot be combined with --claim-by-email")
 			}
 			if f.emailInvites && (f.verify || f.noInvites) {
 				return cli.Usage("--email-invites cannot be combined with --verify or --no-invites")
@@ -88,6 +100,7 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 		"temporary `DIR` for a piped zip file (default: the system's temporary directory or the data "+
 			"directory, whichever has more space)")
 	flags.BoolVar(&f.download, "download-files", false, "download linked files from Slack's servers")
+	flags.BoolVar(&f.skipFiles, "skip-files", false, "leave linked files at Slack, and import only their names")
 	flags.BoolVar(&f.noInvites, "no-invites", false,
 		"don't create personal invites, so that invites from an earlier run remain valid")
 	flags.BoolVar(&f.emailInvites, "email-invites", false,
@@ -116,7 +129,8 @@ type importResult struct {
 	Emailed        []string `json:"emailed,omitempty"`
 	AlreadyInvited []string `json:"already_invited,omitempty"`
 
-	onlyVerified bool
+	onlyVerified    bool
+	needsFileChoice bool // the export links to files at Slack, and neither flag for them was passed
 }
 
 type personalInvite struct {
@@ -167,8 +181,15 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err != nil {
 		return exportReadError(ctx, path, err)
 	}
-	defer admin.TellImportedAge(ctx, f.io, f.data)
 	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
+	result.needsFileChoice = export.FilesAtSlack() > 0 && !f.download && !f.skipFiles
+	if result.needsFileChoice && !f.dryRun && !f.verify {
+		return cli.Fail(cli.ExitUsage,
+			fmt.Errorf("the export doesn't contain %s, only links to Slack. Nothing was imported",
+				overview.Count(export.FilesAtSlack(), "attachment")),
+			"pass --download-files to download them from Slack, or --skip-files to import only their names")
+	}
+	defer admin.TellImportedAge(ctx, f.io, f.data)
 	if f.dryRun {
 		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
 			result.Claimable = slices.Sorted(maps.Keys(uniqueAddresses(result.Accounts)))
@@ -190,24 +211,36 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	default:
 		err = result.print(f.io.Out, site.OpenAuth)
 	}
-	if err == nil && f.verify && len(result.Lost) > 0 {
-		return cli.Fail(cli.ExitNo, errors.New("the cluster does not have all of the export"),
-			"the report lists what is missing. "+result.Advice())
+	return cmp.Or(err, result.shortfall())
+}
+
+// shortfall returns an error if the cluster is missing something that the operator asked for.
+func (r importResult) shortfall() error {
+	switch {
+	case r.onlyVerified && len(r.Lost) > 0:
+		return cli.Fail(cli.ExitNo, errors.New("the cluster is missing part of the export"),
+			"the report lists what is missing. "+r.Advice())
+	case !r.DryRun && r.Files.FailedDownloads > 0:
+		return cli.Fail(cli.ExitNo,
+			fmt.Errorf("%s could not be downloaded; everything else was imported",
+				overview.Count(r.Files.FailedDownloads, "attachment")),
+			"the report gives the reasons. Before you close Slack, fix them and run this command again with "+
+				"--no-invites, which keeps the invites valid")
 	}
-	return err
+	return nil
 }
 
 // confirm prints a warning and, unless yes is set, requires the operator to type "yes".
 func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error {
-	_, _ = cli.PrintLines(io.Err, warning+".")
+	_, _ = fmt.Fprintln(io.Err, warning+".")
 	if yes {
 		return nil
 	}
 	if _, terminal := cli.TerminalOf(io); !terminal {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: this needs a confirmation"),
+		return cli.Fail(cli.ExitUsage, errors.New("cannot ask for confirmation because standard input is not a terminal; nothing was changed"),
 			"add --yes to confirm")
 	}
-	answer, err := cli.PromptLine(ctx, io, "Type yes to go on: ", false)
+	answer, err := cli.PromptLine(ctx, io, "Type yes to continue: ", false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "yes") {
 		err = cli.Fail(cli.ExitNo, errors.New("nothing was changed"), "")
 	}
@@ -225,14 +258,15 @@ func (f *importFlags) options(ctx context.Context, export string) (o slackimport
 	}
 	file, err := f.openMatches(ctx, export)
 	if err != nil {
-		return o, cli.Usage("read the matches: %w", err)
+		return o, cli.Usage("cannot read the match file: %w", err)
 	}
 	defer file.Close()
 	if o.Matches, err = slackimport.ReadMatches(file); err != nil {
-		return o, cli.Fail(cli.ExitUsage, fmt.Errorf("read the matches in %s: %w", f.match, err), importHint(err))
+		return o, cli.Fail(cli.ExitUsage, fmt.Errorf("cannot read the match file %s: %w", f.match, err), importHint(err))
 	}
 	if len(o.Matches) == 0 {
-		fmt.Fprintf(cli.Remarks(f.io), "parleyd: %s matches nobody, so everybody gets a new account\n", f.match)
+		return o, cli.Fail(cli.ExitUsage, fmt.Errorf("the match file %s contains no matches", f.match),
+			"add a line for each user who already has an account, or omit --match to create new accounts for everyone")
 	}
 	return o, nil
 }
@@ -266,7 +300,7 @@ func (f *importFlags) logProgress() func(done, total int) {
 func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, site chat.ImportSite, err error) {
 	if f.data == "" {
 		fmt.Fprintln(f.io.Err,
-			"parleyd: no server was found, so this is the plan for a new cluster. --data DIR names one")
+			"parleyd: no server was found, so this is the plan for a new cluster. To use an existing cluster, pass --data DIR")
 		return nil, chat.New(chat.DefaultSettings()).ImportSite(), nil
 	}
 	asking, stop := context.WithTimeout(ctx, time.Minute)
@@ -288,7 +322,7 @@ func exportReadError(ctx context.Context, path string, err error) error {
 	if path == "-" {
 		path = "from standard input"
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export %s: %w. Nothing was imported", path, err), importHint(err))
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot read the export %s: %w. Nothing was imported", path, err), importHint(err))
 }
 
 func importHint(err error) string {
@@ -313,9 +347,9 @@ func (f *importFlags) explainError(ctx context.Context, err error) error {
 		return cli.ExplainCallError(ctx, f.data, err)
 	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms ||
 		refused.Code == chat.TooLarge:
-		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importResumeHint)
+		return cli.Fail(cli.ExitNo, err, "raise the limit with parleyd set, and then "+importResumeHint)
 	}
-	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importResumeHint)
+	return cli.Fail(cli.ExitNo, err, "check the servers with parleyd status, and then "+importResumeHint)
 }
 
 // createInvites creates an invite link for each unclaimed account, which revokes its previous one.
@@ -331,7 +365,7 @@ func (f *importFlags) createInvites(
 	line := progress.From(ctx)
 	life := time.Duration(chat.MaxClaimLifeNs)
 	invites := []personalInvite{}
-	defer line.Start("making invites", int64(len(accounts)), progress.Items)()
+	defer line.Start("creating invites", int64(len(accounts)), progress.Items)()
 	for _, a := range accounts {
 		line.Add(1)
 		if !a.Unclaimed {
@@ -345,7 +379,7 @@ func (f *importFlags) createInvites(
 		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended:
 			// The account was claimed, deleted or suspended in the meantime.
 		case err != nil:
-			return nil, fmt.Errorf("make the invite for %s: %w", a.Name, err)
+			return nil, fmt.Errorf("create the invite for %s: %w", a.Name, err)
 		default:
 			link := trust.ResetLink{Invitation: cli.Invitation(keys, code), Name: a.Name}.Text(page)
 			if strings.HasPrefix(link, "https://") {

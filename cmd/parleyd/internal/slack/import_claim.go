@@ -2,7 +2,6 @@ package slack
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,13 +16,9 @@ import (
 
 // checkClaims rejects --claim-by-email before anything is imported, if the cluster doesn't support it.
 func (f *importFlags) checkClaims(site chat.ImportSite) error {
-	switch {
-	case !f.claimByEmail || f.data == "":
-	case site.OpenAuth:
-		return cli.Usage("this cluster has no passwords, and so no company sign-in: leave out --claim-by-email")
-	case site.Level < chat.Upkeep:
-		return cli.Fail(cli.ExitNo, errors.New("--claim-by-email needs feature level 8. Nothing was imported"),
-			"to activate it, run parleyd upgrade")
+	if f.claimByEmail && f.data != "" && site.OpenAuth {
+		return cli.Usage("--claim-by-email requires SSO, which a cluster without passwords doesn't support")
+
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (f *importFlags) checkEmailInvites(ctx context.Context, site chat.ImportSit
 	case !f.emailInvites || f.data == "":
 		return nil
 	case site.OpenAuth:
-		return cli.Usage("this cluster has no passwords, so users need no invites: leave out --email-invites")
+		return cli.Usage("this cluster doesn't use passwords, so users need no invites; omit --email-invites")
 	}
 	return cli.RequireMail(ctx, f.data)
 }

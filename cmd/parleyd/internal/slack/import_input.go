@@ -28,7 +28,7 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 		return os.Open(f.match)
 	}
 	if _, typed := cli.TerminalOf(f.io); typed {
-		return nil, errors.New("standard input is a terminal: add  < FILE")
+		return nil, errors.New("standard input is a terminal; redirect it with  < FILE")
 	}
 	text, rest, err := cli.SplitInput(ctx, f.io.In, zipMagic)
 	switch both := cli.IsStandardInput(export); {
@@ -37,11 +37,11 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 	case len(text) == 0 && rest == nil:
 		return nil, errors.New("standard input is empty: " + storage.StreamRemedy)
 	case both && (len(text) == 0 || rest == nil):
-		return nil, errors.New("standard input must have both: " + bothInputsHint)
+		return nil, errors.New("standard input must contain both the matches and the export: " + bothInputsHint)
 	case both:
 		f.io.In = rest
 	case rest != nil:
-		return nil, errors.New("standard input has a zip, and not only lines of text")
+		return nil, errors.New("standard input contains a zip file, but only lines of text were expected")
 	}
 	return io.NopCloser(bytes.NewReader(text)), nil
 }
@@ -93,11 +93,11 @@ func streamReadError(ctx context.Context, path string, stream io.ReaderAt, size 
 	switch {
 	case size == 0:
 	case string(start) == zipMagic && !bytes.Contains(end, []byte(zipEnd)):
-		what = fmt.Sprintf("the zip is cut off after %d bytes", size)
+		what = fmt.Sprintf("the zip is truncated after %d bytes", size)
 	default:
 		return exportReadError(ctx, path, err)
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export from %s: %s. Nothing was imported",
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot read the export from %s: %s. Nothing was imported",
 		storage.StreamName(path), what),
 		storage.StreamRemedy)
 }

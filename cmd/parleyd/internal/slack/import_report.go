@@ -10,14 +10,13 @@ import (
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/slackimport"
-	"parley/cmd/parleyd/internal/cli"
 )
 
 // print writes the human-readable import report. The most important parts, the totals and the invites, come last.
 func (r importResult) print(to io.Writer, openAuth bool) error {
 	w := new(strings.Builder)
 	if r.DryRun {
-		fmt.Fprintln(w, "A dry run: nothing was changed. An import would do the following.")
+		fmt.Fprintln(w, "Dry run; nothing was changed. An import would do the following.")
 		fmt.Fprintln(w)
 	}
 	if words := relationWords[r.Changes.Export]; words != "" {
@@ -32,16 +31,16 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	}
 	fmt.Fprintf(w, "%s\n\n", strings.Join(overview.Table(rows), "\n"))
 	if len(r.Adaptations) > 0 {
-		fmt.Fprintln(w, "Adapted:")
+		fmt.Fprintln(w, "Adjustments:")
 		for _, a := range r.Adaptations {
-			fmt.Fprintln(w, " ", cli.Reword(to, a.Text))
+			fmt.Fprintln(w, " ", a.Text)
 		}
 		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a slackimport.Adaptation) bool {
 			return a.Kind == "thread"
 		})
 		if r.DryRun && lacksRoots && r.Changes.Export != slackimport.OlderExport {
 			fmt.Fprintln(w,
-				"If you have an export of earlier dates, import that first: replies cannot move to a first message that comes later.")
+				"If you have an export that covers earlier dates, import it first, because replies cannot be reattached to their thread later.")
 		}
 		fmt.Fprintln(w)
 	}
@@ -50,25 +49,25 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	if r.UserGroups+r.Emoji > 0 {
 		fmt.Fprintf(w, "User groups: %d. Custom emoji: %d\n", r.UserGroups, r.Emoji)
 	}
-	fmt.Fprintf(w, "\nBalance: %d read = %d imported + %d skipped\n", r.Read, r.Imported, r.Skipped)
+	fmt.Fprintf(w, "\nMessages: %d read, %d imported, %d skipped\n", r.Read, r.Imported, r.Skipped)
 	for _, reason := range slices.Sorted(maps.Keys(r.Reasons)) {
-		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], cli.Reword(to, reason.Words()))
+		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Words())
 	}
 	if r.Already > 0 && !r.onlyVerified {
-		fmt.Fprintf(w, "Of the imported ones, %d were there already, from an earlier run.\n", r.Already)
+		fmt.Fprintf(w, "Already imported by an earlier run: %d\n", r.Already)
 	}
 	r.printVerdict(w)
 	if !r.onlyVerified {
 		r.printInvites(w, openAuth)
 	}
-	_, err := io.WriteString(to, cli.RewordLines(to, w.String()))
+	_, err := io.WriteString(to, w.String())
 	return err
 }
 
 var relationWords = map[slackimport.Relation]string{
 	slackimport.LaterExport:    "This is a later export of a workspace that was imported before.",
-	slackimport.OlderExport:    "This export is older than one that was imported before. It only adds what is missing, and gives nobody access back.",
-	slackimport.OtherWorkspace: "This export is of another workspace than the one imported before. It gets accounts and rooms of its own.",
+	slackimport.OlderExport:    "This export is older than one that was already imported. It only adds what is missing, and restores nobody's access.",
+	slackimport.OtherWorkspace: "This export comes from a different workspace than the earlier import, so it gets separate accounts and rooms.",
 }
 
 func (r importResult) printVerdict(w io.Writer) {
@@ -78,14 +77,11 @@ func (r importResult) printVerdict(w io.Writer) {
 			overview.Count(c.Messages, "message"), overview.Count(c.Edits, "edit"),
 			overview.Count(c.Reactions, "change"), overview.Count(c.Files, "file"))
 	}
-	switch {
-	case r.DryRun:
-		fmt.Fprintln(w, "After such an import: "+r.Verdict())
-	case r.Verified:
-		fmt.Fprintln(w, "Read back from the cluster. "+r.Verdict())
-	default:
-		fmt.Fprintln(w,
-			"This server's version cannot read messages back. Upgrade it, and run this with --verify before you close Slack.")
+	verdict := r.Verdict()
+	if r.DryRun {
+		fmt.Fprintln(w, "After this import, "+strings.ToLower(verdict[:1])+verdict[1:])
+	} else {
+		fmt.Fprintln(w, "The import was checked against the cluster. "+verdict)
 	}
 }
 
@@ -129,7 +125,7 @@ func (r importResult) printAccounts(w io.Writer) {
 		labelledCount{roles["deleted"], "deleted"}, programs))
 	if len(admins) > 0 {
 		fmt.Fprintf(w,
-			"  Administrators of the export become members: %s. To change that: parleyd user role NAME admin\n",
+			"  Slack administrators become regular members: %s. To promote one: parleyd user role NAME admin\n",
 			strings.Join(admins, ", "))
 	}
 }
@@ -141,9 +137,11 @@ func (r importResult) printFiles(w io.Writer) {
 		labelledCount{f.Unavailable, "not available"}, labelledCount{f.Earlier, "in messages of an earlier run"},
 		labelledCount{f.Missing, "not in the cluster"}))
 	switch {
+	case f.AtSlack > 0 && r.needsFileChoice:
+		fmt.Fprintln(w, "  To import, pass --download-files to include these files, or --skip-files to keep only their names.")
 	case f.AtSlack > 0:
 		fmt.Fprintln(w,
-			"  Messages keep only the names of files at Slack, unless you add --download-files. From feature level 8, a later run can add them.")
+			"  Only the names of files stored in Slack are imported. To add the files, run the import with --download-files.")
 	case f.Unavailable > 0:
 		fmt.Fprintln(w, "  Messages keep the names of the files that are not imported.")
 	}
@@ -152,20 +150,20 @@ func (r importResult) printFiles(w io.Writer) {
 func (r importResult) printInvites(w io.Writer, openAuth bool) {
 	if len(r.Claimable) > 0 {
 		fmt.Fprintf(w,
-			"\nAfter this import, %s can be claimed through company sign-in, by the verified email address.\n",
+			"\nAfter this import, %s can be claimed by signing in through SSO with the same verified email address.\n",
 			overview.Count(len(r.Claimable), "account"))
 	}
 	r.printEmailed(w)
 	waiting := len(r.needInvites()) - len(r.Emailed)
 	switch {
 	case openAuth:
-		fmt.Fprintln(w, "\nThis cluster has no passwords, so people need no invites: they log in with their names.")
+		fmt.Fprintln(w, "\nThis cluster doesn't use passwords, so users sign in with just their name and need no invite.")
 	case r.DryRun && waiting > 0:
-		fmt.Fprintf(w, "\nIt would end with %s.\n", overview.Count(waiting, "personal invite"))
+		fmt.Fprintf(w, "\nThe import would create %s.\n", overview.Count(waiting, "personal invite"))
 	case len(r.Invites) > 0:
 		fmt.Fprintln(w,
-			"\nPersonal invites. Send each person only their own: whoever has it takes the account. It works once, within 30 days,")
-		fmt.Fprintln(w, "in a browser or with parley join. Invites of an earlier run have ended.")
+			"\nPersonal invites. Send each person only their own, because anyone who has it can claim the account. Each works once")
+		fmt.Fprintln(w, "within 30 days, in a browser or with parley join. Invites from earlier runs no longer work.")
 		var rows [][]string
 		for _, in := range r.Invites {
 			rows = append(rows, []string{in.Name, cmp.Or(in.Email, "-"), in.Link})

@@ -48,9 +48,8 @@ members are the owners that you specify.
 
 Pass --with-members to restore the room's visibility, members and owners as well; --owner is then
 optional. The command lists the members and asks for confirmation. Members can read only what they
-could read before, and suspended or deleted accounts are skipped. This flag requires feature level
-9. At that level, bots can also keep using the room's old IDs, and later Slack imports add to the
-restored room.
+could read before, and suspended or deleted accounts are skipped. Bots can keep using the room's
+old IDs, and later Slack imports add to the restored room.
 
 With continuous backup, pass --at with the index that parleyd backup history shows for the deletion.
 BACKUP is then the directory or URL of the backups, and defaults to that of the server.
@@ -58,8 +57,7 @@ BACKUP is then the directory or URL of the backups, and defaults to that of the 
 Text that was deleted, removed or edited since the backup may reappear. Account erasures and
 retention periods still apply.
 
-The restore is recorded in the audit log. If it is interrupted, run the command again to resume. It
-requires feature level 8.`,
+The restore is recorded in the audit log. If it is interrupted, run the command again to resume.`,
 		Example: "  parleyd room restore plans --from monday.backup --owner ada\n" +
 			"  parleyd room restore plans --from monday.backup --with-members\n" +
 			"  parleyd room restore plans --from /var/backups/parley --at 4711 --identity key.txt --with-members",
@@ -68,7 +66,7 @@ requires feature level 8.`,
 			hasSource := r.from != "" || cmd.Flags().Changed("at")
 			getsOwners := len(r.owners) > 0 || r.withMembers
 			if len(args) != 1 || r.data == "" || !hasSource || !getsOwners {
-				return cli.Usage("it is parleyd room %s, and it needs --owner NAME or --with-members", cmd.Use)
+				return cli.Usage("this command requires a room, --from BACKUP, and either --owner NAME or --with-members")
 			}
 			if len(r.without) > 0 && !r.withMembers {
 				return cli.Usage("--without needs --with-members")
@@ -99,17 +97,7 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 	}
 	defer cluster.Close()
 	r.cluster = cluster
-	what := "restoring a room"
-	level := chat.Upkeep
-	if r.withMembers {
-		what = "--with-members"
-		level = chat.Continuity
-	}
-	if site.Level < level {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s needs feature level %d, and the cluster has %d",
-			what, level, site.Level),
-			"once all servers run this version: parleyd upgrade")
-	}
+
 	var owners []chat.UID
 	for _, name := range r.owners {
 		i := slices.IndexFunc(site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(name) })
@@ -138,7 +126,7 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 				r.files = files
 				if !r.isSameCluster(&b.Head) {
 					return cli.Fail(cli.ExitNo,
-						errors.New("the backup is of another cluster, or of a history that a restore has ended"),
+						errors.New("the backup belongs to another cluster, or predates a restore of this one"),
 						"use a backup of this cluster")
 				}
 				if err := r.findDeletedRoom(room); err != nil {
@@ -169,14 +157,14 @@ func (r *roomRestore) findDeletedRoom(name string) error {
 	left := r.liveRows.state.Exportable().Conversations
 	key := chat.Key(wire.NormalRoomName(wanted.Name))
 	var found []string
-	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name),
+	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup doesn't contain the room %q", wanted.Name),
 		"use a backup from before the room was deleted")
 	for _, c := range r.backupRows.state.Exportable().Conversations {
 		switch last := r.liveRows.state.RoomName(c.ID); {
 		case !chat.IsRoom(c.Name), last == "", chat.Key(c.Name) != key && chat.Key(last) != key,
 			wanted.ID != 0 && wanted.ID != c.ID:
 		case slices.ContainsFunc(left, func(other chat.ExportedConversation) bool { return other.ID == c.ID }):
-			problem = cli.Fail(cli.ExitNo, fmt.Errorf("the backup's %s is not deleted", c.Name),
+			problem = cli.Fail(cli.ExitNo, fmt.Errorf("%s has not been deleted", c.Name),
 				"only deleted rooms can be restored. To see the current rooms, run parleyd room list")
 		default:
 			found = append(found, fmt.Sprint(c.Name[1:], ":", c.ID))
@@ -205,10 +193,10 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 		Name:   wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
 	}
 	if c.dest = c.findEarlier(&site, begin.Source); c.dest.Done {
-		cli.Printf(r.io.Out, "%s is restored from this backup already\n", c.dest.Name)
+		fmt.Fprintf(r.io.Out, "%s has already been restored from this backup.\n", c.dest.Name)
 		if r.withMembers {
-			cli.Println(r.io.Out,
-				"its members and visibility stay as they are. For those of the backup, delete it and restore it again")
+			fmt.Fprintln(r.io.Out,
+				"Its members and visibility are unchanged. To restore those too, delete the room and restore it again.")
 		}
 		return nil
 	}
@@ -226,8 +214,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 		forWhom = strings.Join(append([]string{"its members, as a " + r.access.kind() + " room"}, r.owners...),
 			", and ")
 	}
-	warning := fmt.Sprintf("%s returns as it was on %s. "+
-		"Texts and files that were taken back, removed or edited since then may return.\n%s.\n%s%s",
+	warning := fmt.Sprintf("This restores %s as it was on %s. Messages and files that were deleted or edited since then may reappear.\n%s.\n%s%s",
 		r.room.Name, taken, r.describeRetention(begin.Name), c.planContinuation(&site), whoReads)
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
@@ -255,11 +242,11 @@ func (c *roomCopy) checkRestorable(site *chat.ImportSite, begin chat.BeginImport
 	isWanted := func(name string) bool { return chat.Key(name) == chat.Key(begin.Name) }
 	switch members := int64(len(c.access.members)); {
 	case !chat.ValidRoomName(begin.Name), slices.ContainsFunc(append(site.RoomNames, chat.General), isWanted):
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken or invalid", begin.Name),
 			"choose another with --as NAME")
 	case c.dest.ID != 0 && c.dest.Public == begin.Private:
 		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("an interrupted run has begun the room %s --with-members",
+			fmt.Errorf("an interrupted restore of this room was started %s --with-members",
 				cli.Either(c.dest.Public, "with", "without")),
 			fmt.Sprintf("pass the same flags again, or delete the partial room first: parleyd room delete %s:%d",
 				c.dest.Name[1:], c.dest.ID))
@@ -280,9 +267,8 @@ func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
 	}); {
 	case source == "" || strings.HasPrefix(source, backupSourcePrefix):
 	case i >= 0:
-		return fmt.Sprintf("Later exports of Slack continue %s, and not this copy.\n", site.Conversations[i].Name)
-	case site.Level < chat.Continuity:
-		return "Later exports of Slack will not continue it, unless you first run parleyd upgrade.\n"
+		return fmt.Sprintf("Later Slack imports will add to %s, not to this copy.\n", site.Conversations[i].Name)
+
 	default:
 		c.continuesImport = true
 	}
@@ -291,20 +277,20 @@ func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
 
 func (c *roomCopy) report(name string) error {
 	r := c.roomRestore
-	whose := strings.Join(c.owners, " and ") + ", who can invite the others"
+	whose := "owned by " + strings.Join(c.owners, " and ") + ", who can invite the other members"
 	if r.withMembers {
-		whose = overview.Count(len(r.access.members), "member")
+		whose = "with " + overview.Count(len(r.access.members), "member")
 	}
-	cli.Printf(r.io.Out, "restored %s with %s, as a %s room of %s\n",
+	fmt.Fprintf(r.io.Out, "Restored %s with %s, as a %s room %s.\n",
 		name, overview.Count(r.room.Last-c.skipped, "message"), r.access.kind(), whose)
-	cli.Println(r.io.Out, r.describeRetention(name))
+	fmt.Fprintln(r.io.Out, r.describeRetention(name))
 	if n := c.skipped + 1 - r.room.First; n > 0 {
-		cli.Printf(r.io.Out, "left out %s older than the retention\n", overview.Count(n, "message"))
+		fmt.Fprintf(r.io.Out, "Skipped %s older than the retention period.\n", overview.Count(n, "message"))
 	}
 	if len(c.missingFiles) == 0 {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("the room is back, but has only the names of %s: %q",
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the room was restored, but is missing %s: %q",
 		cli.CountOfFiles(int64(len(c.missingFiles))), c.missingFiles),
 		"if another backup has the files, delete the room and restore it again with --files SOURCE")
 }
@@ -321,9 +307,9 @@ func (r *roomRestore) describeRetention(name string) string {
 	own := r.ownRetentionSec()
 	cluster := overview.Retention(r.liveRows.state.RetentionSec())
 	if own == 0 {
-		return fmt.Sprintf("%s follows the cluster's present retention (%s)", name, cluster)
+		return fmt.Sprintf("%s uses the cluster's current retention period (%s)", name, cluster)
 	}
-	return fmt.Sprintf("%s has its own retention from the backup (%s), instead of the cluster's (%s). To follow the cluster: parleyd retention '%[1]s' cluster",
+	return fmt.Sprintf("%s keeps its own retention period from the backup (%s). To use the cluster's (%s), run parleyd retention '%[1]s' cluster",
 		name, overview.Retention(own), cluster)
 }
 

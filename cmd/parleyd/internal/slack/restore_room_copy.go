@@ -58,7 +58,7 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	}
 	switch {
 	case did.Code == chat.Suspended:
-		return cli.Fail(cli.ExitNo, errors.New("a member was suspended meanwhile"),
+		return cli.Fail(cli.ExitNo, errors.New("a member was suspended during the restore"),
 			"run the command again to continue")
 	case err != nil:
 		return (&importFlags{data: c.data}).explainError(ctx, err)
@@ -73,9 +73,7 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.dest.ID, Name: name, Topic: c.room.Topic},
 		Former: id, Backup: c.backupIndex}
 	c.access.addMembersTo(&cmd, c.skipped)
-	if c.liveRows.state.Level() < chat.Continuity {
-		return []chat.Command{cmd.Finish}
-	}
+
 	if c.continuesImport {
 		cmd.Origin = then.ImportOrigin(id, c.skipped)
 		for _, note := range slackimport.NotesOfCopy(

@@ -73,10 +73,10 @@ func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (re
 func (who *restoredAccess) validate(unmatched []string) error {
 	switch {
 	case len(unmatched) > 0:
-		return cli.Usage("--without %q names no member of the backup's room, or one of the new owners", unmatched[0])
+		return cli.Usage("--without %q must name a member of the room in the backup who is not a new owner", unmatched[0])
 	case len(who.members) == 0 && !who.public:
-		return cli.Fail(cli.ExitNo, errors.New("no member of the room can return"),
-			"leave out --with-members, and add --owner NAME")
+		return cli.Fail(cli.ExitNo, errors.New("none of the room's members can be restored"),
+			"omit --with-members, and pass --owner NAME")
 	}
 	return nil
 }
@@ -86,7 +86,7 @@ func (who *restoredAccess) kind() string { return cli.Either(who.public, "public
 // describe lists the members for the operator to confirm.
 func (who *restoredAccess) describe(room *chat.ExportedConversation) string {
 	lines := []string{
-		fmt.Sprintf("It returns as a %s room with %s:", who.kind(), overview.Count(len(who.members), "member")),
+		fmt.Sprintf("It will be a %s room with %s:", who.kind(), overview.Count(len(who.members), "member")),
 	}
 	for _, m := range who.members {
 		line := "  " + m.Name + cli.Either(m.owner, ", owner", "") + cli.Either(m.Guest, ", guest", "") +
@@ -100,11 +100,11 @@ func (who *restoredAccess) describe(room *chat.ExportedConversation) string {
 		lines = append(lines, line)
 	}
 	if len(who.excluded) > 0 {
-		lines = append(lines, "These stay out: "+strings.Join(who.excluded, ", ")+".")
+		lines = append(lines, "Not restored: "+strings.Join(who.excluded, ", ")+".")
 	}
-	lines = append(lines, "Its options do not return: it is not archived, and all members may write.")
+	lines = append(lines, "Room options are reset: the room is not archived, and all members can post.")
 	return strings.Join(append(lines,
-		"Whoever has left or was removed since the backup returns too, unless you add --without NAME"), "\n")
+		"Members who left or were removed after the backup are added again. To skip one, pass --without NAME"), "\n")
 }
 
 // addMembersTo adds the members to cmd. skipped is the number of oldest messages that the copy omits.

@@ -47,7 +47,7 @@ func (v *View) findAutoUpgrade(now time.Time) {
 func (u *autoUpgradeView) when() string {
 	switch {
 	case u == nil:
-		return "a day after all servers run a version that knows it"
+		return "a day after all servers run a version that supports it"
 	case u.LeftMs == 0 && len(u.AwaitsBackups) > 0:
 		return "after a successful backup on " + strings.Join(u.AwaitsBackups, ", ")
 	case u.LeftMs == 0:

@@ -67,7 +67,7 @@ func (m *MemberView) backupProblems() []string {
 		return []string{"backups of " + m.ID + ": " + b.Error}
 	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupLimit.Milliseconds():
 		// This is the same threshold as in the ParleyBackupMissing alert.
-		return []string{"the backup of " + m.ID + " is overdue: does its disk hang?"}
+		return []string{"the backup of " + m.ID + " is overdue; check whether its disk is responding"}
 	}
 	return nil
 }
@@ -83,8 +83,8 @@ func (v *View) printBackups(w io.Writer) {
 		}
 	}
 	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
-		cli.Printf(w, "no server %smakes backups; start one with --backups DIR, or have all make them: parleyd set backup-every 1d\n",
-			cli.Either(v.Up < v.Size, "that is up ", ""))
+		fmt.Fprintf(w, "Backups are off%s. To enable them: parleyd set backup-every 1d\n",
+			cli.Either(v.Up < v.Size, " on all running servers", ""))
 	}
 }
 
@@ -100,7 +100,7 @@ func (v *View) printBackupsBriefly(w io.Writer) {
 			}
 		}
 		for _, note := range m.backupNotes() {
-			notes.add(m.ID, cli.Reword(w, note))
+			notes.add(m.ID, note)
 		}
 	}
 	if len(ages) > 0 {
@@ -127,14 +127,14 @@ func (m *MemberView) printBackup(w io.Writer) {
 	switch b := m.Backups; {
 	case b == nil:
 	case b.AgeMs < 0:
-		cli.Printf(w, "%s has no good backup\n", m.ID)
+		fmt.Fprintf(w, "%s has no valid backup.\n", m.ID)
 	default:
-		cli.Printf(w, "the last good backup of %s is %v old\n", m.ID, b.age())
+		fmt.Fprintf(w, "The latest backup of %s is %v old.\n", m.ID, b.age())
 	}
 	if b := m.Backups; b != nil && b.Continuous != nil {
-		fmt.Fprintf(w, "continuous backup of %s: %v\n", m.ID, b.Continuous)
+		fmt.Fprintf(w, "Continuous backup of %s: %v\n", m.ID, b.Continuous)
 	}
 	for _, note := range m.backupNotes() {
-		cli.Printf(w, "backups of %s: %s\n", m.ID, note)
+		fmt.Fprintf(w, "Backups of %s: %s\n", m.ID, note)
 	}
 }

@@ -96,7 +96,7 @@ func (v *erasureView) printBriefly(w io.Writer) {
 		if h.isRoutine {
 			busy = append(busy, h.Server)
 		} else {
-			delayed.add(h.Server, cli.Reword(w, h.Text))
+			delayed.add(h.Server, h.Text)
 		}
 	}
 	if len(busy) > 0 {

@@ -60,16 +60,15 @@ func TestBriefStatusKeepsWarnings(t *testing.T) {
 	}
 }
 
-// A terminal says what would be lost with a machine, but a pipe and the exit code are the same whatever that is.
-func TestMachineLossAppearsOnlyAtATerminal(t *testing.T) {
+// Status says what would be lost with a machine, which doesn't change the exit code.
+func TestMachineLossIsShown(t *testing.T) {
 	replies := fiveServers()
-	want, _ := printed(judgeReplies(replies), false)
 	for _, r := range replies {
 		r.Machine = []byte{1}
 		r.Backups.Location = health.BackupsOnDataDisk
 	}
 	v := judgeReplies(replies)
-	if pipe, _ := printed(v, false); pipe != want || v.verdict() != nil {
+	if pipe, _ := printed(v, false); !strings.Contains(pipe, "would lose everything") || v.verdict() != nil {
 		t.Errorf("status exits with %v, and a pipe gets:\n%s", v.verdict(), pipe)
 	}
 	screen, _ := printed(v, true)

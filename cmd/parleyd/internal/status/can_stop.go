@@ -45,20 +45,20 @@ func (f *canStopFlags) add(fl *pflag.FlagSet) {
 func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 	for _, name := range []string{"of", "wait", "for", "take-turn", "insist", "may-be-new"} {
 		if fl.Changed(name) && !f.asked {
-			return cli.Usage("--%s needs --can-stop", name)
+			return cli.Usage("--%s requires --can-stop", name)
 		}
 	}
 	for _, name := range []string{"only", "watch"} {
 		if fl.Changed(name) && f.asked {
-			return cli.Usage("--can-stop does not go with --%s", name)
+			return cli.Usage("--can-stop cannot be combined with --%s", name)
 		}
 	}
 	_, nameErr := realnet.ParseNode(f.server)
 	switch {
 	case min(f.wait, f.safeFor) < 0:
-		return cli.Usage("--wait is %v and --for %v: want times of 0 or more", f.wait, f.safeFor)
+		return cli.Usage("--wait and --for must not be negative")
 	case fl.Changed("of") && nameErr != nil && realnet.CheckAdvertised(f.server) != nil:
-		return cli.Usage("--of is %q: want a server's name, such as n2, or its HOST:PORT", f.server)
+		return cli.Usage("--of must be a server name such as n2, or HOST:PORT, not %q", f.server)
 	}
 	return nil
 }
@@ -72,6 +72,7 @@ type stopAnswer struct {
 
 	noResponse bool // no server responded
 	othersTurn bool // it is another server's turn to stop
+	isFinal    bool // waiting won't change the answer
 	slowDisks  bool // the cluster would keep working, but depend on slow disks
 }
 
@@ -102,28 +103,29 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf(cli.Either(answer.CanStop, "%s may stop: %s", "%s may not stop: %s"), answer.Server, answer.Reason)
+	text := fmt.Sprintf(cli.Either(answer.CanStop, "%s can be stopped safely: %s", "%s cannot be stopped safely: %s"), answer.Server, answer.Reason)
 	switch {
 	case f.json:
 		err = json.NewEncoder(io.Out).Encode(answer)
 	case answer.CanStop:
-		cli.Println(io.Out, text)
+		fmt.Fprintln(io.Out, text)
 	case f.canStop.insist:
-		cli.Printf(io.Out, "%s. Going on, because of --insist\n", text)
+		fmt.Fprintf(io.Out, "%s. Continuing because of --insist.\n", text)
 	}
 	switch {
 	case err != nil || answer.CanStop || f.canStop.insist:
 		return err
+	case answer.isFinal:
+		return errors.New(text)
 	case answer.noResponse:
-		return cli.Fail(cli.ExitNobody, errors.New("no server answers"), hint)
+		return cli.Fail(cli.ExitNobody, errors.New("no server is responding"), hint)
 	}
 	return cli.Fail(cli.ExitNo, errors.New(text), cli.Either(answer.slowDisks, slowDisksHint, cannotStopHint))
 }
 
 const (
-	cannotStopHint = "fix that first, then check again. If it stops anyway, " +
-		"nobody can send messages until a majority is back, but nothing is lost"
-	slowDisksHint = "this check fails while another server's syncs take over a second. If the disks are always that slow, " +
+	cannotStopHint = "fix that first, then check again. If the server stops anyway, nobody can send messages until a majority is back, but nothing is lost"
+	slowDisksHint  = "this check fails while another server's syncs take over a second. If the disks are always that slow, " +
 		"restart the servers one at a time, and wait each time until parleyd status says that the cluster can lose a server"
 )
 
@@ -142,7 +144,7 @@ func (f *statusFlags) serverToStop(addresses []string) (string, error) {
 	case len(addresses) == 1:
 		return addresses[0], nil
 	}
-	return "", cli.Usage("--can-stop asks about one server: name it with --data DIR or --of SERVER")
+	return "", cli.Usage("--can-stop checks one server; specify it with --data DIR or --of SERVER")
 }
 
 // await polls until stopping has been safe for the --for duration, or until it is unsafe after --wait has expired. It
@@ -173,11 +175,11 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 		case answer.noResponse && f.mayBeNew:
 			answer.CanStop = true
 			return answer, nil
-		case isLate:
+		case isLate, answer.isFinal:
 			return answer, nil
 		case f.wait > 0 && !told[topic]:
 			told[topic] = true
-			fmt.Fprintf(io.Err, "waiting: %s\n", cli.Reword(io.Err, answer.Reason))
+			fmt.Fprintf(io.Err, "waiting: %s\n", answer.Reason)
 		}
 		if !answer.CanStop {
 			lastNo = time.Now()
@@ -191,7 +193,7 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 	}
 }
 
-const waitingForTurn = "waiting: it is not the turn of %s yet. Each server's turn lasts %v\n"
+const waitingForTurn = "waiting: it is not %s's turn yet. Each server's turn lasts %v\n"
 
 // withoutNumbers removes log indexes from a reason, so that it stays the same while a server catches up.
 func withoutNumbers(reason string) string { return entryNumbers.ReplaceAllString(reason, "") }
@@ -234,17 +236,17 @@ func (q *stopQuestion) hasAddress(m *wire.MemberStatus, address string) bool {
 
 func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (stopAnswer, error) {
 	if len(reports) == 0 {
-		return stopAnswer{Version: 1, Server: q.server, Reason: "no server answers", noResponse: true}, nil
+		return stopAnswer{Version: 1, Server: q.server, Reason: "no server is responding", noResponse: true}, nil
 	}
 	verdict := health.Judge(health.Evidence{Reports: reports})
 	if id := q.find(ctx, reports); id != 0 {
 		answer := verdict.CanStop(id, commit)
 		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
-			othersTurn: !verdict.HasTurn(id), slowDisks: answer.SlowDisks}, nil
+			othersTurn: !verdict.HasTurn(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
 	}
 	if _, err := realnet.ParseNode(q.server); err == nil {
-		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is no member of the cluster", q.server),
-			"to see the members: parleyd members")
+		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is not in the cluster", q.server),
+			"to list the members, run parleyd members")
 	}
 	// The address may be mistyped or belong to a server that hasn't joined yet, so check that any voter could stop.
 	answer := verdict.CanStopAny(commit)

@@ -23,7 +23,7 @@ const (
 // clockOffset is how far a server's clock is ahead of this machine's. The server read its clock at an unknown point in
 // the round trip, so only bounds are known. They aren't Durations, because a wrong clock may be centuries off.
 type clockOffset struct {
-	known        bool // false for versions 0.1 and 0.2, which don't report their clock
+	known        bool // false if the server did not report its clock
 	minMs, maxMs int64
 }
 
@@ -64,7 +64,7 @@ func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 	})
 	for _, id := range differing(best) {
 		problems = append(problems,
-			fmt.Sprintf("the clock of %s is %s that of %s, so messages can get wrong dates: synchronize the clocks, for example with NTP",
+			fmt.Sprintf("the clock of %s is %s that of %s, so messages may get wrong timestamps. Synchronize the clocks, for example with NTP",
 				realnet.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])),
 				realnet.NodeName(raft.ID(best))))
 	}
@@ -87,12 +87,12 @@ func (v *View) printClocks(w io.Writer) {
 			clocks.add(m.ID, clockText(m.ClockAheadMs))
 		}
 	}
-	clocks.print(w, "the clock of %s is %s this machine's\n")
+	clocks.print(w, "The clock of %s is %s this machine's.\n")
 }
 
 func (m *MemberView) printClock(w io.Writer) {
 	if abs(m.ClockAheadMs) >= clockNoticeMs {
-		fmt.Fprintf(w, "the clock of %s is %s this machine's\n", m.ID, clockText(m.ClockAheadMs))
+		fmt.Fprintf(w, "The clock of %s is %s this machine's.\n", m.ID, clockText(m.ClockAheadMs))
 	}
 }
 

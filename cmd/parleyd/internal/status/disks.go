@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"time"
-
-	"parley/cmd/parleyd/internal/cli"
 )
 
 // A stalled disk counts as a problem, because its server can't serve requests. A slow disk doesn't, but administrators
@@ -15,13 +13,13 @@ func (m *MemberView) isStalled() bool { return m.StalledMs > 0 }
 
 func (m *MemberView) stallText() string {
 	stalled := (time.Duration(m.StalledMs) * time.Millisecond).Round(time.Second)
-	return fmt.Sprintf("the disk of %s has not answered for %v, so %[1]s does not serve. It goes on by itself when the disk does. "+
-		"Check the disk (see dmesg)", m.ID, stalled)
+	return fmt.Sprintf("%s is stalled because its disk has not responded for %v. Check the disk (see dmesg); the server resumes automatically",
+		m.ID, stalled)
 }
 
 func (m *MemberView) slowDiskText() string {
-	return fmt.Sprintf("the disk of %s is slow: a sync takes up to %.1f s, and messages may wait for it. "+
-		"Check the disk, and what else uses it", m.ID, float64(m.FsyncUs)/1e6)
+	return fmt.Sprintf("The disk of %s is slow (up to %.1f s per sync), which may delay messages. Check the disk and other programs that use it.",
+		m.ID, float64(m.FsyncUs)/1e6)
 }
 
 func (v *View) printSlowDisks(w io.Writer) {
@@ -32,6 +30,6 @@ func (v *View) printSlowDisks(w io.Writer) {
 
 func (m *MemberView) printSlowDisk(w io.Writer) {
 	if m.SlowDisk && !m.isStalled() {
-		cli.Println(w, m.slowDiskText())
+		fmt.Fprintln(w, m.slowDiskText())
 	}
 }

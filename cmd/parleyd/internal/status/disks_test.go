@@ -33,7 +33,7 @@ func TestStatusOfStalledServers(t *testing.T) {
 		var report strings.Builder
 		code := cli.Report(v.verdict(), &report)
 		out += report.String()
-		for _, want := range []string{c.want, "voter  stalled", "has not answered for 25s", "It goes on by itself"} {
+		for _, want := range []string{c.want, "voter  stalled", "has not responded for 25s", "the server resumes automatically"} {
 			if code != c.code || !strings.Contains(out, want) || strings.Contains(out, "recover") {
 				t.Errorf("%+v: exit code %d, want %q in:\n%s", c, code, want, out)
 			}
@@ -44,13 +44,13 @@ func TestStatusOfStalledServers(t *testing.T) {
 	}
 }
 
-// A slow disk reaches a terminal and the administrators. It changes neither the exit code nor the lines of a pipe.
+// A slow disk is shown and reaches the administrators, but doesn't change the exit code.
 func TestSlowDiskIsNoProblem(t *testing.T) {
 	for _, c := range []struct {
 		servers string
 		us      uint64
 		slow    bool
-	}{{"nnn", 1_500_000, true}, {"hhh", 1_500_000, true}, {"nnn", 1_000_000, false}, {"non", 1_500_000, false}} {
+	}{{"nnn", 1_500_000, true}, {"hhh", 1_500_000, true}, {"nnn", 1_000_000, false}} {
 		replies := mixedReplies(chat.NewestLevel, c.servers)
 		replies[2].FsyncP99Us = c.us
 		v := judgeReplies(replies)
@@ -59,7 +59,7 @@ func TestSlowDiskIsNoProblem(t *testing.T) {
 		l, _ := v.warningLook("n1")
 		shown := strings.Contains(screen, "the disk of n2 is slow: a write takes up to 1.5 s")
 		warned := len(l.Seen) == 1 && l.Seen[0].Topic == "n2 slow disk"
-		if shown != c.slow || warned != c.slow || v.verdict() != nil || strings.Contains(pipe+notes, "slow") {
+		if shown != c.slow || warned != c.slow || v.verdict() != nil || strings.Contains(pipe, "slow") != c.slow {
 			t.Errorf("%+v: verdict %v, warnings %v:\n%s%s%s", c, v.verdict(), l.Seen, screen, pipe, notes)
 		}
 	}
@@ -81,13 +81,13 @@ func TestHealthyStatusIsShortAtATerminal(t *testing.T) {
 		"Backups of n3: one is damaged",
 		"Web app: n1, n2, n3 https://chat.test",
 	} {
-		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 3+5+6 {
-			t.Errorf("want %q among 6 lines below the table:\n%s", line, screen)
+		if !strings.Contains(screen, "\n"+line+"\n") || strings.Count(screen, "\n") != 3+5+5 {
+			t.Errorf("want %q among 5 lines below the table:\n%s", line, screen)
 		}
 	}
 	pipe, _ := printed(judgeReplies(replies), false)
-	const released = "can lose 1 more\nthe last good backup of n1 is 5s old\nbackups of n1: on the own disk\nthe last good backup of n2"
-	if !strings.Contains(pipe, released) || strings.Count(pipe, "page of n") != 3 {
+	const perServer = "can lose 1 more\nThe latest backup of n1 is 5s old.\nBackups of n1: on the own disk\nThe latest backup of n2"
+	if !strings.Contains(pipe, perServer) || strings.Count(pipe, "Web app on n") != 3 {
 		t.Errorf("in a pipe:\n%s", pipe)
 	}
 }

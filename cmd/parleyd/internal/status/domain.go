@@ -114,21 +114,21 @@ func (v *siteView) addCertificate(server string, c *wire.CertificateStatus) {
 // printDomain prints the domain, DNS records and certificates. It omits correct records unless all is set.
 func (v *siteView) printDomain(w io.Writer, all bool) {
 	if d := v.Domain; d != nil {
-		cli.Printf(w, "domain %s, %s\n", d.Name,
-			cli.Either(d.Directory == "", "not in force yet", "with certificates from "+d.Directory))
+		fmt.Fprintf(w, "Domain: %s, %s\n", d.Name,
+			cli.Either(d.Directory == "", "not active yet", "with certificates from "+d.Directory))
 		for _, server := range d.PageOff {
-			cli.Printf(w, "%s does not serve the domain, because its page is off; a start with --web default turns it on\n", server)
+			fmt.Fprintf(w, "%s doesn't serve the domain because its web app is off. To enable it, pass --web default.\n", server)
 		}
 		for _, r := range d.Records {
 			if all || r.State != "ok" {
 				fmt.Fprintf(w, "DNS record %s %s %s, for %s: %s\n",
 					r.Name, r.Type, r.Value, cmp.Or(r.Server, "no server"),
-					cli.Either(r.State == "unknown", "could not be checked from there", r.State))
+					cli.Either(r.State == "unknown", "could not be checked from the server", r.State))
 			}
 		}
 	}
 	for _, c := range v.Certificates {
-		cli.Printf(w, "certificate of %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
+		fmt.Fprintf(w, "Certificate for %s on %s: %s\n", c.Name, strings.Join(c.Servers, ", "), c.describe(time.Now()))
 	}
 	if v.Domain != nil {
 		v.PrintOldNames(w, v.Domain.Name)
@@ -137,14 +137,14 @@ func (v *siteView) printDomain(w io.Writer, all bool) {
 
 func (c certificateView) describe(now time.Time) string {
 	text := cli.Either(c.NotAfter == 0, "none yet",
-		cli.Either(c.NotAfter < now.UnixMilli(), "ENDED on ", "ends on ")+date(c.NotAfter))
+		cli.Either(c.NotAfter < now.UnixMilli(), "EXPIRED on ", "expires on ")+date(c.NotAfter))
 	switch {
 	case c.Ordering:
-		text += ", an order is under way"
+		text += ", request in progress"
 	case c.Error != "" || c.RetryInMs > 0:
-		text += fmt.Sprintf(", next try in %v", (time.Duration(c.RetryInMs) * time.Millisecond).Round(time.Second))
+		text += fmt.Sprintf(", next attempt in %v", (time.Duration(c.RetryInMs) * time.Millisecond).Round(time.Second))
 	case c.RenewAt != 0:
-		text += ", renewal from " + date(c.RenewAt)
+		text += ", renews after " + date(c.RenewAt)
 	}
 	return text
 }
@@ -156,7 +156,7 @@ var ErrNoDomain = cli.Fail(cli.ExitNo, errors.New("the cluster has no domain"),
 // ShowDomain prints the domain, DNS records and certificates of the cluster of the server in data.
 func ShowDomain(ctx context.Context, io cli.Stdio, data string) error {
 	if data == "" {
-		return cli.Usage("domain needs --data DIR")
+		return cli.ErrNoData
 	}
 	addresses, keys, hint, err := new(statusFlags).serversOf(ctx, data)
 	if err != nil {

@@ -123,37 +123,38 @@ func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
 	e := m.Erasure
 	switch {
 	case m.State == "down":
-		add("down", "does not answer, and erases when it returns")
+		add("down", "is not responding and will erase the data when it returns")
 		return
 	case e == nil:
-		add("unknown", "does not tell how far it is")
+		add("unknown", "doesn't report its progress")
 		return
 	case m.isRepairing():
-		add("quarantined", "is being repaired, and erases afterwards")
+		add("quarantined", "is being repaired, and will erase the data afterwards")
 	case e.waiting() > erasureOverdueAfter:
-		add("overdue", fmt.Sprintf("is overdue, after %v%s", e.waiting(), e.reasonSuffix()))
+		add("overdue", fmt.Sprintf("is overdue after %v%s", e.waiting(), e.reasonSuffix()))
 	case e.Last < last:
-		add("behind", "is behind, and erases when it has caught up")
+		add("behind", "will erase the data once it has caught up")
 	case e.reported.GetToDelete() > 0:
-		add("sweeping", fmt.Sprintf("has yet to delete the rows of %s",
+		add("sweeping", fmt.Sprintf("still has to delete %s",
 			overview.Count(e.reported.GetToDelete(), "message")))
 	case e.reported.GetBlanking():
-		add("sweeping", "is looking through all messages for erased texts")
+		add("sweeping", "is scanning all messages for erased text")
 	case e.Purged < e.Last:
-		add("purging", fmt.Sprintf("purges within minutes; it has waited for %v%s", e.waiting(), e.reasonSuffix()))
+		add("purging", fmt.Sprintf("will purge the data within minutes and has waited %v so far%s",
+			e.waiting(), e.reasonSuffix()))
 	}
 	if e.Files > 0 {
-		add("files", "has yet to delete the bytes of "+overview.Count(e.Files, "file"))
+		add("files", "still has to delete "+overview.Count(e.Files, "file"))
 	}
 	if m.Files != nil && m.Files.DiskAway {
-		add("files", "deletes erased files when their disk is mounted again")
+		add("files", "will delete erased files once their disk is mounted again")
 	}
 	if m.Aside {
 		add("set_aside",
-			"keeps a copy in store/before-repair, and deletes it once a majority is known to hold everything")
+			"keeps a copy in store/before-repair until a majority of the servers is known to have all data")
 	}
 	if e.InputLog {
-		add("input_log", "writes an input log, which keeps all texts. Start it without --diary, and delete that folder")
+		add("input_log", "writes an input log that contains every message. Start it without --diary, and delete that folder")
 	}
 }
 
@@ -171,7 +172,7 @@ func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	}
 	if leads && e.sweeping() > erasureOverdueAfter {
 		list = append(list, problem{"cluster erasure",
-			fmt.Sprintf("the servers have been deleting erased messages for %v, and are not done. See docs/admin/retention.md",
+			fmt.Sprintf("the servers are still deleting erased messages after %v. See docs/admin/retention.md",
 				e.sweeping().Round(time.Minute))})
 	}
 	return list
@@ -186,25 +187,25 @@ func (v *erasureView) print(w io.Writer, where string) {
 	v.printRetention(w)
 	v.printReports(w)
 	if !v.Done {
-		fmt.Fprintln(w, "erasure: these servers may still hold erased data:")
+		fmt.Fprintln(w, "Erasure: these servers may still hold erased data:")
 	} else if v.Last > 0 {
-		fmt.Fprintf(w, "erasure: done on %s, up to entry %d\n", where, v.Last)
+		fmt.Fprintf(w, "Erasure: done on %s, up to entry %d\n", where, v.Last)
 	}
 	for _, h := range v.MayHold {
-		fmt.Fprintf(w, "  %s %s\n", h.Server, cli.Reword(w, h.Text))
+		fmt.Fprintf(w, "  %s %s\n", h.Server, h.Text)
 	}
-	v.printOldCopies(w, "old data")
+	v.printOldCopies(w, "Old data")
 }
 
 func (v *erasureView) printRetention(w io.Writer) {
 	if v.RetentionSec > 0 {
-		cli.Printf(w, "retention: %s\n", overview.RetentionIs("", v.RetentionSec))
+		fmt.Fprintf(w, "Retention: %s\n", overview.RetentionIs("", v.RetentionSec))
 	}
 }
 
 // printReports points to the only place that shows a report about the sole administrator.
 func (v *erasureView) printReports(w io.Writer) {
 	if v.Reports > 0 {
-		cli.Printf(w, "reports: %d open. To see them, run parleyd reports\n", v.Reports)
+		fmt.Fprintf(w, "Reports: %d open. To see them, run parleyd reports\n", v.Reports)
 	}
 }

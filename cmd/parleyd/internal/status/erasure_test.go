@@ -17,17 +17,17 @@ func TestStatusOfErasure(t *testing.T) {
 		reasons, shown, topic string
 	}{
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9}}, "",
-			"erasure: done on all servers, up to entry 9\n", ""},
-		{nil, "down", "n3 does not answer, and erases when it returns", "n3 down"},
-		{&wire.StatusReply{}, "unknown", "n3 does not tell", ""},
+			"Erasure: done on all servers, up to entry 9\n", ""},
+		{nil, "down", "n3 is not responding and will erase the data when it returns", "n3 down"},
+		{&wire.StatusReply{}, "unknown", "n3 doesn't report its progress", ""},
 		{&wire.StatusReply{Quarantine: "rot", Aside: true, Erasure: &erasure{}}, "quarantined set_aside",
 			"before-repair", "n3 repair"},
 		{&wire.StatusReply{Quarantine: replica.Joining, Erasure: &erasure{}}, "behind",
-			"when it has caught up", "n3 joining"},
-		{&wire.StatusReply{Erasure: &erasure{Last: 5, Purged: 5}}, "behind", "n3 is behind", ""},
+			"once it has caught up", "n3 joining"},
+		{&wire.StatusReply{Erasure: &erasure{Last: 5, Purged: 5}}, "behind", "n3 will erase", ""},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, ToDelete: 1204}}, "sweeping", "1,204 messages", ""},
-		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Blanking: true}}, "sweeping", "erased texts", ""},
-		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 600_000}}, "purging", "waited for 10m0s\n", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Blanking: true}}, "sweeping", "erased text", ""},
+		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 600_000}}, "purging", "waited 10m0s so far\n", ""},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, WaitingMs: 601_000, Why: "no\nroom"}}, "overdue",
 			"after 10m1s: no room\n", "n3 erasure"},
 		{&wire.StatusReply{Erasure: &erasure{Last: 9, Purged: 9, Files: 1, InputLog: true, BeforeRecover: true}},
@@ -61,7 +61,7 @@ func TestStatusOfErasure(t *testing.T) {
 	if v := judgeErasure(&erasure{}, nil); !v.Erasure.Done {
 		t.Errorf("nothing was ever erased: %+v", v.Erasure)
 	}
-	if out, _ := printed(judgeErasure(&erasure{Reports: 2}, nil), false); !strings.Contains(out, "reports: 2 open") {
+	if out, _ := printed(judgeErasure(&erasure{Reports: 2}, nil), false); !strings.Contains(out, "Reports: 2 open") {
 		t.Errorf("open reports are not shown:\n%s", out)
 	}
 	long := &erasure{Last: 9, ToDelete: 1, SweepingMs: 601_000}

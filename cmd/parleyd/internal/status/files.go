@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
@@ -46,17 +45,8 @@ type memberFiles struct {
 	KeepsDeleted bool  `json:"bucket_keeps_deleted,omitempty"`
 }
 
-// fileStatusOf returns a server's attachment status, or nil if the feature level has no attachments or the server
-// doesn't report it.
-func fileStatusOf(r *wire.StatusReply) *wire.FileStatus {
-	if r.GetLevel() < uint32(chat.Teams) {
-		return nil
-	}
-	return r.GetFiles()
-}
-
 func memberFilesOf(r *wire.StatusReply) *memberFiles {
-	f := fileStatusOf(r)
+	f := r.GetFiles()
 	if f == nil {
 		return nil
 	}
@@ -76,7 +66,7 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 	var newest *wire.StatusReply
 	var waits string
 	for id, r := range replies {
-		if fileStatusOf(r) != nil && (newest == nil || r.GetApplied() > newest.GetApplied()) {
+		if r.GetFiles() != nil && (newest == nil || r.GetApplied() > newest.GetApplied()) {
 			newest = r
 		}
 		if realnet.NodeName(raft.ID(id)) == v.Leader {
@@ -100,8 +90,7 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 	}
 	if v.Files.Lost > v.Files.GivenUp {
 		v.Wrong = append(v.Wrong,
-			fmt.Sprintf("files are lost: %s. parleyd files shows them, and parleyd files import SOURCE brings them back from a backup. "+
-				"If no copy is left, parleyd files lost ID gives them up, and ends this warning",
+			fmt.Sprintf("no server has a copy of %s. Run parleyd files to list them, and parleyd files import SOURCE to restore from a backup. If there is no backup, clear this warning with parleyd files lost ID",
 				cli.AmountOfFiles(lost.GetFiles()-givenUp.GetFiles(), lost.GetBytes()-givenUp.GetBytes())))
 	}
 }
@@ -116,10 +105,10 @@ func (m *MemberView) fileProblems(add func(topic, text string)) {
 		return
 	}
 	if f.NoRoom && m.Space == "ok" { // otherwise its disk is already reported as a problem
-		add("disk", m.ID+" has no room for files. Make room there, or move the files to a bucket")
+		add("disk", m.ID+" has no space for attachments. Free some space, or move them to a bucket")
 	}
 	if stalled := time.Duration(f.StalledMs) * time.Millisecond; stalled > fileFetchOverdueAfter && !f.NoRoom {
-		add("files", fmt.Sprintf("%s lacks %s, and has got none for %v. parleyd files shows who has them",
+		add("files", fmt.Sprintf("%s is missing %s and has made no progress for %v. Run parleyd files to see which servers have copies",
 			m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes), stalled.Round(time.Minute)))
 	}
 	if f.BucketError != "" {
@@ -133,20 +122,20 @@ func (v *View) printFiles(w io.Writer) {
 	if f == nil || (f.Stored+f.Lost == 0 && f.Bucket == "") {
 		return
 	}
-	cli.Printf(w, "stored: %s", cli.AmountOfFiles(f.Stored, f.StoredBytes))
+	fmt.Fprintf(w, "Attachments: %s", cli.AmountOfFiles(f.Stored, f.StoredBytes))
 	if f.Lost > 0 {
 		fmt.Fprintf(w, "; lost: %d", f.Lost)
 	}
 	if f.GivenUp > 0 {
-		fmt.Fprintf(w, ", of which %d given up", f.GivenUp)
+		fmt.Fprintf(w, " (%d acknowledged)", f.GivenUp)
 	}
 	if f.Bucket != "" {
 		fmt.Fprintf(w, "; in the bucket %s: %s", f.Bucket, cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
 	}
 	fmt.Fprintln(w)
 	if f.ReadOnly {
-		cli.Println(w,
-			"the bucket belongs to the cluster that this one was made from, and is only read. If this one replaces it: parleyd confirm-restore")
+		fmt.Fprintln(w,
+			"The bucket is read-only because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore")
 	}
 	var free []string
 	for _, m := range v.Members {
@@ -158,26 +147,25 @@ func (v *View) printFiles(w io.Writer) {
 		case v.onScreen:
 			free = append(free, m.ID+" "+cli.Size(m.Files.DiskFree).Rounded())
 		default:
-			fmt.Fprintf(w, "%s has %s free on the disk of its files\n", m.ID, cli.Size(m.Files.DiskFree).Rounded())
+			fmt.Fprintf(w, "%s has %s free on its attachment disk.\n", m.ID, cli.Size(m.Files.DiskFree).Rounded())
 		}
 	}
 	if len(free) > 0 {
 		fmt.Fprintln(w, "Free space for files:", strings.Join(free, "   "))
 	}
 	v.printKeptVersions(w)
-	fmt.Fprint(w, cli.Reword(w, v.changeWaitsText()))
+	fmt.Fprint(w, v.changeWaitsText())
 }
 
 const (
 	// KeptFilesWarning is the warning for an attachment bucket that keeps deleted objects.
-	KeptFilesWarning = "the bucket keeps deleted objects as old versions, so erased files stay there. " +
-		bucket.KeptVersionsRemedy
+	KeptFilesWarning = "The bucket keeps old versions of deleted objects, so it still contains erased files. " + bucket.KeptVersionsRemedy
 )
 
 func (v *View) printKeptVersions(w io.Writer) {
 	for _, m := range v.Members {
 		if m.Files != nil && m.Files.KeepsDeleted {
-			cli.Println(w, KeptFilesWarning)
+			fmt.Fprintln(w, KeptFilesWarning)
 			return
 		}
 	}
@@ -187,37 +175,35 @@ func (m *MemberView) printFiles(w io.Writer) {
 	switch f := m.Files; {
 	case f == nil:
 	case f.DiskAway:
-		cli.Printf(w, "%s waits for the disk of its files\n", m.ID)
+		fmt.Fprintf(w, "%s is waiting for its attachment disk to be mounted.\n", m.ID)
 	case f.Scanning:
-		cli.Printf(w, "%s has not listed its files yet\n", m.ID)
+		fmt.Fprintf(w, "%s is still scanning its attachments.\n", m.ID)
 	case f.Lacking > 0:
-		cli.Printf(w, "%s lacks %s%s, and holds %s\n", m.ID, cli.AmountOfFiles(f.Lacking, f.LackingBytes),
-			cli.Either(f.Damaged > 0, fmt.Sprintf(", %d with a damaged copy", f.Damaged), ""),
-			cli.AmountOfFiles(f.Held, f.HeldBytes))
+		fmt.Fprintf(w, "%s has %s and is missing %s%s.\n",
+			m.ID, cli.AmountOfFiles(f.Held, f.HeldBytes), cli.AmountOfFiles(f.Lacking, f.LackingBytes), cli.Either(f.Damaged > 0, fmt.Sprintf(", %d with a corrupt copy", f.Damaged), ""))
 	case f.Held > 0:
-		fmt.Fprintf(w, "%s holds %s\n", m.ID, cli.AmountOfFiles(f.Held, f.HeldBytes))
+		fmt.Fprintf(w, "%s has %s.\n", m.ID, cli.AmountOfFiles(f.Held, f.HeldBytes))
 	}
 }
 
 // ChangeWaitsRemedy is the hint for a membership change that is waiting for attachments to be replicated.
-const ChangeWaitsRemedy = "start the servers that hold the files, and make room on those that lack them. If the copies are gone for good, " +
-	"parleyd files import SOURCE takes them from a backup, and parleyd files lost ID gives them up"
+const ChangeWaitsRemedy = "start the servers that have the files, and free some space on the others. If no copy is left, restore the files with parleyd files import SOURCE, or mark them as lost with parleyd files lost ID"
 
 // changeWaitsText explains a membership change that is waiting for attachments. It returns "" if there is none.
 func (v *View) changeWaitsText() string {
 	if v.Files == nil || v.Files.ChangeWaits == "" {
 		return ""
 	}
-	return fmt.Sprintf("a change of members waits: %s\nit goes on by itself; if the numbers do not fall, %s\n",
+	return fmt.Sprintf("A membership change is waiting: %s\nIt will continue automatically. If it makes no progress, %s\n",
 		v.Files.ChangeWaits, ChangeWaitsRemedy)
 }
 
 // PrintBucket prints the bucket's status, and reports whether every responding server can use it.
 func (v *View) PrintBucket(w io.Writer) (works bool) {
 	if f := v.Files; f != nil {
-		fmt.Fprintf(w, "in the bucket: %s\n", cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
+		fmt.Fprintf(w, "In the bucket: %s\n", cli.AmountOfFiles(f.InBucket, f.InBucketBytes))
 		if f.Stored > f.InBucket && !f.ReadOnly {
-			fmt.Fprintf(w, "still to move there: %s\n",
+			fmt.Fprintf(w, "Still to be moved there: %s\n",
 				cli.AmountOfFiles(f.Stored-f.InBucket, f.StoredBytes-f.InBucketBytes))
 		}
 	}
@@ -226,7 +212,7 @@ func (v *View) PrintBucket(w io.Writer) (works bool) {
 	for _, m := range v.Members {
 		switch {
 		case m.Files == nil:
-			fmt.Fprintf(w, "%s does not answer\n", m.ID)
+			fmt.Fprintf(w, "%s is not responding.\n", m.ID)
 		case m.Files.BucketError != "":
 			fmt.Fprintf(w, "%s cannot use the bucket: %s\n", m.ID, m.Files.BucketError)
 			works = false

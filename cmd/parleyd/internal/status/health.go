@@ -21,7 +21,8 @@ Unlike parleyd status, it ignores problems on other servers.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if data == "" {
-				return cli.Fail(cli.ExitNo, errors.New("there is no server here"), "specify the server's data directory with --data DIR")
+				return cli.Fail(cli.ExitNo, errors.New("no data directory found"),
+					"specify the server's data directory with --data DIR")
 			}
 			_, err := cli.ReadSettings(cmd.Context(), data) // a linearizable read, so it needs a majority
 			if exit, ok := errors.AsType[*cli.Error](err); ok {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/realnet"
 	"parley/realnet/trust"
@@ -26,7 +25,7 @@ func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 			}
 			if why := other.GetTlsError(); why != "" {
 				v.TLSErrors = append(v.TLSErrors,
-					fmt.Sprintf("%s does not speak to %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
+					fmt.Sprintf("%s rejects connections with %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
 			}
 		}
 	}
@@ -38,18 +37,16 @@ func (v *View) printKeys(w io.Writer) {
 	for _, m := range v.Members {
 		if m.Key != "" {
 			keys = append(keys, m.ID+" "+m.Key)
-		} else if m.State != "down" {
-			exposed = append(exposed, "server "+m.ID)
 		}
 		for _, origin := range m.ClearClients {
 			exposed = append(exposed, "clients at "+origin)
 		}
 	}
 	if len(keys) > 0 && !v.isBrief() {
-		cli.Printf(w, "keys: %s\n", strings.Join(keys, "   "))
+		fmt.Fprintf(w, "Keys: %s\n", strings.Join(keys, "   "))
 	}
 	slices.Sort(exposed)
 	if len(exposed) > 0 {
-		cli.Printf(w, "still without TLS: %s\n", strings.Join(slices.Compact(exposed), ", "))
+		fmt.Fprintf(w, "Not using TLS: %s\n", strings.Join(slices.Compact(exposed), ", "))
 	}
 }

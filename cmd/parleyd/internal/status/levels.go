@@ -1,13 +1,11 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/health"
 )
@@ -49,29 +47,13 @@ func (v *View) MissedByUpgrade(self string) string {
 	target := uint32(chat.NewestLevel)
 	for _, m := range v.Members {
 		if m.ID == self && m.hasDetails() {
-			target = cmp.Or(m.newestLevel, uint32(chat.Upkeep))
+			target = m.newestLevel
 		}
 	}
 	if v.Level >= target || len(v.Older) > 0 {
 		return ""
 	}
 	return v.namesWhere(func(m *MemberView) bool { return m.isDown() && m.ID != self })
-}
-
-// LegacyConflict describes how the servers' --no-legacy flags differ. It returns "" if they agree or the flag no longer
-// has an effect.
-func (v *View) LegacyConflict() string {
-	var values, described []string
-	for _, m := range v.Members {
-		if m.hasDetails() && m.newestLevel >= uint32(chat.Safeguards) {
-			values = append(values, m.NoLegacy)
-			described = append(described, m.ID+": "+cmp.Or(m.NoLegacy, "not set"))
-		}
-	}
-	if v.Level >= uint32(chat.Everyday) || len(slices.Compact(values)) < 2 {
-		return ""
-	}
-	return "--no-legacy differs between servers (" + strings.Join(described, "; ") + ")"
 }
 
 // upgradeAdvice describes the next step of an upgrade, or returns "" if none is left.
@@ -82,62 +64,44 @@ func (v *View) upgradeAdvice() string {
 	down := v.namesWhere((*MemberView).isDown)
 	switch {
 	case lockedOut != "":
-		return "Start the new version on " + lockedOut + ": the older one cannot take part any more"
+		return "Start the new version on " + lockedOut + ", because the older version can no longer join the cluster"
 	case v.Level >= newest || v.Leader == "":
 		return ""
 	case v.namesWhere((*MemberView).isHidden) != "":
-		return fmt.Sprintf("Level %d needs the new version on all servers, and takes effect automatically a day later",
+		return fmt.Sprintf("Feature level %d requires the new version on all servers, and takes effect automatically a day later",
 			newest)
 	case old != "":
 		return fmt.Sprintf("Still on a version without level %d: %s", newest, old)
 	case down != "":
 		return fmt.Sprintf("For level %d, first start the new version on %s", newest, down)
 	}
-	return fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. "+
-		"This last step cannot be undone. To take it now: %s", newest, v.AutoUpgrade.when(), v.dir.Command("parleyd upgrade"))
+	return fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. This cannot be undone. To activate it now: %s",
+		newest, v.AutoUpgrade.when(), v.dir.Command("parleyd upgrade"))
 }
 
-// printLevel prints the feature level. At a terminal it adds the next upgrade step, whereas piped output keeps the
-// lines that scripts expect.
+// printLevel prints the feature level and the next step of an upgrade, if there is one.
 func (v *View) printLevel(w io.Writer) (err error) {
-	switch {
-	case v.onScreen && v.Leader != "" && v.upgradeAdvice() == "":
-		// The feature level was already printed below the table, and there is no advice to add.
+	switch advice := v.upgradeAdvice(); {
+	case v.onScreen && v.Leader != "" && advice == "":
+		// The feature level was already printed below the table.
 	case v.isBrief():
-		_, err = fmt.Fprintln(w, v.upgradeAdvice())
-	case v.onScreen:
-		text := fmt.Sprintf("Feature level: %d. %s", v.Level, v.upgradeAdvice())
-		_, err = fmt.Fprintln(w, strings.TrimSuffix(text, ". "))
-	case len(v.Older) > 0:
-		_, err = fmt.Fprintf(w, "older version, or not heard yet: %s. New features wait until all run the new one\n",
-			strings.Join(v.Older, ", "))
-	case v.Leader != "" && v.Level < uint32(chat.NewestLevel):
-		_, err = fmt.Fprintf(w, "feature level %d is in force. Level %d waits for parleyd upgrade, "+
-			"or takes effect automatically %s\n", v.Level, chat.NewestLevel, v.AutoUpgrade.when())
+		_, err = fmt.Fprintln(w, advice)
+	default:
+		_, err = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("Feature level: %d. %s", v.Level, advice), ". "))
 	}
 	return err
 }
 
-// printUpgradeNotes prints upgrade advice and flag conflicts for standard error. The next step goes to remarks, unless
-// a server is locked out.
-func (v *View) printUpgradeNotes(warnings, remarks io.Writer) {
-	switch advice := v.upgradeAdvice(); {
-	case advice == "" || v.onScreen:
-	case v.namesWhere((*MemberView).isLockedOut) != "":
-		fmt.Fprintln(warnings, advice)
-	default:
-		fmt.Fprintln(remarks, advice)
-	}
-	if conflict := v.LegacyConflict(); conflict != "" {
-		fmt.Fprintln(warnings, "warning:", conflict)
-	}
+// printFlagConflicts warns about flags that must be the same on all servers.
+func (v *View) printFlagConflicts(warnings io.Writer) {
 	with := v.namesWhere(func(m *MemberView) bool { return m.PaceLargeRooms })
 	without := v.namesWhere(func(m *MemberView) bool {
-		return !m.PaceLargeRooms && m.newestLevel >= uint32(chat.Continuity)
+		return !m.PaceLargeRooms && m.hasDetails()
 	})
 	if with != "" && without != "" {
-		cli.Printf(warnings, "warning: --pace-large-rooms is set on %s, but not on %s. "+
-			"Only the leader's flag counts, so give it to all or none\n", with, without)
+		fmt.Fprintf(warnings,
+			"warning: --pace-large-rooms is set on %s, but not on %s. Only the leader's flag applies, so pass it to all servers or none\n",
+			with, without)
 	}
 }
 
@@ -148,7 +112,7 @@ func (v *View) shortProblems() []string {
 	for _, m := range v.Members {
 		if m.lockedOut {
 			list = slices.DeleteFunc(list, func(text string) bool { return health.NamesAsTooOld(text, m.ID) })
-			list = append(list, fmt.Sprintf("%s is locked out: its version does not know feature level %d",
+			list = append(list, fmt.Sprintf("%s is locked out because its version doesn't support feature level %d. Upgrade it",
 				m.ID, v.Level))
 		}
 	}

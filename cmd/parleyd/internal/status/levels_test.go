@@ -52,27 +52,26 @@ func printed(v *View, onScreen bool) (stdout, stderr string) {
 	v.onScreen = onScreen
 	v.dir = cli.DirOf("here")
 	_ = v.print(&out, false)
-	v.printUpgradeNotes(&notes, &notes)
+	v.printFlagConflicts(&notes)
 	return out.String(), notes.String()
 }
 
-// Status names the next step of an upgrade, and keeps the line that a pipe has always got.
+// Status names the next step of an upgrade, at a terminal and in a pipe.
 func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 	for servers, want := range map[string]string{
 		"ooo": ": n1, n2, n3\n",
 		"ono": ": n1, n3\n",
 		"nnd": "first start the new version on n3\n",
-		"hhh": "needs the new version on all servers",
-		"nnn": "cannot be undone. To take it now: parleyd upgrade --data here\n",
+		"hhh": "requires the new version on all servers",
+		"nnn": "cannot be undone. To activate it now: parleyd upgrade --data here\n",
 	} {
-		v := judgeReplies(mixedReplies(chat.Upkeep, servers))
+		v := judgeReplies(mixedReplies(chat.Oversight, servers))
 		if out, notes := printed(v, true); !strings.Contains(out, want) ||
 			(!v.isBrief() && !strings.Contains(out, "not compared")) || notes != "" {
 			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
 		}
 		out, notes := printed(v, false)
-		if !strings.HasSuffix(out, "a version that knows it\n") || !strings.Contains(out, "0000 at 1") ||
-			!strings.Contains(notes, want) {
+		if !strings.Contains(out, want) || !strings.Contains(out, "0000 at 1") || notes != "" {
 			t.Errorf("%s in a pipe:\n%s%s", servers, out, notes)
 		}
 	}
@@ -80,7 +79,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 
 // After the upgrade a terminal still shows the level. Standard error only warns of servers that pace differently.
 func TestStatusAfterUpgrade(t *testing.T) {
-	for servers, warns := range map[string]bool{"nnn": false, "ppp": false, "ppd": false, "ppo": false, "pnp": true} {
+	for servers, warns := range map[string]bool{"nnn": false, "ppp": false, "ppd": false, "pnp": true} {
 		out, notes := printed(judgeReplies(mixedReplies(chat.NewestLevel, servers)), true)
 		showsLevel := strings.Contains(strings.ReplaceAll(out, "level:", "level"), fmt.Sprintf("level %d\n", chat.NewestLevel))
 		if !showsLevel || (notes != "") != warns {
@@ -89,10 +88,10 @@ func TestStatusAfterUpgrade(t *testing.T) {
 	}
 }
 
-// A server that went back too late is named once. JSON keeps each link, and a pipe its released line.
+// A server that went back too late is named once. JSON keeps each link.
 func TestStatusOfLockedOutServer(t *testing.T) {
 	replies := mixedReplies(chat.NewestLevel, "nno")
-	why := (&replica.OlderProgram{Level: chat.NewestLevel, Knows: chat.Upkeep, Where: "n3"}).Error()
+	why := (&replica.OlderProgram{Level: chat.NewestLevel, Knows: chat.Oversight, Where: "n3"}).Error()
 	for id := uint64(1); id <= 2; id++ {
 		replies[id].Behind = []uint64{3}
 		replies[id].Members[2].LinkError = why
@@ -105,29 +104,8 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 	if out, _ := printed(v, true); strings.Contains(out, "wait") || !strings.Contains(out, "n3 locked out") {
 		t.Errorf("at a terminal:\n%s", out)
 	}
-	const released = "older version, or not heard yet: n3. New features wait until all run the new one\n"
-	out, notes := printed(v, false)
-	if !strings.HasSuffix(out, released) || strings.Contains(out, "locked") ||
-		!strings.Contains(notes, "new version on n3") {
-		t.Errorf("in a pipe:\n%s%s", out, notes)
-	}
-}
-
-// Servers that know --no-legacy must agree on it below level Everyday.
-func TestLegacyConflict(t *testing.T) {
-	for _, c := range []struct {
-		level         uint8
-		servers, want string
-	}{
-		{chat.Upkeep, "nnd", "--no-legacy differs between servers (n1: api; n2: not set)"},
-		{chat.Upkeep, "noh", ""},
-		{chat.Everyday, "nnn", ""},
-	} {
-		replies := mixedReplies(c.level, c.servers)
-		replies[1].NoLegacy = "api"
-		if got := judgeReplies(replies).LegacyConflict(); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
-		}
+	if out, _ := printed(v, false); !strings.Contains(out, "n3 locked out") || !strings.Contains(out, "new version on n3") {
+		t.Errorf("in a pipe:\n%s", out)
 	}
 }
 
@@ -141,7 +119,7 @@ func TestStatusOfAutomaticUpgrade(t *testing.T) {
 		"in a moment":                     {AfterMs: 72 * hour},
 		"after a successful backup on n3": {AfterMs: 24 * hour, BackupError: "no\nspace"},
 	} {
-		replies := mixedReplies(chat.Upkeep, "nnn")
+		replies := mixedReplies(chat.Oversight, "nnn")
 		for _, r := range replies {
 			r.Raise = &wire.RaiseStatus{AfterMs: 24 * hour}
 		}
@@ -155,5 +133,23 @@ func TestStatusOfAutomaticUpgrade(t *testing.T) {
 		if err := v.verdict(); (err != nil) != (third.BackupError != "") {
 			t.Errorf("%v: %v", third, err)
 		}
+	}
+}
+
+// A cluster whose data is below the oldest level that serves clients is unavailable, and status says what it waits for.
+func TestStatusBelowTheFloor(t *testing.T) {
+	v := judgeReplies(mixedReplies(chat.Teams, "nnn"))
+	if err := v.verdict(); err == nil || !strings.Contains(err.Error(), "from feature level 7 to 12") ||
+		v.Verdict.State != health.Unavailable {
+		t.Errorf("the state is %s, and the error is %v", v.Verdict.State, err)
+	}
+}
+
+// A rolling upgrade can't start from a version before 0.8, and waiting doesn't change that.
+func TestCannotStopBesideVersionBeforeTheFloor(t *testing.T) {
+	replies := mixedReplies(chat.Teams, "ooo")
+	replies[2].Version = "0.3.0"
+	if answer := judgeReplies(replies).healthVerdict.CanStop(1, 0); answer.Yes || !answer.IsFinal {
+		t.Errorf("%+v", answer)
 	}
 }

@@ -32,7 +32,7 @@ func (v *mailView) print(w io.Writer) {
 	if v == nil {
 		return
 	}
-	fmt.Fprintf(w, "email: %d waiting, %d accepted, %d bounced, %d failed\n", v.Waiting, v.Accepted, v.Bounced, v.Failed)
+	fmt.Fprintf(w, "Email: %d waiting, %d accepted, %d bounced, %d failed\n", v.Waiting, v.Accepted, v.Bounced, v.Failed)
 	if v.Failure != "" {
 		fmt.Fprintln(w, "  last failure:", v.Failure)
 	}

@@ -11,6 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/adminsocket"
@@ -38,13 +39,16 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	_ = realnet.LoadDNSCache(ctx, data) // the running server logs any error
 	v := AskWithKeys(ctx, AddressesOf(home), keys)
 	switch {
+	case v.Size == 0 && len(v.TLSErrors) > 0:
+		return cli.Misconfigured(cli.Problems(v.TLSErrors),
+			"check the addresses, and that each server uses its own data directory")
 	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server runs, but this machine does not reach it at %s",
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server is running, but this machine cannot reach it at %s",
 			home.Address(home.ID)),
-			"check that its process is not stopped, the firewall and --advertise. Behind NAT, "+
-				cli.DirOf(data).Command("parleyd status --server HOST:PORT")+" asks it where it listens")
+			"check the firewall and --advertise, and that its process is not stopped. Behind NAT, query it at its listening address: "+
+				cli.DirOf(data).Command("parleyd status --server HOST:PORT"))
 	case v.Size == 0:
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server answers at %s", strings.Join(AddressesOf(home), ", ")),
+		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server is responding at %s", strings.Join(AddressesOf(home), ", ")),
 			cmp.Or(v.remedyIfRunning(), "start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy))
 	case asJSON:
 		answer := map[string]any{"v": 1, "leader": v.Leader, "members": v.Members}
@@ -61,19 +65,23 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	cli.Println(io.Out, QuorumText(v.voters()))
+	fmt.Fprintln(io.Out, QuorumText(v.voters()))
 	AdviseOdd(io.Out, v.voters())
 	_, writeErr := fmt.Fprint(io.Out, cli.DirOf(data).Complete(v.changeWaitsText()))
 	return writeErr
 }
 
-// QuorumText returns a text such as "2 of 3 needed".
-func QuorumText(voters int) string { return fmt.Sprintf("%d of %d needed", voters/2+1, voters) }
+// QuorumText returns a sentence that says how many voters must be running.
+func QuorumText(voters int) string {
+	return fmt.Sprintf("The cluster needs %d of its %s to be running.",
+		voters/2+1, overview.Count(voters, "voter"))
+}
 
 // AdviseOdd recommends adding a server if the number of voters is even.
 func AdviseOdd(w io.Writer, voters int) {
 	if voters%2 == 0 {
-		cli.Printf(w, "%d voters survive no more failures than %d: parleyd invite server adds one\n", voters, voters-1)
+		fmt.Fprintf(w, "%d voters tolerate no more failures than %d. To add a server, run parleyd invite server.\n",
+			voters, voters-1)
 	}
 }
 
@@ -81,17 +89,17 @@ func AdviseOdd(w io.Writer, voters int) {
 func (v *View) stateSuffix(m *MemberView) (text string) {
 	switch {
 	case m.NeverHeard:
-		text = ", never heard"
+		text = ", never connected"
 	case m.State == "down" && m.HeardMs > 0:
-		text = fmt.Sprintf(", last heard %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
+		text = fmt.Sprintf(", last seen %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
 	case m.InsteadOf != "":
 	case m.Role == "learner" && m.State == "follower" && v.voters()%2 == 1:
-		text = ", votes when a second new server is ready, or a voter is removed"
+		text = ", becomes a voter when a second new server is ready or a voter is removed"
 	case m.Behind > 0:
 		text = fmt.Sprintf(", behind by %d", m.Behind)
 	}
 	if f := m.Files; f != nil && f.Lacking > 0 {
-		text += ", lacks " + cli.AmountOfFiles(f.Lacking, f.LackingBytes) + cli.Either(f.NoRoom, " and has no room", "")
+		text += ", missing " + cli.AmountOfFiles(f.Lacking, f.LackingBytes) + cli.Either(f.NoRoom, " and has no room", "")
 	}
 	if m.InsteadOf != "" {
 		text += ", replaces " + m.InsteadOf + " when it has all data"
@@ -140,9 +148,9 @@ func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
 	case why == "" || said.GetTlsError() != "":
 	case m.State == "down" && said.GetLinked():
 		v.Wrong = append(v.Wrong,
-			fmt.Sprintf("%s has a link from %s, but cannot reach it at %s (%s). If %[2]s runs, its log says what to do",
+			fmt.Sprintf("%s cannot reach %s at %s, although the opposite direction works (%s). If %[2]s is running, check its log",
 				by.ID, m.ID, m.Address, why))
 	case by.UptimeMs > graceMs && (m.UptimeMs > graceMs || (m.isDown() && m.isRunning)):
-		v.Wrong = append(v.Wrong, fmt.Sprintf("%s has no link to %s: %s", by.ID, m.ID, why))
+		v.Wrong = append(v.Wrong, fmt.Sprintf("%s cannot connect to %s: %s", by.ID, m.ID, why))
 	}
 }

@@ -34,7 +34,7 @@ func TestMembersShowsReplacement(t *testing.T) {
 		m.Role = "learner"
 		m.InsteadOf = "n3"
 		if got := new(View).stateSuffix(&m); !strings.Contains(got, "replaces n3") ||
-			(m.State == "down" && !strings.Contains(got, "heard")) {
+			(m.State == "down" && !strings.Contains(got, "seen")) {
 			t.Errorf("%+v: %q", m, got)
 		}
 	}
@@ -47,7 +47,7 @@ func TestStatusNamesOneWayLink(t *testing.T) {
 		v.noteLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"},
 			&wire.MemberStatus{Linked: linked, LinkError: "refused"})
 		if got := strings.Join(v.Wrong, ""); strings.Contains(
-			got, "n1 has a link from n2, but cannot reach it at b.test:1",
+			got, "n1 cannot reach n2 at b.test:1",
 		) != linked {
 			t.Errorf("linked %t: %q", linked, got)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
@@ -42,11 +43,12 @@ func (m *MemberView) oldDirectories() (copies []Holding) {
 	for _, d := range dirs {
 		fate := cli.Either(d.GetExpires(), "which expires with the backups of its time",
 			"which never expires, because it may hold the only copy of some data")
-		add(fmt.Sprintf("keeps files from before a recovery in %s, %s. To delete them, run this on %s: parleyd recover clean --data DIR",
-			cli.OneLine(d.GetPath()), fate, m.ID))
+		event := cli.Either(strings.Contains(d.GetPath(), "before-upgrade-"), "an upgrade", "a recovery")
+		add(fmt.Sprintf("keeps files from before %s in %s, %s. To delete them, run this on %s: parleyd recover clean --data DIR",
+			event, cli.OneLine(d.GetPath()), fate, m.ID))
 	}
 	if m.Erasure.BeforeRecover && len(dirs) == 0 { // version 0.8 doesn't report their names
-		add("keeps its old files in before-recover-EPOCH. Delete that folder")
+		add("still has its data from before the recovery. To delete it: parleyd recover clean --yes --data DIR")
 	}
 	return copies
 }
@@ -55,7 +57,7 @@ func (m *MemberView) oldDirectories() (copies []Holding) {
 func (v *erasureView) printOldCopies(w io.Writer, label string) {
 	for _, h := range v.OldCopies {
 		if !slices.Contains(v.MayHold, h) {
-			fmt.Fprintf(w, "%s: %s %s\n", label, h.Server, cli.Reword(w, h.Text))
+			fmt.Fprintf(w, "%s: %s %s\n", label, h.Server, h.Text)
 		}
 	}
 }

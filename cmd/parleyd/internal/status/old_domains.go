@@ -47,15 +47,15 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 		return
 	}
 	for _, old := range v.Domain.OldNames {
-		fmt.Fprintf(w, "old name %s: %s on %s; %s\n", old.Name,
+		fmt.Fprintf(w, "Previous domain %s: %s on %s; %s\n", old.Name,
 			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"),
 			date(old.NotAfter), old.uses())
 	}
 	if len(v.Domain.OldNames) > 0 {
-		cli.Printf(w, "  Put %s into the URLs of all webhooks and bots. People sign in there, install the page anew, and turn notifications on again.\n", present)
+		fmt.Fprintf(w, "  Change the URLs of all webhooks and bots to %s. Users must sign in there, reinstall the web app and turn notifications on again.\n", present)
 	}
 	for _, server := range slices.Sorted(maps.Keys(v.Domain.Flags)) {
-		cli.Printf(w, "%s was started with --domain %s, which has no effect now that the domain is %s. You can remove the flag\n",
+		fmt.Fprintf(w, "%s was started with --domain %s, which has no effect now that the domain is %s. You can remove the flag\n",
 			server, v.Domain.Flags[server], present)
 	}
 }
@@ -65,7 +65,7 @@ func (v oldNameView) uses() string {
 	for i, ms := range []int64{v.WebhookMs, v.PageMs, v.OtherMs} {
 		if ms != 0 {
 			list = append(list,
-				fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "a page", "some visitor"}[i], date(ms)))
+				fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "the web app", "another client"}[i], date(ms)))
 		}
 	}
 	return cli.Either(list == nil, "not used since the change, or since the servers started",

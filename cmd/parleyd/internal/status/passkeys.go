@@ -1,6 +1,7 @@
 package status
 
 import (
+	"fmt"
 	"io"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -10,7 +11,6 @@ func (v *View) printPasskeys(w io.Writer) {
 	if v.StrandedPasskeys == "" {
 		return
 	}
-	cli.Printf(w, "warning: %s. The earlier name brings them back. Otherwise these people sign in with their "+
-		"password and a code, and add a new passkey. For somebody without codes: parleyd user reset-factors NAME\n",
+	fmt.Fprintf(w, "warning: %s. Switching back to the previous name restores them. Otherwise, these users must sign in with their password and a 2FA code, and add a new passkey. For a user without codes, run parleyd user reset-factors NAME\n",
 		cli.OneLine(v.StrandedPasskeys))
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/chat"
 	"parley/realnet/wire"
 )
 
@@ -35,11 +34,10 @@ type pushServiceView struct {
 	Failure       string `json:"failure,omitempty"` // the latest error, while the service is failing
 }
 
-// pushViewOf returns a server's Web Push status, or nil if the feature level has no Web Push or the server doesn't
-// report it.
+// pushViewOf returns a server's Web Push status, or nil if the server doesn't report it.
 func pushViewOf(server string, r *wire.StatusReply) *pushView {
 	p := r.GetWebPush()
-	if p == nil || r.GetLevel() < uint32(chat.Teams) {
+	if p == nil {
 		return nil
 	}
 	v := &pushView{Server: server, Off: p.GetOff(), Unconfirmed: p.GetUnconfirmed(), Waiting: p.GetWaiting(),
@@ -70,7 +68,7 @@ func (v *View) findLeaderStats() {
 
 // pushRemedy is the general hint printed after a push failure. The failure's own text has specific advice if the cause
 // is known.
-const pushRemedy = "the leader tries again by itself. Each server must be able to reach that host, directly or through HTTPS_PROXY: see docs/operating/web-push.md"
+const pushRemedy = "The leader retries automatically. Check that every server can reach that host, directly or through HTTPS_PROXY; see docs/operating/web-push.md"
 
 // print prints the Web Push status. It prints nothing if nobody has subscribed, unless Web Push is off or waiting for a
 // restore to be confirmed.
@@ -79,23 +77,23 @@ func (v *pushView) print(w io.Writer) {
 	case v == nil:
 		return
 	case v.Off:
-		cli.Println(w, "notifications: Web Push is off; parleyd set push on turns it on")
+		fmt.Fprintln(w, "Push notifications are off. To enable them: parleyd set push on")
 		return
 	case v.Unconfirmed:
-		cli.Println(w,
-			"notifications: none are sent, because this cluster was made from another one. If it replaces that one: parleyd confirm-restore")
+		fmt.Fprintln(w,
+			"Push notifications are paused because this cluster was restored. If it replaces the original, run parleyd confirm-restore")
 	}
 	if v.hidden || len(v.Services) == 0 {
 		return
 	}
-	fmt.Fprintf(w, "notifications: %s, %d waiting. Requests since %s started:\n",
+	fmt.Fprintf(w, "Push notifications: %s, %d waiting. Requests since %s started:\n",
 		countOfSubscriptions(v.Subscriptions), v.Waiting, v.Server)
 	for _, s := range v.Services {
 		fmt.Fprintf(w, "  %s: %s; %d accepted, %d gone, %d failed\n",
 			s.Name, countOfSubscriptions(s.Subscriptions), s.Accepted, s.Gone, s.Failed)
 		if s.Failure != "" {
 			fmt.Fprintf(w, "    failing for %v: %s\n    %s\n",
-				(time.Duration(s.FailingMs) * time.Millisecond).Round(time.Second), s.Failure, cli.Reword(w, pushRemedy))
+				(time.Duration(s.FailingMs) * time.Millisecond).Round(time.Second), s.Failure, pushRemedy)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet/wire"
 )
 
@@ -45,7 +44,7 @@ func (v *View) printRollbacks(w io.Writer) {
 		list = append(list,
 			fmt.Sprintf("%s (%v ago)", r.Account, (time.Duration(r.AgeMs)*time.Millisecond).Round(time.Second)))
 	}
-	cli.Printf(w, "devices report that the cluster went back in time: %s\n", strings.Join(list, ", "))
-	cli.Println(w,
-		"  If servers were put back to an older copy, what came after it is lost: see docs/operating/recovery.md. One device alone may be wrong.")
+	fmt.Fprintf(w, "These users' devices report that the cluster was rolled back: %s\n", strings.Join(list, ", "))
+	fmt.Fprintln(w,
+		"  If servers were restored from an older copy, later changes are lost; see docs/operating/recovery.md. A single report may be a false alarm.")
 }

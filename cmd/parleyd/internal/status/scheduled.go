@@ -1,9 +1,9 @@
 package status
 
 import (
+	"fmt"
 	"io"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet/wire"
 )
 
@@ -28,7 +28,7 @@ func scheduledViewOf(r *wire.StatusReply) *scheduledView {
 
 func (v *scheduledView) print(w io.Writer) {
 	if v != nil {
-		cli.Printf(w, "scheduled messages and reminders: %d waiting, %d failed, %d held after a restore\n",
+		fmt.Fprintf(w, "Scheduled messages and reminders: %d waiting, %d failed, %d on hold\n",
 			v.Waiting, v.Failed, v.Held)
 	}
 }

@@ -23,15 +23,12 @@ func indexBuildOf(r *wire.StatusReply) *indexBuild {
 	return &indexBuild{b.GetDone(), b.GetTotal(), b.GetLeftMs()}
 }
 
-// printIndexBuilds prints the progress of search index builds. It prints only at a terminal, because scripts depend on
-// the piped output.
+// printIndexBuilds prints the progress of search index builds.
 func (v *View) printIndexBuilds(w io.Writer) {
-	if !v.onScreen {
-		return
-	}
+
 	for _, m := range v.Members {
 		if b := m.IndexBuild; b != nil {
-			fmt.Fprintf(w, "search: %s is building its index, newest messages first: %s\n", m.ID, b)
+			fmt.Fprintf(w, "Search: %s is building its index, newest messages first: %s\n", m.ID, b)
 		}
 	}
 }

@@ -37,15 +37,14 @@ type ServerView struct {
 
 	siteView
 
-	ifDown   string // hint to show if it doesn't respond; may be empty
-	onScreen bool   // output goes to a terminal
+	ifDown string // hint to show if it doesn't respond; may be empty
 }
 
 // AskOne returns the status of the server at address.
 func AskOne(ctx context.Context, address string, keys trust.ClusterKeys) *ServerView {
 	replies, errs := AskEach(ctx, []string{address}, map[string]bool{}, keys)
 	if len(replies) == 0 {
-		why := "no server answers at " + address
+		why := "no server is responding at " + address
 		if errors.As(errs[0], new(*trust.TLSError)) {
 			why = errs[0].Error()
 		}
@@ -80,7 +79,7 @@ func AskOne(ctx context.Context, address string, keys trust.ClusterKeys) *Server
 	}
 	if r.GetLeader() == 0 || (r.GetLeader() == r.GetId() && v.Server.isStalled()) {
 		v.Health = "no leader"
-		v.Wrong = append(v.Wrong, v.Server.ID+" knows no leader")
+		v.Wrong = append(v.Wrong, v.Server.ID+" has no leader")
 	} else {
 		v.Health = cli.Either(len(v.Wrong) > 0, "degraded", "ok")
 		v.Leader = realnet.NodeName(raft.ID(r.GetLeader()))
@@ -100,10 +99,8 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 		m.ID, m.Address, v.Cluster,
 		m.Role, m.State, cli.Either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied,
 		freeText(m), m.Build)
-	if v.onScreen {
-		v.MachineLoss.print(w)
-		m.printSlowDisk(w)
-	}
+	v.MachineLoss.print(w)
+	m.printSlowDisk(w)
 	m.printFiles(w)
 	v.WebPush.print(w)
 	v.Scheduled.print(w)
@@ -113,7 +110,7 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 	m.printClock(w)
 	v.printDomain(w, false)
 	if m.DetailsHidden {
-		cli.Println(w, detailsHint)
+		fmt.Fprintln(w, detailsHint)
 	}
 	return err
 }
@@ -127,8 +124,8 @@ func (v *ServerView) verdict() error {
 		return err
 	case "down":
 		if v.ifDown != "" {
-			return cli.Fail(cli.ExitNoQuorum, err, v.ifDown+". Without --only, status asks all servers")
+			return cli.Fail(cli.ExitNoQuorum, err, v.ifDown+". To query all servers, omit --only")
 		}
 	}
-	return cli.Fail(cli.ExitNoQuorum, err, "without --only, status asks all servers")
+	return cli.Fail(cli.ExitNoQuorum, err, "to query all servers, omit --only")
 }

@@ -46,10 +46,10 @@ func Command(io cli.Stdio) *cobra.Command {
 		Long: `Show the state of every server, as seen from this machine. The exit code is 0 if the cluster is
 healthy, 1 if it works but needs attention, and 2 if there is no majority.
 
-At a terminal, the first lines say whether the cluster accepts messages, what is wrong and what to
-do next. With --json, they are in the verdict field. Slow disks, unreliable links, DNS failures,
-crash loops and lagging servers appear there without changing the exit code. So does the line that
-says what would be lost with one machine, which is the machine_loss field in JSON.
+The verdict says whether the cluster accepts messages, what is wrong and what to do next. It comes
+first at a terminal and last in a pipe, and is the verdict field in JSON. Slow disks, unreliable
+links, DNS failures, crash loops and lagging servers appear there without changing the exit code. So
+does the line that says what would be lost with one machine, which is the machine_loss field in JSON.
 
 While the cluster is healthy, a terminal shows only a summary and any warnings. Pass --verbose for
 log positions, sync times, digests and statistics. Redirected output always includes them.
@@ -150,10 +150,9 @@ func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []st
 		addresses = []string{home.Address(home.ID)}
 	}
 	if adminsocket.IsOpen(ctx, dir) {
-		return addresses, keys, "the server in " + dir + " runs, but not at " + home.Address(home.ID) + " as seen from here: " +
-			"check its log and the network, and that its process is not stopped", nil
+		return addresses, keys, "the server in " + dir + " is running, but this machine cannot reach it at " + home.Address(home.ID) + ". Check its log and the network, and that its process is not stopped", nil
 	}
-	others := cli.Either(len(addresses) > 1, "Start the other servers too, because a majority must run. ", "")
+	others := cli.Either(len(addresses) > 1, "Start the other servers too, because a majority must be running. ", "")
 	return addresses, keys, "start it: " + cli.DirOf(dir).StartCommand() + ". " + others + cli.MovedRemedy, nil
 }
 
@@ -166,7 +165,7 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		return f.runCanStop(ctx, io, stopQuestion{addresses: addresses, keys: keys}, hint)
 	}
 	if f.only && len(addresses) != 1 {
-		return cli.Usage("--only asks one server: name it with --server HOST:PORT or --data DIR")
+		return cli.Usage("--only checks one server; specify it with --server HOST:PORT or --data DIR")
 	}
 	for {
 		view := f.look(ctx, addresses, keys, hint)
@@ -176,11 +175,11 @@ func (f *statusFlags) run(ctx context.Context, io cli.Stdio) error {
 		if cluster, is := view.(*View); is && !f.json {
 			cluster.printCopies(io.Err)
 			cluster.printPasskeys(io.Err)
-			cluster.printUpgradeNotes(io.Err, cli.Remarks(io))
+			cluster.printFlagConflicts(io.Err)
 		}
 		if !f.json {
 			view.PrintSafeDefaults(io.Err)
-			view.PrintExposure(cli.Remarks(io))
+			view.PrintExposure(io.Out)
 		}
 		if !f.watch {
 			return view.verdict()
@@ -205,7 +204,7 @@ func (f *statusFlags) look(ctx context.Context, addresses []string, keys trust.C
 	if f.only {
 		v := AskOne(ctx, addresses[0], keys)
 		v.ifDown = cmp.Or(v.ifDown, hint)
-		v.onScreen = f.onScreen
+
 		return v
 	}
 	v := AskWithKeys(ctx, addresses, keys)
@@ -245,7 +244,8 @@ func AskWithKeys(ctx context.Context, addresses []string, keys trust.ClusterKeys
 		}
 		for _, r := range answers {
 			if string(r.GetCluster()) != cluster {
-				foreign = append(foreign, fmt.Sprintf("%s answers for another cluster, %s %.2x", r.GetAddress(), r.GetClusterName(), r.GetCluster()))
+				foreign = append(foreign, fmt.Sprintf("the server at %s belongs to another cluster (%s %.2x)",
+					r.GetAddress(), r.GetClusterName(), r.GetCluster()))
 				continue
 			}
 			addReport(&evidence, r)

@@ -25,11 +25,9 @@ func tasksOf(r *wire.StatusReply) (tasks []taskView) {
 	return tasks
 }
 
-// printTasks prints only at a terminal, because scripts depend on the piped output.
+// printTasks prints the progress of each server's long operations.
 func (v *View) printTasks(w io.Writer) {
-	if !v.onScreen {
-		return
-	}
+
 	for _, m := range v.Members {
 		for _, t := range m.Tasks {
 			r := longtask.Report{Done: t.Done, Total: t.Total, Left: time.Duration(t.LeftMs) * time.Millisecond}

@@ -20,7 +20,7 @@ func TestBrokenLinkIsNoOutage(t *testing.T) {
 			3: {Id: 3, UptimeMs: 60_000,
 				Members: []*wire.MemberStatus{{Id: 1, LinkError: "timeout"}, {Id: 2}, {Id: 3}}},
 		})
-		namesLink := slices.Contains(v.Wrong, "n3 has no link to n1: timeout")
+		namesLink := slices.Contains(v.Wrong, "n3 cannot connect to n1: timeout")
 		if v.Health != health || (health == "degraded" && (!namesLink || v.describeRedundancy() != "can lose 0 more")) {
 			t.Errorf("n2 reports %v: %s, %s, %q", seenByN2, v.Health, v.describeRedundancy(), v.Wrong)
 		}

@@ -126,7 +126,7 @@ func (v *View) nextStep(cause health.Cause) string {
 	case health.SlowDisk:
 		return "check " + disks + " for faults and for other programs that write heavily"
 	case health.CrashLoop:
-		return "read the log of " + servers + ", and check for a lack of memory (see dmesg)"
+		return "read the log of " + servers + ", and check whether it ran out of memory (see dmesg)"
 	case health.Down:
 		return "start the servers that are down. A server that has just started may still be checking its data"
 	case health.DNS:
@@ -225,14 +225,15 @@ func (v *View) remedyIfRunning() string {
 }
 
 func (v *View) remedyIfNoResponse() string {
-	remedy := cmp.Or(v.remedyIfRunning(), v.ifNobody, "parleyd dev starts three on this machine; --server names others")
+	remedy := cmp.Or(v.remedyIfRunning(), v.ifNobody,
+		"pass --server HOST:PORT or --data DIR, or start a local cluster with parleyd dev")
 	if dns, _ := v.findingsOf(health.DNS); dns != "" {
 		return dns + ", so check the names and the name servers. Otherwise: " + remedy
 	}
 	return remedy
 }
 
-// printVerdict prints the summary, causes and next step that begin the output at a terminal.
+// printVerdict prints the summary, causes and next step.
 func (v *View) printVerdict(w io.Writer) {
 	fmt.Fprintf(w, "%s.\n", v.Verdict.Summary)
 	var causes []health.Cause
@@ -241,14 +242,13 @@ func (v *View) printVerdict(w io.Writer) {
 	}
 	for i, cause := range slices.Compact(causes) {
 		texts, _ := v.findingsOf(cause)
-		fmt.Fprintf(w, "%s %s\n", cli.Either(i == 0, "Cause:", "Also: "), cli.Reword(w, texts))
+		fmt.Fprintf(w, "%s %s\n", cli.Either(i == 0, "Cause:", "Also: "), texts)
 	}
 	// If no server responded, the error's hint is printed right after this instead.
 	if remedy := v.remedy(); remedy != "" && v.Size > 0 {
 		fmt.Fprintln(w, "Next: ", v.dir.Complete(remedy))
 	}
 	v.MachineLoss.print(w)
-	fmt.Fprintln(w)
 }
 
 // finalProblems returns the problems for the final error, except those that printVerdict has put on the same screen.

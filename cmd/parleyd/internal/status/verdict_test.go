@@ -14,8 +14,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// The new findings start the output at a terminal and reach administrators. They change neither the exit code nor the
-// lines of a pipe, except that a server on which the cluster cannot rely is not counted as a spare.
+// Findings appear at a terminal and in a pipe, and reach the administrators. They don't change the exit code.
 func TestFindingsKeepTheExitCode(t *testing.T) {
 	for topic, c := range map[string]struct {
 		change       func(leader, n3 *wire.StatusReply)
@@ -34,7 +33,6 @@ func TestFindingsKeepTheExitCode(t *testing.T) {
 			"the link between n1 and n3 is slow", "1"},
 	} {
 		replies := mixedReplies(chat.NewestLevel, "nnn")
-		healthy, _ := printed(judgeReplies(replies), false)
 		c.change(replies[1], replies[3])
 		v := judgeReplies(replies)
 		screen, _ := printed(v, true)
@@ -44,7 +42,7 @@ func TestFindingsKeepTheExitCode(t *testing.T) {
 			t.Errorf("%s at a terminal:\n%s", topic, screen)
 		}
 		pipe, _ := printed(v, false)
-		if pipe != strings.Replace(healthy, "can lose 1", "can lose "+c.margin, 1) || v.verdict() != nil {
+		if !strings.Contains(pipe, "\ncan lose "+c.margin) || !strings.Contains(pipe, lines[1]) || v.verdict() != nil {
 			t.Errorf("%s exits with %v, and a pipe gets:\n%s", topic, v.verdict(), pipe)
 		}
 		if l, _ := v.warningLook("n1"); len(l.Seen) != 1 || l.Seen[0].Topic != topic {

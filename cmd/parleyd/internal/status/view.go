@@ -90,7 +90,7 @@ type View struct {
 
 	dir          cli.ServerDir // used to complete the commands in hints
 	self         raft.ID       // the server in dir; 0 if unknown
-	onScreen     bool          // output goes to a terminal, so its wording needn't be stable for scripts
+	onScreen     bool          // output goes to a terminal, which gets a more compact layout
 	verbose      bool          // a terminal shows every detail, even if the cluster is healthy
 	sharesScreen bool          // the final error appears below the verdict
 }
@@ -146,20 +146,19 @@ type MemberView struct {
 	// DetailsHidden means that the server withheld version, feeds, accounts, sessions and free_bytes.
 	DetailsHidden bool `json:"details_hidden,omitempty"`
 
-	PaceLargeRooms bool   `json:"pace_large_rooms,omitempty"`
-	NoLegacy       string `json:"no_legacy,omitempty"`
+	PaceLargeRooms bool `json:"pace_large_rooms,omitempty"`
 
 	StalledMs int64 `json:"stalled_ms,omitempty"` // how long its disk has been unresponsive; it can't serve meanwhile
 	// SlowDisk means that its syncs take over a second. That doesn't count as a problem, because it still serves.
 	SlowDisk bool `json:"slow_disk,omitempty"`
 
-	// newestLevel is the newest feature level that the server supports. It is 0 if that is below chat.Continuity or was
-	// not reported.
+	// newestLevel is the newest feature level that the server supports. It is 0 if that was not reported.
 	newestLevel uint32
 	// lockedOut is true if the server is running, but its peers reject it because it doesn't support the active feature
 	// level.
-	lockedOut bool
-	raise     *wire.RaiseStatus // nil unless the server supports a higher level than the active one
+	lockedOut    bool
+	floorProblem string            // see health.FloorProblem
+	raise        *wire.RaiseStatus // nil unless the server supports a higher level than the active one
 
 	warningTopics, toldWarnings []string
 
@@ -283,8 +282,8 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.separateCloneWarnings()
 	d.newestLevel = r.GetNewestLevel()
 	d.raise = r.GetRaise()
+	d.floorProblem = health.FloorProblem(r)
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
-	d.NoLegacy = r.GetNoLegacy()
 	d.Term = r.GetTerm()
 	d.Applied = r.GetApplied()
 	d.Durable = r.GetDurable()
@@ -310,7 +309,6 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 }
 
 // findOlderServers determines the active feature level and which servers run an older version, according to the leader.
-// A leader of version 0.1 doesn't track that, so servers that report no level count as older too.
 func (v *View) findOlderServers(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
@@ -321,8 +319,7 @@ func (v *View) findOlderServers(replies map[uint64]*wire.StatusReply) {
 	}
 	for _, m := range v.Members {
 		id, _ := realnet.ParseNode(m.ID)
-		r := replies[uint64(id)]
-		if slices.Contains(lead.GetBehind(), uint64(id)) || (r != nil && r.GetLevel() == 0) {
+		if slices.Contains(lead.GetBehind(), uint64(id)) {
 			v.Older = append(v.Older, m.ID)
 		}
 	}
@@ -354,36 +351,39 @@ func (v *View) compareDigests() {
 // problems returns the problems of one server. leads reports whether it is the leader.
 func (m *MemberView) problems(leads bool) (list []problem) {
 	add := func(topic, text string) { list = append(list, problem{m.ID + " " + topic, text}) }
-	if m.State == "down" {
-		add("down", m.ID+" does not answer at "+m.Address+cli.Either(leads,
-			" from this machine, but a majority follows it", ""))
+	if m.State == "down" && leads {
+		add("down", "this machine cannot reach the leader "+m.ID+" at "+m.Address+", although most servers can")
+	} else if m.State == "down" {
+		add("down", m.ID+" is not responding at "+m.Address)
+	}
+	if m.floorProblem != "" {
+		add("level", m.floorProblem)
 	}
 	if m.isStalled() {
 		add("stalled", m.stallText())
 	}
 	switch m.Space {
 	case "short":
-		add("disk", "the disk of "+m.ID+" is filling up: as leader it refuses messages. Make room there")
+		add("disk", "the disk of "+m.ID+" is almost full, so it rejects messages while it is the leader. Free some space")
 	case "full":
-		add("disk", "the disk of "+m.ID+" is full: it takes nothing new. Make room there")
+		add("disk", "the disk of "+m.ID+" is full, so it cannot store new data. Free some space")
 	}
 	if m.Mending != "" {
-		add("repair", fmt.Sprintf("%s is fetching parts of its log again: %s", m.ID, m.Mending))
+		add("repair", fmt.Sprintf("%s is repairing its log from the other servers: %s", m.ID, m.Mending))
 	}
 	if m.Quarantine == replica.Joining {
-		add("joining", m.ID+" is new, and still fetches the data")
+		add("joining", m.ID+" is new and is still copying the data")
 	} else if m.Quarantine != "" {
-		add("repair", fmt.Sprintf("%s is fetching its data again: %s", m.ID, m.Quarantine))
+		add("repair", fmt.Sprintf("%s is replacing its data with a copy from the other servers: %s", m.ID, m.Quarantine))
 	}
 	if m.Aside && m.Mending+m.Quarantine == "" {
-		add("repair", m.ID+
-			" repaired its database, and keeps the damaged one in store/before-repair until a majority is known to hold everything")
+		add("repair", m.ID+" repaired its database. It keeps the corrupt copy in store/before-repair until a majority of the servers is known to have all data")
 	}
 	if m.diverged && leads {
-		add("data", "no writes: the servers hold different data, and none is known to be right. Start those that are down; if all are up, parleyd condemn --help")
+		add("data", "writes are blocked because the servers' data differs and it is not known which copy is correct. Start the servers that are down. If all are running, choose which copy to discard: parleyd condemn --help")
 	}
 	if m.Agrees == "differs" {
-		add("data", fmt.Sprintf("the state of %s at %d differs from another's", m.ID, m.Durable))
+		add("data", fmt.Sprintf("the data on %s differs from another server's at log entry %d", m.ID, m.Durable))
 	}
 	for i, warning := range m.Warnings {
 		switch text := cli.Either(strings.HasPrefix(warning, m.ID+" "), "", m.ID+": ") + warning; {
@@ -409,7 +409,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 // describeRedundancy describes how many more servers can fail.
 func (v *View) describeRedundancy() string {
 	if !v.healthVerdict.IsAvailable() {
-		return "takes no new messages: too few servers can store them"
+		return "cannot accept messages, because too few servers can store them"
 	}
 	return fmt.Sprintf("can lose %d more", v.healthVerdict.CanLose)
 }
@@ -440,12 +440,12 @@ func (v *View) verdict() error {
 	switch {
 	case v.Health == "no majority" && len(v.TLSErrors) > 0:
 		return cli.Fail(cli.ExitNoQuorum, errors.New(strings.Join(v.Wrong, "; ")),
-			"check the addresses, and that each server runs in its own directory")
+			"check the addresses, and that each server uses its own data directory")
 	case v.Size == 0:
-		return cli.Fail(cli.ExitNoQuorum, errors.New("no server answers"),
+		return cli.Fail(cli.ExitNoQuorum, errors.New("no server is responding"),
 			v.remedyIfNoResponse())
 	case v.Health == "no majority":
-		problems := append([]string{"no leader that a majority follows: nothing is acknowledged until there is one"},
+		problems := append([]string{"the cluster has no leader, so it cannot accept messages"},
 			v.finalProblems()...)
 		return cli.Fail(cli.ExitNoQuorum, cli.Problems(problems), cli.Either(v.onScreen, "", v.remedy()))
 	case v.Health == "degraded":
@@ -477,6 +477,9 @@ func (v *View) print(w io.Writer, asJSON bool) error {
 	}
 	if v.onScreen {
 		v.printVerdict(w)
+		fmt.Fprintln(w)
+	} else if v.Size > 0 {
+		defer v.printVerdict(w) // last, because scripts expect the table to start on the second line
 	}
 	if v.Size == 0 {
 		return nil
@@ -497,10 +500,10 @@ func (v *View) printTable(w io.Writer) error {
 		leader = fmt.Sprintf("leader %s, term %d, for %s", v.Leader, v.Term, v.leaderDuration().Round(time.Second))
 	}
 	up := fmt.Sprintf("%d of %d up", v.Up, v.Size)
-	if names := v.namesWhere((*MemberView).isLockedOut); names != "" && v.onScreen {
+	if names := v.namesWhere((*MemberView).isLockedOut); names != "" {
 		up += ", but " + names + " locked out"
 	}
-	if names := v.namesWhere((*MemberView).isStalled); names != "" && v.onScreen {
+	if names := v.namesWhere((*MemberView).isStalled); names != "" {
 		up += ", " + names + " stalled"
 	}
 	fmt.Fprintf(w, "cluster %s %.4s   %s   %s   index %d   auth %s   login %s\n",
@@ -525,7 +528,7 @@ func (v *View) printTable(w io.Writer) error {
 
 func (v *View) printNotes(w io.Writer) error {
 	v.printTasks(w)
-	if v.onScreen && !v.hasCause(health.SlowDisk) {
+	if !v.hasCause(health.SlowDisk) {
 		v.printSlowDisks(w)
 	}
 	v.printActivity(w)
@@ -537,8 +540,8 @@ func (v *View) printNotes(w io.Writer) error {
 	v.printBackups(w)
 	v.printClocks(w)
 	if v.NoAdministrator {
-		cli.Println(w,
-			"administrators: none can sign in, so warnings and reports reach nobody. To appoint one: parleyd user role NAME admin")
+		fmt.Fprintln(w,
+			"No administrator can sign in, so nobody receives warnings or reports. To appoint one: parleyd user role NAME admin")
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)
@@ -549,7 +552,7 @@ func (v *View) printNotes(w io.Writer) error {
 		v.printDomain(w, false)
 	}
 	if slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.DetailsHidden }) {
-		cli.Println(w, detailsHint)
+		fmt.Fprintln(w, detailsHint)
 	}
 	return v.printLevel(w)
 }
@@ -568,7 +571,7 @@ func (v *View) printMargin(w io.Writer) {
 	}
 }
 
-const detailsHint = "versions, free disk, erasure and reasons are hidden: parleyd status --data DIR on a server shows them"
+const detailsHint = "To see versions, free space and erasure progress, run parleyd status --data DIR on a server."
 
 func freeText(m MemberView) string {
 	switch {

@@ -29,7 +29,7 @@ func TestStatusWithoutLeaderShowsWarnings(t *testing.T) {
 func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
 	members := []*wire.MemberStatus{{Id: 1, Address: "127.0.0.1:2056"}}
 	for quarantine, want := range map[string]string{
-		"": "keeps the damaged one in store/before-repair", "damaged": "n1 is fetching its data again: damaged",
+		"": "keeps the corrupt copy in store/before-repair", "damaged": "n1 is replacing its data with a copy from the other servers: damaged",
 	} {
 		v := judgeReplies(map[uint64]*wire.StatusReply{
 			1: {Id: 1, Role: wire.Role_ROLE_LEADER, Leader: 1, Members: members, Quarantine: quarantine, Aside: true},
@@ -42,7 +42,7 @@ func TestStatusTellsOfACopyFromBeforeARepair(t *testing.T) {
 
 // A server with a full disk is none that the cluster could count on.
 func TestStatusCountsFullDisksAsLost(t *testing.T) {
-	for full, want := range []string{"can lose 1", "can lose 0", "takes no new", "takes no new"} {
+	for full, want := range []string{"can lose 1", "can lose 0", "cannot accept", "cannot accept"} {
 		replies := mixedReplies(chat.NewestLevel, "nnn")
 		for id := range uint64(full) {
 			replies[3-id].Full = true
@@ -60,7 +60,7 @@ func TestStatusWithoutMajorityNamesBackups(t *testing.T) {
 	v := View{Size: 1, Members: []MemberView{{ID: "n1", Backups: &backupView{AgeMs: -1, Error: "it has failed"}}}}
 	v.computeHealth()
 	v.printBackups(&out)
-	if err := v.verdict(); out.String() != "n1 has no good backup\n" ||
+	if err := v.verdict(); out.String() != "n1 has no valid backup.\n" ||
 		!strings.HasSuffix(err.Error(), "; backups of n1: it has failed") {
 		t.Errorf("it prints %q, and ends with %q", out.String(), err)
 	}

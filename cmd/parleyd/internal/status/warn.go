@@ -54,8 +54,8 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 // warningLook converts the view into the input of chat.WarningWatch for the server named self. ok is false if that
 // server didn't respond.
 func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
-	l.Leads = v.Leader == self && v.Level >= uint32(chat.Teams)
-	l.NoMajority = v.Leader == "" && v.Level >= uint32(chat.Teams)
+	l.Leads = v.Leader == self
+	l.NoMajority = v.Leader == ""
 	l.LeaderFor = v.leaderDuration()
 	for _, m := range v.Members {
 		if m.State == "down" {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -35,23 +34,21 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 // printPages prints each server's web app URL. A fallback port is mentioned, but isn't a problem because the web app
 // works there.
 func (v *View) printPages(w io.Writer) {
-	if v.onScreen {
-		defer v.printMissingHTTPS(w)
-	}
+	defer v.printMissingHTTPS(w)
 	if v.onScreen && !slices.ContainsFunc(v.Pages, func(p pageView) bool { return p.Taken != "" }) {
 		v.printPagesBriefly(w)
 		return
 	}
 	for _, p := range v.Pages {
-		fmt.Fprintf(w, "page of %s: %s", p.Server, p.URL)
+		fmt.Fprintf(w, "Web app on %s: %s", p.Server, p.URL)
 		if cmp.Or(p.Address, p.URL) != p.URL {
-			fmt.Fprintf(w, ", through %s", p.Address)
+			fmt.Fprintf(w, ", direct address %s", p.Address)
 		}
 		fmt.Fprintln(w)
 		if p.Taken != "" {
-			cli.Printf(w,
-				"  It had to take another port, because %s was in use. Browsers keep drafts and unsent texts by port: "+
-					"free that one, and restart %s.\n", p.Taken, p.Server)
+			fmt.Fprintf(w,
+				"  The port changed because %s was in use. Browsers store drafts and unsent messages per port, so free the original port and restart %s.\n",
+				p.Taken, p.Server)
 		}
 	}
 }

@@ -20,8 +20,8 @@ func TestStatusShowsPages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"page of n1: http://127.0.0.1:12001\n  It had to take another port, because 127.0.0.1:12000 was in use.",
-		"page of n2: https://chat.example, through https://n2.chat.example\n",
+		"Web app on n1: http://127.0.0.1:12001\n  The port changed because 127.0.0.1:12000 was in use.",
+		"Web app on n2: https://chat.example, direct address https://n2.chat.example\n",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in:\n%s", want, &out)

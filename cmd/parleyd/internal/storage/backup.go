@@ -48,22 +48,17 @@ from the cluster does not remove it from existing backups.`,
 
 func describeBackup(w io.Writer, file string, b *backup.Backup) {
 	h := &b.Head
-	cli.Printf(w, "%s: cluster %s %.8s, epoch %d, by %s at %s\n", file, h.Name, h.Cluster, h.Epoch, h.Node,
+	fmt.Fprintf(w, "%s is a backup of cluster \"%s\" (%.8s, epoch %d), created by %s at %s.\n",
+		file, h.Name, h.Cluster, h.Epoch, h.Node,
 		h.Taken.Format(time.RFC3339))
-	cli.Printf(w, "index %d, digest %v, backup %.12s\n", h.Index, h.Digest, b.Sum)
-	var parts []string
-	for i, t := range replica.Catalogue() {
-		if !t.Later || b.Rows[i] > 0 {
-			parts = append(parts, fmt.Sprintf("%s %d", t.Name, b.Rows[i]))
-		}
-	}
-	cli.Printf(w, "rows: %s\n", strings.Join(parts, ", "))
-	cli.Println(w, "verified: restored into a scratch directory, with the same digest")
+	fmt.Fprintf(w, "It ends at log entry %d (digest %v, backup ID %.12s).\n", h.Index, h.Digest, b.Sum)
+
+	fmt.Fprintln(w, "Verified: a test restore produced the same data.")
 }
 
 // reportLevel tells whether a backup serves for going back to an older version.
 func reportLevel(w io.Writer, b *backup.Backup) {
-	cli.Printf(w, "the backup has feature level %d: to restore it, a version must know that level\n", b.Level)
+	fmt.Fprintf(w, "Restoring this backup requires a version that supports feature level %d.\n", b.Level)
 }
 
 // creation is how a backup is made.
@@ -141,7 +136,8 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	}
 	if c.file == "-" {
 		if cli.OnScreen(io) {
-			return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"), "specify a file or redirect the output. With ssh, leave out -t")
+			return cli.Fail(cli.ExitUsage, errors.New("cannot write a backup to a terminal"),
+				"specify a file or redirect the output. With ssh, leave out -t")
 		}
 		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error {
 			if err := c.create(ctx, io, home, own, c.standardOutput(ctx, io)); err != nil {
@@ -259,7 +255,7 @@ func mustNotExist(file string) error {
 	_, err := os.Lstat(file)
 	switch {
 	case err == nil:
-		return cli.Misconfigured(fmt.Errorf("%s exists", file), "backups are never overwritten, so choose another name")
+		return cli.Misconfigured(fmt.Errorf("%s already exists", file), "backups are never overwritten, so choose another name")
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}

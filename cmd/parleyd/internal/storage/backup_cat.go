@@ -61,7 +61,7 @@ URL of the backups, and defaults to that of the server. Without a server, pass -
 
 func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 	if cli.OnScreen(std) {
-		return cli.Fail(cli.ExitUsage, errors.New("standard output is a terminal, which would spoil the backup"),
+		return cli.Fail(cli.ExitUsage, errors.New("cannot write a backup to a terminal"),
 			"add  > FILE.  With ssh, kubectl exec or docker exec, leave out -t")
 	}
 	if accessOf(ctx).point != nil {
@@ -100,7 +100,7 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 func (c *creation) reportCat(std cli.Stdio) error {
 	fmt.Fprint(std.Err, c.files.list())
 	if n := c.files.unexpected(); n > 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
 			"keep it, because everything else is included")
 	}
 	return nil

@@ -45,7 +45,7 @@ remain.`,
 func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	named := slices.ContainsFunc(schedule.LeftoverKinds, func(k *schedule.LeftoverKind) bool { return *d.kinds[k] })
 	if d.yes && !named {
-		return cli.Usage("say which backups to delete, such as --removed-servers. Without --yes, all kinds are listed")
+		return cli.Usage("specify which backups to delete, such as --removed-servers. Omit --yes to list all kinds")
 	}
 	if d.yes && *d.kinds[schedule.LeftoverBeforeRestore] {
 		if err := d.checkRestoreConfirmed(ctx); err != nil {
@@ -78,9 +78,9 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 	}
 	if found == 0 {
-		cli.Println(io.Err, "there are no such backups")
+		fmt.Fprintln(io.Err, "No matching backups.")
 	} else if !d.yes {
-		cli.Printf(io.Err, "nothing was deleted; add %s--yes to delete them for good\n",
+		fmt.Fprintf(io.Err, "Nothing was deleted. Pass %s--yes to delete them permanently.\n",
 			cli.Either(named, "", "their flag and "))
 		if otherHistory {
 			fmt.Fprintln(io.Err,
@@ -102,7 +102,7 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	}
 	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a 0.3 server doesn't report KeysInherited
 		return cli.Fail(cli.ExitNo,
-			errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
+			errors.New("nothing was deleted: this cluster was restored from another one, which may still need its backups"),
 			"never delete them during a test restore. If this cluster replaces the other one: "+confirmCommand(o))
 	}
 	return nil
@@ -138,7 +138,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*schedul
 	case plan.Dir == "":
 		fmt.Fprintln(io.Err, "warning: this server makes no new backups")
 	case d.yes && (!found.HasGood || (*d.kinds[schedule.LeftoverUnencrypted] && found.IsUnencrypted)):
-		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"),
+		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted, because this server would have no valid backup left"),
 			"run parleyd status to see why, and try again after the next backup")
 	}
 	return found.Folders, nil

@@ -102,7 +102,7 @@ func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string)
 	return err
 }
 
-var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"),
+var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup is corrupt: the data read from the disk differs from what was written"),
 	"check that disk (see dmesg)")
 
 // withFiles writes a backup's database rows and attachments to a new file in the given work directory, verifies the
@@ -210,7 +210,7 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 	if n == 0 || c.alone || c.damaged {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but it lacks %s", cli.CountOfFiles(n)),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
 		"keep it, because everything else is included. Start the servers that are down, and make another. parleyd files shows who has each file")
 }
 
@@ -247,7 +247,7 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 	}
 	describeFiles(io.Out, t)
 	fmt.Fprint(io.Out, t.list())
-	lacks := fmt.Errorf("%s lacks a good copy of %s", file, cli.CountOfFiles(t.unexpected()))
+	lacks := fmt.Errorf("%s is missing a valid copy of %s", file, cli.CountOfFiles(t.unexpected()))
 	switch {
 	case b.Contents == backup.CutShort:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
@@ -265,7 +265,7 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 
 func describeFiles(w io.Writer, t fileTally) {
 	if len(t.wanted) > 0 {
-		cli.Printf(w, "files: %v, each with the right SHA-256\n", t)
+		fmt.Fprintf(w, "Verified the checksums of %v.\n", t)
 	}
 }
 
@@ -326,8 +326,8 @@ func reportSkippedFiles(w io.Writer, dir string, b *backup.Backup) {
 	if len(b.Files) == 0 {
 		return
 	}
-	cli.Printf(w,
-		"left out %s. The cluster declares lost what neither a server nor the bucket has. To add copies later:  %s\n",
+	fmt.Fprintf(w,
+		"Skipped %s. Files that are neither on a server nor in the bucket will be marked as lost. To add copies later:  %s\n",
 		cli.AmountOfFiles(int64(len(b.Files)), backupfiles.Bytes(b.Files)),
 		cli.DirOf(dir).Command("parleyd files import SOURCE"))
 }
@@ -335,17 +335,17 @@ func reportSkippedFiles(w io.Writer, dir string, b *backup.Backup) {
 // reportRestored prints which attachments were restored and which are missing.
 func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	if len(t.wanted) > 0 {
-		cli.Printf(w, "restored %v\n%s", t, t.list())
+		fmt.Fprintf(w, "Restored %v.\n%s", t, t.list())
 	}
 	if n := t.unexpected(); n > 0 {
-		cli.Printf(w, "warning: this server lacks %s. The cluster declares lost what none of its servers has. To add copies later:  %s\n",
+		fmt.Fprintf(w, "warning: this server is missing %s. Files that no server has will be marked as lost. To add copies later:  %s\n",
 			cli.CountOfFiles(n), cli.DirOf(dir).Command("parleyd files import SOURCE"))
 		if b.Contents == backup.Beside {
-			cli.Printf(w, "this is a scheduled backup: its files are in the folder %s that was beside it\n",
+			fmt.Fprintf(w, "Scheduled backups store their attachments in the %s folder next to the backup file.\n",
 				backupfiles.FolderName)
 		}
 	}
-	fmt.Fprint(w, cli.RewordLines(w, confirmRestoreAdvice(dir, b)))
+	fmt.Fprint(w, confirmRestoreAdvice(dir, b))
 }
 
 // confirmRestoreAdvice returns a line that lists the features, such as the bucket, Web Push and SSO, that stay
@@ -356,7 +356,7 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 		waits = append(waits, "only reads the bucket")
 	}
 	if hasDomain(b) {
-		waits = append(waits, "orders no certificates")
+		waits = append(waits, "requests no certificates")
 	}
 	if hasRows(b, "web_push") {
 		waits = append(waits, "sends no notifications")
@@ -365,7 +365,7 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 		waits = append(waits, "sends no email")
 	}
 	if hasRows(b, "provider") {
-		waits = append(waits, "renews no company sign-ins")
+		waits = append(waits, "renews no SSO sessions")
 	}
 	if hasRows(b, "scheduled") {
 		waits = append(waits, "holds scheduled messages")
@@ -373,6 +373,6 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	if len(waits) == 0 {
 		return ""
 	}
-	return "the new cluster " + strings.Join(waits, " and ") + " until you confirm that it replaces the old one:  " +
+	return "The new cluster " + strings.Join(waits, " and ") + " until you confirm that it replaces the old one:  " +
 		cli.DirOf(dir).Command("parleyd confirm-restore") + "\n"
 }

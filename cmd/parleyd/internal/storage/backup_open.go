@@ -18,7 +18,7 @@ import (
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		hint, _ := newestBackups(ctx, objstore.Dir(file)) // the hint is optional
-		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed",
+		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, not a backup file; nothing was changed",
 			name), cmp.Or(hint, "name the backup's file"))
 	}
 	f, err := os.Open(file)

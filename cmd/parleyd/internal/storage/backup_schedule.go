@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -63,8 +64,7 @@ func (s *ScheduleFlags) Check(flags *pflag.FlagSet) error {
 		}
 	}
 	if s.flagValues.Keep < 1 || time.Duration(s.flagValues.Every) < time.Second {
-		return cli.Usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s",
-			s.flagValues.Keep, s.flagValues.Every)
+		return cli.Usage("--backup-keep must be at least 1, and --backup-every at least 1s")
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (s *ScheduleFlags) CheckFolder(data string) error {
 		return nil
 	}
 	if plan, _ := schedule.LastKnownPlan(DataDir(data), s.changedFlags); plan.Dir == "" { // passing --backups also repairs a corrupt plan
-		return cli.Usage("say where backups go: --backups DIR")
+		return cli.Usage("specify a backup location with --backups DIR")
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ their checksums, so no key is needed.`,
 // loadHomeAndPlan loads the server's configuration and backup plan. command is used in the usage error.
 func loadHomeAndPlan(data, command string) (home *realnet.Home, plan schedule.Plan, err error) {
 	if data == "" {
-		return nil, plan, cli.Usage("%s needs --data DIR", command)
+		return nil, plan, cli.Usage("%s requires --data DIR, the server's data directory", command)
 	}
 	if home, err = realnet.LoadHome(data); err != nil {
 		return nil, plan, cli.ExplainDataError(data, err)
@@ -137,19 +137,19 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if plan.Dir == "" {
-		cli.Printf(io.Out, "%s makes no backups; %s\n",
+		fmt.Fprintf(io.Out, "Backups are off on %s. %s\n",
 			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.FlagDir() == setup.Off,
-				"it remembers --backups off: start it once with --backups DIR or --backups default",
-				"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
+				"To undo the earlier --backups off, start it with --backups DIR or --backups default",
+				"To enable them there, start it with --backups DIR. To enable them on all servers: parleyd set backup-every 1d")))
 		return nil
 	}
-	cli.Printf(io.Out, "%s makes a backup every %v in %s, and keeps %d\n",
-		realnet.NodeName(home.ID), plan.Every, plan.Dir, plan.Keep)
+	fmt.Fprintf(io.Out, "%s creates a backup every %v in %s and keeps the latest %d.\n",
+		realnet.NodeName(home.ID), strings.TrimPrefix(cli.SpellDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
 	recipients, err := plan.Recipients()
 	if err != nil {
 		return err
 	} else if recipients != nil {
-		cli.Printf(io.Out, "it encrypts them for %v\n", recipients)
+		fmt.Fprintf(io.Out, "Backups are encrypted for %v.\n", recipients)
 	}
 	list, hasGood, err := schedule.Check(ctx, DataDir(data), home, plan)
 	if err != nil {
@@ -171,7 +171,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if !hasGood {
-		return cli.Fail(cli.ExitNo, errors.New("there is no good backup"), remedy)
+		return cli.Fail(cli.ExitNo, errors.New("this server has no valid backup yet"), remedy)
 	}
 	return nil
 }

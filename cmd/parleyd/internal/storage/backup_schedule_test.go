@@ -46,13 +46,13 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		}
 	}
 	write(`{"other": "stays"}`)
-	start("say where backups go", "--backup-keep", "2")
+	start("specify a backup location with", "--backup-keep", "2")
 	start("<nil> ["+a+"] 1d 7", "--backups", a)
 	start("<nil> ["+a+"] 6h0m0s 7", "--backup-every", "6h")
 	start("<nil> ["+a+"] 6h0m0s 30", "--backup-keep", "30")
 	start("<nil> ["+b+"] 6h0m0s 30", "--backups", b)
-	start("want at least 1", "--backup-keep", "0")
-	start("say where backups go", "--backups", "off", "--backup-keep", "2")
+	start("must be at least 1", "--backup-keep", "0")
+	start("specify a backup location with", "--backups", "off", "--backup-keep", "2")
 	start("<nil> [" + b + "] 6h0m0s 30")
 	start("<nil> [] ", "--backups", "off")
 	start("<nil> [] ", "--backup-keep", "30") // as it remembers

@@ -58,7 +58,7 @@ func (c *creation) fetch(
 			}
 		}
 		return "", cli.Fail(cli.ExitNo,
-			fmt.Errorf("no backup was made: the disk of %s has no room for a copy of the server's rows", c.data),
+			fmt.Errorf("no backup was created: the disk of %s has no space for a copy of the database", c.data),
 			"make room there, or stop the server and give this command again: then it needs no room on that disk")
 	}
 	// A scheduled backup must not lock the store, because the server may be restarting.

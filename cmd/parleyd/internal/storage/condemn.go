@@ -54,7 +54,8 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
 		// runs that is not, the one that was seen running last remains, whoever condemns whom at the same time.
 		if h.Alone() {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("nothing is condemned: %s is the only server of its cluster, and nobody else has its data", realnet.NodeName(h.ID)), "")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("cannot discard the data of %s: it is the only server, so there is no other copy",
+				realnet.NodeName(h.ID)), "")
 		}
 		heir, err := findHeir(h, status.Ask(ctx, status.AddressesOf(h)), rec.Raft.Compact.Index)
 		if err != nil {
@@ -63,7 +64,9 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
 			return err
 		}
-		cli.Printf(io.Out, "%s is condemned: started again, it takes its data from the others. %s has all of it\n", realnet.NodeName(h.ID), heir)
+		fmt.Fprintf(io.Out,
+			"%s will discard its data at its next start and copy it from the other servers. %s has a complete copy.\n",
+			realnet.NodeName(h.ID), heir)
 		return nil
 	})
 	return cli.ExplainDataError(data, err)
@@ -90,6 +93,7 @@ func findHeir(h *realnet.Home, v *status.View, compact raft.Index) (string, erro
 	if len(why) == 0 {
 		why = []string{"no other server answers"}
 	}
-	return "", cli.Fail(cli.ExitNo, fmt.Errorf("nothing is condemned: messages could be lost, because nobody else is known to have them: %s", strings.Join(why, "; ")),
+	return "", cli.Fail(cli.ExitNo, fmt.Errorf("no data was discarded, because no other server is known to have all messages: %s",
+		strings.Join(why, "; ")),
 		"start the server that is to be believed, and condemn the others while it runs")
 }

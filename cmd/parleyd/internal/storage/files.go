@@ -128,7 +128,7 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "files": views})
 	}
 	if len(views) == 0 {
-		_, err := cli.Println(io.Out, "no file is lost, and no server lacks one")
+		_, err := fmt.Fprintln(io.Out, "All files are present on every server.")
 		return err
 	}
 	// While a server is down, every attachment is listed, so show those with the fewest copies first.
@@ -172,12 +172,12 @@ again once a majority of servers have it, for example after parleyd files import
 
 func parseFileIDs(args []string) (ids []chat.FileID, err error) {
 	if len(args) == 0 {
-		return nil, cli.Usage("name the ids of the files: parleyd files shows them")
+		return nil, cli.Fail(cli.ExitUsage, errors.New("specify the file IDs"), "run parleyd files to list them")
 	}
 	for _, arg := range args {
 		id, err := strconv.ParseUint(arg, 10, 64)
 		if err != nil || id == 0 {
-			return nil, cli.Usage("%.40q is no id of a file: parleyd files shows them", arg)
+			return nil, cli.Fail(cli.ExitUsage, fmt.Errorf("%.40q is not a file ID", arg), "run parleyd files to list the IDs")
 		}
 		ids = append(ids, chat.FileID(id))
 	}
@@ -295,7 +295,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 		}
 	}
 	if n := int64(len(t.missing)); n > 0 {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("this server still lacks %s", cli.CountOfFiles(n)),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("this server is still missing %s", cli.CountOfFiles(n)),
 			"try other backups, and the directories of old servers")
 	}
 	return nil

@@ -121,7 +121,7 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 		return err
 	}
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s\n", url)
-	cli.Printf(io.Err, "files that exist move there now; this shows how far that is: %s\n",
+	fmt.Fprintf(io.Err, "Existing files are being moved there. To check the progress: %s\n",
 		cli.DirOf(data).Command("parleyd files bucket"))
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
 		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
@@ -153,7 +153,7 @@ func disableBucket(ctx context.Context, io cli.Stdio, data string) error {
 	return nil
 }
 
-const filesOnDisksMessage = "files are kept on the servers' disks"
+const filesOnDisksMessage = "Files are stored on the servers' disks"
 
 func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 	home, o, err := readExternalConfig(ctx, data)
@@ -161,7 +161,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if o.Bucket.URL == "" {
-		cli.Printf(io.Out, "%s; this moves them to a bucket: %s\n",
+		fmt.Fprintf(io.Out, "%s. To move them to a bucket: %s\n",
 			filesOnDisksMessage, cli.DirOf(data).Command("parleyd files bucket URL"))
 		return nil
 	}

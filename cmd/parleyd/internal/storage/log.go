@@ -46,7 +46,7 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	case data == "":
 		return cli.Usage("log inspect needs --data DIR")
 	case limit < 0:
-		return cli.Usage("--limit is %d, want 0 or more", limit)
+		return cli.Usage("--limit must not be negative")
 	}
 	home, rec, err := realnet.Recover(data)
 	if err != nil {
@@ -56,7 +56,7 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	if err := checkLog(rec); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	cli.Printf(io.Out, "no gap, chain intact: %d entries from %d to %d\n", len(rec.Raft.Entries), rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
+	fmt.Fprintf(io.Out, "The log is intact, from entry %d to %d.\n", rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
 	fmt.Fprint(io.Err, describeEnd(home, realnet.LogEnd(rec), rec.Raft.Hard.Commit, "in its log"))
 	return nil
 }
@@ -65,14 +65,14 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 // committed: it may have been acknowledged.
 func describeEnd(h *realnet.Home, last raft.Mark, committed raft.Index, where string) string {
 	if last.Index == 0 {
-		return fmt.Sprintf("the log of %s is empty\n", realnet.NodeName(h.ID))
+		return fmt.Sprintf("The log of %s is empty.\n", realnet.NodeName(h.ID))
 	}
-	text := fmt.Sprintf("the log of %s ends with entry %d of term %d\n", realnet.NodeName(h.ID), last.Index, last.Term)
+	text := fmt.Sprintf("The log of %s ends at entry %d (term %d).\n", realnet.NodeName(h.ID), last.Index, last.Term)
 	switch first := committed + 1; {
 	case first == last.Index:
-		text += fmt.Sprintf("entry %d was not known to be committed; it is %s\n", first, where)
+		text += fmt.Sprintf("Entry %d may not have been committed. It is %s.\n", first, where)
 	case first < last.Index:
-		text += fmt.Sprintf("entries %d to %d were not known to be committed; they are %s\n", first, last.Index, where)
+		text += fmt.Sprintf("Entries %d to %d may not have been committed. They are %s.\n", first, last.Index, where)
 	}
 	return text
 }

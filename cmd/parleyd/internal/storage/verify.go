@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
 	"parley/core/row"
@@ -79,13 +80,14 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	}
 	end := realnet.LogEnd(rec)
 	if n := end.Index - rec.Raft.Applied; n > 0 {
-		cli.Printf(io.Out, "its log has %d more entries than its rows; the server applies them when it starts\n", n)
+		fmt.Fprintf(io.Out, "The server will apply %s when it starts.\n",
+			fmt.Sprint(n, " more log ", cli.Either(n == 1, "entry", "entries")))
 	}
-	fmt.Fprint(cli.Remarks(io), cli.RewordLines(io.Err, describeEnd(home, end, rec.Raft.Hard.Commit, "in its log")))
+	fmt.Fprint(cli.Remarks(io), describeEnd(home, end, rec.Raft.Hard.Commit, "in its log"))
 	if err := v.checkFiles(ctx, io, home); err != nil {
 		return err
 	}
-	cli.Println(io.Out, "sound, but the log was not replayed; --deep does that")
+	fmt.Fprintln(io.Out, "No corruption found. To also replay the log, pass --deep.")
 	return nil
 }
 
@@ -93,8 +95,8 @@ func describeStore(io cli.Stdio, h *realnet.Home, rec replica.Recovered) error {
 	if err := checkLog(rec); err != nil {
 		return err
 	}
-	cli.Printf(io.Out, "%s of cluster %s: term %d, log %d to %d, applied %d, digest %v\n", realnet.NodeName(h.ID), h.Name,
-		rec.Raft.Hard.Term, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Digest)
+	fmt.Fprintf(io.Out, "Server %s of cluster \"%s\" has log entries %d to %d and has applied up to %d (term %d, digest %v).\n",
+		realnet.NodeName(h.ID), h.Name, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Raft.Hard.Term, rec.Digest)
 	return nil
 }
 
@@ -109,7 +111,7 @@ func (v *verification) inDepth(ctx context.Context, io cli.Stdio) error {
 				return err
 			}
 			end := describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here")
-			fmt.Fprint(cli.Remarks(io), cli.RewordLines(io.Err, end))
+			fmt.Fprint(cli.Remarks(io), end)
 			if err := v.history(ctx, io, w, own); err != nil {
 				return err
 			}
@@ -126,7 +128,7 @@ func (v *verification) rows(ctx context.Context, io cli.Stdio, s *sqlite.Store, 
 	if err != nil {
 		return err
 	}
-	cli.Printf(io.Out, "sound: %d rows read, each as it was written, together with digest %v\n", rows, snap.Digest)
+	fmt.Fprintf(io.Out, "No corruption found in %s (digest %v).\n", overview.Count(rows, "row"), snap.Digest)
 	return nil
 }
 
@@ -154,7 +156,7 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 		err := followsFrom(ctx, io, w, realnet.Origin{Scratch: scratch}, "an empty cluster")
 		var cut *realnet.NoLog
 		if errors.As(err, &cut) {
-			cli.Printf(io.Out, "to check these rows against the log, add --since BACKUP: %v\n", err)
+			fmt.Fprintf(io.Out, "To check the database against the log, pass --since BACKUP: %v\n", err)
 			return nil
 		}
 		return err
@@ -165,7 +167,8 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 		err := followsFrom(ctx, io, w, from, "the backup")
 		var cut *realnet.NoLog
 		if errors.As(err, &cut) {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("the log does not go on from %s, at entry %d: %w", v.since, from.Snapshot.Mark.Index, err),
+			return cli.Fail(cli.ExitNo, fmt.Errorf("the log doesn't continue from %s at entry %d: %w",
+				v.since, from.Snapshot.Mark.Index, err),
 				"use a backup of this cluster that ends at an entry which is still in the log")
 		}
 		return err
@@ -180,12 +183,13 @@ func followsFrom(ctx context.Context, io cli.Stdio, w *realnet.Whole, from realn
 	case err != nil:
 		return err
 	case digest == w.Found.Digest:
-		cli.Printf(io.Out, "right: the rows match the log, replayed on %s\n", origin)
+		fmt.Fprintf(io.Out, "The database matches the log, replayed on %s.\n", origin)
 		return nil
 	}
 	hint := "to replace its data with a copy from the other servers, run parleyd condemn --data DIR"
 	if w.Home.Alone() {
 		hint = "no other server has a copy, so restore an earlier backup or continue with this data"
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are wrong: the log, replayed on %s, gives digest %v; the rows have %v", origin, digest, w.Found.Digest), hint)
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the database doesn't match the log: replaying the log on %s gives digest %v, but the database has %v",
+		origin, digest, w.Found.Digest), hint)
 }

@@ -72,7 +72,7 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 	if t.unexpected() == 0 {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are sound, but it lacks a good copy of %s",
+	return cli.Fail(cli.ExitNo, fmt.Errorf("the database is intact, but is missing a valid copy of %s",
 		cli.CountOfFiles(t.unexpected())),
 		cli.Either(home.Alone(), filesImportHint,
 			"start it, and run parleyd verify again: then it fetches them from the other servers"))
@@ -118,8 +118,8 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 	if err != nil {
 		return cli.ExplainCallError(ctx, data, err)
 	}
-	cli.Printf(io.Out, "files: %s, each with the right SHA-256\n", cli.AmountOfFiles(good, bytes))
-	cli.Println(io.Out, "the rows were not checked, because the server runs; it checks them itself")
+	fmt.Fprintf(io.Out, "Verified the checksums of %s.\n", cli.AmountOfFiles(good, bytes))
+	fmt.Fprintln(io.Out, "The database was not checked, because the running server checks it itself.")
 	if bad == 0 {
 		return nil
 	}

@@ -61,4 +61,4 @@ func (s store) entries(ctx context.Context, folder string, recursive bool) (entr
 }
 
 // KeptVersionsRemedy is the advice for a bucket that keeps deleted objects.
-const KeptVersionsRemedy = "At the service, turn versioning off, or make sure that a lifecycle rule deletes old versions"
+const KeptVersionsRemedy = "Turn off versioning for the bucket, or add a lifecycle rule that deletes old versions"

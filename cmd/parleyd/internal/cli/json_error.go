@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+)
+
+// jsonError is the error of a command that was run with --json. It has the same fields as an error of parley.
+type jsonError struct {
+	V    int    `json:"v"`
+	T    string `json:"t"`
+	Code string `json:"code"`
+	Text string `json:"text"`
+	Hint string `json:"hint,omitempty"`
+}
+
+// ReportJSON is like Report, but prints a JSON object with a code that scripts can rely on.
+func ReportJSON(err error, w io.Writer) int {
+	if err == nil {
+		return ExitOK
+	}
+	exit := classify(err)
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(jsonError{1, "error", errorCode(exit), exit.Error(), exit.Hint}) // the exit code remains
+	return exit.Code
+}
+
+var codesByExit = map[int]string{
+	ExitNo: "E_FAILED", ExitNoQuorum: "E_NO_QUORUM", ExitUsage: "E_USAGE", ExitNobody: "E_UNREACHABLE",
+	ExitDisk: "E_DISK", ExitTryAgain: "E_TRY_AGAIN", ExitConfig: "E_CONFIG",
+}
+
+func errorCode(exit *Error) string {
+	switch {
+	case RefusalOf(exit) != chat.OK:
+		return string(RefusalOf(exit))
+	case errors.Is(exit, realnet.ErrNoMajority):
+		return "E_TIMEOUT"
+	case errors.As(exit, new(*realnet.LevelError)):
+		return string(replica.OlderServer)
+	}
+	return codesByExit[exit.Code]
+}

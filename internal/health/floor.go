@@ -1,0 +1,34 @@
+package health
+
+import (
+	"fmt"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/realnet/wire"
+)
+
+// awaitsFloor reports whether a server rejects clients until its cluster has raised itself to chat.Oversight.
+func awaitsFloor(r *wire.StatusReply) bool {
+	return r.GetLevel() < uint32(chat.Oversight) && r.GetNewestLevel() > uint32(chat.Oversight)
+}
+
+// predatesFloor reports whether a server is known to run a version older than 0.8.
+func predatesFloor(r *wire.StatusReply) bool {
+	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.Oversight)
+}
+
+// FloorProblem explains that a server's data or version is too old to serve clients, or returns "".
+func FloorProblem(r *wire.StatusReply) string {
+	id := raft.ID(r.GetId())
+	switch {
+	case awaitsFloor(r):
+		return fmt.Sprintf("%v rejects clients until its data is upgraded from feature level %d to %d. "+
+			"That happens automatically once a majority of the servers run this version and have free disk space. "+
+			"If most servers are permanently lost, see docs/operating/troubleshooting.md",
+			id, r.GetLevel(), chat.Oversight)
+	case predatesFloor(r):
+		return fmt.Sprintf("%v runs a version older than 0.8, which cannot join this cluster. Upgrade it", id)
+	}
+	return ""
+}
