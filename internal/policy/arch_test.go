@@ -303,7 +303,7 @@ var rooms = []room{
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
-	{name: "internal/backup/objstore/bucket", ours: "internal/junkfiles internal/backup/objstore internal/host internal/secretscope internal/textfile",
+	{name: "internal/backup/objstore/bucket", ours: "internal/durable internal/junkfiles internal/backup/objstore internal/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
@@ -372,7 +372,7 @@ var rooms = []room{
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered " + inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
 		"internal/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +

@@ -269,6 +269,9 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 	}
 	if !gone {
 		return nil
+	} else if s.plan.IsClusterLocation() { // only an operator knows which disk it belongs on
+		return fmt.Errorf("this server lacks the cluster's backup directory %s. Mount its disk, or create it:  %s",
+			dir, s.data.Command("parleyd backup setup"))
 	}
 	for path := dir; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if to, err := os.Readlink(path); err == nil {

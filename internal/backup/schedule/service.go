@@ -1,6 +1,6 @@
 // Package schedule takes, checks and prunes the backups of a running server.
 //
-//	plan.go service.go                   what to do, from the flags and the cluster's settings, and when that changes
+//	plan.go service.go setup.go          what to do, from the flags and the cluster's settings, and when that changes
 //	scheduler.go requests.go status.go   the loop that follows a plan, backups on request, and what it reports
 //	folder.go names.go order.go          the full backups in a location
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
@@ -87,9 +87,10 @@ func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Log
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { s.watchFormerFolders(ctx) })
+	s.finishSetup(ctx, server, log)
 	wanted := func() remembered.Settings {
 		return clusterScheduleSettings(server.BackupSettings()).With(
-			remembered.Settings{RecipientKey: server.BackupRecipient()})
+			remembered.Settings{RecipientKey: server.BackupRecipient(), LocationKey: server.BackupLocation()})
 	}
 	for ctx.Err() == nil {
 		cluster := wanted()

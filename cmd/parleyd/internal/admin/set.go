@@ -55,6 +55,9 @@ Set backup-continuous to on to back up every change within seconds, and to resto
 time. This requires backup-recipient, and enables daily backups if backup-every is off.
 Deleted text and files then remain in the encrypted backups until those are pruned.
 
+backup-location is the bucket or directory for every server's backups. We recommend setting it with
+parleyd backup setup, which tests it. Set it to default to return to each server's own folder.
+
 Set push to off to prevent the servers from contacting any push service. push-hosts is a
 comma-separated list of the push services allowed in addition to the browser vendors' own. A new
 value replaces the whole list, and none clears it. Removing a host cancels its subscriptions.`,
@@ -90,6 +93,12 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 			return cli.Usage("%s: %v", set.Name, err)
 		}
 		set.Value = keys.String()
+	}
+	if set.Name == chat.BackupLocationName && set.Value != setup.Default {
+		var err error
+		if set.Value, err = setup.ParseBackupLocation(set.Value); err != nil {
+			return err
+		}
 	}
 	if err := set.Check(); err != nil {
 		return f.usageError(err)

@@ -10,6 +10,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/cmd/parleyd/internal/storage"
 	"parley/internal/exposure"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -21,6 +22,7 @@ type initFlags struct {
 	policy               policyFlags
 	advertise, tokenFile string
 	thenServe            bool
+	backups              storage.InitialSetup
 
 	serveCmd *cobra.Command // init has its flags, too
 	serve    *serveFlags
@@ -39,6 +41,9 @@ A cluster that other machines can reach, through a network address, a domain, a 
 URL, gets the team defaults: invite-only sign-up, multiple devices, 10-character passwords and daily
 backups. Other flags override them. On loopback, pass --team to get them. For a class on several
 machines, pass --auth open, which turns off passwords and keeps the classroom defaults.
+
+With --backup-setup, it first tests a bucket or directory and prints a secret key, as
+parleyd backup setup does. The server then makes encrypted, continuous backups from its first start.
 
 It also accepts all serve flags, and remembers the same ones as serve. With --serve, it runs the
 server, creating it first if necessary, so a container can use the same command on every start.
@@ -63,6 +68,7 @@ Anyone who has this token can impersonate a founding server that has not started
 	fl.StringVar(&f.tokenFile, "token-file", "", "write the token to `FILE` and don't print any secrets")
 	fl.BoolVar(&f.thenServe, "serve", false, "run the server, creating it first if necessary")
 	f.policy.add(cmd)
+	f.backups.AddFlags(fl)
 	f.serveCmd, f.serve = serveCommand(io)
 	f.serve.lendFlags(fl, "backups", "domain", "acme-directory", "acme-root")
 	return cmd
@@ -83,14 +89,16 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 		f.serve.web.domain.IsForCreation = true
 		_ = f.serve.flags.Set("listen", f.Listen) // any text will do
 	}
-	err := f.serve.check()
-	switch {
-	case err != nil:
-	case alone:
-		err = f.foundAlone(cmd.Context(), io, f.serve.data)
-	default:
-		err = f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
+	create := func() error {
+		if alone {
+			return f.foundAlone(cmd.Context(), io, f.serve.data)
+		}
+		return f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
 			Birth: func(members []realnet.Member) (realnet.Birth, error) { return f.birth(members) }})
+	}
+	err := f.serve.check()
+	if err == nil {
+		err = f.backups.Around(cmd.Context(), io, f.serve.data, create)
 	}
 	switch {
 	case err != nil:

@@ -160,9 +160,9 @@ func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 	if !p.team {
 		return
 	}
-
 	fmt.Fprintf(w, "Applied the team settings. To review or change them, run parleyd set.\n")
-	if plan, _ := schedule.LastKnownPlan(storage.DataDir(dir), nil); plan.Dir != "" {
-		fmt.Fprintf(w, "Backups will be saved in %s. We recommend another disk: pass --backups DIR to serve.\n", plan.Dir)
+	if plan, _ := schedule.LastKnownPlan(storage.DataDir(dir), nil); plan.Dir != "" && !p.flags.Changed("backup-setup") {
+		fmt.Fprintf(w, "Backups will be saved in %s. To survive the loss of this machine, run this once the server is up:\n  %s\n",
+			plan.Dir, cli.DirOf(dir).Command("parleyd backup setup LOCATION"))
 	}
 }

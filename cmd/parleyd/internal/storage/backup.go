@@ -42,7 +42,7 @@ from the cluster does not remove it from existing backups.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newBackupCreate(io), newBackupVerify(io), newBackupRestore(io), newBackupSchedule(io), newBackupDelete(io),
-		newBackupList(io), newBackupCat(io), newBackupNow(io), newBackupHistory(io))
+		newBackupList(io), newBackupCat(io), newBackupNow(io), newBackupHistory(io), newBackupSetup(io))
 	return cmd
 }
 

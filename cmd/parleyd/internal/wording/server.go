@@ -63,8 +63,6 @@ var serverWordings = []plaintext.Wording{
 		Terminal: "Invite (secret, {2|use|uses}, expires in {3:duration}). The first person to use it becomes the administrator{4}.\n{1:message}"},
 	{Released: "settings for a team: %s; parleyd set changes them\n",
 		Terminal: "Applied the team settings. To review or change them, run parleyd set.\n"},
-	{Released: "this server's backups go to %s; serve takes another folder with --backups DIR, best on another disk\n",
-		Terminal: "Backups will be saved in {1}. We recommend another disk: pass --backups DIR to serve.\n"},
 	{Released: "once the server runs, this prints an invite for the first administrator:  %s\n",
 		Terminal: "Once the server is running, create an invite for the first administrator:  {1}\n"},
 	{Released: "%s holds a server already, so no cluster is made and no setting changes\n",

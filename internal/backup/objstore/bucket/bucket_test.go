@@ -392,8 +392,8 @@ func TestCredentialsFile(t *testing.T) {
 		}
 		got, err := Credentials{Getenv: func(name string) string {
 			return map[string]string{credentialsFileVar: file}[name]
-		}}.load("chat")
-		got.isForBucket = false // see TestSessionTokenStaysWithItsService
+		}}.load(Location{bucket: "chat"})
+		got.section = "" // see TestSessionTokenStaysWithItsService
 		if said := fmt.Sprint(err); (want == "" && got != (accessKeys{id: testID, secret: testSecret})) ||
 			!strings.Contains(said, want) || strings.Contains(said, testID) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)

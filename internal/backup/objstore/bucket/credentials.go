@@ -55,41 +55,57 @@ var ErrNoCredentials = errors.New("there are no credentials")
 
 type accessKeys struct {
 	id, secret, token string
-	isForBucket       bool // they come from the bucket's own section of a file
+	section           string // of the file that they come from; empty for the environment
 }
 
 // loadFor is like load, but withholds a session token that belongs to another service. The secret key needs no such
 // check, because it only signs requests and is never sent.
 func (c Credentials) loadFor(at Location) (accessKeys, error) {
-	k, err := c.load(at.bucket)
-	if err != nil || k.token == "" || k.isForBucket || c.scope == nil {
+	k, err := c.load(at)
+	if err != nil || k.token == "" || k.section == at.section() || c.scope == nil {
 		return k, err
 	}
-	service := at.host
-	if strings.HasSuffix(service, ".amazonaws.com") { // a token is valid in every region
-		service = "amazonaws.com"
+	secret := k.token
+	if k.section == at.bucket { // another service can have a bucket of the same name
+		secret += " " + at.bucket
 	}
-	if err := c.scope.Use(k.token, service); err != nil {
+	if err := c.scope.Use(secret, at.service()); err != nil {
 		return accessKeys{}, fmt.Errorf("%s is not sent to this bucket (%w): put the bucket's credentials into a [%s] "+
-			"section of the server's file %s", sessionTokenVar, err, at.bucket, CredentialsFile)
+			"section of the server's file %s", sessionTokenVar, err, at.section(), CredentialsFile)
 	}
 	return k, nil
 }
 
+// service identifies the service that credentials are valid for.
+func (l Location) service() string {
+	if strings.HasSuffix(l.host, ".amazonaws.com") { // a key is valid in every region
+		return "amazonaws.com"
+	}
+	return l.host
+}
+
+// section names the section of a credentials file that applies only to this bucket at this host.
+func (l Location) section() string { return l.host + "/" + l.bucket }
+
+const defaultSection = "default"
+
+// errOtherBuckets means that a credentials file has only sections for other buckets.
+var errOtherBuckets = errors.New("it has no section for this bucket")
+
 // load reads the access keys for a bucket. Its errors are shown to users who upload attachments, so they contain
 // neither paths nor file contents.
-func (c Credentials) load(bucket string) (accessKeys, error) {
+func (c Credentials) load(at Location) (accessKeys, error) {
 	const (
 		own   = "the server's file " + CredentialsFile
 		named = "the file that " + credentialsFileVar + " names"
 	)
-	switch k, err := keysFromFile(c.File, own, bucket); {
-	case !errors.Is(err, fs.ErrNotExist):
+	switch k, err := keysFromFile(c.File, own, at); {
+	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errOtherBuckets):
 		return k, err
 	case c.Getenv(accessKeyIDVar)+c.Getenv(secretKeyVar) != "":
 		return keysFrom("the environment", c.Getenv)
 	case c.Getenv(credentialsFileVar) != "":
-		return keysFromFile(c.Getenv(credentialsFileVar), named, bucket)
+		return keysFromFile(c.Getenv(credentialsFileVar), named, at)
 	}
 	place := own
 	if c.File == "" {
@@ -98,17 +114,17 @@ func (c Credentials) load(bucket string) (accessKeys, error) {
 	return accessKeys{}, fmt.Errorf("%w: put %s and %s into %s", ErrNoCredentials, accessKeyIDVar, secretKeyVar, place)
 }
 
-func keysFromFile(file, place, bucket string) (accessKeys, error) {
+func keysFromFile(file, place string, at Location) (accessKeys, error) {
 	text, err := readText(file)
 	if err != nil {
 		return accessKeys{}, fmt.Errorf("read %s: %w", place, cmp.Or(errors.Unwrap(err), err))
 	}
-	values, isForBucket, err := parseCredentials(text, bucket)
+	values, section, err := parseCredentials(text, at)
 	if err != nil {
 		return accessKeys{}, fmt.Errorf("%s: %w", place, err)
 	}
 	k, err := keysFrom(place, func(name string) string { return values[name] })
-	k.isForBucket = isForBucket
+	k.section = section
 	return k, err
 }
 
@@ -130,20 +146,21 @@ func readText(file string) (string, error) {
 	return textfile.ASCII(data), nil
 }
 
-// parseCredentials parses NAME=VALUE lines in the formats of shells, systemd and the AWS tools. A [BUCKET] section
-// applies only to that bucket. Lines before the first section, and the [default] section, apply to all other buckets.
-func parseCredentials(text, bucket string) (values map[string]string, isForBucket bool, err error) {
+// parseCredentials parses NAME=VALUE lines in the formats of shells, systemd and the AWS tools, and returns those of the
+// section that applies to a bucket. That is [HOST/BUCKET], or else [BUCKET], or else [default], which includes the lines
+// before the first section.
+func parseCredentials(text string, at Location) (values map[string]string, section string, err error) {
 	sections := map[string]map[string]string{}
-	section := "default"
+	section = defaultSection
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		name, value, found := strings.Cut(strings.TrimPrefix(line, "export "), "=")
-		switch {
+		switch next, isHeading := sectionName(line); {
 		case line == "" || line[0] == '#' || line[0] == ';':
-		case line[0] == '[' && strings.HasSuffix(line, "]"):
-			section = strings.TrimSpace(line[1 : len(line)-1])
+		case isHeading:
+			section = next
 		case !found:
-			return nil, false, fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, accessKeyIDVar)
+			return nil, "", fmt.Errorf("line %d is not NAME=VALUE, such as %s=YOURKEY", i+1, accessKeyIDVar)
 		default:
 			if sections[section] == nil {
 				sections[section] = map[string]string{}
@@ -151,10 +168,20 @@ func parseCredentials(text, bucket string) (values map[string]string, isForBucke
 			sections[section][strings.ToUpper(strings.TrimSpace(name))] = strings.Trim(strings.TrimSpace(value), `"'`)
 		}
 	}
-	if own := sections[bucket]; own != nil {
-		return own, true, nil
+	for _, name := range []string{at.section(), at.bucket, defaultSection} {
+		if sections[name] != nil || (name == defaultSection && len(sections) == 0) {
+			return sections[name], name, nil
+		}
 	}
-	return sections["default"], false, nil
+	return nil, "", errOtherBuckets
+}
+
+// sectionName parses a trimmed line that begins a section.
+func sectionName(line string) (name string, is bool) {
+	if !strings.HasPrefix(line, "[") || !strings.HasSuffix(line, "]") {
+		return "", false
+	}
+	return strings.TrimSpace(line[1 : len(line)-1]), true
 }
 
 func keysFrom(place string, get func(name string) string) (accessKeys, error) {

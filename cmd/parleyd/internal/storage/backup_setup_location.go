@@ -1,0 +1,180 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	goio "io"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/cmd/internal/shell"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/localdisk"
+	"parley/internal/backup/objstore"
+	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
+)
+
+// checkLocation obtains the credentials or creates the directory, and tests the location. inUse has the URLs of the
+// buckets that the server's saved credentials may be meant for.
+func (s *backupSetup) checkLocation(ctx context.Context, inUse ...string) error {
+	store, err := s.openLocation(ctx, inUse)
+	if err != nil {
+		return err
+	}
+	entries, err := store.List(ctx, "")
+	s.wasEmpty = len(entries) == 0
+	var notRemoved error
+	if err == nil {
+		notRemoved, err = objstore.Probe(ctx, store)
+	}
+	if err != nil {
+		return cli.Fail(cli.ExitNo, err, cli.Either(s.credentials == nil && bucket.AboutCredentials(err.Error()),
+			"to replace this server's access key, pass --credentials FILE", ""))
+	}
+	fmt.Fprintf(s.io.Err, "Writing, listing and reading work in %s.\n", s.location)
+	if notRemoved != nil {
+		fmt.Fprintf(s.io.Err, "warning: old backups cannot be pruned there: %v\n", notRemoved)
+	}
+	if store.Traits().Directory != "" && localdisk.OnServersDisk(s.location, s.data) {
+		fmt.Fprintln(s.io.Err, "warning: that directory is on the server's own disk, so the backups would be lost with it")
+	}
+	return nil
+}
+
+func (s *backupSetup) openLocation(ctx context.Context, inUse []string) (objstore.Store, error) {
+	at, err := bucket.Parse(s.location)
+	if err != nil {
+		return objstore.Dir(s.location), s.makeDirectory()
+	}
+	if s.credentials, err = s.newCredentials(ctx, at, inUse); err != nil {
+		return nil, err
+	}
+	return bucket.Open(at, *cmp.Or(s.credentials, new(bucket.CredentialsOf(s.data)))).Store(), nil
+}
+
+// makeDirectory creates no parent, whose absence may mean that a disk isn't mounted.
+func (s *backupSetup) makeDirectory() error {
+	switch err := os.Mkdir(s.location, 0o700); {
+	case errors.Is(err, fs.ErrExist):
+		return nil
+	case err != nil:
+		return cli.Fail(cli.ExitNo, err, "mount the disk, and create "+shell.Path(s.location)+" for the server's user")
+	}
+	s.onFailure(func(context.Context) error { return os.RemoveAll(s.location) })
+	return nil
+}
+
+// newCredentials returns nil if the server's saved credentials are the ones to use.
+func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, inUse []string) (*bucket.Credentials, error) {
+	isElsewhere := func(url string) bool {
+		other, err := bucket.Parse(url)
+		return err == nil && !other.SameService(at)
+	}
+	isSaved, isNamed := bucket.Saved(s.data, at)
+	_, isTyped := cli.TerminalOf(s.io)
+	switch {
+	case s.credentialsFile != "":
+		c, err := s.readCredentials(at)
+		if err != nil {
+			return nil, cli.Misconfigured(fmt.Errorf("--credentials: %w", err),
+				cli.Either(errors.Is(err, fs.ErrPermission), "let your shell read the file:  --credentials - < FILE",
+					"the file has two lines, AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..."))
+		}
+		return &c, nil
+	case bucket.InEnvironment():
+		return new(bucket.CredentialsOf("")), nil
+	case isNamed || (isSaved && !slices.ContainsFunc(inUse, isElsewhere)):
+		return nil, nil
+	case !isTyped:
+		return nil, cli.Misconfigured(errors.New("there is no access key for this bucket"),
+			"run this command in a terminal, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass the key in a file: "+
+				"see --help")
+	}
+	id, err := cli.PromptLine(ctx, s.io, "Access key ID: ", false)
+	if err != nil {
+		return nil, err
+	}
+	secret, err := cli.PromptLine(ctx, s.io, "Secret access key: ", true)
+	if err == nil && (strings.TrimSpace(id) == "" || strings.TrimSpace(secret) == "") {
+		err = errors.New("the access key is incomplete")
+	}
+	return new(bucket.Typed(id, secret)), err
+}
+
+// maxCredentialsBytes limits the file of --credentials.
+const maxCredentialsBytes = 256 << 10
+
+func (s *backupSetup) readCredentials(at bucket.Location) (none bucket.Credentials, err error) {
+	from := s.io.In
+	if !cli.IsStandardInput(s.credentialsFile) {
+		f, err := os.Open(s.credentialsFile)
+		if err != nil {
+			return none, err
+		}
+		defer f.Close()
+		from = f
+	}
+	text, err := goio.ReadAll(goio.LimitReader(from, maxCredentialsBytes+1))
+	if err != nil {
+		return none, err
+	} else if len(text) > maxCredentialsBytes {
+		return none, fmt.Errorf("it is larger than %v", cli.Size(maxCredentialsBytes))
+	}
+	return bucket.ReadCredentials(text, at)
+}
+
+func (s *backupSetup) saveCredentials(context.Context) error {
+	if s.credentials == nil {
+		return nil
+	}
+	at, _ := bucket.Parse(s.location) // only a bucket has credentials
+	undo, err := s.credentials.SaveFor(at, s.data)
+	if err != nil {
+		return fmt.Errorf("save the access key: %w", err)
+	}
+	s.onFailure(func(context.Context) error { return undo() })
+	return nil
+}
+
+// removeNewBackups deletes what the servers have written to a location that was empty, once the settings are undone.
+func (s *backupSetup) removeNewBackups(ctx context.Context) error {
+	if s.plan.Dir == s.location {
+		return nil
+	}
+	if err := poll(ctx, time.Minute, func() bool {
+		plan, err := schedule.LoadPlan(DataDir(s.data), nil)
+		return err == nil && plan.Dir != s.location
+	}); err != nil {
+		return errors.New("the server still uses the new location")
+	}
+	if !s.wasEmpty { // status names any new backup as a leftover
+		return nil
+	}
+	if err := removeBackupFiles(ctx, bucket.OpenStore(s.location, s.data), ""); err != nil {
+		fmt.Fprintf(s.io.Err, "warning: encrypted files may remain in %s: %v\n", s.location, err)
+	}
+	return schedule.ForgetFormerFolder(s.data, s.location)
+}
+
+// removeBackupFiles deletes Parley's files in a folder. It leaves those that another program has added to the root.
+func removeBackupFiles(ctx context.Context, store objstore.Store, folder string) error {
+	entries, err := store.List(ctx, folder)
+	for _, e := range entries {
+		name := path.Join(folder, e.Name)
+		if !strings.HasPrefix(strings.TrimPrefix(name, "."), "parley-") || err != nil {
+			continue
+		}
+		if e.Folder {
+			err = removeBackupFiles(ctx, store, name)
+		}
+		err = cmp.Or(err, store.Remove(ctx, name))
+	}
+	return err
+}
