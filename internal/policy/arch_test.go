@@ -413,7 +413,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
-			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest " +
+			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},

@@ -60,7 +60,6 @@ var inProse = map[string]func(*reader){
 // Each command of the tutorial works on three machines, and prints what the page shows.
 func TestDomainTutorial(t *testing.T) {
 	tier.Nightly(t, "domain")
-	tier.Tool(t, "age")
 	r := startReader(t)
 	steps, _ := parseTutorial(readTutorial(t))
 	done := 0
@@ -203,14 +202,13 @@ func (r *reader) follow(s tutorialStep) error {
 	}
 	line := strings.NewReplacer("--domain ", strings.Join(r.caFlags(), " ")+" --domain ", "-o parley",
 		"-o root").Replace(s.command)
-	if before, after, found := strings.Cut(line, "age1…"); found {
-		line = before + r.lastPrinted(`age1\w+`) + after
-	}
 	shown := strings.ReplaceAll(s.text, letsEncrypt, acmeDirectory)
 	for begun := time.Now(); ; <-time.After(200 * time.Millisecond) {
 		cmd := r.shell(s.machine, line)
 		if strings.Contains(line, "parleyd join") {
 			cmd.Stdin = strings.NewReader(r.lastPrinted(joinToken.String()) + "\n")
+		} else if strings.Contains(line, "backup setup") { // a reader types it at the prompt
+			cmd.Env = append(cmd.Env, "AWS_ACCESS_KEY_ID=YOUR-KEY-ID", "AWS_SECRET_ACCESS_KEY=YOUR-SECRET")
 		}
 		out, err := outputAtTerminal(r.t, cmd)
 		if cmd.ProcessState == nil {
