@@ -15,8 +15,8 @@ const (
 	invalidInHost       = ",;!'*|("
 	trailingPunctuation = ".,;:!?'*|~"
 	// maxOpenBrackets limits bracket nesting. Without it, each link in https://a/(https://a/(… would be scanned to the
-	// end of the text.
-	maxOpenBrackets = 3
+	// end of the text. Kibana's links nest about ten deep.
+	maxOpenBrackets = 32
 )
 
 var (

@@ -127,6 +127,7 @@ func linkBoundaryExamples() (list []Example) {
 		"⟦www.a.example⟧, so",
 		"(⟦https://a.example/x⟧), so", "(⟦https://a.example/A_(b)⟧).", "⟦https://a.example/x⟧(see there)",
 		"{⟦https://a.example/?a[]=1⟧}",
+		"(⟦https://a.example/?a=(filters:!((query:(bool:(should:!((match:(key:(is:app)))))))))⟧).",
 		"⟦https://a.example/x⟧,⟦https://b.example/1,2⟧", "⟦http://[::1]:80/x_-⟧;",
 		"“⟦https://a.example/x⟧”", "«⟦https://a.example/x⟧»", "⟦https://a.example/x⟧—so", "⟦https://a.example/x⟧👍",
 		"⟦https://a.example/Bose–Einstein⟧",

@@ -7,7 +7,7 @@ import { UNSPACED_SCRIPT } from './style_edges.js';
 const CLOSERS = { '(': ')', '[': ']', '{': '}' };
 const BEGINS_PART = /(?:[/=#_+:-]|_\(|(?:^|\/)www\.)[^を]$/u;
 const NOT_IN_HOST = /[,;!'*|(]/;
-const MAX_OPEN = 3;
+const MAX_OPEN = 32;
 const TRAILING = ".,;:!?'*|~";
 
 // Patterns with Unicode property classes are inside functions, because compiling them eagerly would delay startup.
