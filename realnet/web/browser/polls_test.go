@@ -5,6 +5,8 @@ package browser
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/tier"
@@ -30,7 +32,7 @@ func TestPolls(t *testing.T) {
 	ada.sees(".error", "at least two options")
 	ada.submit("option2", markup)
 	ada.sees(".error", "the same")
-	ada.click("Add an option")
+	ada.clicks("People can choose more", "Add an option")
 	ada.look("poll-form")
 	ada.submit("option2", "*Pizza* at https://a.example/menu", "option3", "שלום")
 	ada.hasVotes("0 0 0")
@@ -78,7 +80,8 @@ func TestPolls(t *testing.T) {
 	ada.seesNo(".body, .reactions")
 }
 
-// A poll that is started in a thread is posted there, and a poll in an archived room takes no votes.
+// A poll that is started in a thread is posted there, and in the room if the user asks for that.
+// A poll in an archived room takes no votes.
 func TestPollInThreadAndArchivedRoom(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -87,12 +90,50 @@ func TestPollInThreadAndArchivedRoom(t *testing.T) {
 	own.say("#ops", "the plan")
 	ada.openConversation("#ops")
 	ada.act("the plan", "Reply in thread")
+	ada.click("Also send to")
 	ada.write("#thread textarea", `/poll "When?" “Monday” "Friday"`)
 	ada.keys("\r")
 	ada.hasValue("option2", "Friday")
 	ada.click("Post poll")
 	ada.sees("#thread .poll", "Monday")
-	ada.seesNo("#talk .poll")
+	ada.sees("#talk .poll", "Monday")
+	ada.seesNo("#thread .check :checked")
 	own.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: "#ops"}})
-	ada.until("all('.vote[aria-disabled=true]').length === 2")
+	ada.until("all('.vote[aria-disabled=true]').length === 4")
+}
+
+// A poll is single-choice by default. It is edited in its form, where no vote can change its meaning, and a forward
+// leads to it.
+func TestPollVotesKeepTheirMeaning(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.person(chat.Login{Name: "ada"}).createRoom("#ops")
+	ada.say(`/poll "Lunch?" "Pizza" "Sushi" "Tacos"`)
+	ada.click("Post poll")
+	ada.sees(".poll .total", "Choose one")
+	ada.clickAmong(".vote", "1")
+	ada.hasVotes("1* 0 0")
+	ada.clickAmong(".vote", "2")
+	ada.hasVotes("0 1* 0")
+
+	ada.is("all('#text')[0].focus(), true")
+	ada.keys(kb.ArrowUp)
+	ada.submit("option1", "")
+	ada.sees(".error", "“Sushi” has votes")
+	ada.look("poll-edit")
+	ada.submit("option1", "Curry", "question", "Who is fired?")
+	ada.sees(".error", "the question cannot change")
+	ada.submit("question", "Lunch?", "option3", "")
+	ada.hasTexts(".poll .option", "Curry,Sushi")
+	ada.hasVotes("0 1*")
+
+	body := value[string](ada, "texts('.poll')[0]")
+	ada.beginForward(body, "ops")
+	ada.click("Forward")
+	ada.openConversation("#ops")
+	ada.sees(".linked", "Sushi")
+	ada.is("!texts('.linked')[0].includes('react')")
+	ada.look("poll-forwarded")
+	ada.click("Vote in the original poll")
+	ada.hasVotes("0 1*")
 }

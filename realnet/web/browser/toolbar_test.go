@@ -18,7 +18,7 @@ func TestFormattingToolbar(t *testing.T) {
 	_, ada := startTeam(t, 1)
 	ada.click("Formatting toolbar")
 	for label, want := range map[string]string{
-		"Bold": "*word*", "Italic": "_word_", "Strikethrough": "~word~", "Link": "[word]()", "Numbered list": "1. word",
+		"Bold": "*word*", "Italic": "_word_", "Strikethrough": "~word~", "Numbered list": "1. word",
 		"Bulleted list": "- word", "Block quote": "> word", "Code": "`word`", "Code block": "```\nword\n```",
 	} {
 		ada.write("#text", "word")
@@ -48,4 +48,86 @@ func TestFormattingToolbar(t *testing.T) {
 	ada.until("all('.toolbar').length === 2")
 	ada.click("Formatting toolbar")
 	ada.seesNo(".toolbar")
+}
+
+// After any sequence of up to four style buttons, the selected word has exactly the styles that were pressed an odd
+// number of times, and no stray delimiter.
+func TestStyleButtonsInAnyOrder(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	ada.click("Formatting toolbar")
+	wrong := value[[]string](ada, `(({ parse }, input, bits) => {
+		const extend = (all) => all.flatMap((labels) => Object.keys(bits).map((label) => [...labels, label]));
+		return extend(extend(extend(extend([[]])))).flatMap((labels) => {
+			input.value = 'one word here';
+			input.setSelectionRange(4, 8);
+			let want = 0;
+			return labels.flatMap((label, i) => {
+				document.querySelector('.toolbar [aria-label="' + label + '"]').click();
+				want ^= bits[label];
+				const spans = parse(input.value).flatMap((line) => line.spans);
+				const word = spans.find((span) => span.text.includes('word'));
+				const isRight = spans.map((span) => span.text).join('') === 'one word here' &&
+					word.style + 8 * (word.kind === 'code') === want;
+				return isRight ? [] : labels.slice(0, i + 1) + ': ' + input.value;
+			});
+		});
+	})(await importFile('chat/markup.js'), all('#text')[0], { Bold: 1, Italic: 2, Strikethrough: 4, Code: 8 })`)
+	if len(wrong) > 0 {
+		t.Errorf("%d wrong results, such as %q", len(wrong), wrong[:min(len(wrong), 8)])
+	}
+}
+
+// breakLine does what Shift+Enter does.
+func (p *tab) breakLine() {
+	p.t.Helper()
+	p.is(`!all('#text')[0].dispatchEvent(new InputEvent('beforeinput', {inputType: 'insertLineBreak', bubbles: true, cancelable: true}))`)
+}
+
+// What is typed key by key, with the toolbar's help, reaches the reader as it was meant.
+func TestTypedFormattingReachesTheReader(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	bob := open(t, c.url).signUp("bob")
+	ada.click("Formatting toolbar")
+
+	ada.keys("- milk")
+	ada.breakLine()
+	ada.keys("eggs")
+	ada.breakLine()
+	ada.breakLine()
+	ada.keys("Thanks\r")
+	bob.sees(".body", "Thanks")
+	bob.hasTexts(".body li", "milk,eggs")
+
+	ada.write("#text", "1. a\n2. c\n   1. x\n3. d\n\n3. other")
+	ada.is("all('#text')[0].setSelectionRange(4, 4), true")
+	ada.breakLine()
+	ada.keys("b")
+	ada.hasDraft("1. a\n2. b\n3. c\n   1. x\n4. d\n\n3. other")
+
+	ada.write("#text", "hello ")
+	ada.clickAmong(".toolbar button", "Bold")
+	ada.keys("big world \r")
+	bob.hasTexts(".body b", "big world")
+
+	ada.keys("See the plan")
+	ada.is("all('#text')[0].setSelectionRange(8, 12), true")
+	ada.clickAmong(".toolbar button", "Link")
+	ada.keys("not a link\r")
+	ada.sees(".error", "Enter a web address")
+	ada.lookInChromium("link")
+	ada.submit("url", "a.example/plan_(2)")
+	ada.hasFocusOn("#text")
+	ada.keys(" before Friday\r")
+	bob.sees(".body", " before Friday")
+	bob.sees(`.body a[href="https://a.example/plan_%282%29"]`, "plan")
+
+	ada.write("#text", "```\n@bob takes *args* only")
+	ada.withCtrl("Enter", "Enter", false)
+	bob.sees(".body pre", "@bob takes *args* only")
+	bob.seesNo(".mentioned")
 }

@@ -24,12 +24,12 @@ import {
   targetOf,
 } from './drafts.js';
 import { leadingEmoji } from './lone_emoji.js';
-import { endsInBlock } from './markup.js';
+import { endsInBlock, withBlockClosed } from './markup.js';
 import { showGuests } from './guests.js';
 import { MentionHint, mentionsIn } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
-import { commanding, finding, picking, showHelp } from './on_demand.js';
+import { commanding, finding, picking, richViews, showHelp } from './on_demand.js';
 import { deletePending } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { SLASH_COMMAND, mayPost, offerChoice, withAccountNames } from './questions.js';
@@ -188,6 +188,17 @@ export class Composer {
    */
   compose(kind, message) {
     if (this.#conversation.awaited) return toast(this.#conversation.awaited.why);
+    const mayBePoll = kind === 'edit' && !message.pending && message.body.startsWith('Poll: ');
+    if (!mayBePoll) return this.#setTarget(kind, message);
+    const shown = this.#shown;
+    richViews().then(({ editPoll }) => {
+      if (this.#shown === shown && !editPoll(message, this.#conversation)) this.#setTarget(kind, message);
+    }, showError);
+    return undefined;
+  }
+
+  /** @param {'reply' | 'edit'} kind @param {Message} message */
+  #setTarget(kind, message) {
     const { edit, ...rest } = this.#draft;
     confirmTarget(message);
     if (edit && edit.text !== textOf(edit.message)) toast('Save or cancel your edit first.');
@@ -371,7 +382,7 @@ export class Composer {
   async submit(due = 0) {
     const { edit } = this.#draft;
     const target = targetOf(this.#draft);
-    const typed = this.#input.value.trimEnd();
+    const typed = withBlockClosed(this.#input.value.trimEnd());
     const isEmpty = !withFiles(typed, this.#names());
     if ((isEmpty && !edit) || this.#lacksRecipient() || this.tray?.blocksSending()) return;
     if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target, due);
@@ -385,7 +396,8 @@ export class Composer {
     const emoji = leadingEmoji(typed.slice(1));
     if (mayBeCommand && emoji && typed === `+${emoji}`) return this.#react(emoji);
     const isCommand = mayBeCommand && SLASH_COMMAND.test(typed);
-    const command = isCommand && (await commanding()).commandIn(typed, this.#conversation, this.#root);
+    const command =
+      isCommand && (await commanding()).commandIn(typed, this.#conversation, this.#root, this.#placement());
     if (command) return isSame() ? this.#runSlashCommand(command) : undefined;
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;
@@ -397,6 +409,11 @@ export class Composer {
     if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body, due));
   }
 
+  /** @returns {Sent.Placement} where a reply in this composer's thread appears */
+  #placement() {
+    return this.#also.checked && !this.#conversation.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD';
+  }
+
   // lacksRecipient reports whether the conversation that the user addressed isn't open yet, and says so.
   #lacksRecipient() {
     const { awaited, name } = this.#conversation;
@@ -405,9 +422,10 @@ export class Composer {
     return Boolean(why) || !name;
   }
 
-  /** @param {{run: () => Promise<unknown>, opensConversation?: boolean}} command */
-  async #runSlashCommand({ run, opensConversation }) {
+  /** @param {{run: () => Promise<unknown>, opensConversation?: boolean, posts?: boolean}} command */
+  async #runSlashCommand({ run, opensConversation, posts }) {
     const shown = this.#shown;
+    if (posts) this.#also.checked = false;
     if (opensConversation) this.#leaving = shown;
     await this.#runCommand(run);
     if (opensConversation && this.#leaving === shown) this.#leaving = 0;
@@ -488,9 +506,7 @@ export class Composer {
     /** @type {Sent.Send} */
     const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
     /** @type {Sent.Send} */
-    const place = root
-      ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
-      : { replyTo: replyTo?.seq };
+    const place = root ? { replyTo: root, placement: this.#placement() } : { replyTo: replyTo?.seq };
     // A message with attachments waits in the outbox for its uploads, which replace the placeholder ID 0.
     /** @type {(fields: Sent.Send) => Command} */
     const commandOf = (fields) =>

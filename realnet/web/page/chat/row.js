@@ -341,11 +341,15 @@ const drawLinked = (card, { m, place, isForward, linked }, id, act) =>
   redraw(card, (keep) => {
     const sign = isForward && [icon(ACTIONS.forward.lines), el('span.unseen', 'Forwarded: ')];
     if (!m) return el('p.notice', sign, 'This message is private or was erased.');
+    // A reaction to this message would not count in the poll, so a link replaces the poll's line on how to vote.
+    const isPoll = /^Poll: .*\n1\. .*\n2\. /.test(m.body);
+    const shown = isPoll ? { ...m, body: m.body.replace(/\nTo vote, react with .*/, '') } : m;
     return [
       keep(['origin', m.name, place, isForward], () =>
         el('a', { id, href: linkToMessage(m) }, sign, renderOrigin({ in: place, author: m.name }, m)),
       ),
-      m.body ? renderContent(keep, m, linked, id, act) : el('p.notice', whyNoText(m)),
+      m.body ? renderContent(keep, shown, linked, id, act) : el('p.notice', whyNoText(m)),
+      isPoll && keep('vote', () => el('a', { href: linkToMessage(m) }, 'Vote in the original poll')),
       m.body && m.edited > 0 && el('small', 'edited'),
     ];
   });

@@ -230,7 +230,11 @@ export function typeInto(input, text, start = input.selectionStart, end = input.
   input.focus();
   input.setSelectionRange(start, end);
   // execCommand triggers a layout for each line, so long texts are inserted directly, without undo.
-  if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) return;
+  if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) {
+    // After a deletion that leaves an empty last line, Chromium puts the caret on the line before.
+    if (!text) input.setSelectionRange(start, start);
+    return;
+  }
   input.setRangeText(text, start, end, 'end');
   input.dispatchEvent(new Event('input', { bubbles: true }));
 }

@@ -31,8 +31,9 @@ const confirmCall = (c, root) =>
  * startCall posts a new meeting link and opens it. It asks first unless the conversation is a one-to-one DM.
  * @param {Conversation} c
  * @param {number} root the thread to post the link in, or 0
+ * @param {Sent.Placement} [placement]
  */
-export async function startCall(c, root = 0) {
+export async function startCall(c, root = 0, placement = undefined) {
   requireConnection();
   if ((isRoom(c) || c.group) && !(await confirmCall(c, root))) return;
   requireConnection();
@@ -52,5 +53,5 @@ export async function startCall(c, root = 0) {
     toast(`The call could not be started. ${explain(code)}`);
   });
   // Only the tab that queued a secret command sends it, so the call is cancelled if this tab closes first.
-  await post({ ...messageTo(c, root, body), secret: true }, id);
+  await post({ ...messageTo(c, root, body, placement), secret: true }, id);
 }

@@ -28,8 +28,9 @@ export { startCall };
  * @property {string} name
  * @property {string} help
  * @property {(c: Conversation) => boolean} isOffered
- * @property {(words: string, c: Conversation, root: number) => Promise<unknown>} run runs the command with the text
- *   after its name. root is the composer's thread, or 0
+ * @property {(words: string, c: Conversation, root: number, placement: Sent.Placement) => Promise<unknown>} run runs
+ *   the command with the text after its name. root is the composer's thread or 0, and placement applies to a thread
+ * @property {boolean} [posts] whether the command posts a message in this conversation or thread
  * @property {boolean} [opensConversation] whether text that is typed while the command runs is meant for another
  *   conversation
  */
@@ -39,7 +40,7 @@ const MAX_NAMED = 3;
 // STATUS_END matches the end of a status that may say when it expires. After "for", only a duration counts, so that
 // "Preparing for Monday" is an ordinary status.
 const STATUS_END =
-  /^(.*\S) (?:for (today|.{0,30}(?:\d ?[mhdw]|(?:min|minute|hr|hour|day|week|month)s?))|until (.{1,40}))$/i;
+  /^(.*\S) (?:for (today|the (?:rest of the )?day|.{0,30}(?:\d ?[mhdw]|\dh ?\d\d?|(?:min|minute|hr|hour|day|week|month)s?))|(?:until|till) (.{1,40}))$/i;
 
 /** @type {SlashCommand[]} */
 const COMMANDS = [
@@ -74,15 +75,18 @@ const COMMANDS = [
     name: '/poll',
     help: 'Ask a question and let people vote',
     isOffered: () => true,
-    run: async (words, c, root) => (await richViews()).askForPoll(words, c, (body) => postTo(c, root, body)),
+    run: async (words, c, root, placement) =>
+      (await richViews()).askForPoll(words, c, (body) => postTo(c, root, body, placement)),
+    posts: true,
   },
   {
     name: '/call',
     help: 'Start a call',
     isOffered: hasCalls,
-    async run(words, c, root) {
+    posts: true,
+    async run(words, c, root, placement) {
       if (words) throw new Error('Type /call on its own to start a call here.');
-      return startCall(c, root);
+      return startCall(c, root, placement);
     },
   },
   { name: '/help', help: 'Formatting and shortcuts', isOffered: () => true, run: showHelp },
@@ -113,17 +117,18 @@ export function commandOptions(letters, c) {
  * @param {string} typed
  * @param {Conversation} c
  * @param {number} root
+ * @param {Sent.Placement} placement
  */
-export function commandIn(typed, c, root) {
+export function commandIn(typed, c, root, placement) {
   const [name] = typed.toLowerCase().split(/\s/, 1);
   const command = COMMANDS.find((other) => other.name === name && other.isOffered(c));
   if (!command) return null;
   const run = () => {
     // Clear any earlier command's error, which would appear to be about this command.
     fill($('toast'));
-    return command.run(typed.slice(name.length).trim(), c, root);
+    return command.run(typed.slice(name.length).trim(), c, root, placement);
   };
-  return { run, opensConversation: command.opensConversation };
+  return { run, opensConversation: command.opensConversation, posts: command.posts };
 }
 
 /**
@@ -140,14 +145,18 @@ export const isMeantAsText = (text, c, correct) =>
 async function setStatus(words) {
   if (!words) return showAccount();
   const [people, ending] = await Promise.all([directory(), endOfStatus(words)]);
-  if (!ending) return people.setStatus(/^(clear|off)$/i.test(words) ? '' : words);
-  await people.setStatus(ending.status, ending.due);
+  await people.setStatus(ending?.status ?? (/^(clear|off)$/i.test(words) ? '' : words), ending?.due);
+  if (!ending)
+    return (
+      / (for|until|till) /i.test(words) &&
+      toast(['Status set to “', renderPlain(words), '”. It will not clear automatically.'])
+    );
   return toast(['Status set to “', renderPlain(ending.status), `”. It expires ${ending.dueText}.`]);
 }
 
 /**
  * endOfStatus parses a status that ends with its expiry, or returns null. "until Monday" stays in the status, because
- * it remains true and is useful to others, unlike "for 1 hour".
+ * it remains true and is useful to others, unlike "for 1 hour". It throws if the time is ambiguous or has passed.
  * @param {string} words
  */
 async function endOfStatus(words) {
@@ -155,11 +164,23 @@ async function endOfStatus(words) {
   if (!start) return null;
   const { dueText, understand } = await scheduling();
   try {
-    const { due } = understand(time ?? duration.replace(/^(?!today)/i, 'in '), { isEnd: true });
+    const end = time ?? (/^t(oday|he )/i.test(duration) ? 'today' : `in ${duration.replace(/\dh ?\d\d?$/i, '$&m')}`);
+    const { due } = understand(end, { isEnd: true });
     return { status: time ? words : start, due, dueText: dueText(due) };
-  } catch {
-    return null; // not a time, as in "Away until further notice"
+  } catch (error) {
+    if (/** @type {Error} */ (error).cause === 'unknown') return null; // as in "Away until further notice"
+    throw withReadings(error);
   }
+}
+
+/**
+ * withReadings lists the possible interpretations of an ambiguous time in its error, because a slash command has no
+ * buttons to offer them.
+ * @param {unknown} error
+ */
+function withReadings(error) {
+  const { readings } = /** @type {{readings?: string[]}} */ (error);
+  return readings ? new Error(`Do you mean “${readings.join('” or “')}”?`) : error;
 }
 
 /** @param {string} words */
@@ -173,8 +194,7 @@ async function pause(words) {
 }
 
 /**
- * endOfPause parses the time in /dnd at which notifications resume. The error for an ambiguous time lists the possible
- * interpretations, because a slash command has no buttons to offer them.
+ * endOfPause parses the time in /dnd at which notifications resume.
  * @param {string} words
  */
 async function endOfPause(words) {
@@ -182,8 +202,7 @@ async function endOfPause(words) {
   try {
     return understand(words.replace(/^(for|until) /i, ''), { isEnd: true }).due;
   } catch (error) {
-    const { readings } = /** @type {{readings?: string[]}} */ (error);
-    throw readings ? new Error(`Do you mean “${readings.join('” or “')}”?`) : error;
+    throw withReadings(error);
   }
 }
 

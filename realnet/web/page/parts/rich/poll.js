@@ -12,30 +12,56 @@ import { asControl } from './roving.js';
 export const NUMBERS = [...[...'123456789'].map((digit) => `${digit}\ufe0f\u20e3`), '🔟'];
 
 const LEAD = 'Poll: '; // chat/row.js loads this part for a message that starts with it
-// The last line is for clients that show a poll as text. It is optional, so that a poll is easy to type.
-const HOW_TO_VOTE = `To vote, react with a number, such as ${NUMBERS[0]}. Votes are public.`;
+// The last line is for clients that show a poll as text, and says whether people may choose several options. It is
+// optional, so that a poll is easy to type.
+const VOTE_FOR_ANY = `To vote, react with a number, such as ${NUMBERS[0]}. Votes are public.`;
+const VOTE_FOR_ONE = `To vote, react with one number, such as ${NUMBERS[0]}. Votes are public.`;
 
-/** @param {string} question @param {string[]} options */
-export const pollText = (question, options) =>
-  [LEAD + question, ...options.map((option, i) => `${i + 1}. ${option}`), HOW_TO_VOTE].join('\n');
+/** @typedef {{question: string, options: string[], isSingle: boolean}} Poll */
+
+/** @param {Poll} poll */
+export const pollText = ({ question, options, isSingle }) =>
+  [LEAD + question, ...options.map((option, i) => `${i + 1}. ${option}`), isSingle ? VOTE_FOR_ONE : VOTE_FOR_ANY].join(
+    '\n',
+  );
 
 /**
- * countOptions returns the number of options in a poll, or 0 if the text is no poll.
+ * parsePoll returns undefined if the text is no poll.
  * @param {string} text
  */
-function countOptions(text) {
-  const [question, ...options] = text.trimEnd().split('\n');
-  if (options.at(-1) === HOW_TO_VOTE) options.pop();
-  const isNumbered = options.every((line, i) => line.startsWith(`${i + 1}. `));
-  const fits = options.length >= 2 && options.length <= NUMBERS.length;
-  return question.startsWith(LEAD) && isNumbered && fits ? options.length : 0;
+export function parsePoll(text) {
+  const [first, ...lines] = text.trimEnd().split('\n');
+  const instructions = [VOTE_FOR_ANY, VOTE_FOR_ONE].includes(lines.at(-1) ?? '') && lines.pop();
+  const isNumbered = lines.every((line, i) => line.startsWith(`${i + 1}. `));
+  const fits = lines.length >= 2 && lines.length <= NUMBERS.length;
+  if (!first.startsWith(LEAD) || !isNumbered || !fits) return undefined;
+  return {
+    question: first.slice(LEAD.length),
+    options: lines.map((line) => line.replace(/^\d+\. /, '')),
+    isSingle: instructions === VOTE_FOR_ONE,
+    hasInstructions: Boolean(instructions),
+  };
 }
 
-/** @param {Row} row @param {string} emoji */
-async function vote(row, emoji) {
+/**
+ * votesFor returns the reaction for each of a poll's n options, or undefined if the option has no votes.
+ * @template {{emoji: string}} R
+ * @param {R[]} reactions
+ * @param {number} n
+ */
+export const votesFor = (reactions, n) =>
+  NUMBERS.slice(0, n).map((number) => reactions.find(({ emoji }) => emojiKey(emoji) === emojiKey(number)));
+
+/** @param {Row} row @param {Poll} poll @param {number} option */
+async function vote(row, { options, isSingle }, option) {
   // Don't rely on row, which may not yet include a click that was made a moment ago.
-  const hasVoted = activityOf(row).reactions.some((r) => r.mine && emojiKey(r.emoji) === emojiKey(emoji));
-  await setReaction(row, emoji, hasVoted).catch((error) => {
+  const votes = votesFor(activityOf(row).reactions, options.length);
+  const replaced = isSingle ? NUMBERS.filter((_, i) => i !== option && votes[i]?.mine) : [];
+  const hasVoted = Boolean(votes[option]?.mine);
+  await Promise.all([
+    ...(hasVoted ? [] : replaced).map((emoji) => setReaction(row, emoji, true)),
+    setReaction(row, NUMBERS[option], hasVoted),
+  ]).catch((error) => {
     const isFull = error.code === 'E_TOO_MANY_REACTIONS';
     const reason =
       'Your vote was not counted. Votes are reactions, and this message has reached its limit of reactions.';
@@ -48,7 +74,7 @@ async function vote(row, emoji) {
  * @param {Element} body
  * @param {HTMLLIElement[]} items
  * @param {string} id the ID of the message's element
- * @param {boolean} hasInstructions whether the text ends with HOW_TO_VOTE, which the card replaces
+ * @param {boolean} hasInstructions whether the text ends with the line on how to vote, which the card replaces
  */
 function makeCard(body, items, id, hasInstructions) {
   const lead = body.firstElementChild?.firstChild;
@@ -71,25 +97,28 @@ function makeCard(body, items, id, hasInstructions) {
  * @param {Row} row
  */
 export function drawPoll(body, row) {
-  const text = textOf(row).trimEnd();
+  const poll = parsePoll(textOf(row));
   const items = [...body.querySelectorAll('li')];
   const message = body.closest('article');
   // The counts differ if an option starts a code block, for example.
-  if (!message || items.length === 0 || items.length !== countOptions(text)) return;
-  if (!body.matches('.poll')) makeCard(body, items, message.id, text.endsWith(`\n${HOW_TO_VOTE}`));
-  const votes = items.map((_, i) => row.reactions.find(({ emoji }) => emojiKey(emoji) === emojiKey(NUMBERS[i])));
+  if (!message || items.length !== poll?.options.length) return;
+  if (!body.matches('.poll')) makeCard(body, items, message.id, poll.hasInstructions);
+  const votes = votesFor(row.reactions, items.length);
   const total = votes.reduce((sum, reaction) => sum + (reaction?.n ?? 0), 0);
   const mayVote = row.actions.includes('react');
   items.forEach((item, i) => {
     const { n = 0, mine = false, who = '' } = votes[i] ?? {};
     const [control, , tally] = item.children;
     Object.assign(control, { ariaPressed: `${mine}`, ariaDisabled: mayVote ? null : 'true', title: who });
-    Object.assign(control, { onclick: mayVote ? () => vote(row, NUMBERS[i]) : null });
+    Object.assign(control, { onclick: mayVote ? () => vote(row, poll, i) : null });
     fill(tally, `${n}`, el('span.unseen', n === 1 ? ' vote' : ' votes'), who && el('span.who', ` ${who}`));
     item.style.setProperty('--share', `${total && (100 * n) / total}%`);
   });
-  // Votes belong to the numbers, so they remain if the author changes the options.
-  const caveat = row.edited && total > 0 ? 'Edited, so votes may be for earlier options' : mayVote && 'Choose any';
+  // Votes belong to the numbers, so they remain if the author changes the options in another client.
+  const caveat =
+    row.edited && total > 0
+      ? 'Edited, so votes may be for earlier options'
+      : mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
   const notes = [count(total, 'vote'), caveat, 'Votes are public'].filter(Boolean);
   body.querySelector('.total')?.replaceChildren(notes.join(' · '));
   hideVotes(message, row, votes);

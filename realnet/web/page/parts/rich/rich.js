@@ -3,7 +3,7 @@
 
 export { drawCode } from './code.js';
 export { drawPoll } from './poll.js';
-export { askForPoll } from './poll_form.js';
+export { askForPoll, editPoll } from './poll_form.js';
 
 // For the browser tests.
 export { tokensOf } from './highlight.js';

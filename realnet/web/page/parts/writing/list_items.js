@@ -6,6 +6,26 @@ import { endsInBlock } from '../../chat/markup.js';
 const ITEM = /^( *)(?:([-*•])|(\d{1,2})\.) (.*)$/;
 
 /**
+ * renumbered returns the text after a new numbered item, up to the end of its list, with the numbers that follow n.
+ * @param {string} after
+ * @param {string} indent
+ * @param {number} n
+ */
+function renumbered(after, indent, n) {
+  const [rest] = after.match(new RegExp(`^.*(?:\\n${indent}(?:\\d{1,2}\\. | ).*)*`)) ?? [''];
+  return { length: rest.length, text: rest.replace(new RegExp(`(?<=\\n${indent})\\d+`, 'g'), () => `${++n}`) };
+}
+
+/** @param {HTMLTextAreaElement} input @param {string} indent @param {number} n the new item's number */
+function insertNumbered(input, indent, n) {
+  const { value, selectionStart, selectionEnd } = input;
+  const marker = `\n${indent}${n}. `;
+  const rest = renumbered(value.slice(selectionEnd), indent, n);
+  typeInto(input, marker + rest.text, selectionStart, selectionEnd + rest.length);
+  input.setSelectionRange(selectionStart + marker.length, selectionStart + marker.length);
+}
+
+/**
  * continueList starts the next item, or ends the list if the current item is empty. It reports whether it did either.
  * @param {HTMLTextAreaElement} input
  */
@@ -15,7 +35,8 @@ export function continueList(input) {
   const start = before.lastIndexOf('\n') + 1;
   const [line, indent, bullet, number, text] = ITEM.exec(before.slice(start)) ?? [];
   if (!line || endsInBlock(before)) return false;
-  if (text.trim()) typeInto(input, `\n${indent}${bullet ?? `${Number(number) + 1}.`} `);
+  if (text.trim() && bullet) typeInto(input, `\n${indent}${bullet} `);
+  else if (text.trim()) insertNumbered(input, indent, Number(number) + 1);
   else if (/^(\n|$)/.test(value.slice(selectionEnd))) typeInto(input, '', start, selectionEnd);
   else return false;
   return true;

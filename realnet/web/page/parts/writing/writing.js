@@ -7,7 +7,9 @@ import { endsInCode } from '../../chat/markup.js';
 import { isUnspacedEdge, opensStyle } from '../../chat/style_edges.js';
 import { labelled, pastedText } from './clipboard.js';
 import { isApple, showHelp } from './help.js';
+import { askForLink } from './link.js';
 import { continueList } from './list_items.js';
+import './open_style.js';
 import { addToolbars } from './toolbar.js';
 import './unsaved.js';
 
@@ -58,6 +60,26 @@ function restOfWord(mark, outside, inside = '') {
 }
 
 /**
+ * removeOuterStyle removes a style that has other styles between it and a range, as bold has in *_word_*. It reports
+ * whether there was one.
+ * @param {HTMLTextAreaElement} input
+ * @param {string} mark
+ * @param {number} start
+ * @param {number} end
+ */
+function removeOuterStyle(input, mark, start, end) {
+  const { value } = input;
+  const markAt = (/** @type {number} */ depth) =>
+    value[start - depth - 1] === value[end + depth] ? (value[end + depth] ?? '') : '';
+  let inner = 0;
+  while (/[*_~`]/.test(markAt(inner)) && markAt(inner) !== mark) inner++;
+  if (inner === 0 || markAt(inner) !== mark) return false;
+  const outer = inner + (markAt(inner + 1) === mark ? 2 : 1);
+  replace(input, start - outer, end + outer, value.slice(start - inner, end + inner), inner);
+  return true;
+}
+
+/**
  * toggleStyle adds or removes a style on the selection. It extends to whole words and treats each line separately,
  * because the markup requires that.
  * @param {HTMLTextAreaElement} input
@@ -74,6 +96,11 @@ function toggleStyle(input, mark) {
   start -= restOfWord(mark, [...value.slice(0, start)].reverse(), selected[0]);
   end += restOfWord(mark, [...value.slice(end)], selected.at(-1));
   if (/[@#]/.test(value[start - 1] ?? '')) start--;
+  if (removeOuterStyle(input, mark, start, end)) return;
+  // Delimiters mean nothing inside code, so they go around it.
+  const inCode = Number(mark !== '`' && start < end && value[start - 1] === '`' && value[end] === '`');
+  start -= inCode;
+  end += inCode;
   const [before, twice] = [`\n${value.slice(0, start)}`, mark + mark];
   // The delimiter is doubled where a single one would be read as a range, a product or a tone marker, as in 3日~10時 or
   // 好的~谢谢~.
@@ -93,7 +120,7 @@ function toggleStyle(input, mark) {
       marker +
       (!isOn ? mark + words + mark : words.startsWith(mark) && words.endsWith(mark) ? words.slice(n, -n) : words),
   );
-  replace(input, start, end, text ? toggled : mark + mark, isOn || text.includes('\n') ? 0 : n);
+  replace(input, start, end, text ? toggled : mark + mark, isOn || text.includes('\n') ? 0 : n + inCode);
 }
 
 /** @param {HTMLTextAreaElement} input */
@@ -118,22 +145,12 @@ function toggleLines(input, marker) {
   if (lines.length > 1) input.selectionStart = start;
 }
 
-/**
- * link inserts link markup and puts the caret where the label or URL is missing.
- * @param {HTMLTextAreaElement} input
- */
-function link(input) {
-  const text = input.value.slice(input.selectionStart, input.selectionEnd);
-  typeInto(input, labelled(text, ''));
-  input.selectionEnd -= text ? 1 : 3;
-}
-
 /** @type {import('./toolbar.js').Format[]} */
 const FORMATS = [
   { label: 'Bold', keys: ['B'], apply: (input) => toggleStyle(input, '*') },
   { label: 'Italic', keys: ['I'], apply: (input) => toggleStyle(input, '_') },
   { label: 'Strikethrough', keys: ['Shift+X'], apply: (input) => toggleStyle(input, '~') },
-  { label: 'Link', keys: ['Shift+U'], apply: link },
+  { label: 'Link', keys: ['Shift+U'], apply: askForLink },
   { label: 'Numbered list', keys: ['Shift+7'], apply: (input) => toggleLines(input, '1. ') },
   { label: 'Bulleted list', keys: ['Shift+8'], apply: (input) => toggleLines(input, '- ') },
   { label: 'Block quote', keys: ['Shift+9'], apply: (input) => toggleLines(input, '> ') },
