@@ -4,9 +4,10 @@
 //   - star:ID is set if the conversation is starred.
 //   - closed:ID is the conversation's last sequence number when it was closed. A later message reopens it.
 //   - opened:ID is the read mark when the user first opened a room that they were added to.
+//   - unread:ID is the read mark to which the user moved a muted conversation back, so that it shows as unread.
 //   - saved:ID:SEQ marks a saved message. It is fetched for each display, so erasure and access rules apply to it.
 //   - answered is the ID:SEQ of the last call that the user joined or dismissed.
-//   - only-unread hides read conversations in the sidebar. Below feature level 8, the browser stores it.
+//   - only-unread hides read conversations in the sidebar.
 
 import { emit, on, state } from '../lib/state.js';
 import { ask, askAhead } from '../net/connection.js';
@@ -32,9 +33,14 @@ let sections = [];
  * @type {Map<string, {value: string}>}
  */
 const wishes = new Map();
+/**
+ * The changes in the outbox, which also holds those from other tabs and from before a reload.
+ * @type {Map<string, string>}
+ */
+let queued = new Map();
 
 /** @param {string} key */
-export const choiceOf = (key) => wishes.get(key)?.value ?? choices.get(key) ?? '';
+export const choiceOf = (key) => wishes.get(key)?.value ?? queued.get(key) ?? choices.get(key) ?? '';
 
 export const allChoices = () => [...choices];
 
@@ -68,11 +74,12 @@ function sweep() {
     joined().flatMap((c) => [
       `star:${c.id}=1`,
       `closed:${c.id}=${c.last}`,
+      `unread:${c.id}=${c.read}`,
       c.added && `opened:${c.id}=${choiceOf(`opened:${c.id}`)}`,
     ]),
   );
   const stale = [...choices].filter(
-    ([key, value]) => /^(star|closed|opened):/.test(key) && !wishes.has(key) && !useful.has(`${key}=${value}`),
+    ([key, value]) => /^(star|closed|opened|unread):/.test(key) && !wishes.has(key) && !useful.has(`${key}=${value}`),
   );
   return Promise.all(stale.map(([key]) => run({ setChoice: { key, value: '' } })));
 }
@@ -117,10 +124,19 @@ export const setSaved = (m, saved) => choose(savedKey(m), saved ? '1' : '');
 
 /** @returns {Reference[]} the saved messages, most recently saved first */
 export const savedMessages = () =>
-  [...new Set([...choices.keys(), ...wishes.keys()])].reverse().flatMap((key) => {
+  [...new Set([...choices.keys(), ...queued.keys(), ...wishes.keys()])].reverse().flatMap((key) => {
     const [, conversation, seq] = key.match(/^saved:([1-9]\d{0,14}):([1-9]\d{0,14})$/)?.map(Number) ?? [];
     return seq && choiceOf(key) ? { conversation, seq } : [];
   });
 
+on('outbox', ({ lines }) => {
+  const before = queued;
+  queued = new Map(
+    lines.flatMap(({ command }) =>
+      command?.setChoice ? [[command.setChoice.key ?? '', command.setChoice.value ?? '']] : [],
+    ),
+  );
+  if (`${[...before]}` !== `${[...queued]}`) emit('chosen');
+});
 on('returning', () => askAhead({ listChoices: {} }));
 for (const event of /** @type {const} */ (['online', 'notifyChanged'])) on(event, refreshChoices);

@@ -103,8 +103,15 @@ export function whyFailed(line) {
     : '';
   const what =
     code === 'E_UNKNOWN' ? 'Unconfirmed message to' : command?.schedule ? 'Not scheduled for' : 'Not sent to';
-  return `${what} ${addressee}. ${explain(code, line)}${moved}`;
+  return `${what} ${addressee}. ${isForArchived(line) ? 'This room is archived.' : explain(code, line)}${moved}`;
 }
+
+/**
+ * isForArchived reports whether a message failed because its room is archived, so that resending it is useless.
+ * @param {Line} line
+ */
+export const isForArchived = ({ code, conversation }) =>
+  code === 'E_NO_SUCH_ROOM' && [...joined(), state.open].some((c) => c && c.id === conversation && c.archived);
 
 // followRenames updates the room names of the unsent messages that can still be changed. After a restore or rollback,
 // the ID may belong to another room. The message then keeps the old name, and servers reject it.

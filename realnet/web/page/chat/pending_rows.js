@@ -11,7 +11,7 @@ import { renderBrief, textOf } from './attachments.js';
 import { isWritable } from './conversations.js';
 import { asMessage } from './drafts.js';
 import { scheduling, uploading } from './on_demand.js';
-import { pendingIn, strayTexts, threadOf, whyFailed, whyWaiting } from './pending.js';
+import { isForArchived, pendingIn, strayTexts, threadOf, whyFailed, whyWaiting } from './pending.js';
 import { authorOf, avatarOf, labelOf, titleOf } from './people.js';
 import { dateAndTime, renderText } from './text.js';
 
@@ -214,6 +214,7 @@ export class PendingRows {
           'footer',
           el('small', status),
           code &&
+            !isForArchived(line) &&
             (line.command?.schedule
               ? button('Schedule again', async () => (await scheduling()).scheduleAgain(line), '.again')
               : button('Resend', () => resend(id), '.again')),

@@ -239,6 +239,12 @@ export function signIn(why = '', unsent = []) {
   const promise = new Promise((done) => {
     resolve = done;
   });
+  if (location.pathname === '/join') {
+    // Pasting another invite into the address bar changes only the URL fragment.
+    const reload = () => location.reload();
+    addEventListener('hashchange', reload);
+    promise.then(() => removeEventListener('hashchange', reload));
+  }
 
   /** @param {boolean} isNew */
   const passwordField = (isNew) =>

@@ -66,6 +66,12 @@ export function signsOf(facts) {
 }
 
 /**
+ * hasUnread reports whether marking a conversation as read would change anything. A muted one shows no indicator.
+ * @param {Sign} sign
+ */
+export const hasUnread = ({ c, waits, threads }) => waits || threads.length > 0 || markOf(c).unread > 0;
+
+/**
  * isNewMention reports whether the user has yet to see a message that mentions them. For a reply in a followed thread,
  * the thread's own read marker decides.
  * @param {Mention} m
@@ -130,7 +136,7 @@ function signOf(c, withNews, facts) {
   const { messages, replies, mentions, threads, total, personal, root } = countIn(
     c,
     withNews,
-    countsAll(alerts),
+    countsAll(alerts) || choiceOf(`unread:${c.id}`) === `${c.read}`,
     facts,
   );
   const showsReplies = !isRoom && !muted; // a room's replies are counted under Threads instead

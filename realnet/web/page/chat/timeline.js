@@ -29,7 +29,7 @@ import { PendingRows } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { keepPlace, placeFor } from './places.js';
 import { onReturn } from './presence.js';
-import { markUnread, readConversation, readThread } from './read_marks.js';
+import { keepUnread, markUnread, readConversation, readThread, staysUnread } from './read_marks.js';
 import { choosePeopleToAdd } from './rooms.js';
 import { isEditable, isMine, renderRow } from './row.js';
 import { Scroller } from './scroller.js';
@@ -99,7 +99,10 @@ export class Timeline {
     document.addEventListener('close', () => this.#cameBack(), { capture: true }); // a dialog has closed
     addEventListener('focus', () => this.#cameBack());
     onReturn(() => this.#cameBack());
-    addEventListener('pagehide', () => this.#keepPlace());
+    addEventListener('pagehide', () => {
+      this.#keepPlace();
+      if (this.#view.keepUnread && this.#view.isMarkedUnread) keepUnread(this.#conversation.id, this.#root);
+    });
     setInterval(() => this.#poll(), 5000);
   }
 
@@ -128,6 +131,7 @@ export class Timeline {
     const v = (this.#scroller.view = new View());
     if (place !== undefined) seq = undefined;
     v.opening = { seq, place };
+    v.keepUnread = v.isMarkedUnread = staysUnread(c.id, root);
     this.#linked.clear();
     fill(this.#list);
     fill(this.#beginning);
@@ -179,7 +183,7 @@ export class Timeline {
     // messages.
     if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
     // If older unread messages are missing from the cache, don't advance the read marker, because it would skip them.
-    if (known && known.from > wanted) this.#view.keepUnread = this.#currentMark().unread > known.messages.length;
+    if (known && known.from > wanted) this.#view.keepUnread ||= this.#currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     if (this.#view.waited) return;
     this.#view.waited = true;
@@ -504,8 +508,7 @@ export class Timeline {
     await sleep(400);
     const c = this.#conversation;
     const [hidden] = this.#root ? [] : await hiddenMentions(c);
-    const isReading =
-      this.#view === v && !v.keepUnread && this.#scroller.isLooking() && state.online && this.#conversation.member;
+    const isReading = this.#view === v && !v.keepUnread && this.#scroller.isLooking() && this.#conversation.member;
     const moved =
       isReading &&
       (await (
@@ -519,7 +522,7 @@ export class Timeline {
 
   /** @param {Message} m */
   #markUnread(m) {
-    this.#view.keepUnread = true;
+    this.#view.keepUnread = this.#view.isMarkedUnread = true;
     this.#view.readUpTo = m.seq - 1;
     this.#render();
     return markUnread(m, this.#root);

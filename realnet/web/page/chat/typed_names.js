@@ -52,6 +52,28 @@ export function directoryOf(people) {
   return (/** @type {string} */ name) => index.get(fold(name)) ?? [];
 }
 
+/**
+ * accountsInList resolves a typed or pasted list of people, such as "@bo @cy" or "Bo Ek, Cy". Only account names can be
+ * separated by spaces alone. unknown lists the entries that match no one, or several people.
+ * @param {string} text
+ * @param {Called[]} people
+ */
+export function accountsInList(text, people) {
+  const called = directoryOf(people);
+  const accountNamed = (/** @type {string} */ word) => called(word).find((p) => fold(p.name) === fold(word));
+  /** @type {Set<string>} */
+  const accounts = new Set();
+  const unknown = [];
+  for (const part of text.split(/[,;\n\t]|\sand\s|\s(?=@)/)) {
+    const entry = part.trim().replace(/^@/, '');
+    if (!entry) continue;
+    const fits = called(entry).length === 1 ? called(entry) : entry.split(/\s+/).map(accountNamed);
+    if (!fits.every(Boolean)) unknown.push(entry);
+    else for (const p of fits) accounts.add(p?.name ?? '');
+  }
+  return { accounts: [...accounts], unknown };
+}
+
 /** @param {string} rest @param {ReturnType<typeof directoryOf>} called */
 function longestName(rest, called) {
   let [longest, name] = ['', ''];

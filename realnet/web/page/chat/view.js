@@ -54,6 +54,7 @@ export class View {
   missed = false; // whether messages arrived while the user wasn't looking
   // Set when the user has marked messages as unread, so that viewing them doesn't advance the read mark.
   keepUnread = false;
+  isMarkedUnread = false; // whether the user did so in this tab, in which case keepUnread survives a reload
 
   /** @param {Message} m */
   newest(m) {

@@ -81,16 +81,19 @@ const TEXTS = {
   E_BAD_GROUP: 'A group DM can have 3 to 9 people, including you. For more people, create a room.',
   E_BAD_CHOICE: 'This preference could not be saved. Reload the page and try again.',
   E_BAD_EMAIL: 'Enter an email address like ada@example.com, without accented or non-Latin letters.',
+  E_BAD_INVITE: 'An invite can have up to 10,000 uses and last up to 365 days.',
   E_BAD_NAME: 'That name is not valid. Check the requirements below the field.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'Incorrect account name or password.' : 'Incorrect password.'),
   E_BAD_REQUEST: (reply) => `The server rejected this request as invalid${reply.why ? `: ${reply.why}` : ''}.`,
   E_BAD_SCHEDULE: 'That action is not available for this message or reminder.',
+  E_BAD_SEARCH: (reply) => reply.why || 'That search is not valid. Check its words and filters.',
   E_BAD_TEXT: limited('The text contains characters that cannot be stored.'),
   E_BAD_TIME: limited('That time is not valid.'),
   E_BLOCKED: 'You have blocked this person. Unblock them in Details.',
   E_BUSY: 'The server is busy.',
   E_CANCELLED: 'The request was cancelled.',
   E_DAILY_LIMIT: `You have reached your daily message limit. You can send again within 24 hours. ${setting('daily-bytes')}`,
+  E_EMPTY: 'Enter some text.',
   E_FENCED: 'Your account was signed in on another device.',
   E_GONE: 'This item has already been sent or deleted.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
@@ -100,6 +103,7 @@ const TEXTS = {
     reply.result?.label === 'deleted-name'
       ? 'That name belonged to a deleted account and is reserved. Choose another, or ask an administrator to release it under Accounts.'
       : 'That name is taken.',
+  E_NO_SEARCH: (reply) => reply.why || 'Search is not available on this server.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
   E_NO_SUCH_INVITE: 'This invite has expired or has no uses left. Ask for a new one.',
@@ -108,6 +112,7 @@ const TEXTS = {
   E_NO_SUCH_USER: 'No one has that account name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
   E_NOT_ALLOWED: (reply) => FORBIDDEN[reply.result?.label ?? ''] ?? 'You do not have permission to do that.',
+  E_NOT_BLOCKED: 'This person is not blocked.',
   E_NOT_LEADER: 'The servers are electing a leader.',
   E_NOT_MEMBER: 'Only members of the room can do that.',
   E_OFFLINE: 'You are offline. Try again when you reconnect.',
@@ -126,6 +131,7 @@ const TEXTS = {
   E_ROOM_FULL: limited('This room is full.'),
   E_SHORT_PASSWORD: () => `Your password must have at least ${state.hello.policy.minPassword} characters.`,
   E_SUSPENDED: 'This account is suspended. Contact an administrator.',
+  E_TIMEOUT: 'The server did not respond in time. Check whether it worked before you try again.',
   E_TOO_LARGE: limited('The text is too long.'),
   E_TOO_LATE: 'Messages can only be changed within a day of sending.',
   E_TOO_MANY_CHOICES:
@@ -174,7 +180,10 @@ const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 
 
 /** @param {string} code @param {Details} reply */
 export function explain(code, reply = {}) {
-  const text = TEXTS[code] ?? (reply.why || `The server returned an error: ${code}.`);
+  const text =
+    TEXTS[code] ??
+    (reply.why ||
+      `The server rejected this request. Reload the page and try again. If that fails, tell an operator about the error ${code}.`);
   return typeof text === 'function' ? text(reply) : text;
 }
 

@@ -26,13 +26,40 @@ function addressesIn(text) {
   return [...new Map(words.map((word) => [word.toLowerCase(), word])).values()];
 }
 
+/**
+ * describeKnown says which of the addresses need no invite, or returns an empty string.
+ * @param {string[]} addresses
+ */
+async function describeKnown(addresses) {
+  const { open, personal } = (await askNow({ listInvites: {} })).invites;
+  const known = new Map([...open, ...personal].map((v) => [v.address.toLowerCase(), 'already has an active invite']));
+  let from = '';
+  do {
+    const { accounts, next } = (await askNow({ listAccounts: { from } })).accounts;
+    for (const { name, email } of accounts) known.set(email.toLowerCase(), `already belongs to ${name}`);
+    from = next;
+  } while (from);
+  return addresses
+    .filter((address) => known.has(address.toLowerCase()))
+    .map((address) => `${address} ${known.get(address.toLowerCase())}.`)
+    .join(' ');
+}
+
 /** @param {import('../../lib/dom.js').Child} options the form fields "days" and "role" */
 export function showEmailInvite(options) {
   const list = el('textarea', { name: 'addresses', rows: 3, required: true, maxLength: 20000, spellcheck: false });
-  const hint = el('small', 'Separate addresses with commas or new lines. Each person gets a single-use link.');
+  const hint = el(
+    'small',
+    'Separate addresses with commas, semicolons or new lines. Each person gets a single-use link.',
+  );
   const fields = [el('label.field', 'Email addresses', list, hint), options];
+  let warning = '';
   formDialog('Invite by email', fields, 'Send invites', async ({ days, role }) => {
     const addresses = addressesIn(list.value);
+    const warned = warning;
+    warning = await describeKnown(addresses);
+    if (warning && warning !== warned)
+      throw new Error(`No invites were sent. ${warning} Edit the list, or send again to invite everyone on it.`);
     const invite = { lifeNs: nanoseconds(Number(days) * 24), admin: role === 'admin', guest: role === 'guest' };
     for (const [done, address] of addresses.entries()) {
       await runNow({ mailInvite: { address, ...invite } }).catch((error) => {

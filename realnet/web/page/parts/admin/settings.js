@@ -185,6 +185,8 @@ const CHOICES = {
 /** @param {string} digits */
 const grouped = (digits) => BigInt(digits).toLocaleString();
 
+// The words that find the retention policy, which has its own section.
+const RETENTION_WORDS = 'retention policy keep history erase delete old messages expire expiry';
 // The size settings for which servers accept only a plain number of bytes, without a unit.
 const IN_BYTES = ['max-body', 'daily-bytes'];
 // The settings whose values are text, which may only resemble a size or a duration.
@@ -212,10 +214,13 @@ function bytesIn(text) {
 }
 
 /**
- * withShortUnits reverses inWords. For example, 12 hours becomes 12h.
+ * withShortUnits reverses inWords. For example, 12 hours becomes 12h. Servers know no weeks.
  * @param {string} text
  */
-const withShortUnits = (text) => text.replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
+const withShortUnits = (text) =>
+  text
+    .replace(/(\d+) *(?:weeks?|w)\b/i, (_, n) => `${7 * n}d`)
+    .replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
 
 /** secondsIn converts a duration such as 1m30s to seconds, or returns 0 for any other text. @param {string} text */
 function secondsIn(text) {
@@ -308,6 +313,12 @@ export function settingsSection() {
   let all = [];
   let [chosen] = Object.keys(WORDS);
   const status = el('p.hint', { role: 'status' });
+  const retention = el(
+    'p',
+    'To choose how long messages are kept, open ',
+    el('a', { href: '#/admin/retention' }, 'Retention'),
+    '.',
+  );
   const filter = field('Filter settings', 'find', { type: 'search', required: false, maxLength: 64, oninput: draw });
   const [input] = textFields(filter);
   const groups = Object.entries(WORDS).map(([name, words]) => {
@@ -336,6 +347,7 @@ export function settingsSection() {
       showRows(list, own, renderSetting);
     }
     const matches = found.length > 0 ? count(found.length, 'matching setting') : 'No matching settings.';
+    retention.hidden = !words?.every((word) => RETENTION_WORDS.includes(word));
     setText(status, words ? matches : 'Changes take effect immediately on all servers.');
   }
   async function update() {
@@ -359,6 +371,7 @@ export function settingsSection() {
         'div',
         groups.map((g) => g.element),
         status,
+        retention,
       ),
     ),
     update,

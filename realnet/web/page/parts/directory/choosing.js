@@ -1,9 +1,11 @@
 // The dialogs that list users: the directory, and the pickers for one or several users.
 
-import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
+import { button, clearErrors, dialog, el, fill, showError, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
-import { labelOf, nameOf, showFromDirectory } from '../../chat/people.js';
+import { everybody, labelOf, nameOf, showFromDirectory, updateDirectory } from '../../chat/people.js';
+import { accountsInList } from '../../chat/typed_names.js';
 import { allUserGroups } from '../../chat/usergroups.js';
 import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
@@ -195,6 +197,27 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     if (name && mayTick(name) && !chosen.has(name)) toggle(name);
   }
 
+  /** @param {string} text a pasted list of people */
+  async function tickPasted(text) {
+    const isShown = thisDialog();
+    await updateDirectory(askNow);
+    if (!isShown()) return;
+    const { accounts, unknown } = accountsInList(text, everybody());
+    const names = accounts.filter((name) => mayTick(name) && !leaveOut(name, chosen.size));
+    if (isGroupDM && new Set([...chosen, ...names]).size > MAX_OTHERS) throw new Refusal('E_BAD_GROUP');
+    clearErrors();
+    tickAll(names);
+    if (unknown.length > 0)
+      throw new Error(`Not selected, because no single person has this name: ${unknown.join(', ')}.`);
+  }
+
+  list.input.addEventListener('paste', (event) => {
+    const text = event.clipboardData?.getData('text/plain') ?? '';
+    const { accounts, unknown } = accountsInList(text, everybody());
+    if (accounts.length + unknown.length < 2) return;
+    event.preventDefault();
+    tickPasted(text).catch(showError);
+  });
   // Enter on a checkbox submits, as in a form, because the button comes after the whole list.
   list.element.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' || !(/** @type {Element} */ (event.target).matches('.tick input'))) return;

@@ -82,8 +82,7 @@ export class PeopleList {
   #more = button('More', () => this.#showMore());
   #wanted = STEP;
   /**
-   * The account names that the server returned for the typed prefix. Unlike the user directory, this query works with
-   * every server version.
+   * The account names that the server returned for the typed prefix.
    * @type {string[]}
    */
   #listed = [];

@@ -11,6 +11,7 @@ import { outage } from '../../net/outage.js';
 import { isWritable, joined, linkTo } from '../../chat/conversations.js';
 import { avatarOf, everybody, labelOf, othersIn, personOf, titleOf, updateDirectory } from '../../chat/people.js';
 import { fold } from '../../chat/text.js';
+import { accountsInList } from '../../chat/typed_names.js';
 import { allUserGroups } from '../../chat/usergroups.js';
 import { countOf } from '../../chat/waiting.js';
 
@@ -208,12 +209,29 @@ export class Directory {
   }
 
   /**
-   * groups returns the user's group DMs in which every typed word matches a member.
+   * groups returns the user's group DMs in which every typed word matches a member, and a new one if the words name
+   * several people.
    * @param {string} typed
    */
   groups(typed) {
-    return best(
-      joined()
+    const { accounts, unknown } = accountsInList(typed, everybody());
+    const named = unknown.length > 0 ? [] : accounts.filter((name) => name !== state.me.name).sort();
+    const isNamed = (/** @type {Conversation} */ c) =>
+      c.group && !c.archived && othersIn(c).sort().join() === named.join();
+    const fresh = {
+      text: named.join(),
+      label: named.map(calledOf).join(', '),
+      icon: () => el('span.avatar.several', `${named.length + 1}`),
+      note: 'new group DM',
+      href: `#/to/${named.join()}`,
+      unread: 0,
+      fit: EXACT,
+      near: true,
+      lastIndex: 0,
+    };
+    return best([
+      ...(named.length > 1 && !joined().some(isNamed) ? [fresh] : []),
+      ...joined()
         .filter((c) => c.group && !c.archived)
         .map((c) => {
           const names = othersIn(c).flatMap((name) => [name, calledOf(name)]);
@@ -223,12 +241,14 @@ export class Directory {
             icon: () => el('span.avatar.several', `${othersIn(c).length + 1}`),
             href: linkTo(c.id),
             unread: countOf(c),
-            fit: Math.max(typed ? PART : BEGINNING, ...typed.split(/[\s,]+/).map((word) => fitOf(word, ...names))),
+            fit: isNamed(c)
+              ? EXACT
+              : Math.max(typed ? PART : BEGINNING, ...typed.split(/[\s,]+/).map((word) => fitOf(word, ...names))),
             near: true,
             lastIndex: c.lastIndex,
           };
         }),
-    );
+    ]);
   }
 
   /**

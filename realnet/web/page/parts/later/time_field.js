@@ -11,6 +11,7 @@ import { EVERY_DAY, WORK_DAYS, parseTime, readTime, readingsOf } from './times.j
 
 // How far ahead a message or reminder can be scheduled. It matches the server's limit in core/chat.
 const MAX_AHEAD_MS = 366 * 86400000;
+const HALF_DAY_MS = 12 * 3600000;
 const TICK_MS = 1000;
 const EXAMPLES = [
   'in 1 hour',
@@ -144,7 +145,20 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   const { due, repeat } = parseTime(text, context);
   if (repeat && !mayRepeat) throw new Error('This cannot repeat. Enter a single time, such as “mon 2pm”.');
   if (due > Date.now() + MAX_AHEAD_MS) throw new Error(explain('E_BAD_TIME', { result: { label: 'max-ahead=366d' } }));
-  return { due, repeat };
+  return { due: (initial && repeat && afterSkipped(initial, repeat)) || due, repeat };
+}
+
+/**
+ * afterSkipped returns the first occurrence of a reminder whose time of day has changed, so that the days that were
+ * skipped stay skipped. It returns 0 if none were, or if the reminder's days have changed too.
+ * @param {When} before
+ * @param {Received.Repeat} repeat
+ */
+function afterSkipped({ due, repeat: was }, repeat) {
+  if (!was || !findZone(was.zone) || was.minute === repeat.minute || daysText(was) !== daysText(repeat)) return 0;
+  if (nextOccurrence({ due: 0, repeat: was }) >= due) return 0;
+  const sameDay = due + (repeat.minute - was.minute) * 60000;
+  return nextOccurrence({ due: sameDay - HALF_DAY_MS, repeat });
 }
 
 /**

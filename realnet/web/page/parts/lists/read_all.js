@@ -6,6 +6,7 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { activityOf } from '../../chat/activity.js';
+import { hasUnread } from '../../chat/signs.js';
 import { acceptRoom, signs } from '../../chat/waiting.js';
 
 /**
@@ -31,7 +32,7 @@ export const markAsRead = (sign) => prepareMarks(sign)();
 // offerReadAll asks for confirmation and marks everything as read. A message that arrives while the dialog is open
 // stays unread.
 export function offerReadAll() {
-  const waiting = [...signs.conversations.values()].filter((s) => s.waits || s.threads.length > 0);
+  const waiting = [...signs.conversations.values()].filter(hasUnread);
   if (waiting.length === 0) return toast('No unread messages.');
   const marks = waiting.map(prepareMarks);
   const mentions = signs.mentions ? `, including ${count(signs.mentions, 'mention')}` : '';

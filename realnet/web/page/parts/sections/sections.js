@@ -25,6 +25,7 @@ import { directory, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 import { moveInSheet, refocusOnClose } from '../../chat/row_actions.js';
 import { DIRECT, ROOMS, STARRED, allSections, changeSidebar, sectionListID } from '../../chat/sections.js';
+import { hasUnread } from '../../chat/signs.js';
 import { signs } from '../../chat/waiting.js';
 import './dragging.js';
 import { destinationsOf, moveTo, place } from './moving.js';
@@ -70,9 +71,8 @@ export function showConversationMenu(id) {
   const sign = signs.conversations.get(id);
   if (!sign) return;
   const { c, starred, muted } = sign;
-  const isUnread = sign.waits || sign.threads.length > 0;
   showMenu(`c${id}`, titleOf(c), [
-    isUnread && ['Mark as read', async () => (await listing()).markAsRead(sign)],
+    hasUnread(sign) && ['Mark as read', async () => (await listing()).markAsRead(sign)],
     ['Move to…', () => showDestinations(sign)],
     [starred ? 'Unstar' : 'Star', () => toggleChoice(`star:${id}`)],
     [muted ? 'Unmute' : 'Mute', async () => (await notifying()).setAlerts(id, muted ? '' : 'mute')],
