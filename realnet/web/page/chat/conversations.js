@@ -127,8 +127,7 @@ export const threadMessages = (thread) => thread.messages.map((m, i) => messageO
 
 /**
  * take caches a conversation's summary unless a newer one is known. The summary of an inaccessible conversation
- * contains only its ID. The added flag (someone added the user to this room) is ignored below feature level 8, where
- * its badge couldn't be cleared.
+ * contains only its ID.
  * @param {Received.Summary} summary
  * @param {number} index
  */
