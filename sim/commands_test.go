@@ -33,6 +33,9 @@ func TestEveryCommandSucceedsOften(t *testing.T) {
 		}
 	}
 	for _, cmd := range chat.Commands() {
+		if _, is := cmd.(chat.AmendRestore); is { // no server proposes it; core/chat has its property test
+			continue
+		}
 		kind := chat.InfoOf(cmd).Kind
 		t.Logf("%T: %d times in %d runs", cmd, successes[kind], runs[kind])
 		if successes[kind] < fewestSuccesses || runs[kind] < fewestRuns {

@@ -41,7 +41,7 @@ var commands = []Command{
 	SetNotify{}, SetNotifyLevel{}, AskPushKey{}, Subscribe{}, Unsubscribe{}, SetPushKey{}, Notified{},
 	SetMailRelay{}, SetEmail{}, ConfirmEmail{}, RemoveEmail{}, SetEmailNotify{}, StopMail{}, RequestReset{},
 	MailInvite{}, ResendInvite{}, AnswerEmailOffer{}, Mailed{}, NoteMailFailures{}, ResumeMail{},
-	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{},
+	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{}, AmendRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{},
 	DeleteErased{}, BlankErased{},
 	IndexThreads{},

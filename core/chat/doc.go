@@ -140,8 +140,8 @@
 //	scheduled_interval.go scheduled_manage.go scheduled_list.go scheduled_room.go scheduled_notices.go
 //	scheduled_audience.go scheduled_rewind.go
 //
-// The remaining files manage the cluster's domain and certificates, and confirm restores. Only the confirmation may use
-// other features: buckets, notifications, email, SSO and scheduling.
+// The remaining files manage the cluster's domain and certificates, and handle restores. Only the files about restores
+// may use other features.
 //
-//	domain.go certificate.go restore.go
+//	domain.go certificate.go restore.go restore_compare.go restore_erasures.go restore_amend.go
 package chat

@@ -183,6 +183,16 @@ func (s *State) RoomAccess(id ConversationID) RoomAccess {
 	return access
 }
 
+// HookNames lists the webhooks of a room, which a restored copy doesn't get. It does not check permissions.
+func (s *State) HookNames(id ConversationID) (names []string) {
+	for _, p := range s.programs.all {
+		if p.isHook() && p.room == id {
+			names = append(names, p.account.name)
+		}
+	}
+	return names
+}
+
 func compareRestored(r *RestoredRoom, id ConversationID) int { return cmp.Compare(r.ID, id) }
 
 // RestoredAs lists the rooms that replace a deleted room, oldest first. They are copies of it, of its copies, or of its

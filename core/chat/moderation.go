@@ -41,14 +41,19 @@ func (c RemoveMessage) apply(s *State, x execution) {
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
 	s.rewrite(x, v, msg)
-	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put,
-		Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(caller.uid))})
+	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.closeReports(func(r *report) bool {
 		return r.message == msg.Index && (x.at.Level < SafeDefaults || r.isHandledBy(x.at.Level, caller))
 	})
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
 	}
+}
+
+// removalEffect records who removed a message.
+func removalEffect(msg *Message, by *account) row.Effect {
+	return row.Effect{Op: row.Put,
+		Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(by.uid))}
 }
 
 // audit describes only removals by administrators.

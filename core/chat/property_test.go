@@ -193,7 +193,7 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 func TestNoRowKeepsWhatIsErased(t *testing.T) {
 	tier.Again(t, "sweeps")
 	deleted := map[*row.Table]bool{}
-	eachSeed(t, 4, func(t *testing.T, seed uint64) {
+	eachSeed(t, 10, func(t *testing.T, seed uint64) {
 		g := newGenerator(t, seeded(100+seed), true)
 		for range 4 {
 			g.steps(120)

@@ -65,6 +65,7 @@
 // A snapshot is streamed from one store to another in chunks, so the state machine never holds all of it in memory.
 //
 //   - snapshot.go, held.go: the snapshot format.
+//   - restore_log.go: the entries that follow the snapshot with which a restored cluster begins.
 //   - courier.go, snapshot_flow_control.go, snapshot_backoff.go, arriving.go: sending and receiving snapshots.
 //
 // # Corruption and rollbacks

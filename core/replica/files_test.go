@@ -17,7 +17,7 @@ import (
 
 // folders are the disks of up to three servers, and a bucket. Jobs take no time.
 type folders struct {
-	good   [3]map[chat.FileKey]bool // false: the copy is damaged
+	good   [3]map[chat.FileKey]bool // false: the copy is corrupt
 	bucket map[chat.FileKey]bool
 	fails  func(at int, j replica.FileJob) bool // nil: none does
 }

@@ -1,0 +1,259 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// A restore writes the first entries of the new cluster's log itself, so that they are applied before any client is
+// served. restore_compare.go decides what they contain. Most are operators' commands, and AmendRestore does what no
+// operator can.
+//
+// A backup can be older than feature level SafeDefaults. AmendRestore therefore writes only rows that are valid at the
+// state's own level, and such a restore compacts its entries away, so that the previous release can open the result.
+
+// AmendRestore changes the state that a cluster was restored with. No running server proposes it. It does nothing if
+// its target doesn't exist.
+type AmendRestore struct {
+	Op           AmendOp
+	Account      UID
+	Device       DeviceID
+	Conversation ConversationID
+	Number       uint64
+	Body         string
+	Evidence     string // the encoded Evidence of a message
+}
+
+// AmendOp is the operation of an AmendRestore.
+type AmendOp uint8
+
+const (
+	amendRecord        AmendOp = iota + 1 // add Body to the audit log
+	amendDevice                           // sign out Device
+	amendPassword                         // revoke the password of Account, and keep its devices
+	amendFactor                           // remove the 2FA method Number of Account
+	amendRecoveryCodes                    // remove the recovery codes of Account whose hashes aren't in Body
+	amendLinks                            // revoke the single-use links and codes that sign in to Account
+	amendMember                           // remove Account from the room Conversation
+	amendMessage                          // give message Number the text Body. Account is the moderator who removed it
+	amendPause                            // pause the bot or webhook Account for the reason Number
+	amendHook                             // revoke the webhook Account
+	amendExpiry                           // erase the messages of Conversation up to Number
+)
+
+// revokedPassword is the hash of a password that was changed after the backup. No password matches it. Unlike
+// noPassword, it lets the user request a reset link by email.
+const revokedPassword = "$revoked$"
+
+const signedOutByRestore = "a restore, because this device was signed out after the backup"
+
+func (AmendRestore) info() Info {
+	return Info{Kind: 79, Name: "restore", Level: SafeDefaults, From: FromLeader, Rate: Unlimited}
+}
+
+func (c AmendRestore) appendTo(b []byte) []byte {
+	b = append(appendNumber(append(b, byte(c.Op)), uint64(c.Account)), c.Device[:]...)
+	b = appendNumber(appendNumber(b, uint64(c.Conversation)), c.Number)
+	return appendText(appendText(b, c.Body), c.Evidence)
+}
+
+func (AmendRestore) decode(r *reader) Command {
+	return AmendRestore{AmendOp(r.byte()), UID(r.number()), r.device(), ConversationID(r.number()), r.number(),
+		r.text(), r.text()}
+}
+
+func (c AmendRestore) audit(*Outcome) string {
+	if c.Op != amendRecord {
+		return ""
+	}
+	return strings.Clone(c.Body)
+}
+
+func (c AmendRestore) apply(s *State, x execution) {
+	if s.level < Teams {
+		x.out.Result.Code = NotAllowed
+		return
+	}
+	switch c.Op {
+	case amendRecord:
+		record(x.at, "", c, x.out)
+	case amendDevice:
+		if d := s.devices[c.Device]; d != nil {
+			s.endDevice(x.at, d, signedOutByRestore, x.out)
+		}
+	case amendMessage:
+		c.reviseMessage(s, x)
+	case amendExpiry:
+		if t := s.threadOf(c.Conversation); t.keeps(c.Number) && !s.roomByID(t.id).isBeingImported() {
+			s.eraseThrough(x.at, t, c.Number, x.out)
+		}
+	case amendPause:
+		cause := Pause(min(c.Number, uint64(PausedByDeparture)))
+		if s.HasToken(c.Account) && cause != 0 && s.level >= SafeDefaults {
+			s.pause(x, s.program(c.Account), cause)
+		}
+	case amendHook:
+		s.endHooks(func(p *program) bool { return p.account.uid == c.Account })
+	default:
+		if a := s.byUID(c.Account); a.isLiving() {
+			c.amendAccount(s, x, a)
+		}
+	}
+}
+
+func (c AmendRestore) amendAccount(s *State, x execution, a *account) {
+	switch {
+	case c.Op == amendPassword && a.hasPassword():
+		s.setPassword(x.at, a, revokedPassword)
+	case c.Op == amendFactor && a.hasFactors():
+		// The account keeps requiring 2FA, or the password alone would be enough.
+		f := s.editFactors(a)
+		if k := f.passkey(c.Number); k != nil {
+			s.dropPasskey(a, k)
+		} else if f.app.id == c.Number {
+			f.app = authenticator{}
+		}
+	case c.Op == amendRecoveryCodes && a.hasFactors():
+		f := s.editFactors(a)
+		f.recoveryHashes = commonRecoveryCodes(f.recoveryHashes, c.Body)
+	case c.Op == amendLinks:
+		s.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
+		s.grants.removeAll(s, a)
+		s.Mail().cancelLinks(a)
+	case c.Op == amendMember:
+		if r := s.roomByID(c.Conversation); r != nil && r.member(a) != nil {
+			m := r.member(a)
+			s.emitLeft(x.at, m, true, x.out)
+			s.leave(x.at, m, x.out)
+		}
+	}
+}
+
+// commonRecoveryCodes returns the hashes in one list that are also in another.
+func commonRecoveryCodes(hashes, others string) (common string) {
+	for hash := range slices.Chunk([]byte(hashes), recoveryHashLen) {
+		if strings.Contains(others, string(hash)) {
+			common += string(hash)
+		}
+	}
+	return common
+}
+
+// keeps reports whether a conversation, which may be nil, has message seq and hasn't erased it.
+func (c *conversation) keeps(seq uint64) bool {
+	return c != nil && c.erasedPart().through < seq && seq <= c.last
+}
+
+func (r *room) isBeingImported() bool { return r != nil && r.importing }
+
+// reviseMessage repeats an edit or a deletion.
+func (c AmendRestore) reviseMessage(s *State, x execution) {
+	t := s.threadOf(c.Conversation)
+	if !t.keeps(c.Number) {
+		return
+	}
+	x.evidence, _ = DecodeEvidence([]byte(c.Evidence)) // an error leaves it without a message
+	if code := s.refuseEvidence(x, t, c.Number); code != OK {
+		if code != Unsent {
+			x.out.Result.Code = code
+		}
+		return
+	}
+	msg := *x.evidence.Message
+	v := view{viewer: s.byUID(msg.Author), thread: t, room: s.roomByID(t.id)}
+	if v.room == nil {
+		v.viewer = t.members[bit(t.members[0].uid != msg.Author)]
+	}
+	if v.viewer == nil || !utf8.ValidString(c.Body) {
+		x.out.Result.Code = BadText
+		return
+	}
+	// A text that the restored settings don't allow is deleted, because the earlier text must not stay.
+	if s.refuseBody(c.Body) == OK {
+		msg.Body = strings.Clone(c.Body)
+	}
+	moderator := s.byUID(c.Account)
+	if moderator != nil && msg.Unsent() {
+		msg.RemovedBy = moderator.name
+	}
+	s.rewrite(x, v, msg)
+	if msg.RemovedBy != "" {
+		x.out.Effects = append(x.out.Effects, removalEffect(&msg, moderator))
+		s.closeReports(func(r *report) bool { return r.message == msg.Index })
+	}
+}
+
+// RestorePlan builds the commands with which a restored cluster's log begins.
+type RestorePlan struct {
+	// Commands is the result so far. Each command takes one log entry.
+	Commands []Command
+
+	state *State // the backup's state with Commands applied
+	at    Stamp  // of the last command
+}
+
+// NewRestorePlan starts a plan for a backup that ends at the given log index and cluster time, and takes ownership of
+// its state. date is the time of the restore.
+func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestorePlan {
+	p := &RestorePlan{state: restored, at: Stamp{Index: index, Time: timeNs, Date: date}}
+	if restored.Level() < Teams { // earlier levels have no audit log and no erasure
+		p.add(Raise{Level: Teams})
+	}
+	return p
+}
+
+// Keep adds the commands that repeat a later change, and reports whether all of them succeed.
+func (p *RestorePlan) Keep(change LaterChange) bool {
+	succeeded := true
+	for _, cmd := range change.commands {
+		succeeded = p.add(cmd) && succeeded
+	}
+	return succeeded
+}
+
+// Record adds the restore's entry in the audit log.
+func (p *RestorePlan) Record(text string) { p.add(AmendRestore{Op: amendRecord, Body: text}) }
+
+// CanAdminSignIn reports whether an administrator has everything that it takes to sign in.
+func (p *RestorePlan) CanAdminSignIn() bool {
+	s := p.state
+	return slices.ContainsFunc(s.byKey, func(a *account) bool {
+		f := a.factors()
+		canPassFactor := !a.hasFactors() || f.count() > 0 || f.recoveryHashes != ""
+		hasPassword := a.hasPassword() && a.hash != revokedPassword && canPassFactor
+		hasMethod := s.settings.OpenAuth || s.isLinked(a) || hasPassword || len(f.passkeys) > 0
+		return s.isActiveAdmin(a) && hasMethod
+	})
+}
+
+// ResetAdmin adds a reset link for the oldest active administrator who can use one, and returns that administrator's
+// name. It returns "" if there is none.
+func (p *RestorePlan) ResetAdmin(code InviteHash) string {
+	s := p.state
+	for _, a := range s.accounts {
+		if s.isActiveAdmin(a) && !s.isLinked(a) && p.add(CreateReset{a.name, code, MaxResetLifeNs}) {
+			return a.name
+		}
+	}
+	return ""
+}
+
+func (p *RestorePlan) add(cmd Command) bool {
+	if OperatorMay(cmd) {
+		cmd = ByOperator{Seq: p.state.operatorSeq + 1, Command: cmd, Date: p.at.Date}
+	}
+	p.Commands = append(p.Commands, cmd)
+	p.at.Index++
+	p.at.Level = RestoreEntryLevel(p.state.Level(), cmd)
+	var out Outcome
+	p.state.ApplyInternal(p.at, cmd, &out)
+	return out.Result.Code == OK
+}
+
+// RestoreEntryLevel returns the feature level of the entry that holds a command of a RestorePlan, given that of the
+// previous entry or the backup.
+func RestoreEntryLevel(previous uint8, cmd Command) uint8 {
+	raise, _ := cmd.(Raise)
+	return max(previous, raise.Level, FirstLevel)
+}

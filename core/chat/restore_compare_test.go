@@ -1,0 +1,256 @@
+package chat
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/row"
+)
+
+// backUp returns an independent copy of the world.
+func (w *world) backUp() *world {
+	state := w.reload()
+	return &world{t: w.t, s: state, at: w.at, store: maps.Clone(w.store), hot: w.hot, every: 1}
+}
+
+func (w *world) history() History {
+	return History{w.reload(), w.at.Index, func(visit func(row.Row) error) error {
+		for _, t := range Tables() {
+			for _, r := range w.store.rows(t) {
+				if err := visit(r); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}}
+}
+
+func (w *world) compareWith(later *world, shared uint64) Aftermath {
+	w.t.Helper()
+	found, err := CompareHistories(w.history(), later.history(), shared)
+	if err != nil {
+		w.t.Fatalf("compare: %v", err)
+	}
+	return found
+}
+
+// repeat applies the changes that keeps selects as a restore does, through their encoding.
+func (w *world) repeat(changes []LaterChange, keeps func(LaterKind) bool) {
+	w.t.Helper()
+	plan := NewRestorePlan(w.reload(), w.at.Index, w.at.Time, w.at.Date)
+	for _, c := range changes {
+		if keeps(c.Kind) && !plan.Keep(c) {
+			w.t.Fatalf("cannot repeat %+v", c)
+		}
+	}
+	for _, cmd := range plan.Commands {
+		decoded, err := DecodeCommand(EncodeCommand(cmd))
+		if err != nil {
+			w.t.Fatalf("%+v: %v", cmd, err)
+		}
+		w.internal(decoded)
+	}
+	w.s = w.reload()
+}
+
+func everyKind(LaterKind) bool { return true }
+
+func describeChanges(changes []LaterChange) string {
+	names := strings.Fields(`- hold sign-out password unlink factors address links invite demotion guest removal suspension
+		departure token pause hook-pause hook-end revisions expiry room deletion erasure`)
+	var list []string
+	for _, c := range changes {
+		list = append(list, strings.TrimSpace(names[c.Kind]+" "+c.Name))
+	}
+	return strings.Join(list, ", ")
+}
+
+// A restore ends exactly what was revoked after the backup, at the backup's own feature level.
+func TestRestoreKeepsWhatWasRevoked(t *testing.T) {
+	for _, c := range []struct {
+		name             string
+		level            uint8
+		later            func(w *leaver)
+		changes, working string
+	}{
+		{"nothing", NewestLevel, func(w *leaver) { w.send("bob", General, "hi") },
+			"", "webhook bot scheduled invite address"},
+		{"sign-out", NewestLevel, func(w *leaver) { w.must(dev("lea"), Logout{}) },
+			"sign-out lea", "webhook bot scheduled invite address"},
+		{"suspension that was lifted", NewestLevel, func(w *leaver) { w.operateAll(Suspend{"cy"}, Resume{"cy"}) },
+			"sign-out cy", "webhook bot scheduled invite address"},
+		{"token", NewestLevel, func(w *leaver) { w.operateAll(SetBotToken{Name: "digest", Hash: InviteHash{9}}) },
+			"token digest", "webhook scheduled invite address"},
+		{"webhook", NewestLevel, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
+			"hook-pause alerts", "bot scheduled invite address"},
+		{"webhook before the upgrade", Oversight, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
+			"hook-end alerts", "bot scheduled invite address"},
+		{"invite", NewestLevel, func(w *leaver) { w.operateAll(RevokeInvite{InviteHash{4}}) },
+			"invite 04000000", "webhook bot scheduled address"},
+		{"forced password after the upgrade", Oversight, func(w *leaver) {
+			w.internal(Raise{Level: NewestLevel})
+			w.at.Level = NewestLevel
+			w.operateAll(SetPassword{Name: "lea", Hash: "new"})
+		}, "hold lea, sign-out lea, password lea, address lea, links bob, links lea, invite 04000000, token digest, " +
+			"hook-end alerts", ""},
+	} {
+		w := withLeaver(t, c.level)
+		restored := *w
+		restored.world = w.backUp()
+		c.later(w)
+		changes := restored.compareWith(w.world, restored.at.Index).Changes
+		equal(t, c.name, describeChanges(changes), c.changes)
+		restored.repeat(changes, everyKind)
+		equal(t, c.name+": level", restored.s.Level(), c.level)
+		equal(t, c.name+": still working", restored.working(), c.working)
+	}
+}
+
+// Neither the old nor the new password works, because either may be an attacker's. The device that stayed signed in
+// still is, and the administrator gets a reset link.
+func TestRestoreRevokesAChangedPassword(t *testing.T) {
+	w := withFiles(t)
+	w.operateAll(SetRole{Name: "ada", Admin: true})
+	restored := w.backUp()
+	w.try(dev("ada"), Passwd{}, Evidence{Hash: "new", Version: w.s.names["ada"].version})
+	plan := NewRestorePlan(restored.reload(), restored.at.Index, restored.at.Time, restored.at.Date)
+	equal(t, "can sign in before", plan.CanAdminSignIn(), true)
+	changes := restored.compareWith(w, restored.at.Index).Changes
+	equal(t, "changes", describeChanges(changes), "password ada")
+	plan.Keep(changes[0])
+	equal(t, "password", plan.state.names["ada"].hash, revokedPassword)
+	equal(t, "devices", len(plan.state.names["ada"].devices), 1)
+	equal(t, "can sign in after", plan.CanAdminSignIn(), false)
+	equal(t, "reset link for", plan.ResetAdmin(InviteHash{7}), "ada")
+	equal(t, "the link works", plan.state.HasReset("ada", InviteHash{7}, restored.at.Time), true)
+}
+
+// A 2FA method that was removed later stops working, but the password alone doesn't become enough.
+func TestRestoreRevokesARemovedFactor(t *testing.T) {
+	w := withProvider(t)
+	w.signup("ada")
+	w.provePassword("ada")
+	w.enrolAda()
+	restored := w.backUp()
+	w.operateAll(ResetFactors{"ada"})
+	restored.repeat(restored.compareWith(w, restored.at.Index).Changes, everyKind)
+	ada := restored.s.names["ada"]
+	equal(t, "needs 2FA", ada.hasFactors(), true)
+	equal(t, "methods", fmt.Sprint(restored.s.Factors(ada.uid)), fmt.Sprint(FactorList{}))
+}
+
+// Undoing an erasure brings back the text and the room's webhook, but not the deleted user's access.
+func TestRestoreCanUndoErasures(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	restored := *w
+	restored.world = w.backUp()
+	bob := w.uid("bob")
+	w.operateAll(DeleteRoom{w.board.ID, "#board"}, EraseUser{"bob", bob})
+	changes := restored.compareWith(w.world, restored.at.Index).Changes
+	equal(t, "changes", describeChanges(changes), "departure bob, room #board, erasure bob")
+	restored.repeat(changes, func(k LaterKind) bool { return !k.IsErasure() })
+	equal(t, "bob is erased", restored.s.IsErased(bob), false)
+	equal(t, "bob is suspended", restored.s.byUID(bob).suspended, true)
+	equal(t, "the webhook posts", restored.posts(hookHash), true)
+}
+
+// A cluster that was restored from an earlier point never had the backup's newest devices, which proves nothing.
+func TestRestoreComparesWithADivergedHistory(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	other := w.backUp()
+	shared := w.at.Index
+	w.login(dev("new"), "bob")
+	w.signup("eve")
+	other.signup("zed", "zoe")
+	other.operateAll(Suspend{"cy"}, Suspend{"zed"}, Suspend{"zoe"})
+	equal(t, "changes", describeChanges(w.compareWith(other, shared).Changes), "suspension cy")
+}
+
+// Whatever happens after a backup, the restored cluster grants nothing and shows nothing that the later one doesn't.
+func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
+	seen := map[LaterKind]bool{}
+	for seed := range uint64(60) {
+		g := newGenerator(t, seeded(seed), true)
+		g.steps(120)
+		restored := g.backUp()
+		before := g.reload()
+		shared := g.at.Index
+		g.steps(120)
+		changes := restored.compareWith(g.world, shared).Changes
+		restored.repeat(changes, everyKind)
+		for _, c := range changes {
+			seen[c.Kind] = true
+		}
+		if problem := excessAccess(before, restored.s, g.s) + restored.excessText(g.world, shared); problem != "" {
+			t.Fatalf("seed %d: after repeating %s:\n%s", seed, describeChanges(changes), problem)
+		}
+	}
+	for _, kind := range []LaterKind{LaterSignOut, LaterPassword, LaterRemoval, LaterRevisions, LaterErasure} {
+		equal(t, describeChanges([]LaterChange{{Kind: kind}})+" occurs", seen[kind], true)
+	}
+}
+
+// excessAccess describes what the restored state allows and the later one doesn't, and what it has revoked needlessly.
+func excessAccess(before, restored, later *State) (problems string) {
+	for _, a := range restored.accounts {
+		b := later.byUID(a.uid)
+		report := func(isWrong bool, what string) {
+			if isWrong {
+				problems += a.name + " " + what + "\n"
+			}
+		}
+		report(restored.IsErased(a.uid) != later.IsErased(a.uid), "differs in erasure")
+		if p := restored.program(a.uid); p != nil && p.hasToken() && restored.pauseOf(a.uid) == 0 {
+			report(p.hash != later.program(a.uid).hash || later.pauseOf(a.uid) != 0, "has a revoked token")
+		}
+		report(a.isLiving() != b.isLiving(), "differs in deletion")
+		if !a.isLiving() || !b.isLiving() {
+			continue
+		}
+		report(a.hasPassword() && a.hash != revokedPassword && a.hash != b.hash, "has an old password")
+		report(a.hash == revokedPassword && before.byUID(a.uid).hash == b.hash, "has lost a current password")
+		report(a.suspended != (b.suspended || before.byUID(a.uid).suspended), "differs in suspension")
+		report((a.admin && !b.admin) || (!a.isGuest() && b.isGuest()), "has an old role")
+		for _, d := range before.byUID(a.uid).devices {
+			report((restored.devices[d.id] == nil) != (later.devices[d.id] == nil), "differs in a device")
+		}
+		for _, m := range a.rooms {
+			report(m.room.private && later.roomByID(m.room.thread.id).member(b) == nil, "is in "+m.room.name)
+		}
+	}
+	for _, v := range restored.invites {
+		if later.findInvite(v.hash) < 0 {
+			problems += "the invite " + v.hash.ID() + " works\n"
+		}
+	}
+	return problems
+}
+
+// excessText describes the messages up to a log index whose text the later world has edited or deleted.
+func (w *world) excessText(later *world, shared uint64) (problems string) {
+	textOf := func(w *world, edit row.Row) string {
+		if own, isEdited := w.store[storeKey(edit)]; isEdited {
+			return own.Values[4].Str
+		}
+		return "the original"
+	}
+	for _, edit := range later.store.rows(editTable) {
+		v := edit.Values
+		i := slices.IndexFunc(w.store.rows(messageTable), func(r row.Row) bool {
+			return r.Values[1].Int == v[0].Int && r.Values[2].Int == v[1].Int
+		})
+		if i < 0 || uint64(v[3].Int) > shared {
+			continue
+		}
+		msg, _ := MessageOf(w.store.rows(messageTable)[i])
+		isShown := msg.Seq > w.s.ErasedThrough(msg.Conversation) && !w.s.IsErased(msg.Author)
+		if text := textOf(w, edit); isShown && text != "" && text != v[4].Str {
+			problems += fmt.Sprintf("message %d has %q instead of %q\n", msg.Index, text, v[4].Str)
+		}
+	}
+	return problems
+}
