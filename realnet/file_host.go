@@ -16,6 +16,10 @@ func openFiles(s *Server) (*attachments.Service, error) {
 	return attachments.Open(fileHost{workerHost{s}}, attachments.Config{
 		Dir: s.cfg.Dir, Disk: s.cfg.disk(), Logged: &s.refusals,
 		Uploads: limits.Uploads, Downloads: limits.Downloads, Stall: limits.Stall,
+		Applied: func() uint64 {
+			applied, _, _, _ := s.machine.Progress()
+			return uint64(applied)
+		},
 	})
 }
 

@@ -82,5 +82,8 @@ type Config struct {
 	Uploads, Downloads int           // the maximum numbers of concurrent transfers
 	Stall              time.Duration // how long a client may pause a transfer
 
+	// Applied returns the last applied log index. It is called on the server loop.
+	Applied func() uint64
+
 	Logged *logfilter.News // suppresses repeated log messages
 }

@@ -58,6 +58,7 @@ func (s *Service) runJob(ctx context.Context, job *replica.FileJob) (listed []re
 	case replica.RemoveFile:
 		return nil, s.store.Remove(job.Key)
 	case replica.PutInBucket:
+		s.noteMachine()
 		return nil, s.putInBucket(ctx, job, bucket)
 	case replica.RemoveFromBucket:
 		// The original server may still need the object. Report it as missing, because a failure would count against
@@ -68,7 +69,10 @@ func (s *Service) runJob(ctx context.Context, job *replica.FileJob) (listed []re
 		}
 		return nil, bucket.Remove(ctx, job.Key.String())
 	case replica.ListBucket:
-		return listBucket(ctx, bucket)
+		if listed, err = listBucket(ctx, bucket); err != nil {
+			return nil, err
+		}
+		return s.withoutKeptObjects(ctx, listed)
 	}
 	panic(fmt.Sprintf("file job %d is of kind %d", job.ID, job.Kind))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/disk"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
@@ -23,8 +24,10 @@ type Service struct {
 	bucket bucketMonitor
 	disk   diskState
 
-	dirIsCopy     bool        // the data directory may be a copy of another server's
-	hasStoredCopy atomic.Bool // a job has stored a copy; the first one may have created the folder
+	dirIsCopy       bool       // the data directory may be a copy of another server's
+	bucketUseMu     disk.Mutex // held while the file bucketUseName is updated
+	hasNotedMachine atomic.Bool
+	hasStoredCopy   atomic.Bool // a job has stored a copy; the first one may have created the folder
 
 	ctx           context.Context // cancelled by Close
 	cancel        context.CancelFunc
