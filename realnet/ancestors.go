@@ -25,6 +25,8 @@ type Ancestor struct {
 	// Claim is a secret with which the restored cluster can make the ancestor's servers stop permanently. It may be
 	// empty.
 	Claim string `json:"claim,omitempty"`
+	// Amendments counts the entries after Index that the restore itself wrote.
+	Amendments uint64 `json:"amendments,omitempty"`
 }
 
 // origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by

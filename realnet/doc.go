@@ -40,7 +40,7 @@
 //
 // A stopped server's data: read whole, salvaged or replayed, for backups, recovery and verification.
 //
-//	offline_read.go salvage.go retrace.go
+//	offline_read.go salvage.go retrace.go restore_log.go
 //
 // Connections: the port that clients and peers share, and its limits. A guest is here any connection but a peer's.
 //

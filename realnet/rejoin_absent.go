@@ -28,7 +28,7 @@ func (s *Server) recallAbsent(cfg *replica.Config, rec *replica.Recovered) {
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
-	isNew := rec.Verdict == replica.Clean && uint64(LogEnd(*rec).Index) <= cfg.Fork
+	isNew := rec.Verdict == replica.Clean && uint64(LogEnd(*rec).Index) <= s.home.restoredThrough()
 	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
 		"have responded, for at most ten seconds"
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {

@@ -44,7 +44,8 @@ type Head struct {
 type fileHead struct {
 	Head
 	Ancestors []realnet.Ancestor `json:"ancestors,omitempty"`
-	Files     *listHead          `json:"files,omitempty"` // only in version 4
+	Chosen    []string           `json:"chosen,omitempty"` // see realnet.Home.ChosenSettings
+	Files     *listHead          `json:"files,omitempty"`  // only in version 4
 }
 
 // Backup is a file that was read and found good. Its rows stay there.
@@ -60,8 +61,11 @@ type Backup struct {
 	Level uint8 // the feature level of its rows. Only a version that knows it can restore them
 
 	ancestors []realnet.Ancestor // of the cluster it was taken from
+	chosen    []string
 	file      io.ReaderAt
 	start     int64 // of the snapshot
+
+	amendments []chat.Command // see Amend
 
 	list    *listHead              // nil in version 3
 	offsets map[chat.FileKey]int64 // of the files whose bytes are in this file
@@ -96,7 +100,7 @@ func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
 
 // Write writes a backup of a snapshot that a server of h gives, while it is read. It has rows only: see Backup.WriteWithFiles.
 func Write(w io.Writer, h *realnet.Home, s replica.Snapshot, from io.Reader, taken time.Time) error {
-	if _, err := write(w, fileHead{Head: headOf(h, s, taken), Ancestors: h.Ancestors}, nil, from); err != nil {
+	if _, err := write(w, fileHead{Head: headOf(h, s, taken), Ancestors: h.Ancestors, Chosen: h.ChosenSettings()}, nil, from); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil
@@ -205,7 +209,7 @@ func (b *Backup) read(size int64) error {
 		// That is said only if the sum is right: else it is damage.
 		return cmp.Or(b.checkSum(size-sha256.Size), fmt.Errorf("its head: %w", cmp.Or(bad, errors.New("it does not suit its version"))))
 	}
-	b.Head, b.ancestors, b.list = head.Head, head.Ancestors, head.Files
+	b.Head, b.ancestors, b.chosen, b.list = head.Head, head.Ancestors, head.Chosen, head.Files
 	b.start = int64(len(magic)+1+4+len(text)) + b.list.size()
 	switch left := size - b.start - sha256.Size; {
 	case left < 0 || b.Head.Size > uint64(left):

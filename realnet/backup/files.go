@@ -137,7 +137,7 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 // are only listed, for a backup that keeps them in an adjacent folder.
 func (b *Backup) WriteWithFiles(w io.Writer, open func(chat.File) (io.ReadCloser, error)) (sum string, err error) {
 	list := encodeList(b.Files)
-	head := fileHead{b.Head, b.ancestors, &listHead{uint32(len(b.Files)), hexSum(list), open != nil}}
+	head := fileHead{b.Head, b.ancestors, b.chosen, &listHead{uint32(len(b.Files)), hexSum(list), open != nil}}
 	if sum, err = write(w, head, list, io.NewSectionReader(b.file, b.start, int64(b.Head.Size))); err != nil ||
 		open == nil {
 		return sum, err

@@ -23,7 +23,8 @@ func (b *Backup) WriteLater(w io.Writer, s replica.Snapshot, from replica.Pieces
 	h.Digest = s.Digest
 	h.Size = s.Size
 	h.Whole = hex.EncodeToString(s.Whole[:])
-	if _, err := write(w, fileHead{Head: h, Ancestors: b.ancestors}, nil, &pieceReader{from: from, size: s.Size}); err != nil {
+	head := fileHead{Head: h, Ancestors: b.ancestors, Chosen: b.chosen}
+	if _, err := write(w, head, nil, &pieceReader{from: from, size: s.Size}); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
 	return nil

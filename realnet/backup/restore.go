@@ -15,13 +15,14 @@ import (
 // after. Two of them have the same epoch: BirthAt is better for a cluster that has devices.
 func (b *Backup) Birth(name string, members []realnet.Member) (realnet.Birth, error) {
 	birth, err := realnet.NewBirth(name, members, b.Head.Settings)
-	birth.Epoch, birth.Backup = b.Head.Epoch+1, b.Sum
+	birth.Epoch, birth.Chosen = b.Head.Epoch+1, b.chosen
 	birth.Level = 0 // it keeps the backup's
 	for _, a := range b.ancestors {
 		a.Claim = "" // the founders' token must stay short enough to paste
 		birth.Ancestors = append(birth.Ancestors, a)
 	}
 	birth.Ancestors = append(birth.Ancestors, realnet.Ancestor{Cluster: b.Head.Cluster, Epoch: b.Head.Epoch, Index: b.Head.Index, Claim: b.Head.Claim})
+	b.Seal(&birth)
 	return birth, err
 }
 
@@ -40,12 +41,17 @@ func (b *Backup) Restore(dir string, h realnet.Home) error { return b.RestoreWit
 
 // RestoreWith is Restore, but putFiles gives the server its files. The directory counts only after that has returned.
 func (b *Backup) RestoreWith(dir string, h realnet.Home, putFiles func(realnet.FileFolder) error) error {
-	if h.Backup != b.Sum {
+	if !b.Founds(&h.Birth) {
 		return fmt.Errorf("restore into %s: cluster %s begins with backup %.12s, this is %.12s", dir, h.Name, h.Backup, b.Sum)
 	}
 	err := realnet.CreateHome(dir, h, func(store string, h *realnet.Home) error {
 		if err := realnet.RestoreStore(store, h, b.Snapshot, b.pieces()); err != nil {
 			return err
+		}
+		if len(b.amendments) > 0 {
+			if err := realnet.AmendStore(store, h, b.amendments); err != nil {
+				return fmt.Errorf("apply the restore's own changes: %w", err)
+			}
 		}
 		return putFiles(realnet.FilesIn(filepath.Dir(store)))
 	})
