@@ -20,6 +20,8 @@ import (
 type Missing struct {
 	chat.File
 	Why string
+
+	isTemporary bool // a source had a failure that may pass
 }
 
 // Target stores the contents of one attachment. If reading r fails, it must not keep any partial data.
@@ -50,13 +52,13 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(files)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				f := files[i]
-				why, err := from.readFirstValid(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
+				failure, err := from.tryEach(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
 					return to(ctx, f, m.reader(r))
 				})
 				if err != nil {
 					stop(err)
-				} else if why != "" {
-					missing[w] = append(missing[w], Missing{f, why})
+				} else if failure.Why != "" {
+					missing[w] = append(missing[w], failure)
 				}
 			}
 		})
@@ -86,7 +88,7 @@ func Stream(
 			return err
 		})
 		if why != "" {
-			missing = append(missing, Missing{f, why})
+			missing = append(missing, Missing{File: f, Why: why})
 		}
 		if why != "" || err != nil {
 			return nil, err

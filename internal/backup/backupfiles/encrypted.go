@@ -200,7 +200,7 @@ type encryptedSource struct {
 func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listErr != nil && time.Since(s.listFailedAt) < remoteBackoff {
+	if s.listErr != nil && isStillSkipped(ctx, s.listFailedAt) {
 		return nil, s.listErr
 	}
 	if part := path.Dir(attachmentPath(s.folder, f.Key())); !s.listed[part] {

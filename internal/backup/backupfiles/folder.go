@@ -170,7 +170,7 @@ func (d Folder) copyWhatFits(
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		large = append(large, Missing{f, "the disk of the backups has no room for it"})
+		large = append(large, Missing{File: f, Why: "the disk of the backups has no room for it"})
 		return false
 	}
 	var fitting []chat.File

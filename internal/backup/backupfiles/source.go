@@ -3,6 +3,7 @@ package backupfiles
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/backup/objstore"
 	"parley/realnet/backup"
 )
 
@@ -46,6 +48,14 @@ const NoCopy = "no copy was found"
 func (sources Sources) readFirstValid(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
 ) (why string, err error) {
+	failure, err := sources.tryEach(ctx, f, use)
+	return failure.Why, err
+}
+
+// tryEach implements readFirstValid. The failure's Why is empty if a copy is valid.
+func (sources Sources) tryEach(
+	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
+) (failure Missing, err error) {
 	var faults []string
 	for _, s := range sources {
 		raw, fault := s.Get(ctx, f)
@@ -54,23 +64,32 @@ func (sources Sources) readFirstValid(
 			err := use(raw, r)
 			_ = raw.Close() // opened read-only
 			if fault = r.sourceErr; fault == nil {
-				return "", err
+				return Missing{}, err
 			}
 		}
 		if ctx.Err() != nil {
-			return "", context.Cause(ctx)
+			return Missing{}, context.Cause(ctx)
 		}
 		if !errors.Is(fault, fs.ErrNotExist) {
 			faults = append(faults, s.Name+": "+fault.Error())
 		}
+		service, isService := errors.AsType[*objstore.ServiceError](fault)
+		failure.isTemporary = failure.isTemporary || (isService && service.IsTemporary)
 	}
-	if len(faults) == 0 {
-		return NoCopy, nil
-	}
-	return strings.Join(faults, "; "), nil
+	failure.File = f
+	failure.Why = cmp.Or(strings.Join(faults, "; "), NoCopy)
+	return failure, nil
 }
 
-var errCorruptCopy = errors.New("the copy is damaged")
+// isAboutOneFile reports whether an error comes from a source that is working, and says nothing about its other files.
+func isAboutOneFile(err error) bool {
+	if service, is := errors.AsType[*objstore.ServiceError](err); is && service.IsAboutObject {
+		return true
+	}
+	return errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError))
+}
+
+var errCorruptCopy = errors.New("the copy is corrupt")
 
 // verifyingReader checks the size and SHA-256 of an attachment as it is read. It withholds the last bytes of a corrupt
 // copy, so a consumer that knows the size never receives a complete corrupt file.
@@ -142,7 +161,7 @@ type remoteFailure struct {
 }
 
 func (s *remoteSource) open(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-	if last := s.lastFailure.Load(); last != nil && last.count >= maxRemoteFailures && time.Since(last.at) < remoteBackoff {
+	if last := s.lastFailure.Load(); last != nil && last.count >= maxRemoteFailures && isStillSkipped(ctx, last.at) {
 		return nil, last.err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -170,7 +189,7 @@ func (r *remoteReader) runWithTimeout(step func() error) error {
 	late := time.AfterFunc(remoteIdleTimeout, func() { r.cancel(fmt.Errorf("no answer for %v", remoteIdleTimeout)) })
 	err := step()
 	late.Stop()
-	if err == nil || err == io.EOF || errors.Is(err, fs.ErrNotExist) {
+	if err == nil || err == io.EOF || isAboutOneFile(err) {
 		r.source.lastFailure.Store(nil)
 		return err
 	}

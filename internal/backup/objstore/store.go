@@ -43,7 +43,13 @@ type Traits struct {
 
 // ServiceError is a failed request to a storage service. It says nothing about the contents of a file, whereas a file
 // that can't be read from a disk is corrupt.
-type ServiceError struct{ Err error }
+type ServiceError struct {
+	Err error
+	// IsTemporary is true if the same request may succeed later.
+	IsTemporary bool
+	// IsAboutObject is true if the service has responded, so that requests for other objects may succeed.
+	IsAboutObject bool
+}
 
 func (e *ServiceError) Error() string { return e.Err.Error() }
 

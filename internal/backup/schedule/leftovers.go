@@ -221,6 +221,7 @@ func (s *Service) watchFormerFolders(ctx context.Context) {
 		for _, f := range folders {
 			notes = append(notes, f.leftoverNotes()...)
 		}
+		notes = append(notes, withheldNotes(data, plan)...)
 		for i := range notes {
 			notes[i] = textformat.OneLine(notes[i])
 		}

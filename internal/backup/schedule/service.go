@@ -4,6 +4,7 @@
 //	scheduler.go requests.go status.go   the loop that follows a plan, backups on request, and what it reports
 //	folder.go names.go order.go          the full backups in a location
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
+//	provisional.go                       test restores and copies, which must leave the cluster's location alone
 //	prune.go leftovers.go                what expires, and what only an operator deletes
 package schedule
 
@@ -93,11 +94,11 @@ func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Log
 			remembered.Settings{RecipientKey: server.BackupRecipient(), LocationKey: server.BackupLocation()})
 	}
 	for ctx.Err() == nil {
-		cluster := wanted()
+		cluster := s.holdLocation(ctx, wanted())
 		planned, end := context.WithCancel(ctx)
 		var following sync.WaitGroup
 		endIfChanged := func() {
-			if !maps.Equal(cluster, wanted()) {
+			if !maps.Equal(cluster, s.holdLocation(ctx, wanted())) {
 				end()
 			}
 		}
@@ -127,7 +128,7 @@ func (s *Service) runPlan(
 	plan, err := LoadPlan(data, changes)
 	home, unknown := realnet.LoadHome(data.Path)
 	_, badKey := ParseRecipients(plan.recipient)
-	err = errors.Join(err, unknown, badKey)
+	err = errors.Join(err, unknown, badKey, s.checkCopy(plan))
 	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
 		if err := saveFormerFolder(data, before.Dir); err != nil {
 			log.Error("status will not name the backups that stay in this folder", "folder", before.Dir, "err", err)

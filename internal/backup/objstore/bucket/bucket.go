@@ -123,7 +123,12 @@ func (b *Bucket) wrap(doing string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &objstore.ServiceError{Err: fmt.Errorf("%s bucket %s at %s: %w", doing, b.location.bucket, b.location.host, err)}
+	failure := &objstore.ServiceError{Err: fmt.Errorf("%s bucket %s at %s: %w", doing, b.location.bucket, b.location.host, err)}
+	if f, is := errors.AsType[*requestError](err); is {
+		failure.IsTemporary = f.transient || f.timedOut
+		failure.IsAboutObject = f.code != "" && !f.transient
+	}
+	return failure
 }
 
 // Get reads an object.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -22,6 +23,7 @@ type requestError struct {
 	code      string // S3 error code, if any
 	transient bool   // a retry may succeed
 	busy      bool   // the service asked for a retry after a longer delay
+	timedOut  bool   // a retry may succeed, but would take as long again
 }
 
 func (f *requestError) Error() string { return f.text }
@@ -56,7 +58,7 @@ func (b *Bucket) translateError(err error, k accessKeys) *requestError {
 	_, garbled := errors.AsType[*xml.SyntaxError](err)
 	switch slow, is := errors.AsType[net.Error](err); {
 	case is && slow.Timeout():
-		return &requestError{text: fmt.Sprintf("it has not answered for %v", b.idleTimeout)}
+		return &requestError{text: fmt.Sprintf("it has not answered for %v", b.idleTimeout), timedOut: true}
 	case errors.Is(err, errNotS3) || garbled || err == io.EOF:
 		return &requestError{text: errNotS3.Error()}
 	case errors.Is(err, io.ErrUnexpectedEOF) || strings.HasPrefix(err.Error(), "Connection closed by foreign host"):
@@ -95,7 +97,10 @@ func translateErrorResponse(r minio.ErrorResponse, k accessKeys) *requestError {
 	// These codes can arrive in a "200 OK" response when a multipart upload is completed.
 	hasBusyCode := r.Code == "InternalError" || r.Code == "SlowDown" ||
 		r.Code == "ServiceUnavailable" || r.Code == "OperationAborted"
-	f.busy = hasBusyCode || r.StatusCode == http.StatusTooManyRequests
+	// A load balancer responds without an S3 error code.
+	hasBusyStatus := slices.Contains([]int{http.StatusTooManyRequests, http.StatusBadGateway,
+		http.StatusServiceUnavailable, http.StatusGatewayTimeout}, r.StatusCode)
+	f.busy = hasBusyCode || hasBusyStatus
 	f.transient = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":

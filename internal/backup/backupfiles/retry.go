@@ -1,0 +1,57 @@
+package backupfiles
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+)
+
+// A scheduled backup can leave an attachment to the next one, but a restore has no second chance. It therefore waits out
+// a short outage of its sources.
+
+// retryPauses are the pauses between rounds that copy nothing. The last such round ends the retries.
+var retryPauses = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second}
+
+// CopyWithRetries is like Copy, but tries again to copy the attachments whose sources had a temporary failure.
+func CopyWithRetries(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]Missing, error) {
+	var lost []Missing
+	idleRounds := 0
+	for round := 0; ; round++ {
+		missing, err := Copy(context.WithValue(ctx, roundKey{}, time.Now()), what, files, from, to)
+		if len(missing) < len(files) {
+			idleRounds = 0
+		}
+		files = nil
+		for _, m := range missing {
+			if m.isTemporary && err == nil && idleRounds < len(retryPauses) {
+				files = append(files, m.File)
+			} else {
+				lost = append(lost, m)
+			}
+		}
+		if len(files) == 0 {
+			return sortByID(lost), err
+		}
+		// Alternate the order, so that a few objects that always fail can't keep the others from being tried.
+		if round%2 == 0 {
+			slices.Reverse(files)
+		}
+		select {
+		case <-time.After(retryPauses[idleRounds]):
+			idleRounds++
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// roundKey is the context key of the time at which a round of CopyWithRetries began.
+type roundKey struct{}
+
+// isStillSkipped reports whether a source that failed at the given time is skipped. Each round tries it again.
+func isStillSkipped(ctx context.Context, failedAt time.Time) bool {
+	round, _ := ctx.Value(roundKey{}).(time.Time)
+	return time.Since(failedAt) < remoteBackoff && !failedAt.Before(round)
+}

@@ -1,0 +1,114 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"parley/internal/remembered"
+	"parley/realnet"
+)
+
+// A test restore or a copy of a data directory can run next to the live cluster. It must not write or prune in that
+// cluster's backup location, unless the operator passes it --backups.
+
+// WithheldKey is the remembered backup location of the cluster that this server was restored or copied from.
+const WithheldKey = "withheld-backups"
+
+// OnHoldKey is the remembered value of the setting backup-location, while the server waits for the confirmation of a
+// restore before it uses that location.
+const OnHoldKey = "backups-on-hold"
+
+// confirmedKey is the remembered epoch of a restored cluster that is known to be confirmed.
+const confirmedKey = "confirmed-epoch"
+
+// grantedKey is the remembered inode of a copied data directory whose server was passed --backups.
+const grantedKey = "backups-granted-to"
+
+// Withhold records that a restored server doesn't use the location that it was restored from, so that its status says
+// so. location may be empty.
+func Withhold(data DataDir, location string) error {
+	if location == "" || location == data.DefaultFolder {
+		return nil
+	}
+	return remembered.Update(data.Path, remembered.Settings{WithheldKey: location})
+}
+
+// withheldNotes returns the status note of a server that hasn't been given a location since it was restored or copied.
+func withheldNotes(data DataDir, plan Plan) []string {
+	known, _ := remembered.Load(data.Path) // the scheduler reports the error
+	location := cmp.Or(known[OnHoldKey], known[WithheldKey])
+	if location == "" || location == plan.Dir || plan.FlagDir() != "" {
+		return nil
+	} else if known[OnHoldKey] != "" {
+		return []string{fmt.Sprintf("this restore is unconfirmed, so the server doesn't write backups to %s. "+
+			"Unless it is a test, run:  %s", location, data.Command("parleyd confirm-restore"))}
+	}
+	return []string{fmt.Sprintf("this server was restored or copied, so it doesn't write backups to %s. "+
+		"Unless it is a test, start it once with --backups %s", location, data.Quote(location))}
+}
+
+// checkCopy fails if the data directory is a copy, and its plan uses a location that only the original was passed.
+func (s *Service) checkCopy(plan Plan) error {
+	data := s.cfg.Data
+	inode, isCopy := realnet.IdentifyDir(data.Path)
+	if !isCopy || plan.Dir == "" || plan.Dir == data.DefaultFolder {
+		return nil
+	}
+	id := strconv.FormatUint(inode, 10)
+	if _, isPassed := s.cfg.Flags["backups"]; isPassed {
+		return remembered.Update(data.Path, remembered.Settings{grantedKey: id})
+	}
+	if known, _ := remembered.Load(data.Path); known[grantedKey] == id {
+		return nil
+	}
+	return fmt.Errorf("the data directory was copied or moved, so this server doesn't write or prune backups in %s. "+
+		"If the original will never run again, start this server once with --backups %s", plan.Dir, data.Quote(plan.Dir))
+}
+
+// holdLocation removes the cluster's location from its settings while the cluster is an unconfirmed restore. The server
+// then uses its default folder.
+func (s *Service) holdLocation(ctx context.Context, cluster remembered.Settings) remembered.Settings {
+	data := s.cfg.Data.Path
+	onHold := cluster[LocationKey]
+	if onHold != "" && isUnconfirmed(ctx, data) {
+		cluster = cluster.With(remembered.Settings{LocationKey: ""})
+	} else {
+		onHold = ""
+	}
+	if known, err := remembered.Load(data); err == nil && known[OnHoldKey] != onHold {
+		_ = remembered.Update(data, remembered.Settings{OnHoldKey: onHold, WithheldKey: ""}) // the next call retries
+	}
+	return cluster
+}
+
+// IsProvisional reports whether the running server in data may be a test next to the live cluster: an unconfirmed
+// restore or recovery, or a copied data directory. It returns true if it can't tell.
+func IsProvisional(ctx context.Context, data string) bool {
+	_, isCopy := realnet.IdentifyDir(data)
+	return isCopy || isUnconfirmed(ctx, data)
+}
+
+// confirmationTimeout limits the wait for a majority, which only a server that has seen no confirmation needs.
+const confirmationTimeout = 3 * time.Second
+
+// isUnconfirmed reports whether the running server's cluster was restored and is not known to be confirmed.
+func isUnconfirmed(ctx context.Context, data string) bool {
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return true
+	}
+	epoch := strconv.FormatUint(home.Epoch, 10)
+	if known, _ := remembered.Load(data); len(home.Ancestors) == 0 || known[confirmedKey] == epoch {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
+	defer cancel()
+	if outside, err := realnet.ReadOutside(ctx, data); err != nil || outside.KeysInherited {
+		return true
+	}
+	_ = remembered.Update(data, remembered.Settings{confirmedKey: epoch}) // otherwise the server asks again
+	return false
+}
