@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -63,7 +64,11 @@ and "S[alice] hello" was sent to her. Newlines are shown as \n.`,
 				o.with = append(o.with, format.Bare(name))
 			}
 			a.Settings.JSON = !o.text
+			var isCutOff atomic.Bool
 			s, err := cluster.OpenLoggedIn(a, func(n client.Note) {
+				if n.Kind == client.NoMajority || n.Kind == client.ServerBack {
+					isCutOff.Store(n.Kind == client.NoMajority)
+				}
 				if n.Kind == client.NoMajority && o.text && a.RewordsErrors() {
 					a.Note("%s; %s", render.OutageLine(n), "waiting to reconnect") // watch has nothing to send
 					return
@@ -80,7 +85,7 @@ and "S[alice] hello" was sent to her. Newlines are shown as \n.`,
 				return err
 			}
 			defer s.Close()
-			err = watch(cmd.Context(), s, o)
+			err = untilKeysChange(cmd.Context(), s, isCutOff.Load, func(ctx context.Context) error { return watch(ctx, s, o) })
 			if errors.Is(err, context.Canceled) && app.ToldToLeave(cmd.Context()) {
 				return nil // it was to go on until then
 			}
