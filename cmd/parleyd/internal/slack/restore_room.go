@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/overview"
+	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
@@ -215,7 +216,8 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 			", and ")
 	}
 	warning := fmt.Sprintf("This restores %s as it was on %s. Messages and files that were deleted or edited since then may reappear.\n%s.\n%s%s",
-		r.room.Name, taken, r.describeRetention(begin.Name), c.planContinuation(&site), whoReads)
+		r.room.Name, taken, r.describeRetention(begin.Name), c.planContinuation(&site)+r.describeHooks(begin.Name),
+		whoReads)
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
 	}
@@ -284,6 +286,7 @@ func (c *roomCopy) report(name string) error {
 	fmt.Fprintf(r.io.Out, "Restored %s with %s, as a %s room %s.\n",
 		name, overview.Count(r.room.Last-c.skipped, "message"), r.access.kind(), whose)
 	fmt.Fprintln(r.io.Out, r.describeRetention(name))
+	fmt.Fprint(r.io.Out, r.describeHooks(name))
 	if n := c.skipped + 1 - r.room.First; n > 0 {
 		fmt.Fprintf(r.io.Out, "Skipped %s older than the retention period.\n", overview.Count(n, "message"))
 	}
@@ -293,6 +296,16 @@ func (c *roomCopy) report(name string) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the room was restored, but is missing %s: %q",
 		cli.CountOfFiles(int64(len(c.missingFiles))), c.missingFiles),
 		"if another backup has the files, delete the room and restore it again with --files SOURCE")
+}
+
+// describeHooks returns a line about the webhooks that the room had in the backup, or "" if it had none.
+func (r *roomRestore) describeHooks(room string) string {
+	names := r.backupRows.state.HookNames(r.room.ID)
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("These webhooks are not restored, and their URLs no longer work: %s. "+
+		"To create one again, a room owner runs:  parley hook create %s NAME\n", strings.Join(names, ", "), shell.Path(room))
 }
 
 // ownRetentionSec returns the room's retention setting in the backup, encoded as in chat.SetRetention. The cluster

@@ -173,7 +173,7 @@ func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *cha
 	var ids []chat.FileID
 	var stored, missing []string
 	for _, f := range m.Files.List {
-		lacking, err := backupfiles.Copy(ctx, "restoring a file", []chat.File{f}, c.files, func(
+		lacking, err := backupfiles.CopyWithRetries(ctx, "restoring a file", []chat.File{f}, c.files, func(
 			ctx context.Context, f chat.File, from io.Reader,
 		) error {
 			made, err := c.cluster.Upload(ctx, uint64(f.ID), f.Name, f.Size, from)

@@ -17,6 +17,8 @@ type deleteFlags struct {
 	data  string
 	kinds map[*schedule.LeftoverKind]*bool
 	yes   bool
+
+	acceptLoss bool
 }
 
 func newBackupDelete(io cli.Stdio) *cobra.Command {
@@ -29,7 +31,9 @@ buckets. To delete them, select one or more kinds with the flags below and pass 
 that no other backup needs are deleted too, and so are the segments of continuous backup.
 
 If the server has a backup schedule, nothing is deleted unless at least one good backup would
-remain.`,
+remain. Backups from before a restore or a failover can contain messages that this cluster never had.
+The command names them, and deletes them only with --accept-loss. It can count encrypted messages
+only if you pass --identity.`,
 		Example: "  parleyd backup delete --removed-servers --yes --data DIR",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context(), io) },
@@ -39,6 +43,8 @@ remain.`,
 		d.kinds[kind] = cmd.Flags().Bool(kind.Flag, false, "select "+kind.Description)
 	}
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete the selected backups instead of only listing them")
+	cmd.Flags().BoolVar(&d.acceptLoss, "accept-loss", false, "also delete backups that are the only copy of newer data")
+	IdentityFlag(cmd, io)
 	return cmd
 }
 
@@ -67,6 +73,17 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 			return stays
 		})
 		found += len(f.Leftovers)
+	}
+	onlyCopies, err := describeOnlyCopies(ctx, d.data, folders)
+	if err != nil {
+		return err
+	} else if d.yes && !d.acceptLoss && len(onlyCopies) > 0 {
+		return onlyCopyError(onlyCopies)
+	}
+	for _, text := range onlyCopies {
+		fmt.Fprintln(io.Err, "warning:", text)
+	}
+	for _, f := range folders {
 		if d.yes {
 			err = errors.Join(err, deleteLeftovers(ctx, io, f))
 			continue

@@ -269,9 +269,10 @@ func describeFiles(w io.Writer, t fileTally) {
 	}
 }
 
-// restoreWithFiles creates a data directory from a backup, including every attachment found in from.
+// restoreWithFiles creates a data directory from a backup and the attachments in from. Unless acceptsLoss is set, it
+// creates nothing if an attachment is missing.
 func restoreWithFiles(
-	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources,
+	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources, acceptsLoss bool,
 ) (t fileTally, err error) {
 	t.wanted = b.Files
 	if err := checkSpaceForFiles(b, dir); err != nil {
@@ -279,14 +280,34 @@ func restoreWithFiles(
 	}
 	err = showRestore(ctx, "restoring", b, func() error {
 		return b.RestoreWith(dir, h, func(to realnet.FileFolder) (err error) {
-			t.missing, err = backupfiles.Copy(ctx, "restoring the files", b.Files, from.list, to.Put)
+			t.missing, err = backupfiles.CopyWithRetries(ctx, "restoring the files", b.Files, from.list, to.Put)
 			if realnet.DiskFull(err) {
-				return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the files: %w", err), noSpaceHint(dir))
+				return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough space for the attachments: %w", err), noSpaceHint(dir))
+			} else if err == nil && !acceptsLoss {
+				return t.requireAll(b)
 			}
 			return err
 		})
 	})
 	return t, err
+}
+
+// requireAll fails if the restore of a backup is missing an attachment that the cluster hasn't marked as lost.
+func (t fileTally) requireAll(b *backup.Backup) error {
+	if t.unexpected() == 0 {
+		return nil
+	}
+	const maxListed = 20
+	missing := fileTally{missing: t.missing[:min(len(t.missing), maxListed)]}.list()
+	if more := len(t.missing) - maxListed; more > 0 {
+		missing += fmt.Sprintf("and %d more\n", more)
+	}
+	if b.Contents == backup.Beside {
+		missing += "Scheduled backups store their attachments in the " + backupfiles.FolderName + " folder next to the backup file.\n"
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot restore %s", cli.CountOfFiles(t.unexpected())),
+		"nothing was changed.\n"+missing+
+			"Try again, or pass another source with --files. To restore everything else, add --accept-loss.")
 }
 
 // checkSpaceForFiles fails early if the attachments won't fit, because a full disk would waste hours of copying.
@@ -354,6 +375,9 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
 		waits = append(waits, "only reads the bucket")
+	}
+	if hasLocation(b) {
+		waits = append(waits, "keeps its backups on its own disk")
 	}
 	if hasDomain(b) {
 		waits = append(waits, "requests no certificates")

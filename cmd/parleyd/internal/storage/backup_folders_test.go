@@ -93,7 +93,7 @@ func TestRestoreWarnsThatEncryptionIsOff(t *testing.T) {
 	b := new(backup.Backup)
 	b.Rows = make([]int, len(replica.Catalogue()))
 	reportNextEncryption(t.Context(), &said, "http://127.0.0.1:1/chat/old.backup", b)
-	if !strings.Contains(said.String(), "will not be encrypted") {
+	if !strings.Contains(said.String(), "won't be encrypted") {
 		t.Error(said.String())
 	}
 }

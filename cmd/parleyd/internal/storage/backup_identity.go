@@ -17,6 +17,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
 )
 
@@ -33,6 +34,8 @@ type backupAccess struct {
 	dataDir, scratch string    // --data and --scratch, for spooling a piped backup
 
 	point *pointInTime // nil without --at
+	// unshipped is set only by recover. Other commands must show what would survive the loss of the server.
+	unshipped backuplog.Unshipped
 }
 
 type backupAccessKey struct{}

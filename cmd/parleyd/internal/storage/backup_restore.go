@@ -3,9 +3,13 @@ package storage
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +20,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -23,6 +28,7 @@ import (
 // restoreFlags holds the flags of parleyd backup restore.
 type restoreFlags struct {
 	setup.Founder
+	restoreChoices
 	scratch      string
 	sources      []string // additional attachment sources
 	damaged      bool
@@ -42,17 +48,17 @@ FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standar
 is looked up in the data directories described in parleyd help environment.
 
 With --at, the command restores a point in time from continuous backup, and FILE is the directory or
-URL of the backups. For a cluster of several servers, write that point to one file with parleyd
-backup cat --at, and restore that file on every server.
+URL of the backups. For a cluster of several servers, pass the same log index and options on each.
 
 Stop the old cluster first. Its servers cannot communicate with the new cluster, so clients that
 keep using it would end up with a different history.
 
-Restoring brings back everything that was erased or deleted after the backup was created. The
+The command looks for later data next to the backup. It stops if it would leave out newer data or
+attachments, unless you pass --accept-loss or choose a point with --at. Access that was revoked later
+stays revoked. If data was erased later, you must choose what happens to it with --erasures. The
 backup's retention periods apply as soon as the server starts.
 
-A scheduled backup stores its attachments in the parley-files directory next to it. Missing or
-corrupt attachments are listed, and everything else is restored.`,
+A scheduled backup stores its attachments in the parley-files directory next to it.`,
 		Example: `  parleyd backup restore chat.backup --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
   parleyd backup restore chat.backup --name n2 --cluster -
   parleyd backup restore /mnt/backups --at latest --identity key.txt --name n1 --peers n1=10.0.0.1:2056`,
@@ -60,6 +66,7 @@ corrupt attachments are listed, and everything else is restored.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
 	}
 	f.AddFlags(cmd)
+	f.addFlags(cmd)
 	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default: the name in the backup)")
 	cmd.Flags().BoolVar(&f.damaged, "damaged", false,
 		"accept a backup whose attachment section is truncated, and restore the remaining attachments")
@@ -78,80 +85,182 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 		return cli.Usage("the backup and the token cannot both come from standard input")
 	}
 	if f.withoutFiles && len(f.sources) > 0 {
-		return cli.Usage("--files and --without-files exclude each other")
+		return cli.Usage("--files cannot be combined with --without-files")
+	}
+	if err := f.validate(); err != nil {
+		return err
 	}
 	ctx, file := locateBackup(cmd.Context(), file)
 	cmd.SetContext(ctx)
-	// A terminal shows the advice about the bucket next to the start command. Scripts keep the released warning.
-	bucketURL := bucketOfBackup(ctx, file)
-	isOnScreen := cli.SharesScreen(io)
-	return withBackup(cmd.Context(), file, f.scratch, func(b *backup.Backup) error {
+	return withBackup(ctx, file, f.scratch, func(b *backup.Backup) error {
 		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
-				"nothing was changed. Copy it again; if there is no better one, add --damaged")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup), truncatedRemedy)
 		}
-		from, err := backupSources(cmd.Context(), file, b, f.sources)
+		from, err := backupSources(ctx, file, b, f.sources)
 		defer from.close()
 		if err != nil {
 			return err
 		}
-		return f.Found(cmd, io, setup.Founding{
+		r := restoration{flags: f, file: file, from: from, usesDefaultPeers: !cmd.Flags().Changed("peers")}
+		if r.review, err = newReview(&f.restoreChoices, b, f.scratch); err != nil {
+			return err
+		}
+		if err := cmp.Or(r.readSources(ctx, file), r.check()); err != nil {
+			return err
+		}
+		err = f.Found(cmd, io, setup.Founding{
 			Command: "parleyd backup restore FILE --name NAME",
-			Bucket:  cli.Either(isOnScreen, bucketURL, ""),
-			Birth: func(members []realnet.Member) (realnet.Birth, error) {
-				birth, err := b.BirthAt(cmp.Or(f.Cluster, b.Head.Name), members, time.Now())
-				if err != nil {
-					return birth, cli.Usage("--peers: %v", err)
-				}
-				return birth, nil
-			},
-			Create: func(dir string, h realnet.Home) error {
-				var files fileTally
-				var err error
-				if f.withoutFiles {
-					err = restoreWithoutFiles(cmd.Context(), b, dir, h)
-				} else {
-					files, err = restoreWithFiles(cmd.Context(), b, dir, h, from)
-				}
-				if err != nil {
-					return setup.ExplainNotMade(dir, err,
-						"nothing was changed, because restore never overwrites data; choose another --data, or move the data away yourself")
-				}
-				cli.Printf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
-				warnOfLaterChanges(cmd.Context(), io.Err, file, b)
-				warnErasuresUndone(io.Err, dir, b)
-				warnAccessRestored(io.Err, dir, b)
-				if f.withoutFiles {
-					reportSkippedFiles(io.Err, dir, b)
-				}
-				reportRestored(io.Err, dir, b, files)
-				if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup {
-					cli.Println(io.Err,
-						"the backup holds no schedule: this server makes no backups until you start it once with --backups DIR")
-				}
-				if !isOnScreen {
-					warnBucketUnused(io.Err, bucketURL)
-				}
-				reportNextEncryption(cmd.Context(), io.Err, file, b)
-				if hasDomain(b) {
-					cli.Println(io.Err,
-						"the server will serve the backup's domain on port 443. For a drill, start it with --web off")
-				}
-				if f.Token == "" && !cmd.Flags().Changed("peers") {
-					cli.Printf(io.Err,
-						"warning: without --peers the founders are %s, which only this machine reaches.\n"+
-							"For other machines remove %s, and restore again with --peers %s=HOST:PORT\n",
-						setup.DefaultPeers, shell.Path(dir), f.Name)
-				}
-				if f.Token == "" {
-					cli.Println(io.Err,
-						"the servers have new keys. People who use the terminal stay logged in if they run  parley join  and paste what  "+
-							cli.DirOf(dir).Command("parleyd invite --no-code")+"  prints")
-				}
-				return nil
-			},
+			Bucket:  cli.Either(hasLocation(b), "", bucketOfBackup(ctx, file)),
+			Birth:   r.birth,
+			Create:  func(dir string, h realnet.Home) error { return r.create(ctx, io.Err, dir, h) },
 		})
+		if err != nil || f.Token != "" {
+			return err
+		}
+		return r.reportLockout(io.Err, r.dir)
 	})
+}
+
+const truncatedRemedy = "nothing was changed. Copy the backup again. If there is no complete copy, add --damaged"
+
+// restoration is one run of parleyd backup restore, after its review.
+type restoration struct {
+	*review
+	flags            *restoreFlags
+	file             string
+	from             *fileSources
+	usesDefaultPeers bool
+	dir              string // the new data directory
+}
+
+// birth returns the new cluster's configuration on the first founder.
+func (r *restoration) birth(members []realnet.Member) (realnet.Birth, error) {
+	b := r.backup
+	birth, err := b.BirthAt(cmp.Or(r.flags.Cluster, b.Head.Name), members, time.Now())
+	if err != nil {
+		return birth, cli.Usage("--peers: %v", err)
+	}
+	r.amend(&birth, restoredBackup(b))
+	b.Seal(&birth)
+	return birth, nil
+}
+
+// followFirstFounder fails unless this founder comes to the same changes as the one that created the token.
+func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
+	b := r.backup
+	if b.Founds(birth) && len(r.found.Changes) == 0 { // the first founder has changed nothing
+		return nil
+	}
+	r.amend(birth, restoredBackup(b))
+	if b.Founds(birth) || !strings.HasPrefix(birth.Backup, b.Sum) { // the restore reports another backup
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, errors.New("the first server found or chose other revocations and erasures than this one"),
+		"nothing was changed. Pass the same --erasures and --identity, and the first server's backup location with --later. "+
+			"Or restore only one server, and then add the others")
+}
+
+func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h realnet.Home) (err error) {
+	f := r.flags
+	if f.Token != "" {
+		if err := r.followFirstFounder(&h.Birth); err != nil {
+			return err
+		}
+	}
+	var files fileTally
+	if f.withoutFiles {
+		err = restoreWithoutFiles(ctx, r.backup, dir, h)
+	} else {
+		files, err = restoreWithFiles(ctx, r.backup, dir, h, r.from, f.acceptLoss || f.damaged)
+	}
+	if err != nil {
+		return setup.ExplainNotMade(dir, err,
+			"nothing was changed, because a restore never overwrites data. Pass another --data, or move the data elsewhere")
+	}
+	r.dir = dir
+	r.reportBackup(w, r.file, dir)
+	if f.withoutFiles {
+		reportSkippedFiles(w, dir, r.backup)
+	}
+	reportRestored(w, dir, r.backup, files)
+	r.reportNextSteps(ctx, w, &h)
+	if hasLocation(r.backup) {
+		return nil
+	}
+	return schedule.Withhold(DataDir(dir), scheduledLocation(ctx, r.file))
+}
+
+// reportBackup says which backup was restored, and what the operator has to check or enter again.
+func (r *review) reportBackup(w io.Writer, file, dir string) {
+	b := r.backup
+	server := cli.DirOf(dir)
+	fmt.Fprintf(w, "Restored %s, up to log entry %d.\n", StreamName(file), b.Head.Index)
+	r.report(w, dir)
+	if hasRows(b, "retention") {
+		fmt.Fprintf(w, "warning: the backup's retention periods apply as soon as the cluster starts, even if you extended them "+
+			"or turned them off later. To see them once the server is running:  %s\n", server.Command("parleyd retention"))
+	}
+	if hasRows(b, "mail_relay") {
+		fmt.Fprintf(w, "Backups don't contain the SMTP password. If the relay needs one, store it once the server is running:  %s\n",
+			server.Command("parleyd mail set --password-file FILE"))
+	}
+	if hasRows(b, "provider") {
+		fmt.Fprintf(w, "Backups don't contain the SSO client secret. Store it once the server is running:  %s\n",
+			server.Command("parleyd sso set --client-secret-file FILE"))
+	}
+}
+
+func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realnet.Home) {
+	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup {
+		fmt.Fprintln(w, "Backups are off on this server. To enable them, start it with --backups DIR.")
+	}
+	if hasLocation(r.backup) {
+		fmt.Fprintf(w, "Once the restore is confirmed, check that this server can use the cluster's backup location:  %s\n",
+			cli.DirOf(r.dir).Command("parleyd backup setup"))
+	}
+	reportNextEncryption(ctx, w, r.file, r.backup)
+	if hasDomain(r.backup) {
+		fmt.Fprintln(w,
+			"The server will serve the original cluster's domain on port 443. For a test restore, start it with --web off.")
+	}
+	if r.flags.Token != "" {
+		return
+	}
+	if r.usesDefaultPeers {
+		fmt.Fprintf(w, "warning: without --peers, the servers are %s, which only this machine can reach.\n"+
+			"To use other machines, remove %s and restore again with --peers %s=HOST:PORT\n",
+			setup.DefaultPeers, shell.Path(r.dir), r.flags.Name)
+	}
+	fmt.Fprintf(w, "The servers have new keys. CLI users stay signed in if they run parley join and paste the output of:  %s\n",
+		cli.DirOf(r.dir).Command("parleyd invite --no-code"))
+}
+
+// reportNextEncryption says whether the restored cluster's backups will be encrypted, where that might surprise the
+// operator.
+func reportNextEncryption(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
+	if encryptsBackups(b) {
+		fmt.Fprintln(w, "Scheduled backups will be encrypted for the keys that were configured at the time of this backup. "+
+			"Don't leave a secret key on this machine.")
+	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
+		fmt.Fprintln(w, "warning: scheduled backups won't be encrypted, because backup-recipient was off at the time of "+
+			"this backup. Set it before you store backups in a bucket")
+	}
+}
+
+// scheduledLocation returns the directory or URL of the scheduled backups that a backup is read from, or "" if the
+// backup is a separate file.
+func scheduledLocation(ctx context.Context, file string) string {
+	if accessOf(ctx).point == nil && !anyBackupName.MatchString(path.Base(strings.Split(file, "?")[0])) {
+		return ""
+	}
+	if bucket.IsURL(file) {
+		return bucketOfBackup(ctx, file)
+	}
+	if accessOf(ctx).point == nil {
+		file = filepath.Dir(file)
+	}
+	dir, _ := filepath.Abs(file) // on error, status doesn't name the location
+	return dir
 }
 
 // bucketOfBackup returns the URL of the folder that a backup is read from, or "" if the backup is not in a bucket.
@@ -166,53 +275,8 @@ func bucketOfBackup(ctx context.Context, file string) string {
 	return at.String()
 }
 
-// warnBucketUnused warns that the restored cluster doesn't save its backups at url, unless url is empty.
-func warnBucketUnused(w io.Writer, url string) {
-	if url != "" {
-		cli.Printf(w, "warning: new backups do not go to this bucket. Unless this is a drill, start the server once with --backups %s\n",
-			shell.Path(url))
-	}
-}
-
-// reportNextEncryption says whether the restored cluster's backups will be encrypted, where that might surprise the
-// operator.
-func reportNextEncryption(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
-	if encryptsBackups(b) {
-		cli.Println(w,
-			"scheduled backups will be encrypted for the keys that were set when this one was made. Leave no secret key on this machine")
-	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
-		cli.Println(w,
-			"warning: scheduled backups will not be encrypted, because backup-recipient was off when this one was made. Set it before they go to a bucket")
-	}
-}
-
-// warnErasuresUndone warns that a restore brings back erased data. The warning is unconditional, because a backup can't
-// know what was erased after it.
-func warnErasuresUndone(w io.Writer, dir string, b *backup.Backup) {
-	cli.Printf(w,
-		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
-			"deleted rooms, and erased accounts. Erase them again; see docs/admin/retention.md\n",
-		b.Head.Taken.Format(time.RFC3339))
-	if hasRows(b, "retention") {
-		cli.Printf(w, "warning: the backup's retention takes effect as soon as the cluster starts, also if it was raised or turned off later.\n"+
-			"This shows it then: %s\n", cli.DirOf(dir).Command("parleyd retention"))
-	}
-}
-
-// warnAccessRestored warns that a restore brings back revoked access, and lists the secrets that must be entered again.
-func warnAccessRestored(w io.Writer, dir string, b *backup.Backup) {
-	cli.Printf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
-		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
-		cli.DirOf(dir).Command("parleyd user list"))
-	if hasRows(b, "mail_relay") {
-		fmt.Fprintf(w, "backups don't contain the SMTP password. If the relay needs one, store it once the server runs:  %s\n",
-			cli.DirOf(dir).Command("parleyd mail set --password-file FILE"))
-	}
-	if hasRows(b, "provider") {
-		cli.Printf(w, "no backup has the client secret of company sign-in. Once the server runs:  %s\n",
-			cli.DirOf(dir).Command("parleyd sso set --client-secret-file FILE"))
-	}
-}
+// hasLocation reports whether the backed-up cluster has a backup location among its settings.
+func hasLocation(b *backup.Backup) bool { return hasRows(b, "backup_location") }
 
 // hasDomain reports whether the backed-up cluster has a domain configured.
 func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }

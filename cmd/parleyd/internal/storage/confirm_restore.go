@@ -10,6 +10,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/schedule"
+	"parley/internal/remembered"
 	"parley/realnet"
 )
 
@@ -22,8 +24,8 @@ func ConfirmRestoreCommand(io cli.Stdio) *cobra.Command {
 		Short: "Confirm that this restored cluster replaces the old one",
 		Long: `Confirm that a restored or recovered cluster replaces the old one. Until you do, Parley assumes that
 it may be a test restore running alongside the live cluster. It treats the old cluster's bucket as
-read-only, and it does not request certificates, send notifications or email, refresh SSO sessions
-or deliver scheduled messages from the backup.
+read-only, and it does not write to the cluster's backup location, request certificates, send
+notifications or email, refresh SSO sessions or deliver scheduled messages from the backup.
 
 Run this command once, on any running server, after the old cluster has been shut down permanently.
 Never run it on a test restore.`,
@@ -37,16 +39,16 @@ Never run it on a test restore.`,
 
 func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) error {
 	if data == "" {
-		return cli.Usage("confirm-restore needs --data DIR")
+		return cli.Usage("confirm-restore requires --data DIR")
 	}
 	home, o, err := readExternalConfig(ctx, data)
 	if err != nil {
 		return err
 	}
 	o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""
-	if !hasFeaturesOnHold(o) {
+	if !hasFeaturesOnHold(o) && (locationOnHold(data) == "" || !o.KeysInherited) {
 		if !o.KeysInherited {
-			cli.Println(io.Out, "nothing waits for a confirmation")
+			fmt.Fprintln(io.Out, "There is no restore to confirm.")
 			return nil
 		}
 		if !yes { // the cluster is fully functional, so don't fail a script
@@ -54,7 +56,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 			return nil
 		}
 	}
-	if err := promptForReplacement(ctx, io, o, yes, "--yes"); err != nil {
+	if err := promptForReplacement(ctx, io, data, o, yes, "--yes"); err != nil {
 		return err
 	}
 	// Test the bucket first. Uploads currently go to local disks, and would start to fail after the confirmation.
@@ -66,7 +68,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	if err := cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
 		return err
 	}
-	cli.Println(io.Out, "confirmed: this cluster replaces the old one")
+	fmt.Fprintln(io.Out, "Confirmed. This cluster now replaces the old one.")
 	return nil
 }
 
@@ -78,6 +80,12 @@ func hasFeaturesOnHold(o realnet.Outside) bool {
 	return isBucketReadOnly || o.DomainInherited || holdsBack
 }
 
+// locationOnHold returns the cluster's backup location if the server uses it only after the confirmation, or "".
+func locationOnHold(data string) string {
+	known, _ := remembered.Load(data) // status reports a corrupt file
+	return known[schedule.OnHoldKey]
+}
+
 // confirmCommand returns the command that confirms a restore. It has --yes only if that skips no prompt, because the
 // prompt warns of what confirming deletes.
 func confirmCommand(o realnet.Outside) string {
@@ -87,12 +95,6 @@ func confirmCommand(o realnet.Outside) string {
 // reportUnconfirmed explains how to confirm a restore that has no features on hold.
 func reportUnconfirmed(io cli.Stdio, data string, o realnet.Outside) {
 	revoke := cli.Either(o.Domain != "", "parleyd domain off --revoke and ", "")
-	if !cli.OnScreen(io) {
-		fmt.Fprintf(io.Out,
-			"nothing waits for a confirmation, except %sparleyd backup delete --before-restore. If the old cluster has stopped for good and this is no drill, add --yes\n",
-			revoke)
-		return
-	}
 	fmt.Fprintf(io.Out, "The restore is not confirmed yet. Everything works except %sparleyd backup delete --before-restore.\n"+
 		"If the old cluster is permanently shut down and this is not a test restore, run:  %s\n",
 		revoke, cli.DirOf(data).Command(confirmCommand(o)))
@@ -100,30 +102,35 @@ func reportUnconfirmed(io cli.Stdio, data string, o realnet.Outside) {
 
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
 // if the named flag was passed, which skips the prompt.
-func promptForReplacement(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
-	cli.Println(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
+func promptForReplacement(
+	ctx context.Context, io cli.Stdio, data string, o realnet.Outside, given bool, flag string,
+) error {
+	fmt.Fprintln(io.Err, "This cluster was restored from another one. Once you confirm that it replaces the original, it")
 	if o.BucketInherited {
 		fmt.Fprintf(io.Err,
-			"  - DELETES each file in %s that it does not know. That includes all that the old cluster got after the backup\n",
+			"  - writes to %s, and after 30 days DELETES the files there that it has no record of, including those uploaded after the backup\n",
 			o.Bucket.Place())
 	}
+	if location := locationOnHold(data); location != "" {
+		fmt.Fprintf(io.Err, "  - writes and prunes its backups in %s\n", location)
+	}
 	if o.DomainInherited {
-		fmt.Fprintf(io.Err, "  - orders and renews the certificates of %s\n", o.Domain)
+		fmt.Fprintf(io.Err, "  - requests and renews the certificates for %s\n", o.Domain)
 	}
 	if o.KeysInherited {
 		fmt.Fprintln(io.Err, "  - lets parleyd backup delete --before-restore delete the old cluster's backups")
 	}
 	if o.KeysInherited && o.Domain != "" {
 		fmt.Fprintln(io.Err,
-			"  - lets parleyd domain off --revoke revoke all certificates that it has, also the old cluster's")
+			"  - lets parleyd domain off --revoke revoke all of its certificates, including the old cluster's")
 	}
 	if o.PushInherited {
 		fmt.Fprintln(io.Err,
-			"  - sends notifications to the devices that had subscribed, also of messages that were read after the backup")
+			"  - sends notifications to subscribed devices, including notifications about messages that were read after the backup")
 	}
 	if o.ProviderInherited {
 		fmt.Fprintln(io.Err,
-			"  - renews company sign-ins, which can sign people out of the old cluster. Those with an outdated token sign in again")
+			"  - refreshes SSO sessions, which can sign users out of the old cluster. Users with an outdated token must sign in again")
 	}
 	if o.ScheduledInherited {
 		fmt.Fprintln(io.Err,
@@ -140,7 +147,7 @@ func promptForReplacement(ctx context.Context, io cli.Stdio, o realnet.Outside, 
 			"if the old cluster is permanently shut down and this is not a test restore, add "+flag)
 	}
 	answer, err := cli.PromptLine(ctx, io,
-		"Has the old cluster stopped for good, and does this one replace it? Type yes to go on: ", false)
+		"Is the old cluster permanently shut down and replaced by this one? Type yes to confirm: ", false)
 	if err == nil && strings.TrimSpace(answer) != "yes" {
 		err = errors.New("nothing was changed")
 	}

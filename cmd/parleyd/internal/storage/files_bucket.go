@@ -106,7 +106,7 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 		}
 		confirmed := o
 		confirmed.Bucket.URL = url
-		if err := promptForReplacement(ctx, io, confirmed, yes, "--replaces-old-cluster"); err != nil {
+		if err := promptForReplacement(ctx, io, data, confirmed, yes, "--replaces-old-cluster"); err != nil {
 			return err
 		}
 	}

@@ -41,8 +41,9 @@ type pointInTime struct {
 	target  backuplog.Target
 	remarks io.Writer
 	opened  *backupLocation // set by withPointInTime
-	// unshipped is set only by recover. Other commands must show what would survive the loss of the server.
-	unshipped backuplog.Unshipped
+	route   backuplog.Route // likewise
+	// isInferred is true if several branches matched, and the command has found the one in use.
+	isInferred bool
 }
 
 // PointFlags adds --at and --branch to a command that also calls IdentityFlag.
@@ -95,6 +96,8 @@ type backupLocation struct {
 	ctx     context.Context // has the location's credentials
 	cluster string          // the abbreviated ID of the cluster in --data; may be empty
 	skipped []skippedBackup // sorted by name
+	// lineages has the lineage of each cluster that has a readable full backup, by its abbreviated ID.
+	lineages map[string]backup.Lineage
 }
 
 // skippedBackup is a full backup that could not be read. Its index comes from its manifest, and is 0 if it has none.
@@ -105,7 +108,8 @@ type skippedBackup struct {
 
 var anyBackupName = regexp.MustCompile(`^(parley-[0-9a-f]{8}-n\d+-)\d{8}T\d{6}Z(\.before-rollback)?\.backup$`)
 
-// openLocation lists a backup location. If dir is empty, it uses that of the server in --data.
+// openLocation lists a backup location from which a point is to be restored. If dir is empty, it uses that of the
+// server in --data.
 func openLocation(ctx context.Context, dir string) (l *backupLocation, err error) {
 	access := accessOf(ctx)
 	if dir == "" {
@@ -114,23 +118,16 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 		}
 		access.credentialsDir = access.dataDir
 	}
-	l = &backupLocation{ctx: context.WithValue(ctx, backupAccessKey{}, access), store: objstore.Dir(dir)}
 	if strings.HasSuffix(dir, ".backup") || cli.IsStandardInput(dir) {
 		return nil, cli.Fail(cli.ExitUsage, fmt.Errorf("a point in time cannot be read from the single backup %s", dir),
 			locationRemedy)
-	} else if bucket.IsURL(dir) {
-		b, err := openBucket(access.credentialsDir, dir)
-		if err != nil {
-			return nil, cli.Usage("%v", err)
-		}
-		l.store = b.Store()
-	}
-	if access.identities == nil {
+	} else if _, err := bucket.Parse(dir); bucket.IsURL(dir) && err != nil {
+		return nil, cli.Usage("%v", err)
+	} else if access.identities == nil {
 		return nil, keyError("continuous backup in "+dir, backupcrypt.ErrNoKey)
 	}
-	defer progress.From(ctx).Start("listing the backups", 0, progress.Items)()
-	if err := l.list(ctx); err != nil {
-		return nil, cli.Fail(cli.ExitNo, fmt.Errorf("list %s: %w", dir, err),
+	if l, err = listLocation(context.WithValue(ctx, backupAccessKey{}, access), dir, true); err != nil {
+		return nil, cli.Fail(cli.ExitNo, err,
 			"nothing was changed"+cli.Either(errors.Is(err, os.ErrNotExist), "; "+locationRemedy, ""))
 	}
 	if len(l.Backups) > 0 {
@@ -140,6 +137,23 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 	}
 	return nil, cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", dir),
 		"nothing was changed; "+locationRemedy)
+}
+
+// listLocation lists a directory or bucket. It needs no key, but skips the full backups that it can't decrypt. If
+// withSpools is set, the listing includes what the server of a recovery had not uploaded.
+func listLocation(ctx context.Context, dir string, withSpools bool) (*backupLocation, error) {
+	access := accessOf(ctx)
+	l := &backupLocation{ctx: ctx, store: bucket.OpenStore(dir, access.credentialsDir),
+		lineages: map[string]backup.Lineage{}}
+	segments := l.store
+	if withSpools {
+		segments = access.unshipped.AddTo(segments)
+	}
+	defer progress.From(ctx).Start("listing the backups", 0, progress.Items)()
+	if err := l.list(ctx, segments); err != nil {
+		return nil, fmt.Errorf("list %s: %w", dir, err)
+	}
+	return l, nil
 }
 
 const locationRemedy = "pass the directory or URL that you passed to --backups, including any prefix"
@@ -153,21 +167,18 @@ func ownLocation(data string) (string, error) {
 	if dir == setup.Off {
 		dir = ""
 	}
-	return cmp.Or(dir, remembered["last-backup-folder"], DataDir(data).DefaultFolder), err
+	return cmp.Or(dir, remembered[schedule.LocationKey], remembered[schedule.OnHoldKey], remembered["last-backup-folder"],
+		DataDir(data).DefaultFolder), err
 }
 
 func (l *backupLocation) path(name string) string { return l.store.Path(name) }
 
 // list reads the headers of the full backups and surveys the segments. Clusters may share a location, so it omits
 // those that are unrelated to the server in --data, unless there are no others.
-func (l *backupLocation) list(ctx context.Context) error {
+func (l *backupLocation) list(ctx context.Context, place objstore.Store) error {
 	entries, err := l.store.List(ctx, "")
 	if err != nil {
 		return err
-	}
-	place := l.store
-	if p := accessOf(ctx).point; p != nil {
-		place = p.unshipped.AddTo(place)
 	}
 	owners, err := backuplog.Servers(ctx, place)
 	if err != nil {
@@ -194,39 +205,42 @@ func (l *backupLocation) list(ctx context.Context) error {
 	var backups []backuplog.Backup
 	for _, name := range names {
 		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
-		if b.Point, err = peekPoint(ctx, l.store, name); err != nil {
+		var lineage backup.Lineage
+		if b.Point, lineage, err = peekPoint(ctx, l.store, name); err != nil {
 			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // 0 on error
 			l.skipped = append(l.skipped, skippedBackup{b, err})
 			continue
 		}
 		backups = append(backups, b)
+		l.lineages[b.Server.Cluster()] = lineage
 	}
 	l.Archive, err = backuplog.OpenArchive(ctx, place, accessOf(ctx).identities, owners, backups)
 	return err
 }
 
-// peekPoint returns the point of a full backup, from its first bytes.
-func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Point, error) {
+// peekPoint returns the point and the lineage of a full backup, from its first bytes.
+func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Point, backup.Lineage, error) {
 	var head backup.Head
+	var lineage backup.Lineage
 	err := backupfiles.Folder{Store: p}.WithStart(ctx, name, func(start []byte, r io.Reader) (err error) {
 		if backupcrypt.IsEncrypted(start) {
 			if r, err = accessOf(ctx).identities.Decrypt(r); err != nil {
 				return err
 			}
 		}
-		head, err = backup.PeekHead(r)
+		head, lineage, err = backup.PeekLineage(r)
 		return err
 	})
 	if err != nil {
-		return backuplog.Point{}, err
+		return backuplog.Point{}, nil, err
 	}
 	chain, err := hex.DecodeString(head.Chain)
 	if err != nil || len(chain) != len(raft.Chain{}) {
-		return backuplog.Point{}, errors.New("its header is corrupt")
+		return backuplog.Point{}, nil, errors.New("its header is corrupt")
 	}
 	// Taken is rounded down, so the backup may contain entries from the following second.
 	return backuplog.Point{Link: logtap.LinkOf(raft.Index(head.Index), raft.Chain(chain)),
-		Date: head.Taken.Add(time.Second).UnixMilli()}, nil
+		Date: head.Taken.Add(time.Second).UnixMilli()}, lineage, nil
 }
 
 // withPointInTime implements withBackup for --at.
@@ -238,21 +252,53 @@ func withPointInTime(ctx context.Context, dir, scratch string, do func(*backup.B
 	}
 	p.opened = l
 	p.target.Cluster = l.cluster
-	routes, err := l.choose(p.target)
+	target := p.target
+	_, err = l.Choose(target)
+	if choice, is := errors.AsType[*backuplog.ChoiceError](err); is && target.IsLatest() {
+		target.Branch = l.branchInUse(choice.Branches, scratch, p.remarks)
+	}
+	routes, err := l.choose(target)
 	if err != nil {
 		return err
 	}
-	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
-		file := filepath.Join(own, "backup")
-		if err := l.replayFirstIntact(routes, own, file, p.remarks); err != nil {
-			return err
-		}
+	p.route = routes[0]
+	p.isInferred = target.Branch != p.target.Branch
+	return l.withRoutes(routes, scratch, p.remarks, func(b *backup.Backup) error {
 		l.warnOfSkipped(p.remarks)
-		if t := l.Unreached(p.target, routes[0]); t != nil {
+		if t := p.unreached(); t != nil {
 			fmt.Fprintf(p.remarks, "warning: %s has later changes, up to %v, but no full backup to apply them to\n",
 				l.path(t.Server.Folder()), t.End)
 		}
-		b, done, err := openBackup(ctx, file, "the replayed backup")
+		return do(b)
+	})
+}
+
+// unreached returns a chain with later segments than the latest point that can be restored, or nil.
+func (p *pointInTime) unreached() *backuplog.Chain {
+	target := p.target
+	if p.isInferred {
+		target.Cluster = p.route.Chain.Server.Cluster()
+	}
+	return p.opened.Unreached(target, p.route)
+}
+
+// withRoutes calls do with the point that the routes lead to. If remarks is nil, it says nothing about the replay, and
+// skips it for a point that is a full backup.
+func (l *backupLocation) withRoutes(
+	routes []backuplog.Route, scratch string, remarks io.Writer, do func(*backup.Backup) error,
+) error {
+	if remarks == nil {
+		remarks = io.Discard
+		if r := routes[0]; r.To.Index == r.Base.Index {
+			return withOneBackup(l.ctx, l.path(r.Base.Name), scratch, do)
+		}
+	}
+	return InScratch(l.ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
+		file := filepath.Join(own, "backup")
+		if err := l.replayFirstIntact(routes, own, file, remarks); err != nil {
+			return err
+		}
+		b, done, err := openBackup(l.ctx, file, "the replayed backup")
 		if err != nil {
 			return err
 		}
@@ -315,7 +361,8 @@ func (l *backupLocation) addSources(s *fileSources, b *backup.Backup) error {
 	}
 	keys := accessOf(l.ctx).identities
 	name := l.path(backupfiles.FolderName)
-	s.list = append(shipped, backupfiles.EncryptedInFolder(name, l.store, backupfiles.FolderName, keys),
+	s.list = append(append(s.list, shipped...),
+		backupfiles.EncryptedInFolder(name, l.store, backupfiles.FolderName, keys),
 		backupfiles.Remote(name, backupfiles.InFolder(name, l.store, backupfiles.FolderName).Get))
 	return nil
 }

@@ -1,23 +1,17 @@
 package storage
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
-	"parley/internal/backup/objstore"
-	"parley/internal/backup/objstore/bucket"
 	"parley/internal/textformat"
-	"parley/realnet/backup"
 )
 
 // A restore must never silently return less than a backup location contains. This file explains why a point can't be
@@ -147,26 +141,4 @@ func (l *backupLocation) lastIndexWithout(segment *backuplog.SegmentError) uint6
 		}
 	}
 	return last
-}
-
-// warnOfLaterChanges warns if a backup that was restored by name has later segments next to it.
-func warnOfLaterChanges(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
-	access := accessOf(ctx)
-	if access.point != nil || cli.IsStandardInput(file) {
-		return
-	}
-	var in objstore.Store = objstore.Dir(filepath.Dir(file))
-	if at, err := bucket.Parse(file); err == nil {
-		folder, _ := at.Split()
-		in = bucket.Open(folder, bucket.CredentialsOf(access.credentialsDir)).Store()
-	}
-	owners, _ := backuplog.Servers(ctx, in) // the warning is optional
-	owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool {
-		return !strings.HasPrefix(b.Head.Cluster, o.Cluster())
-	})
-	a, err := backuplog.OpenArchive(ctx, in, nil, owners, nil)
-	if err == nil && len(a.Chains) > 0 && a.Chains[0].End.Index > b.Head.Index {
-		fmt.Fprintf(w, "warning: continuous backup has later changes, up to %v. To include them, restore again with  %s --at latest  instead of this backup\n",
-			a.Chains[0].End, shell.Path(strings.TrimSuffix(in.Path(""), "/")))
-	}
 }

@@ -36,6 +36,7 @@ const recoveryReportFile = "recovered.txt"
 
 // recovery is one run of parleyd recover, which turns a stopped server into a new single-server cluster.
 type recovery struct {
+	restoreChoices
 	data, advertise, listen string
 	from                    string // backup to restore; empty to use the server's own store
 	force, damaged, trial   bool
@@ -43,6 +44,9 @@ type recovery struct {
 	report                  strings.Builder
 
 	keptEverything bool // the old files are known to hold nothing that the new cluster lacks
+	// leavesNewerBackups is true if the backup location may have more than the new cluster.
+	leavesNewerBackups bool
+	review             *review
 }
 
 // RecoverCommand returns parleyd recover.
@@ -59,11 +63,16 @@ old data is kept in DIR.
 Run this command on only one server, and then add the others with parleyd join. If an old server
 contacts the new cluster, the old server shuts down permanently.
 
+If the server's backup location is newer than its log, the command uses the backup, which needs
+--identity if it is encrypted. It stops if it can't read the location, unless you pass --accept-loss.
+
 Attachments stay in place and are verified. Missing attachments are fetched from any servers that
-still respond and from --files. Any that cannot be found are listed.
+still respond, from the backups and from --files. Any that cannot be found are listed.
 
 Pass --from to start from a backup instead, for example if the server's database is corrupt or
-missing. This discards everything newer than the backup and undoes any later erasures.`,
+missing. The command stops if that would leave out newer data or attachments, unless you pass
+--accept-loss or choose a point with --at. Access that was revoked after the backup stays revoked. If
+data was erased after it, you must choose what happens to that data with --erasures.`,
 		Example: `  parleyd recover --data /var/lib/parley
   parleyd recover --data /var/lib/parley --from chat.backup`,
 		Args: cli.NoArgs,
@@ -82,6 +91,7 @@ missing. This discards everything newer than the backup and undoes any later era
 	fl.StringVar(&r.from, "from", "",
 		"restore this `BACKUP` in place: a name from parleyd backup list, a file, a URL, or - for standard input")
 	sourcesFlag(cmd, &r.sources)
+	r.addFlags(cmd)
 	cmd.AddCommand(newRecoverClean(std))
 	PointFlags(cmd)
 	IdentityFlag(cmd, std)
@@ -90,14 +100,18 @@ missing. This discards everything newer than the backup and undoes any later era
 
 func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	if r.data == "" {
-		return cli.Usage("recover needs --data DIR")
+		return cli.Usage("recover requires --data DIR")
 	}
 	if accessOf(ctx).point != nil && r.from == "" {
-		return cli.Usage("--at needs --from with the directory or URL of the backups")
+		return cli.Usage("--at requires --from with the directory or URL of the backups")
 	}
 	if err := realnet.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
 		return cli.Usage("--advertise: %v", err)
 	}
+	if err := r.validate(); err != nil {
+		return err
+	}
+	ctx = r.withSpools(ctx, std.Err)
 	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
 		if r.from != "" {
 			return r.createFromBackup(ctx, std.Err, next, hold)
@@ -108,23 +122,25 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 		return cli.ExplainDataError(r.data, err)
 	}
 	report, err := os.ReadFile(filepath.Join(r.data, recoveryReportFile))
-	_, _ = cli.PrintLines(std.Out, cli.ForPod(string(report))+fmt.Sprintf("the old files are kept in %s", kept))
+	fmt.Fprintf(std.Out, "%sThe old data is kept in %s.\n", cli.ForPod(string(report)), kept)
 	if r.keptEverything && realnet.LetExpire(kept) == nil { // otherwise they stay, and status says so
-		fmt.Fprintln(std.Err, "the new cluster has all the data in the old files, so they expire with the backups of their time")
+		fmt.Fprintln(std.Err, "The new cluster contains all of the old data, so the old data expires with the backups of its time.")
 	}
 	dir := cli.DirOf(r.data)
-	fmt.Fprint(std.Err, cli.RewordLines(std.Err, fmt.Sprintf("run it with:  %s\nthen add servers with:  %s\n%s",
-		dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())))
-	return err
+	fmt.Fprintf(std.Err, "Start the server with:  %s\nThen add servers with:  %s\n%s",
+		dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())
+	if err != nil || r.review == nil { // there is no review if this run has only finished an interrupted one
+		return err
+	}
+	return r.review.reportLockout(std.Err, r.data)
 }
 
 func (r *recovery) advice() string {
 	if r.trial {
 		return ""
 	}
-	return "never start the old servers again: until they meet the new cluster, devices that have not seen it would go on with them\n" +
-		"repeat any offboarding, suspension, sign-out or erasure that only the lost servers had\n" +
-		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
+	return "Never start the old servers again, because clients that haven't connected to the new cluster would keep using them.\n" +
+		"Erasure doesn't apply to the old servers' directories or to the old data here, so delete them once the new cluster has all that you need.\n"
 }
 
 // createFromOwnData builds the new data directory in next, by exporting the old server as a backup and restoring that.
@@ -144,12 +160,14 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 	}
 	file := filepath.Join(scratch, "backup")
 	var claim string
+	var log ownLog
 	err = r.readOldData(ctx, scratch, func(w *realnet.Whole) error {
 		answering, err := r.checkOtherServers(ctx, w.Home, realnet.LogEnd(w.Found).Index)
 		if err := errors.Join(hold(), err); err != nil {
 			return err
 		}
 		r.describeLogEnd(w)
+		log = ownLogOf(w)
 		r.keptEverything = !r.damaged && !cli.Exists(r.data, filepath.Join("store", sqlite.Aside))
 		claim = r.recoveryClaim(w, address, answering)
 		defer ShowSnapshotProgress(ctx, r.data, scratch)()
@@ -163,11 +181,44 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 		return err
 	}
 	defer done()
-	home, err := r.newHome(b, old, address, claim)
-	if err != nil {
+	return r.withNewestData(ctx, b, log, scratch, func(newest newestData) error {
+		if err := r.reviewOwnData(ctx, newest, scratch); err != nil {
+			return err
+		}
+		if newest.location != nil {
+			_ = newest.location.addSources(&from, newest.Backup) // any attachments that stay missing are listed
+		}
+		home, err := r.newHome(newest.Backup, old, address, claim)
+		if err != nil {
+			return err
+		}
+		source := cli.Either(newest.isBackup, "its backups", "the data of "+realnet.NodeName(old.ID))
+		r.seal(&home, old, fmt.Sprintf("recovered the cluster from %s, up to log entry %d", source, newest.Head.Index))
+		r.keptEverything = r.keptEverything && !newest.isBackup
+		if !r.trial {
+			r.review.report(&r.report, r.data)
+		}
+		return r.buildDataDir(ctx, newest.Backup, &from, next, old, &home)
+	})
+}
+
+// reviewOwnData looks for revocations and erasures that the recovered data doesn't have.
+func (r *recovery) reviewOwnData(ctx context.Context, newest newestData, scratch string) (err error) {
+	if r.review, err = newReview(&r.restoreChoices, newest.Backup, scratch); err != nil {
 		return err
 	}
-	return r.buildDataDir(ctx, b, &from, next, old, &home)
+	r.review.isOwnData = !newest.isBackup
+	if newest.location != nil && r.leavesNewerBackups {
+		r.review.readLocation(newest.location, true)
+	}
+	return cmp.Or(r.review.readSources(ctx, "-"), r.review.check())
+}
+
+// seal completes the new cluster's configuration with the result of the review. did is for the audit log.
+func (r *recovery) seal(home, old *realnet.Home, did string) {
+	home.Chosen = slices.Compact(slices.Sorted(slices.Values(slices.Concat(home.Chosen, old.ChosenSettings()))))
+	r.review.amend(&home.Birth, did)
+	r.review.backup.Seal(&home.Birth)
 }
 
 // buildDataDir restores a backup's database rows into the directory next. The attachments stay in the server's existing
@@ -202,7 +253,7 @@ func (r *recovery) checkServer(old *realnet.Home, address string) error {
 	}
 	hasAddress := func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }
 	if r.trial && slices.ContainsFunc(old.Servers(), hasAddress) {
-		return cli.Usage("--trial needs an address that no member has: add --advertise HOST:PORT")
+		return cli.Usage("--trial requires an address that no server of the cluster uses: add --advertise HOST:PORT")
 	}
 	return r.checkOwnsFiles(old, address)
 }
@@ -237,8 +288,8 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 	if !r.trial {
 		r.report.WriteString(confirmRestoreAdvice(r.data, b))
 	}
-	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
-		realnet.NodeName(home.ID), address, home.Name, home.Epoch)
+	fmt.Fprintf(&r.report, "Recovered cluster %q (epoch %d). Its only server is %s, at %s.\n",
+		home.Name, home.Epoch, realnet.NodeName(home.ID), address)
 	f, err := os.OpenFile(filepath.Join(next, recoveryReportFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -252,7 +303,8 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 // does the backup folder unless the copy takes over the original's address.
 func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	isCopy := r.trial || !old.InPlace(address)
-	if !isCopy && !r.damaged && r.from == "" {
+	isComplete := !r.damaged && r.from == "" && !r.leavesNewerBackups
+	if !isCopy && isComplete {
 		return nil
 	}
 	changes := setup.Remembered{schedule.KeepEarlierBackupsKey: "yes"}
@@ -263,8 +315,9 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	if plan, _ := schedule.LoadPlan(DataDir(r.data), nil); isCopy && plan.Dir != "" && plan.FlagDir() != "" &&
 		!replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
+		changes[schedule.WithheldKey] = plan.Dir
 		fmt.Fprintf(&r.report,
-			"the backups in %s are left to the original: give this server a folder with --backups DIR\n", plan.Dir)
+			"The backups in %s still belong to the original server. Pass --backups DIR to choose a folder for this one.\n", plan.Dir)
 	}
 	return setup.Remember(r.data, changes)
 }
@@ -279,7 +332,7 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 		isRemembered := known[name] != "" && known[name] != setup.Off
 		if isRemembered && (isCopy || (name == "listen" && r.listen != "")) {
 			changes[name] = ""
-			fmt.Fprintf(&r.report, "--%s %s is not remembered any more\n", name, cli.OneLine(known[name]))
+			fmt.Fprintf(&r.report, "The server no longer remembers --%s %s.\n", name, cli.OneLine(known[name]))
 		}
 	}
 	if len(changes) == 0 {
@@ -295,8 +348,8 @@ func (r *recovery) protectDomain(b *backup.Backup) error {
 	if !r.trial || (!hasDomain(b) && web.RequestedDomain(r.data) == "") {
 		return nil
 	}
-	r.report.WriteString("--web off is remembered, so that this drill neither serves the cluster's domain nor orders certificates. " +
-		"For its page, run parleyd domain off on it, and start it once with --web default\n")
+	r.report.WriteString("The web app is off, so that this test neither serves the cluster's domain nor requests certificates. " +
+		"To turn it on, run parleyd domain off on the test server and start it once with --web default.\n")
 	return setup.Remember(r.data, setup.Remembered{"web": setup.Off})
 }
 
@@ -308,10 +361,10 @@ func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []r
 	}
 	claim, stops := w.RecoveryClaim(address, answering)
 	if !stops {
-		r.report.WriteString("the old cluster still runs, so its servers will not stop when they meet this one\n")
+		r.report.WriteString("The old cluster is still running, so its servers won't shut down when they contact this one.\n")
 	} else if !w.Home.InPlace(address) {
 		r.report.WriteString(
-			"this directory may be a copy, so old servers stop only if they meet this one at a member's address\n",
+			"This directory may be a copy, so the old servers shut down only if they find this server at a member's address.\n",
 		)
 	}
 	return claim
@@ -325,11 +378,11 @@ func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*r
 			return err
 		}
 		r.damaged = true
-		fmt.Fprintf(&r.report, "the store is damaged: %v\n", err)
+		fmt.Fprintf(&r.report, "The database is corrupt: %v\n", err)
 	}
 	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
 		for _, what := range missing {
-			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
+			fmt.Fprintf(&r.report, "Possibly lost: %s\n", what)
 		}
 		return take(w)
 	})
@@ -358,7 +411,7 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 	if err != nil && r.force {
 		return nil, nil
 	} else if err != nil {
-		return nil, cli.Misconfigured(err, "--force recovers without asking the other servers")
+		return nil, cli.Misconfigured(err, "pass --force to recover without checking the other servers")
 	}
 	c, err := client.New(client.Config{
 		Servers: slices.Sorted(maps.Keys(keys.Servers)), Keys: trust.NewKeyring(keys, nil), Insecure: true,
@@ -376,10 +429,10 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 		switch ours := s.ClusterID == hex.EncodeToString(home.Cluster[:]); {
 		case s.Err != nil:
 		case !r.force && !ours && s.Epoch > home.Epoch:
-			return nil, cli.Misconfigured(fmt.Errorf("the server at %s was recovered already", s.Address),
+			return nil, cli.Misconfigured(fmt.Errorf("the server at %s has already been recovered", s.Address),
 				"to join it, run parleyd invite server there and parleyd join --data NEW_DIR here. --force would create a second cluster")
 		case !r.force && ours && s.Commit > uint64(end):
-			return nil, cli.Misconfigured(fmt.Errorf("the server at %s has more than this one", s.Address),
+			return nil, cli.Misconfigured(fmt.Errorf("the server at %s has newer data than this one", s.Address),
 				cli.Either(s.Leader != 0, "the cluster has a leader, so start this server again. --force would split it",
 					"start this server again, or stop that one and recover there. --force discards its newer data"))
 		case ours:
@@ -389,7 +442,7 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 	}
 	if len(running) > 0 && !r.force {
 		start := "start it: " + cli.DirOf(r.data).StartCommand()
-		return nil, cli.Misconfigured(fmt.Errorf("servers of this cluster still run, at %s",
+		return nil, cli.Misconfigured(fmt.Errorf("cannot recover while other servers of this cluster are running at %s",
 			strings.Join(running, ", ")), cli.Either(hasLeader,
 			"they have a leader, so --force would split the cluster. To bring this server back, "+start,
 			"if they are a majority with this one, "+start+"; then parleyd members remove NAME drops a lost one. "+

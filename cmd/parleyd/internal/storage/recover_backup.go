@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 // recover --from restores a backup in place. It keeps the old store and needs no second directory, which a Kubernetes
 // pod wouldn't have.
 
-// createFromBackup builds the new data directory from a backup, without reading the old store.
+// createFromBackup builds the new data directory from a backup. The old store serves only to review that backup.
 func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
@@ -29,6 +30,9 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 	if err := r.checkServer(old, address); err != nil {
 		return err
 	}
+	scratch := filepath.Dir(next)
+	oldData := filepath.Join(scratch, "old.backup")
+	unreadable := r.exportOldData(ctx, scratch, oldData)
 	if cli.Exists(r.data, "store") { // without a store, no server can start, so no lock is needed
 		if err := hold(); err != nil {
 			return err
@@ -42,9 +46,15 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 		}
 		file = found.Path()
 	}
-	r.useSpools(ctx, warnings)
-	return withBackup(ctx, file, filepath.Dir(next), func(b *backup.Backup) error {
+	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
 		if err := r.checkBackup(ctx, old, b); err != nil {
+			return err
+		}
+		if r.review, err = newReview(&r.restoreChoices, b, scratch); err != nil {
+			return err
+		}
+		r.review.readExport(ctx, r.data, oldData, unreadable)
+		if err := r.reviewBackup(ctx, file); err != nil {
 			return err
 		}
 		from, err := backupSources(ctx, file, b, r.sources)
@@ -62,23 +72,45 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a test recovery never stops the old servers
 		}
 		home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
-		fmt.Fprintf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
-		warnOfLaterChanges(ctx, &r.report, file, b)
-		warnErasuresUndone(&r.report, r.data, b)
-		warnAccessRestored(&r.report, r.data, b)
+		r.seal(&home, old, restoredBackup(b))
+		r.review.reportBackup(&r.report, file, r.data)
 		return r.buildDataDir(ctx, b, from, next, old, &home)
 	})
+}
+
+// exportOldData writes the server's database to file as a backup. It returns fs.ErrNotExist if there is no database.
+func (r *recovery) exportOldData(ctx context.Context, scratch, file string) error {
+	if !cli.Exists(r.data, "store") {
+		return fs.ErrNotExist
+	}
+	return exportDatabase(ctx, r.data, scratch, file)
+}
+
+// reviewBackup reads the later data in the backup's location and the server's own, and checks the operator's choices.
+func (r *recovery) reviewBackup(ctx context.Context, file string) error {
+	if err := r.review.readSources(ctx, file); err != nil || r.trial {
+		return cmp.Or(err, r.review.check())
+	}
+	l, err := listOwnLocation(ctx, r.data)
+	p := accessOf(ctx).point
+	switch {
+	case err != nil:
+		r.review.unread = append(r.review.unread, unreadData{fmt.Errorf("cannot look for later backups: %w", err), true})
+	case l != nil && (p == nil || p.opened.name() != l.name()):
+		r.review.readLocation(l, !isExactPoint(ctx))
+	}
+	return cmp.Or(ctx.Err(), r.review.check())
 }
 
 // checkBackup fails if a backup must not replace the server's data.
 func (r *recovery) checkBackup(ctx context.Context, old *realnet.Home, b *backup.Backup) error {
 	if !historyOf(r.data, old).has(b.Head.Cluster) {
-		return cli.Fail(cli.ExitNo, errors.New("nothing was changed: the backup is of another cluster"),
-			"parleyd backup list shows this server's. Any other needs an empty directory: parleyd backup restore --help")
+		return cli.Fail(cli.ExitNo, errors.New("the backup belongs to another cluster; nothing was changed"),
+			"parleyd backup list shows this server's backups. To restore any other, run parleyd backup restore with an empty directory")
 	}
 	if b.Contents == backup.CutShort && !r.damaged {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.from), errTruncatedBackup),
-			"nothing was changed. Copy it again; if there is no better one, add --damaged")
+			truncatedRemedy)
 	}
 	_, err := r.checkOtherServers(ctx, old, raft.Index(b.Head.Index))
 	return err

@@ -41,14 +41,14 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 		return cli.ExplainDataError(data, err)
 	}
 	if len(dirs) == 0 {
-		cli.Println(std.Out, "no old data is kept here")
+		fmt.Fprintln(std.Out, "There is no old data to delete.")
 		return nil
 	}
 	if !yes {
 		for _, d := range dirs {
 			fmt.Fprintf(std.Out, "%s  %s\n", d.Path, cli.Size(localdisk.DirSize(d.Path)).Rounded())
 		}
-		cli.Println(std.Err, "nothing was deleted; add --yes to delete them for good")
+		fmt.Fprintln(std.Err, "Nothing was deleted. To delete these directories permanently, add --yes.")
 		return nil
 	}
 	if _, err := cli.ReadSettings(ctx, data); err != nil { // first make sure that the new cluster works

@@ -37,7 +37,7 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 		return err
 	}
 	if inBucket > 0 {
-		fmt.Fprintf(&r.report, "the bucket has %s more, which were not checked\n", cli.CountOfFiles(inBucket))
+		fmt.Fprintf(&r.report, "The bucket has another %s, which were not checked.\n", cli.CountOfFiles(inBucket))
 	}
 	if len(t.wanted) == 0 {
 		return nil
@@ -46,15 +46,20 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 		from.addPeers(r.data)
 	}
 	bad := t.missing
-	if t.missing, err = backupfiles.Copy(
+	if t.missing, err = backupfiles.CopyWithRetries(
 		ctx, "fetching files", missingFiles(bad), from.list, realnet.FilesIn(r.data).Put,
 	); err != nil {
-		return fmt.Errorf("fetch the files that this server lacks: %w", err)
+		return fmt.Errorf("fetch the missing attachments: %w", err)
 	}
-	fmt.Fprintf(&r.report, "kept %v, %d of them fetched from elsewhere\n%s", t, len(bad)-len(t.missing), t.list())
+	// The lost servers' attachments may be gone for good, but a backup should be complete.
+	if err := t.requireAll(b); err != nil && r.from != "" && !r.acceptLoss && !r.damaged {
+		return err
+	}
+	fetched := fmt.Sprintf(", including %d copied from other sources", len(bad)-len(t.missing))
+	fmt.Fprintf(&r.report, "Kept %v%s.\n%s", t, cli.Either(len(bad) > len(t.missing), fetched, ""), t.list())
 	if t.unexpected() > 0 {
 		fmt.Fprintf(&r.report,
-			"the cluster declares the missing files lost. Keep the old servers' directories, and bring copies back with:  %s\n",
+			"The missing files will be marked as lost. Keep the old servers' directories, and import copies with:  %s\n",
 			cli.DirOf(r.data).Command("parleyd files import SOURCE"))
 	}
 	return nil
@@ -73,10 +78,10 @@ func (r *recovery) keepUnreferencedFiles(ctx context.Context, b *backup.Backup, 
 	name := fmt.Sprint("files-before-recover-", epoch)
 	n, err := realnet.FilesIn(r.data).SpareOthers(ctx, b.Files, filepath.Join(next, name))
 	if err != nil {
-		return fmt.Errorf("keep the files that no row names: %w", err)
+		return fmt.Errorf("move aside the attachments that no message refers to: %w", err)
 	}
 	if n > 0 {
-		fmt.Fprintf(&r.report, "no row names %s: see %s, and delete it when nobody misses anything\n",
+		fmt.Fprintf(&r.report, "Moved %s that no message refers to into %s. Delete that folder once you are sure that nothing is missing.\n",
 			cli.CountOfFiles(n), filepath.Join(r.data, name))
 	}
 	return nil

@@ -14,23 +14,22 @@ import (
 )
 
 // After an outage of the backup location, the spool of continuous backup may have the only copy of the latest changes.
-// The new cluster would discard it, so recover reads it for --at and keeps it with the old files.
+// The new cluster would discard it, so recover reads it and keeps it with the old files.
 
-// useSpools makes --at include the server's spool, and the spools that earlier recoveries have kept.
-func (r *recovery) useSpools(ctx context.Context, warnings io.Writer) {
-	p := accessOf(ctx).point
-	if p == nil {
-		return
-	}
+// withSpools returns a context in which a backup location includes the server's spool, and the spools that earlier
+// recoveries have kept.
+func (r *recovery) withSpools(ctx context.Context, warnings io.Writer) context.Context {
+	access := accessOf(ctx)
 	dirs := []string{r.data}
 	kept, _ := realnet.OldDirectories(r.data) // ReplaceHome reports the error
 	for _, d := range kept {
 		dirs = append(dirs, d.Path)
 	}
 	var err error
-	if p.unshipped, err = backuplog.ReadUnshipped(dirs...); err != nil {
+	if access.unshipped, err = backuplog.ReadUnshipped(dirs...); err != nil {
 		fmt.Fprintln(warnings, "warning: changes that continuous backup had not uploaded may be missing:", err)
 	}
+	return context.WithValue(ctx, backupAccessKey{}, access)
 }
 
 // keepSpool makes the spool move to the old files, and reports if it goes further than the restored backup.
@@ -41,7 +40,7 @@ func (r *recovery) keepSpool(b *backup.Backup, next string) error {
 	u, unreadable := backuplog.ReadUnshipped(r.data) // an unreadable spool is kept too
 	r.keptEverything = r.keptEverything && unreadable == nil && u.Last <= b.Head.Index
 	if u.Last > b.Head.Index {
-		fmt.Fprintf(&r.report, "continuous backup had not uploaded its latest changes, up to index %d. "+
+		fmt.Fprintf(&r.report, "Continuous backup had not uploaded its latest changes, up to index %d. "+
 			"They are kept with the old files. To include them, run recover again with  --from LOCATION --at latest --branch %s\n",
 			u.Last, u.Series)
 	}

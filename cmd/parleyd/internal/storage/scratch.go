@@ -5,22 +5,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/localdisk"
+	"parley/internal/disk"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
 
 // Some commands need temporary space, for example for a second store. Each uses its own scratch directory, which is
-// removed on every exit path. That includes SIGTERM and Ctrl+C, which cancel the context.
+// removed on every exit path. That includes SIGTERM and Ctrl+C, which cancel the context, and a closed output pipe. The
+// directory is locked while it is in use, so that the next command can remove what a crash has left.
 
 // ScratchFlag adds --scratch, which selects the directory for temporary data. multiple is the space needed
 // relative to the server's data, such as "twice", and usual describes the default directory.
@@ -37,15 +41,19 @@ const scratchPrefix = ".parley-scratch-"
 // InScratch creates a temporary directory in the first usable one of places, calls do with it and removes it. If none
 // is usable, the error includes hint.
 func InScratch(ctx context.Context, hint string, places []string, do func(dir string) error) (err error) {
+	cli.OutliveBrokenPipes()
 	var dir string
+	var unlock func()
 	for _, place := range places {
-		if dir, err = os.MkdirTemp(place, scratchPrefix); err == nil {
+		removeAbandonedScratch(place)
+		if dir, unlock, err = createScratch(place); err == nil {
 			break
 		}
 	}
 	if err != nil {
-		return cli.Misconfigured(fmt.Errorf("make a directory for temporary data: %w", err), hint)
+		return cli.Misconfigured(fmt.Errorf("create a directory for temporary data: %w", err), hint)
 	}
+	defer unlock()
 	defer func() {
 		if left := os.RemoveAll(dir); left != nil {
 			err = errors.Join(err, fmt.Errorf("temporary data is left in %s: %w", dir, left))
@@ -56,6 +64,63 @@ func InScratch(ctx context.Context, hint string, places []string, do func(dir st
 		return errors.New("interrupted: nothing was written, and temporary data is removed")
 	}
 	return err
+}
+
+// ownScratchPrefix starts the names of this machine's scratch directories. Machines can share a backup folder without
+// seeing each other's locks.
+func ownScratchPrefix() string {
+	name, _ := os.Hostname() // on error, the name is empty
+	return fmt.Sprintf("%s%08x-", scratchPrefix, crc32.ChecksumIEEE([]byte(name)))
+}
+
+// createScratch creates and locks a scratch directory. On a file system without locks, nothing can take the lock, so
+// nothing else removes the directory either.
+func createScratch(place string) (dir string, unlock func(), err error) {
+	for {
+		if dir, err = os.MkdirTemp(place, ownScratchPrefix()); err != nil {
+			return "", nil, err
+		}
+		unlock, isLocked, err := lockScratch(dir)
+		if (isLocked || err != nil) && cli.Exists(dir, ".") {
+			return dir, unlock, nil
+		}
+		unlock() // another command has taken the new directory for an abandoned one
+	}
+}
+
+func lockScratch(dir string) (unlock func(), isLocked bool, err error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return func() {}, false, err
+	}
+	held, isLocked, err := disk.LockFile(f)
+	if !isLocked {
+		return func() {}, false, err
+	}
+	return func() { _ = held.Close() }, true, nil
+}
+
+// abandonedAfter is the age at which a scratch directory of another machine or an earlier version is removed.
+const abandonedAfter = 7 * 24 * time.Hour
+
+// removeAbandonedScratch removes the scratch directories that no command uses, because they contain decrypted data.
+func removeAbandonedScratch(place string) {
+	entries, _ := os.ReadDir(place) // creating the new directory reports any problem
+	for _, e := range entries {
+		if !e.IsDir() || !strings.HasPrefix(e.Name(), scratchPrefix) {
+			continue
+		}
+		info, err := e.Info()
+		if err != nil || (!strings.HasPrefix(e.Name(), ownScratchPrefix()) && time.Since(info.ModTime()) < abandonedAfter) {
+			continue
+		}
+		dir := filepath.Join(place, e.Name())
+		unlock, isLocked, _ := lockScratch(dir)
+		if isLocked {
+			_ = os.RemoveAll(dir) // it may belong to another user
+		}
+		unlock()
+	}
 }
 
 // emptyStoreBytes is the space that creating even an empty store takes: pages for each table, plus their WAL.

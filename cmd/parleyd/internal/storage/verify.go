@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -163,7 +164,7 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 	}
 	ctx, file := locateBackup(ctx, v.since)
 	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
-		from := realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: b.Sum == w.Home.Backup, Scratch: scratch}
+		from := realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: strings.HasPrefix(w.Home.Backup, b.Sum), Scratch: scratch}
 		err := followsFrom(ctx, io, w, from, "the backup")
 		var cut *realnet.NoLog
 		if errors.As(err, &cut) {

@@ -1,0 +1,72 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"parley/cmd/internal/overview"
+	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/schedule"
+	"parley/realnet"
+	"parley/realnet/backup"
+)
+
+// The backups from before a restore or a failover may go further than the point that the cluster was restored to. They
+// are then the only copy of the rest, so backup delete says what they contain before it deletes them.
+
+// describeOnlyCopies describes the data that only the selected leftovers in the folders have.
+func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Folder) (list []string, err error) {
+	home, err := realnet.LoadHome(data)
+	if err != nil {
+		return nil, err
+	}
+	access := accessOf(ctx)
+	access.credentialsDir = data
+	ctx = context.WithValue(ctx, backupAccessKey{}, access)
+	for _, f := range folders {
+		if !slices.ContainsFunc(f.Leftovers, func(l schedule.Leftover) bool { return l.Kind == schedule.LeftoverBeforeRestore }) {
+			continue
+		}
+		l, err := listLocation(ctx, f.Path(""), false)
+		if err != nil {
+			return nil, err
+		}
+		for _, ancestor := range home.Ancestors {
+			if text := l.describeBeyond(ancestor); text != "" {
+				list = append(list, cli.OneLine(l.name()+" has "+text))
+			}
+		}
+	}
+	return list, nil
+}
+
+// describeBeyond describes what the location has of a former cluster after the restore's point, or returns "".
+func (l *backupLocation) describeBeyond(ancestor realnet.Ancestor) string {
+	cluster := ancestor.Cluster[:8]
+	index, what := l.newestOf(cluster)
+	if index <= ancestor.Index {
+		return ""
+	}
+	text := what + ", which this cluster never had and which may include messages"
+	for _, b := range l.Branches() {
+		if top := b.Top(); top.Server.Cluster() == cluster && top.End.Index == index {
+			_ = l.withEnd(b, "", func(end *backup.Backup) error { // without the key, the text stays vague
+				n, err := end.MessagesAfter(ancestor.Index)
+				if err == nil && end.Head.Index == index {
+					text = cli.Either(n == 0, "", fmt.Sprintf("%s that this cluster never had, up to %v",
+						overview.Count(n, "newer message"), top.End))
+				}
+				return err
+			})
+		}
+	}
+	return text
+}
+
+func onlyCopyError(list []string) error {
+	return cli.Fail(cli.ExitNo, fmt.Errorf("these backups may be the only copy of newer data: %s", strings.Join(list, "; ")),
+		"nothing was deleted. To read that data, restore it into another directory with parleyd backup restore. "+
+			"To delete it permanently, add --accept-loss")
+}
