@@ -384,7 +384,7 @@ var rooms = []room{
 		"core/chat core/raft core/replica core/row internal/adminsocket internal/backup/backupcrypt " +
 		"internal/backup/backupfiles internal/backup/backuplog internal/backup/localdisk " +
 		"internal/backup/logtap internal/backup/objstore internal/backup/objstore/bucket " +
-		"internal/backup/schedule internal/durable internal/host internal/longtask internal/remembered " +
+		"internal/backup/schedule internal/disk internal/durable internal/host internal/longtask internal/remembered " +
 		"internal/textformat realnet realnet/backup realnet/client realnet/progress realnet/sqlite " +
 		"realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",

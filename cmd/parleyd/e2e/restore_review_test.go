@@ -1,7 +1,8 @@
 package e2e
 
 import (
-	"os"
+	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,7 +12,6 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -26,11 +26,6 @@ func (a *album) newDevice(enter chat.Command) *client.Client {
 	defer func() { a.ada = own }()
 	a.use(a.s, enter)
 	return a.ada
-}
-
-func isSignedIn(t *testing.T, c *client.Client) bool {
-	r, err := c.Ask(patient(t), replica.Whoami{}, false)
-	return err == nil && r.Code == ""
 }
 
 // wantOutput runs parleyd, and checks its exit code and that it prints all the parts.
@@ -50,7 +45,7 @@ func TestRestoreInPlaceKeepsRevocationsAndErasures(t *testing.T) {
 	a := newAlbum(t, 1)
 	c := &continuousSite{album: a}
 	data := a.s.Dirs[0]
-	lea := a.newDevice(chat.Signup{Name: "lea"})
+	a.newDevice(chat.Signup{Name: "lea"})
 	_, err := a.newDevice(chat.Signup{Name: "cy"}).Do(patient(t), chat.Send{To: chat.General, Body: "say a diagnosis"})
 	a.must(err)
 	a.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#plans"}})
@@ -75,9 +70,16 @@ func TestRestoreInPlaceKeepsRevocationsAndErasures(t *testing.T) {
 	wantOutput(t, cli.ExitUsage, append(restore, "--undo-erasure", "bob"), "no such account or room")
 	wantOutput(t, cli.ExitOK, append(restore, "--undo-erasure", "#plans"), "lea: suspended", "parleyd user resume lea")
 	a.s.start(0)
-	if isSignedIn(t, lea) || !isSignedIn(t, a.ada) {
-		t.Errorf("lea is signed in: %v; ada: %v", isSignedIn(t, lea), isSignedIn(t, a.ada))
+	var accounts []string
+	for line := range strings.Lines(a.until(0, `"lea"`, "user", "list", "--json")) {
+		var account chat.Account
+		a.must(json.Unmarshal([]byte(line), &account))
+		accounts = append(accounts, fmt.Sprint(account.Name, " ", account.Suspended, " ", account.Devices))
 	}
+	if want := []string{"ada false 1", "lea true 0"}; !slices.Equal(accounts, want) {
+		t.Errorf("the accounts, their suspensions and their devices are %q, want %q", accounts, want)
+	}
+	a.moveTo(a.s)
 	c.wantMessages(chat.General, "say one")
 	c.wantMessages("#plans", "say a plan")
 	_, rows, _ := outcome(t, "backup", "create", "-", "--data", data)
@@ -95,8 +97,6 @@ func TestFoundersAgreeOnLaterRevocations(t *testing.T) {
 	t.Parallel()
 	old := cluster(t, 1, "--auth", "password")
 	a := &album{t: t, s: old}
-	password := filepath.Join(t.TempDir(), "password")
-	a.must(os.WriteFile(password, []byte("correct horse battery\n"), 0o600))
 	enter := func(s *servers, invite []byte, cmd chat.Command) {
 		t.Helper()
 		p := realnettest.NewPerson("ada", "the password of ada", s.Addresses)
@@ -111,7 +111,7 @@ func TestFoundersAgreeOnLaterRevocations(t *testing.T) {
 	early := filepath.Join(t.TempDir(), "early.backup")
 	late := filepath.Join(t.TempDir(), "late.backup")
 	says(t, cli.ExitOK, "", "backup", "create", early, "--data", old.Dirs[0])
-	says(t, cli.ExitOK, "", "user", "passwd", "ada", "--password-file", password, "--data", old.Dirs[0])
+	a.must(cli.Operate(patient(t), old.Dirs[0], chat.SetPassword{Name: "ada", Hash: "an attacker's"}))
 	says(t, cli.ExitOK, "", "backup", "create", late, "--data", old.Dirs[0])
 	old.Stop(0, syscall.SIGTERM)
 
@@ -145,7 +145,7 @@ func TestRecoverUsesANewerBackup(t *testing.T) {
 	c.s.start(0)
 	c.send(1000)
 	c.say("say two")
-	c.until(0, "files: 1 file", "backup", "verify", "--at", "latest", "--identity", c.key)
+	c.until(0, "1 file", "backup", "verify", "--at", "latest", "--identity", c.key)
 	c.s.Stop(0, syscall.SIGTERM)
 	newest := c.copyOf(behind)
 	local := c.copyOf(behind)
@@ -155,13 +155,14 @@ func TestRecoverUsesANewerBackup(t *testing.T) {
 	wantOutput(t, cli.ExitOK, []string{"recover", "--data", newest, "--identity", c.key}, "so they were used")
 	c.s.Dirs[0] = newest
 	c.s.Launch(0, parleyd("serve", "--data", newest, "--ballast", "0", "--backups", "off"))
+	c.moveTo(c.s)
 	c.wantMessages(chat.General, "say one", "say two")
 	c.compare()
 	c.s.Stop(0, syscall.SIGTERM)
 
 	wantOutput(t, cli.ExitOK, []string{"recover", "--data", local, "--accept-loss"}, "Left out:")
 	c.s.Dirs[0] = local
-	c.s.Launch(0, parleyd("serve", "--data", local, "--ballast", "0"))
+	c.s.Launch(0, parleyd("serve", "--data", local, "--ballast", "0", "--backups", c.location))
 	c.until(0, "parley-", "backup", "now")
 	c.until(0, "Confirmed", "confirm-restore", "--yes")
 	remove := []string{"backup", "delete", "--before-restore", "--yes", "--data", local}
