@@ -43,7 +43,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 		ada.click(label)
 	}
 	bob.sees("#signin", "signed out")
-	ada.clicks("Administration", "Cluster")
+	ada.clicks("Done", "Administration", "Cluster") // the first closes the list of revoked invites
 	ada.sees(".health", "Healthy, but there is no backup")
 	ada.sees("td", "leader")
 	c.kill(3)
