@@ -133,6 +133,26 @@ func TestTextIsKeptWhenAConversationCannotOpen(t *testing.T) {
 	ada.shows("the only message")
 }
 
+// A conversation whose first message arrives while it is being looked up opens with that message.
+func TestConversationBeginsDuringItsLookup(t *testing.T) {
+	tier.Slow(t)
+	_, ada, bob := startRecipients(t)
+	// The lookup asks about the members after it has learned that the group DM doesn't exist yet.
+	ada.is(`((send) => {
+		WebSocket.prototype.send = function (text) {
+			if (/"listPeople":{"only":"ada,bob,cy"/.test(text)) window.release = () => (send.call(this, text), true);
+			else send.call(this, text);
+		};
+		return true;
+	})(WebSocket.prototype.send)`)
+	ada.visit("#/to/bob,cy")
+	ada.until("window.release")
+	bob.say("ada,cy", "first")
+	ada.sees("#people .badge", "1")
+	ada.is("release()")
+	ada.shows("first")
+}
+
 // /dm writes to everyone whom it names, or to no one.
 func TestDMCommandReachesEveryoneOrNoOne(t *testing.T) {
 	tier.Slow(t)

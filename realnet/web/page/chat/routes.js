@@ -16,7 +16,7 @@ import { Refusal } from '../net/refusals.js';
 import { withFiles } from './attachments.js';
 import { awaitedAt, beforeWriting, decoded } from './awaited.js';
 import { Composer } from './composer.js';
-import { NO_CONVERSATION, findConversation, findPerson, joined, linkTo } from './conversations.js';
+import { NO_CONVERSATION, findConversation, findPerson, isNewsOf, joined, linkTo } from './conversations.js';
 import { awaitedDrafts, loadDraft, moveDraft, noteRoot, saveDraft } from './drafts.js';
 import { askForFirstMessages } from './first_messages.js';
 import { renderHeader, renderPlainHeader } from './header.js';
@@ -127,7 +127,8 @@ async function find(hash) {
     panes.thread ??= new ThreadPane(leaveThread);
   }
   // Prefer the cached summary of the conversation, because a newer one may have arrived during the requests above.
-  return { c: joined().find((o) => o.id === c.id) ?? c, root, seq };
+  // That includes the first one, if the conversation had no messages and therefore no ID.
+  return { c: joined().find((o) => isNewsOf(o, c)) ?? c, root, seq };
 }
 
 async function openConversation() {
