@@ -123,8 +123,8 @@ func (s *Server) safeDefaults() (names []string) {
 func (s *Server) isOnNetwork() bool {
 	isPublic := func(m raft.Server) bool { return !exposure.IsLocal(m.Address) }
 	domain, _ := s.certs.Domain()
-	return s.cfg.PublicWeb || domain != nil || s.isBehindTCPProxy() || !exposure.IsLocal(s.cfg.Listen) ||
-		slices.ContainsFunc(s.roster.now().Servers, isPublic)
+	isPublished := s.cfg.PublicWeb || domain != nil || s.isBehindTCPProxy()
+	return isPublished || !exposure.IsLocal(s.cfg.Listen) || slices.ContainsFunc(s.roster.now().Servers, isPublic)
 }
 
 // isBehindTCPProxy reports whether clients are sent to an address at which this server doesn't listen. A connection

@@ -109,7 +109,8 @@ func TestOldAgreementDoesNotCount(t *testing.T) {
 				if m.From == gone && !isGone {
 					last = *m
 				}
-				return (m.From == gone && isGone) || (m.From == raft.ID(late+1) && isLate && m.Raise.Stage == autoraise.Ready)
+				isDelayed := m.From == raft.ID(late+1) && isLate && m.Raise.Stage == autoraise.Ready
+				return (m.From == gone && isGone) || isDelayed
 			}
 			c.expect(70*time.Second, false)
 			isGone = true

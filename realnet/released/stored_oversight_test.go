@@ -105,7 +105,8 @@ func TestReleasedBackupBranches(t *testing.T) {
 		sameObjects(t, b.run("history", "rolled-back", "--json"), expected)
 		for _, branch := range objectsOf(t, expected)[0]["branches"].([]any) {
 			branch := branch.(map[string]any)
-			has, lacks := "after the rollback", "lost in the rollback"
+			has := "after the rollback"
+			lacks := "lost in the rollback"
 			if branch["abandoned"] == true {
 				has, lacks = lacks, has
 			}

@@ -176,8 +176,7 @@ func (w *Watch) compare(ctx context.Context, shouldStop bool) Stopped {
 	s := Stopped{name: w.name, command: c.Command}
 	after := c.Belongings(ctx, w.name)
 	if after == nil || (w.Before != nil && after.UID != w.Before.UID) {
-		s.Unchecked = c.pauses() && (w.Before == nil || len(w.Before.Hooks)+len(w.Before.Bots) > 0 ||
-			w.Before.Scheduled > 0 || len(w.Before.SharedInvites) > 0)
+		s.Unchecked = c.pauses() && (w.Before == nil || hasAnythingToStop(w.Before))
 		return s
 	}
 	before := w.Before
@@ -203,4 +202,8 @@ func (w *Watch) compare(ctx context.Context, shouldStop bool) Stopped {
 		}
 	}
 	return s
+}
+
+func hasAnythingToStop(b *chat.Belongings) bool {
+	return len(b.Hooks)+len(b.Bots)+len(b.SharedInvites) > 0 || b.Scheduled > 0
 }

@@ -224,7 +224,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
 	b.Reports = count(m.reports, func(r *report) bool {
-		return admin && r.has(pos) && !r.isAbout(by) && (r.by == a || r.message.Author == a.UID)
+		isShown := admin && r.has(pos) && !r.isAbout(by)
+		return isShown && (r.by == a || r.message.Author == a.UID)
 	})
 	b.UserGroups = m.userGroupsOf(a, by, pos)
 	for _, g := range when(admin, m.UserGroups(pos)) {
