@@ -42,7 +42,7 @@ func TestOlderCopyIsRefused(t *testing.T) {
 	for range 2 {
 		_, err = sqlite.Open(dir, identity, tables)
 		refused := refusal(t, err)
-		if refused.Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "ends at write 20, but save 21") {
+		if refused.Verdict != sqlite.LostTail || !strings.Contains(err.Error(), "ends at write 20, but this disk had already stored write 21") {
 			t.Errorf("got %v: %v", refused.Verdict, err)
 		}
 	}

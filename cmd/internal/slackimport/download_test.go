@@ -72,7 +72,7 @@ func TestDownloads(t *testing.T) {
 		"http://files.slack.com/good", "https://files.slack.com.invalid/good",
 		"https://files.slack.com@elsewhere.invalid/good"), Options{Download: toMock})
 	all := r.shown() + c.shown()
-	wantAll(t, all, "{Imported:3 AtSlack:0 External:0 Unavailable:7", `"[file: f1]", bytes good:true`,
+	wantAll(t, all, "{Imported:3 AtSlack:0 External:0 Unavailable:7 FailedDownloads:4", `"[file: f1]", bytes good:true`,
 		`"[file: f2]", bytes good:true`, `"[file: f3]", bytes later`,
 		`"[file: f4]"`+"\n", `"f4" is kept: Slack redirects to another host`,
 		`"f5" is kept: Slack returned its sign-in page`,

@@ -50,6 +50,6 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	says(t, cli.ExitOK, "n1 makes no backups", "backup", "schedule", "--data", data)
 	realnettest.Until(t, "status to say so", func() bool {
 		code, out, _ := outcome(t, "status", "--data", data)
-		return code == cli.ExitOK && strings.Contains(out, "no server makes backups")
+		return code == cli.ExitOK && strings.Contains(out, "Backups are off")
 	})
 }

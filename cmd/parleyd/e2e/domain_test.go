@@ -26,7 +26,7 @@ func TestBadDomainFlags(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--domain 10.0.0.1":                                                    "want a DNS name",
 		"--domain a.test:8443":                                                 "without a port",
-		"--acme-directory https://ca.test":                                     "name the domain",
+		"--acme-directory https://ca.test":                                     "specify a domain",
 		"--domain a.test --acme-directory http://ca.test":                      "must be a URL such as https://",
 		"--domain a.test --acme-root " + text:                                  "requires --acme-directory",
 		"--domain a.test --acme-directory https://ca.test --acme-root " + text: "neither a certificate nor a key",

@@ -108,7 +108,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("room delete nowhere --confirm nowhere", cli.ExitNo, "no room")
 	o.sees("room delete general --confirm general", cli.ExitNo, "cannot be deleted")
 	ada.finds("#ops", "private plan", true)
-	o.sees("room delete ops --confirm #Ops", cli.ExitOK, "#ops is deleted, with 2 messages")
+	o.sees("room delete ops --confirm #Ops", cli.ExitOK, "Deleted #ops, including 2 messages")
 	ada.finds("#ops", "private plan", false)
 	o.sees("room delete ops --confirm ops", cli.ExitNo, "#ops is archived")
 	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), cli.ExitOK,

@@ -42,7 +42,7 @@ func TestImportSlackThroughAServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.sees("import slack --dry-run "+export, cli.ExitOK,
-		"Balance: 3 read = 2 imported + 1 skipped 1 skipped: join notices")
+		"Messages: 3 read, 2 imported, 1 skipped 1 skipped: join notices")
 	o.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
 
 	var out, errs bytes.Buffer
@@ -64,7 +64,7 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	}
 	o.sees("user list", cli.ExitOK, "unclaimed")
 	o.sees("room list", cli.ExitOK, "#ops")
-	o.sees("import slack "+export, cli.ExitOK, "2 were there already")
+	o.sees("import slack "+export, cli.ExitOK, "Already imported by an earlier run: 2")
 	o.sees("import slack "+export, cli.ExitOK, "ada ada@example.com ")
 
 	// A later export is missed, and then continues the room.
@@ -88,4 +88,31 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	if now := c.Status(0).GetFiles().GetAll().GetFiles(); now > before {
 		t.Errorf("the cluster had %d files, and has %d", before, now)
 	}
+}
+
+// An import doesn't start without a choice about the attachments that are at Slack, or with a match file that is empty.
+func TestImportDoesNotLoseDataSilently(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
+	c.Upgraded()
+	o := operator{t: t, dir: c.Dir(0)}
+	dir := t.TempDir()
+	err := os.CopyFS(dir, fstest.MapFS{
+		"empty.csv":            {Data: []byte("slack,parley\r\n")},
+		"export/users.json":    {Data: []byte(`[{"id":"U1","name":"ada"}]`)},
+		"export/channels.json": {Data: []byte(`[{"id":"C1","name":"ops","members":["U1"]}]`)},
+		"export/ops/2020-09-13.json": {Data: []byte(`[{"user":"U1","ts":"1600000001.000100","text":"the plan",
+			"files":[{"id":"F1","name":"plan.pdf","size":10,"url_private":"https://files.slack.com/plan.pdf"}]}]`)},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	command := "import slack " + filepath.Join(dir, "export")
+	o.sees(command, cli.ExitUsage, "doesn't contain 1 attachment")
+	o.sees(command+" --dry-run", cli.ExitOK, "or --skip-files")
+	o.sees(command+" --skip-files --download-files", cli.ExitUsage, "cannot be combined")
+	o.sees(command+" --skip-files --match "+filepath.Join(dir, "empty.csv"), cli.ExitUsage, "contains no matches")
+	o.sees(command+" --skip-files --match=", cli.ExitUsage, "requires a file name")
+	o.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
+	o.sees(command+" --skip-files", cli.ExitOK, "1 left at Slack")
 }

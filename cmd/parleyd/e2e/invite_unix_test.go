@@ -28,7 +28,7 @@ func TestInitPrintsAnInvite(t *testing.T) {
 	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
 		t.Errorf("init recommends a secret on a command line:\n%s%s", told, toldOfTwo)
 	}
-	if !strings.Contains(told, "no other founders") {
+	if strings.Contains(told, "token") {
 		t.Errorf("init asks a lone founder to pass the token on:\n%s", told)
 	}
 	s.startAll()

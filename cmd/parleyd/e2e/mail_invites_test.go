@@ -32,8 +32,10 @@ func TestEndedInvitationsLeaveTheDisk(t *testing.T) {
 		t.Helper()
 		realnettest.Until(t, "the erasure of "+address, func() bool { return !anyFileContains(o.dir, address) })
 	}
+	o.sees("invite --email cy@example.test,typo", cli.ExitUsage, "--email")
+	o.sees("invite --email ,", cli.ExitUsage, "at least one address")
+	o.sees("invite --email typo@example.test;cy@example.test,", cli.ExitOK, "Sending an invite to cy@example.test")
 	for _, address := range []string{"typo@example.test", "cy@example.test"} {
-		o.sees("invite --email "+address, cli.ExitOK, "queued")
 		m.receive(address, "invited")
 		if !anyFileContains(o.dir, address) {
 			t.Fatalf("no file contains the open invite's address %s", address)
@@ -50,7 +52,7 @@ func TestEndedInvitationsLeaveTheDisk(t *testing.T) {
 	cy.Close()
 	awaitErasure("cy@example.test")
 
-	o.sees("invite --email late@example.test --expires 2s", cli.ExitOK, "queued")
+	o.sees("invite --email late@example.test --expires 2s", cli.ExitOK, "Sending an invite")
 	awaitErasure("late@example.test")
 }
 

@@ -43,7 +43,7 @@ func TestMailForOperators(t *testing.T) {
 	set := strings.Join(relay.SetArgs(), " ")
 	for flags, want := range map[string]string{
 		"--relay 127.0.0.1": "HOST:PORT", "--from chat": "--from", "--tls none": "starttls or implicit",
-		"--user parley": "requires --password-file", "--password-file -": "needs --user", "--url chat": "https://",
+		"--user parley": "requires --password-file", "--password-file -": "requires --user", "--url chat": "https://",
 		"--delay 0s": "1s and 24h", "--ca-file " + relay.KeyFile: "no PEM certificate",
 	} {
 		o.sees(set+" "+flags, cli.ExitUsage, want)
@@ -121,7 +121,7 @@ func (m mailTeam) exchangeEveryKind(t *testing.T) {
 	o.sees("mail test "+address, cli.ExitOK, "")
 	page := m.receive(address, "Test email").Link()
 
-	o.sees("invite --email "+address, cli.ExitOK, "queued")
+	o.sees("invite --email "+address, cli.ExitOK, "Sending an invite")
 	ada := m.follow(m.receive(address, "You are invited to Acme"), chat.Signup{Name: "ada"})
 	m.do(ada, chat.Prove{})
 	set := chat.SetEmail{Address: address}
@@ -170,7 +170,7 @@ func (m mailTeam) importBob(o operator) *realnettest.Person {
 	}); err != nil {
 		m.t.Fatal(err)
 	}
-	o.sees("import slack --email-invites --dry-run "+export, cli.ExitOK, "email up to 1 personal invite. It would end with 3")
+	o.sees("import slack --email-invites --dry-run "+export, cli.ExitOK, "email up to 1 personal invite. The import would create 3")
 	o.sees("import slack "+export, cli.ExitOK, "bob user.bob@example.test")
 	o.sees("import slack --email-invites "+export, cli.ExitOK, "Queued 1 personal invite")
 	invite := m.receive("user.bob@example.test", "You are invited")

@@ -323,10 +323,10 @@ func TestSSOCommands(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--issuer 127.0.0.1": "must be https",
 		"--issuer " + c.provider.Issuer + oidctest.DiscoveryPath: "try " + c.provider.Issuer,
-		"--client-id=": "needs --issuer", "--client-secret-file " + filepath.Join(o.dir, "none"): "no such file",
+		"--client-id=": "requires --issuer", "--client-secret-file " + filepath.Join(o.dir, "none"): "no such file",
 		"--client-secret-file " + o.dir: "directory",
 		"--url https://chat.test/chat":  "without a path", "--allow-domain *.test": "full domain",
-		"--allow-everybody": "limit nothing",
+		"--allow-everybody": "have no effect",
 		"--scopes email":    "openid", "--refresh-every 0s": "1s and 24h",
 	} {
 		o.sees(c.setCommand()+flags, cli.ExitUsage, want)

@@ -100,7 +100,7 @@ func TestNearMissesOfSSOSet(t *testing.T) {
 	o.sees("sso set --allow-domain .example.com", cli.ExitUsage, "full domain")
 	o.sees("sso set --allow-group staff,admins", cli.ExitOK, "repeat --allow-group")
 	o.sees("sso set --scopes openid,email", cli.ExitOK, "doesn't include offline_access")
-	o.sees("sso set --allow-everybody --allow-group= --allow-domain=", cli.ExitOK, "only at a sign-in")
+	o.sees("sso set --allow-everybody --allow-group= --allow-domain=", cli.ExitOK, "only at sign-in")
 }
 
 // While UserInfo fails, people get in and stay in, unless a rule needs a claim that their ID token lacks.

@@ -1,0 +1,41 @@
+package e2e
+
+import (
+	"encoding/json"
+	"testing"
+
+	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet/realnettest"
+)
+
+// With --json, every error is a JSON object with a code.
+func TestErrorsHaveAJSONCode(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{Size: 1})
+	c.Leader()
+	check := func(wantExit int, wantCode string, args ...string) {
+		t.Helper()
+		exit, _, stderr := outcome(t, append(args, "--json")...)
+		var got struct{ Code, Text string }
+		err := json.Unmarshal([]byte(stderr), &got)
+		if err != nil || exit != wantExit || got.Code != wantCode || got.Text == "" {
+			t.Errorf("%v exits with %d and prints %s", args, exit, stderr)
+		}
+	}
+	check(cli.ExitNo, "E_NO_SUCH_USER", "user", "suspend", "nobody", "--data", c.Dir(0))
+	check(cli.ExitUsage, "E_USAGE", "user", "suspend", "--data", c.Dir(0))
+	check(cli.ExitConfig, "E_CONFIG", "user", "list", "--data", t.TempDir())
+	c.Stop(0)
+	check(cli.ExitNobody, "E_UNREACHABLE", "user", "list", "--data", c.Dir(0))
+}
+
+// Retrying never helps with the directory of a removed server.
+func TestHopelessCommandsAreNotRetried(t *testing.T) {
+	t.Parallel()
+	c := realnettest.Start(t, realnettest.Options{})
+	leader := c.Leader()
+	removed := (leader + 1) % 3
+	says(t, cli.ExitOK, "Removed", "members", "remove", name(removed), "--data", c.Dir(removed))
+	c.Stop(removed)
+	says(t, cli.ExitConfig, "cannot be used again", "user", "list", "--data", c.Dir(removed))
+}
