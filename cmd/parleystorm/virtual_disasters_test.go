@@ -302,7 +302,7 @@ func (d *disaster) returnOldServers() error {
 
 // wasSuperseded is true of an old server that has found the new cluster.
 func (m *machine) wasSuperseded(e exit) bool {
-	return m.superseded && e.code == exitcode.Config && strings.Contains(e.lastWords, "stopped for good")
+	return m.superseded && e.code == exitcode.Config && strings.Contains(e.lastWords, "stopped permanently")
 }
 
 // settle compares the correspondence once more, and waits until the status stops warning about the old servers.

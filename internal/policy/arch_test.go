@@ -362,10 +362,9 @@ var rooms = []room{
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
-	{name: "cmd/parleyd/internal/wording", ours: "cmd/internal/overview cmd/internal/plaintext",
-		tests: "cmd/internal/plaintext/plaintexttest core/chat realnet google.golang.org/grpc"},
+
 	{name: "cmd/parleyd/internal/cli", ours: "internal/textformat cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
-		inParleyd("wording") + "core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
+		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/adminsocket internal/exposure " +
@@ -373,7 +372,7 @@ var rooms = []room{
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
-		"internal/openid realnet realnet/trust realnet/web realnet/wire",
+		"cmd/internal/overview internal/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
 		"internal/exposure internal/secretscope " +
@@ -385,7 +384,7 @@ var rooms = []room{
 		"internal/backup/backupfiles internal/backup/backuplog internal/backup/localdisk " +
 		"internal/backup/logtap internal/backup/objstore internal/backup/objstore/bucket " +
 		"internal/backup/schedule internal/disk internal/durable internal/host internal/longtask internal/remembered " +
-		"internal/textformat realnet realnet/backup realnet/client realnet/progress realnet/sqlite " +
+		"cmd/internal/overview internal/textformat realnet realnet/backup realnet/client realnet/progress realnet/sqlite " +
 		"realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},

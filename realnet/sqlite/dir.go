@@ -89,5 +89,5 @@ func takeLock(d disk.Disk, dir string) (io.Closer, error) {
 }
 
 func inUse(dir string) error {
-	return &Refused{Reason: InUse, Text: "another process is using it", Hint: "a server is probably running with this data directory. Stop it first, or check --data"}
+	return &Refused{Reason: InUse, Text: "it is in use by another process", Hint: "a server is probably running with this data directory. Stop it first, or check --data"}
 }

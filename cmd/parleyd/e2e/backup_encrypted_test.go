@@ -73,7 +73,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	a.s.Kill(0)
 	a.must(os.Remove(a.copyOn(0, small)))
 	for _, c := range [][]string{
-		{"files: 2 files", "backup", "verify", file},
+		{"checksums of 2 files", "backup", "verify", file},
 		{"imported 1 file", "files", "import", file, "--data", data},
 		{"The database matches", "verify", "--since", file, "--data", data},
 		{"restored 2 files", "backup", "restore", file, "--name", "n1", "--data", next},
@@ -90,7 +90,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 	a.must(os.WriteFile(file, []byte(piped[:len(piped)-1000]), 0o600))
 	restore := []string{"backup", "restore", file, "--name", "n1", "--data", next, "--identity", key}
 	says(t, cli.ExitNo, "with --damaged", restore...)
-	says(t, cli.ExitOK, "restored 1 file", append(restore, "--damaged")...)
+	says(t, cli.ExitOK, "Restored 1 file", append(restore, "--damaged")...)
 }
 
 // The setting encrypts the next backup at once. Status names what stays behind until it is deleted, and a bare machine
@@ -104,7 +104,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	data := a.s.Dirs[0]
 	f := a.send(100_000)
 	a.restartWith("--backups", dir)
-	a.until(0, "the last good backup", "status")
+	a.until(0, "The latest backup", "status")
 	a.spoil(copyIn(filepath.Join(dir, "parley-files"), f), f)
 	says(t, cli.ExitNo, "this server has no valid backup yet", "backup", "schedule", "--data", data)
 	says(t, cli.ExitNo, "nothing was deleted", "backup", "delete", "--renamed", "--yes", "--data", data)
@@ -156,7 +156,7 @@ func TestAgeDecryptsBackups(t *testing.T) {
 	a.s.on(0, "set", "backup-recipient", recipient)
 	a.s.on(0, "backup", "create", filepath.Join(dir, "by-hand.backup"), "--recipient", recipient)
 	a.restartWith("--backups", dir)
-	a.until(0, "the last good backup", "status")
+	a.until(0, "The latest backup", "status")
 	backups, _ := filepath.Glob(filepath.Join(dir, "*.backup"))
 	copies, _ := filepath.Glob(filepath.Join(dir, "*", "*", "*.age"))
 	if len(backups) != 2 || len(copies) != 2 {
@@ -164,7 +164,7 @@ func TestAgeDecryptsBackups(t *testing.T) {
 	}
 	for _, file := range backups {
 		proctest.Output(t, exec.Command("age", "-d", "-i", key, "-o", file+".plain", file))
-		says(t, cli.ExitOK, "files: 2 files", "backup", "verify", file+".plain", "--identity", key)
+		says(t, cli.ExitOK, "checksums of 2 files", "backup", "verify", file+".plain", "--identity", key)
 	}
 	for _, file := range copies {
 		got := proctest.Run(t, exec.Command("age", "-d", "-i", key, file)).Stdout

@@ -26,15 +26,15 @@ func TestListedBackupNamesAreAccepted(t *testing.T) {
 	s.o.sees("backup create "+filepath.Join(folder, listed), cli.ExitOK, "")
 	s.o.sees("backup list", cli.ExitOK, listed)
 
-	s.o.sees("backup verify "+listed+" --files "+listed, cli.ExitOK, "verified")
+	s.o.sees("backup verify "+listed+" --files "+listed, cli.ExitOK, "Verified")
 	s.o.sees("files import "+listed, cli.ExitOK, "")
 	s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
-	s.o.sees("room restore plans --owner ada --yes --from "+listed, cli.ExitOK, "restored #plans")
+	s.o.sees("room restore plans --owner ada --yes --from "+listed, cli.ExitOK, "Restored #plans")
 	s.Stop(0)
 	s.o.sees("verify --since "+listed, cli.ExitOK, "the backup")
 
 	t.Setenv(cli.DataVariable, s.o.dir)
-	says(t, cli.ExitOK, "verified", "backup", "verify", listed)
+	says(t, cli.ExitOK, "Verified", "backup", "verify", listed)
 	says(t, cli.ExitOK, "restored index", "backup", "restore", listed, "--name", "n1", "--data",
 		filepath.Join(t.TempDir(), "n1"))
 

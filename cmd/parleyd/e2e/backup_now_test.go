@@ -43,7 +43,7 @@ func TestBackupNow(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &taken); code != cli.ExitOK || err != nil || !taken.Encrypted {
 		t.Fatalf("backup now: exit %d, %v\n%s%s", code, err, out, stderr)
 	}
-	says(t, cli.ExitOK, "files: 1 file", "backup", "verify", taken.Path, "--identity", key)
+	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", taken.Path, "--identity", key)
 	a.s.Kill(0)
 	says(t, cli.ExitNobody, "parleyd backup create FILE", "backup", "now", "--data", data)
 }

@@ -37,7 +37,7 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	}
 	serve(here, "backup made", "--backups", "b", "--backup-keep", "1")
 	says(t, cli.ExitConfig, "", "serve", "--data", data, "--backups", "off")
-	says(t, cli.ExitOK, "every 1d in ", "backup", "schedule", "--data", data)
+	says(t, cli.ExitOK, "every day in ", "backup", "schedule", "--data", data)
 	first := backups()
 	s.Kill(0)
 	says(t, cli.ExitOK, "", "recover", "--data", data)
@@ -47,7 +47,7 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 		t.Errorf("before the recover there was %q, and after it %q", first, left)
 	}
 	serve(here, "makes no backups", "--backups", "off")
-	says(t, cli.ExitOK, "n1 makes no backups", "backup", "schedule", "--data", data)
+	says(t, cli.ExitOK, "Backups are off on n1", "backup", "schedule", "--data", data)
 	realnettest.Until(t, "status to say so", func() bool {
 		code, out, _ := outcome(t, "status", "--data", data)
 		return code == cli.ExitOK && strings.Contains(out, "Backups are off")

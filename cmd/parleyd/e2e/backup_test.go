@@ -210,7 +210,7 @@ func TestLogInspect(t *testing.T) {
 	if strings.Contains(out, "nobody") {
 		t.Errorf("the log shows what people wrote:\n%s", out)
 	}
-	says(t, cli.ExitUsage, "--limit is -1", "log", "inspect", "--data", s.Dirs[0], "--limit", "-1")
+	says(t, cli.ExitUsage, "--limit must not be negative", "log", "inspect", "--data", s.Dirs[0], "--limit", "-1")
 	says(t, cli.ExitUsage, "requires --data", "log", "inspect")
 	says(t, cli.ExitUsage, "requires --data", "verify")
 }

@@ -47,8 +47,8 @@ func TestOperatorManagesBots(t *testing.T) {
 	o.sees("bot set echo repeat-window 2h", cli.ExitUsage, "from 1s to 1h")
 	o.sees("bot set nobody backlog all", cli.ExitNo, "no bot with that name exists")
 	o.sees("bot list --json", cli.ExitOK, `"settings":{"repeat_window_sec":120}`)
-	o.sees("bot revoke echo", cli.ExitOK, "echo has no token")
-	o.sees("bot revoke echo --hold-scheduled", cli.ExitOK, "echo has no token")
+	o.sees("bot revoke echo", cli.ExitOK, "Revoked the token of echo")
+	o.sees("bot revoke echo --hold-scheduled", cli.ExitOK, "Revoked the token of echo")
 	o.sees("bot list", cli.ExitOK, "echo member offline no 0")
 	logsIn(second, replica.BadPassword)
 }

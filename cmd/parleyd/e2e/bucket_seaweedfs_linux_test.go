@@ -281,7 +281,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.Dirs[2])
 	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup",
 		"verify", s3.url+"/backups"))
-	u.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
+	u.runs(cli.ExitOK, "checksums of 4 files", "backup", "verify", url)
 	later := u.send(100)
 
 	t.Log("a cluster that is restored on a bare machine changes nothing in the bucket")
@@ -318,7 +318,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	if now := s3.objects("backups"); len(now) != len(backupsBefore)+2 { // a backup, and one new file
 		t.Errorf("the backups were %v, and are %v", backupsBefore, now)
 	}
-	r.runs(cli.ExitOK, "files: 4 files", "backup", "verify", url)
+	r.runs(cli.ExitOK, "checksums of 4 files", "backup", "verify", url)
 
 	t.Log("without the bucket uploads fail with the reason, and nothing else does")
 	cached := r.send(100)

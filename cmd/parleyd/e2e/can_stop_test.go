@@ -24,14 +24,14 @@ func TestCanStop(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
-	wantCanStop(t, 0, "n2 may stop: n1 and n3 are a majority", "--data", s.Dirs[1], "--wait", "1m")
+	wantCanStop(t, 0, "n2 can be stopped safely: n1 and n3 form a majority", "--data", s.Dirs[1], "--wait", "1m")
 	wantCanStop(t, 0, `"server":"n3","can_stop":true`, "--server", s.Addresses[2], "--wait", "1m", "--json")
-	wantCanStop(t, 1, "n7 is no member", "--data", s.Dirs[1], "--of", "n7")
+	wantCanStop(t, 1, "n7 is not in the cluster", "--data", s.Dirs[1], "--of", "n7")
 
 	s.Signal(2, syscall.SIGTERM)
 	s.Wait(2)
 	wantCanStop(t, 0, "n3 can be stopped safely", "--data", s.Dirs[2], "--wait", "1m")
-	wantCanStop(t, 1, "n3 does not answer", "--server", strings.Join(s.Addresses, ","), "--of", s.Addresses[1])
+	wantCanStop(t, 1, "n3 is not responding", "--server", strings.Join(s.Addresses, ","), "--of", s.Addresses[1])
 	wantCanStop(t, 0, "n2 cannot be stopped safely", "--data", s.Dirs[1], "--insist")
 
 	s.start(2)
@@ -50,9 +50,9 @@ func TestCanStopSeesAStalledDiskInAnIdleCluster(t *testing.T) {
 	realnettest.Until(t, "a pipe in place of the file", func() bool { return syscall.Mkfifo(probe, 0o600) == nil })
 	realnettest.Until(t, "a no because of the disk", func() bool {
 		code, _, errOut := outcome(t, "status", "--can-stop", "--data", s.Dirs[1])
-		return code == 1 && strings.Contains(errOut, "n3 waits for its disk")
+		return code == 1 && strings.Contains(errOut, "n3 is waiting for its disk")
 	})
-	wantCanStop(t, 1, "n3 waits for its disk", "--server", strings.Join(s.Addresses, ","), "--of", "n1")
+	wantCanStop(t, 1, "n3 is waiting for its disk", "--server", strings.Join(s.Addresses, ","), "--of", "n1")
 	wantCanStop(t, 0, "n3 can be stopped safely", "--data", s.Dirs[2], "--wait", "1m")
 
 	reader, err := os.OpenFile(probe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
@@ -68,7 +68,7 @@ func TestCanStopAlone(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 1)
-	wantCanStop(t, 0, "n1 may stop: it is the only voter", "--data", s.Dirs[0], "--wait", "1m")
+	wantCanStop(t, 0, "n1 can be stopped safely: it is the only voter", "--data", s.Dirs[0], "--wait", "1m")
 	s.KillAll()
 	wantCanStop(t, 69, "no server is responding", "--data", s.Dirs[0])
 	wantCanStop(t, 0, "no server is responding", "--server", s.Addresses[0], "--may-be-new")

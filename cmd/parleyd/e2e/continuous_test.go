@@ -132,12 +132,12 @@ func TestContinuousBackupInABucket(t *testing.T) {
 	if len(branches) != 1 || len(branches[0].Erasures) != 1 || !strings.Contains(branches[0].Erasures[0].What, "#plans") {
 		t.Fatalf("the history is %+v", branches)
 	}
-	c.until(0, "restored #plans", "room", "restore", "plans", "--owner", "ada", "--yes", "--identity", c.key,
+	c.until(0, "Restored #plans", "room", "restore", "plans", "--owner", "ada", "--yes", "--identity", c.key,
 		"--at", fmt.Sprint(branches[0].Erasures[0].RestoreAt))
 	c.wantMessages("#plans", "say a plan")
 	c.say("say two")
 	c.until(0, `"restorable":true`, "status", "--json")
-	c.until(0, "files: 1 file", "backup", "verify", "--at", "latest", "--identity", c.key)
+	c.until(0, "checksums of 1 file", "backup", "verify", "--at", "latest", "--identity", c.key)
 	c.s.Stop(0, syscall.SIGTERM)
 	c.mustHide(filepath.Join(data, "backup-spool"))
 	c.must(os.RemoveAll(data))
@@ -341,5 +341,5 @@ func TestContinuousBackupOfACluster(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "point.backup")
 	c.must(os.WriteFile(file, []byte(out), 0o600))
 	says(t, cli.ExitOK, "index "+last+",", "backup", "verify", file, "--identity", c.key)
-	says(t, cli.ExitOK, "files: 1 file", "backup", "verify", file, "--identity", c.key)
+	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", file, "--identity", c.key)
 }

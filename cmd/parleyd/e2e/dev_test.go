@@ -93,7 +93,7 @@ func TestDev(t *testing.T) {
 	if err := os.Rename(filepath.Join(data, "n2"), filepath.Join(data, "away")); err != nil {
 		t.Fatal(err)
 	}
-	says(t, cli.ExitConfig, "n2 is gone", "dev", "--data", data, "--peers", d.peers)
+	says(t, cli.ExitConfig, "n2 is missing", "dev", "--data", data, "--peers", d.peers)
 }
 
 // An earlier dev was ended while it made the servers' directories: the next one makes the rest.
@@ -145,7 +145,7 @@ func TestDevOutlivesItsChildren(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	d.AwaitText("n3  has ended")
+	d.AwaitText("n3  has exited")
 	s.leader()
 	if code := d.end(syscall.SIGINT); code != 0 {
 		t.Errorf("dev exits with %d:\n%s", code, d.Log.String())
@@ -164,7 +164,7 @@ func TestDevExitsIfItsChildFailsToStart(t *testing.T) {
 	realnettest.Until(t, "n1's admin socket", func() bool { return adminsocket.IsOpen(t.Context(), s.Dirs[0]) })
 	d := startDev(t, filepath.Dir(s.Dirs[0]), s.Addresses)
 	d.AwaitText("n1  is already running")
-	d.AwaitText("n2  has ended")
+	d.AwaitText("n2  has exited")
 	d.AwaitText("a server failed to start")
 	if code := d.Wait(); code != cli.ExitNo || !adminsocket.IsOpen(t.Context(), s.Dirs[0]) {
 		t.Errorf("dev exits with %d, want %d with n1 still running:\n%s", code, cli.ExitNo, d.Log.String())
@@ -178,7 +178,7 @@ func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	addresses := realnettest.FreeAddresses(t, 1)
 	d := startDev(t, data, addresses, "--team")
-	d.AwaitText("becomes the administrator:")
+	d.AwaitText("becomes the administrator.")
 	d.AwaitText("chat with  parley join")
 	d.AwaitText("backup made")
 	d.end(syscall.SIGINT)
@@ -216,7 +216,7 @@ func TestDevAtATerminal(t *testing.T) {
 		return re.FindStringSubmatch(out.String())
 	}
 	shows("in a browser +http://" + addresses[3])
-	leader := shows(`(n\d)  leads`)[1]
+	leader := shows(`(n\d)  is the leader`)[1]
 	ada := realnettest.NewPerson("ada", "", addresses[:3])
 	defer ada.Close()
 	ada.Signup(t)

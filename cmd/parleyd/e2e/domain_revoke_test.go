@@ -28,7 +28,7 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "backup")
 		next := s.machine()
 		o.sees("backup create "+file, cli.ExitOK, "")
-		o.sees("domain off --revoke", cli.ExitOK, "the domain is off")
+		o.sees("domain off --revoke", cli.ExitOK, "The domain is off")
 
 		o.dir = s.Dirs[next]
 		o.sees("backup restore "+file+" --name n1 --peers n1="+s.Addresses[next], cli.ExitOK, "")
@@ -42,5 +42,5 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 		o.sees("confirm-restore --yes", cli.ExitOK, "nothing waits")
 		o.sees("domain set later."+name, cli.ExitOK, "")
 	}
-	o.sees("domain off --revoke", cli.ExitOK, "the domain is off")
+	o.sees("domain off --revoke", cli.ExitOK, "The domain is off")
 }

@@ -54,7 +54,7 @@ func TestDomainOfInit(t *testing.T) {
 			return strings.Contains(out+problem, want) && waits != nil
 		})
 	}
-	serve("domain chat.example.test, with certificates from https://127.0.0.1:1/dir")
+	serve("Domain: chat.example.test, with certificates from https://127.0.0.1:1/dir")
 	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.Dirs[0])
 	s.Kill(0)
 	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")

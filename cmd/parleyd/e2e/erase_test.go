@@ -86,7 +86,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("retention 0 --yes", cli.ExitUsage, "or off to keep everything")
 	o.sees("retention ops 30s --yes", cli.ExitUsage, "is no retention")
 	o.sees("retention ops --yes", cli.ExitUsage, "requires a retention")
-	o.sees("retention nowhere 30 --yes", cli.ExitNo, `no room "#nowhere"`)
+	o.sees("retention nowhere 30 --yes", cli.ExitNo, `no room named "#nowhere"`)
 	o.sees(fmt.Sprintf("retention general:%d 30 --yes", old), cli.ExitNo, "no room")
 	o.sees("retention 30", cli.ExitUsage, "add --yes")
 	o.sees("set retention 30", cli.ExitUsage, "parleyd retention DAYS")
@@ -150,7 +150,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("status", cli.ExitOK, "may still hold erased data: n1 ")
 
 	file := filepath.Join(t.TempDir(), "backup")
-	o.sees("backup create "+file, cli.ExitOK, "verified")
+	o.sees("backup create "+file, cli.ExitOK, "Verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 	next.sees("backup restore --name n1 "+file, cli.ExitOK,
 		"Erase them again; see docs/admin/retention.md warning: the backup's retention takes effect")

@@ -64,7 +64,7 @@ func TestToolsDuringSweeps(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	ada := writeForSweeps(t, c)
 	gate.shut.Store(true)
-	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "is deleted")
+	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "has been deleted")
 	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "is erased")
 	all := c.Status(0).GetErasure().GetToDelete()
 	lastDeletion := uint64(0)
@@ -139,7 +139,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	scratch := t.TempDir()
 	live.sees("files", cli.ExitOK, "All files are present on every")
 	live.sees("verify", cli.ExitOK, "Verified the checksums")
-	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "verified")
+	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "Verified")
 	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
 		"live"), cli.ExitOK, "brings back")
 	for i, how := range []string{"", "--damaged"} {
@@ -147,12 +147,12 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		address := realnettest.FreeAddresses(t, 1)
 		copyRunning(t, live.dir, o.dir)
 		if how == "" {
-			o.sees("verify", cli.ExitOK, "sound")
+			o.sees("verify", cli.ExitOK, "No corruption")
 			o.sees("verify --deep", cli.ExitOK, "The database matches the log")
 			o.sees("log inspect", cli.ExitOK, "eraseuser")
 		}
 		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK,
-			cli.Either(how == "", "verified", "nothing is known to be missing"))
+			cli.Either(how == "", "Verified", "nothing is known to be missing"))
 		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "recovered: n1")
 		s := serversAt(t, []string{o.dir}, address)
 		s.Launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics",

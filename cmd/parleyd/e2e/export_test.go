@@ -183,7 +183,7 @@ func TestExport(t *testing.T) {
 		"!private/", "!dms.json")
 	s.o.sees("export "+file, cli.ExitConfig, "never overwritten")
 	s.o.sees("export "+filepath.Join(file, "a.zip"), cli.ExitConfig, "is a file, not a directory")
-	s.o.sees("export - --json", cli.ExitUsage, "give one")
+	s.o.sees("export - --json", cli.ExitUsage, "cannot be used")
 	s.o.sees("export "+file+".2 --private", cli.ExitOK,
 		"1 account, 1 public room, 1 private room, 1 direct conversation, 3 messages, 2 files (25 B)")
 	zipHas(t, file+".2", "private words", "private bytes", "#private", "!regretted")

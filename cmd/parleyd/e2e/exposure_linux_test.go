@@ -13,7 +13,7 @@ import (
 
 const openSignUp = "anyone who can reach https://chat.example.com can sign up"
 
-// At a terminal, init warns if open registration was chosen for a public address. Scripts see no warning.
+// init warns if open registration was chosen for a public address, at a terminal and in a pipe.
 func TestInitWarnsAboutOpenRegistration(t *testing.T) {
 	tier.Slow(t)
 	for flags, warns := range map[string]bool{
@@ -29,8 +29,8 @@ func TestInitWarnsAboutOpenRegistration(t *testing.T) {
 		if got := stderrAtTerminal(t, args()); strings.Contains(got, openSignUp) != warns {
 			t.Errorf("init %s: want a warning: %t, got\n%s", flags, warns, got)
 		}
-		if piped := proctest.Run(t, parleyd(args()...)); strings.Contains(piped.Stdout+piped.Stderr, openSignUp) {
-			t.Errorf("init %s warns in a pipe", flags)
+		if piped := proctest.Run(t, parleyd(args()...)); strings.Contains(piped.Stderr, openSignUp) != warns {
+			t.Errorf("init %s in a pipe: want a warning: %t", flags, warns)
 		}
 	}
 }
@@ -50,12 +50,10 @@ func TestServerWarnsAboutOpenRegistration(t *testing.T) {
 		piped = proctest.Run(t, parleyd(status...))
 		return isLogged && piped.Code == cli.ExitOK
 	})
-	if strings.Contains(piped.Stdout+piped.Stderr, openSignUp) {
-		t.Error("status warns in a pipe")
-	}
+
 	for _, got := range []string{
-		stderrAtTerminal(t, status),
-		stderrAtTerminal(t, append(status, "--only")),
+		piped.Stdout,
+		proctest.Output(t, parleyd(append(status, "--only")...)),
 		proctest.Output(t, parleyd(append(status, "--json")...)),
 		server.Log.String(),
 	} {
@@ -65,6 +63,6 @@ func TestServerWarnsAboutOpenRegistration(t *testing.T) {
 	}
 	proctest.Output(t, parleyd("set", "registration", "invite", "--data", dir))
 	realnettest.Until(t, "the warning to clear", func() bool {
-		return !strings.Contains(stderrAtTerminal(t, status), openSignUp)
+		return !strings.Contains(proctest.Run(t, parleyd(status...)).Stdout, openSignUp)
 	})
 }

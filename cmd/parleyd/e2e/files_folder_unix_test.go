@@ -85,7 +85,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	second := t.TempDir()
 	a.must(errors.Join(os.Symlink(folder, filepath.Join(linked, "files")),
 		os.Symlink(folder, filepath.Join(second, "files"))))
-	says(t, cli.ExitOK, "restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
+	says(t, cli.ExitOK, "Restored 1 file", "backup", "restore", file, "--name", "n1", "--data", linked)
 	says(t, cli.ExitConfig, "is not empty", "backup", "restore", file, "--name", "n1", "--data", second)
 	if !cli.Exists(copyIn(folder, f), "") {
 		t.Error("the file is not in the prepared folder")
@@ -98,7 +98,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	a.moveTo(next)
 	a.until(0, "parleyd files lost ID", "status")
 	next.on(0, "files", "lost", fmt.Sprint(f.ID), "--yes")
-	if said := a.until(0, "lost: 1, of which 1 given up", "status"); strings.Contains(said, "no server has a copy of") {
+	if said := a.until(0, "lost: 1 (1 acknowledged)", "status"); strings.Contains(said, "no server has a copy of") {
 		t.Error(said)
 	}
 	next.on(0, "files", "import", file)
@@ -136,7 +136,7 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 	a, c, s3, f := bucketAlbum(t, replica.Config{})
 	s3.Refuses.Store("GET")
 	a.must(os.Remove(a.copyOn(0, f)))
-	says(t, cli.ExitOK, "files: 0 files", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitOK, "checksums of 0 files", "verify", "--data", c.Dir(0))
 	c.Stop(0)
 	says(t, cli.ExitOK, "not checked: 1 file in the bucket", "verify", "--data", c.Dir(0))
 	c.Restart(0)

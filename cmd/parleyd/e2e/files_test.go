@@ -164,7 +164,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.until(2, "stored: 3 files (3.1 MiB)", "status")
 	good := filepath.Join(dir, "good")
 	stopped := filepath.Join(dir, "stopped")
-	says(t, cli.ExitOK, "files: 3 files (3.1 MiB)", "backup", "create", good, "--data", s.Dirs[1])
+	says(t, cli.ExitOK, "checksums of 3 files (3.1 MiB)", "backup", "create", good, "--data", s.Dirs[1])
 
 	s.Kill(2)
 	a.spoil(a.copyOn(2, large), large)
@@ -181,22 +181,22 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	if code != cli.ExitOK {
 		t.Fatal(stderr)
 	}
-	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", stopped)
+	says(t, cli.ExitOK, "checksums of 3 files", "backup", "verify", stopped)
 
 	s.start(2)
 	a.until(2, "n3 holds 3 files", "status", "--only")
 	outcome(t, "verify", "--data", s.Dirs[2]) // unless the server has found the damage itself
-	a.until(2, "files: 3 files", "verify")
+	a.until(2, "checksums of 3 files", "verify")
 	a.untilEverywhere(2)
 	a.must(os.Remove(a.copyOn(2, last)))
 	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", s.Dirs[2])
-	a.until(2, "files: 3 files", "verify")
+	a.until(2, "checksums of 3 files", "verify")
 
 	s.KillAll()
 	a.must(os.Remove(a.copyOn(2, last)))
 	says(t, cli.ExitNo, "was written, but is missing 1 file",
 		"backup", "create", filepath.Join(dir, "partial"), "--data", s.Dirs[2])
-	says(t, cli.ExitOK, "files: 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.Dirs[0])
+	says(t, cli.ExitOK, "checksums of 3 files", "backup", "verify", filepath.Join(dir, "partial"), "--files", s.Dirs[0])
 
 	a.must(os.WriteFile(filepath.Join(dir, "cut"), []byte(piped[:len(piped)-1000]), 0o600))
 	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
@@ -250,7 +250,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	alone := filepath.Join(t.TempDir(), "moved")
 	a.must(os.Link(latest, alone))
 	says(t, cli.ExitNo, "in the folder parley-files beside it", "backup", "verify", alone)
-	says(t, cli.ExitOK, "files: 1 file", "backup", "verify", alone, "--files", dir)
+	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", alone, "--files", dir)
 	next := restored(t, latest, 1)
 	next.startAll()
 	a.moveTo(next)
@@ -311,7 +311,7 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	a.must(os.Remove(a.copyOn(1, only)))
 	s.start(0)
 	s.start(1)
-	a.until(0, "n2 lacks 1 file (200 B)", "status")
+	a.until(0, "missing 1 file (200 B)", "status")
 	a.until(0, fmt.Sprintf(
 		`"id":%d,"sha256":"%x","size":200,"name":%q,"lost":false,"held_by":[],"lacking":["n1","n2"],"not_heard":["n3"]`,
 		only.ID, only.Sum, only.Name,

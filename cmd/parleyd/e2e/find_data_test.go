@@ -54,6 +54,6 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 	says(here, "", cli.ExitOK, "", "log", "inspect")
 	says(here, c.Dir(0), cli.ExitUsage, "--data", "condemn")
 	link("n2")
-	says(here, "", cli.ExitUsage, "several servers", "verify")
+	says(here, "", cli.ExitUsage, "several data directories", "verify")
 	says(here, "", cli.ExitUsage, "--only checks one server", "status", "--only")
 }

@@ -92,7 +92,7 @@ func TestFoundFromOneSecret(t *testing.T) {
 	}
 	token := f.on(1, "invite", "server", "--instead-of", "n1")
 	operator{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no server is waiting to join")
-	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "joined as n4")
+	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "Joined as n4")
 	f.vote(1, 2, 0)
 
 	for keep, want := range map[string]string{
@@ -145,7 +145,7 @@ func TestFoundRefusesBadInput(t *testing.T) {
 	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not among --founders")
 	o.sees(found+own+","+own, cli.ExitUsage, "both have address")
 	o.sees(found+own+",nowhere", cli.ExitUsage, "is not a valid address")
-	o.sees(found+own+" --secret-file "+mountedSecret(t, "short"), cli.ExitConfig, "want at least 32")
+	o.sees(found+own+" --secret-file "+mountedSecret(t, "short"), cli.ExitConfig, "needs at least 32")
 	o.sees(found+own+" --secret-file "+o.dir, cli.ExitConfig, "not a regular file")
 	if err := os.Mkdir(filepath.Join(o.dir, "store"), 0o700); err != nil {
 		t.Fatal(err)

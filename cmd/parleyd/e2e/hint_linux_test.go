@@ -122,7 +122,7 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 	f := newFollower(t, 3)
 	f.serve(f.on(cli.ExitNobody, "set"))
 	printed := f.on(cli.ExitNoQuorum, "status")
-	if !strings.Contains(printed, "n2 does not answer") {
+	if !strings.Contains(printed, "n2 is not responding") {
 		t.Errorf("status hides the problems:\n%s", printed)
 	}
 	f.Kill(0)

@@ -44,7 +44,7 @@ var (
 		`import SOURCE\.\.\.`,                           // a line of usage
 		`.*parleyd serve --help`,
 		// ServerDir.StartCommand follows
-		`(if they are a majority with this one, )?start it( with)?: `,
+		`(if they form a majority with this one, )?start it( with)?: `,
 		`(Created server .*\nFrom now on, start it|Start the server) with: `,
 	}, "|") + `)`)
 )

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
@@ -16,9 +17,9 @@ func TestErrorsHaveAJSONCode(t *testing.T) {
 	check := func(wantExit int, wantCode string, args ...string) {
 		t.Helper()
 		exit, _, stderr := outcome(t, append(args, "--json")...)
-		var got struct{ Code, Text string }
+		var got struct{ Code, Msg string }
 		err := json.Unmarshal([]byte(stderr), &got)
-		if err != nil || exit != wantExit || got.Code != wantCode || got.Text == "" {
+		if err != nil || exit != wantExit || got.Code != wantCode || got.Msg == "" {
 			t.Errorf("%v exits with %d and prints %s", args, exit, stderr)
 		}
 	}
@@ -32,10 +33,10 @@ func TestErrorsHaveAJSONCode(t *testing.T) {
 // Retrying never helps with the directory of a removed server.
 func TestHopelessCommandsAreNotRetried(t *testing.T) {
 	t.Parallel()
-	c := realnettest.Start(t, realnettest.Options{})
-	leader := c.Leader()
-	removed := (leader + 1) % 3
-	says(t, cli.ExitOK, "Removed", "members", "remove", name(removed), "--data", c.Dir(removed))
-	c.Stop(removed)
-	says(t, cli.ExitConfig, "cannot be used again", "user", "list", "--data", c.Dir(removed))
+	s := found(t, 3)
+	s.startAll()
+	removed := (s.leader() + 1) % 3
+	says(t, cli.ExitOK, "Removed", "members", "remove", name(removed), "--data", s.Dirs[removed])
+	realnettest.Until(t, "the removed server to exit", func() bool { return !realnet.Runs(s.Dirs[removed]) })
+	says(t, cli.ExitConfig, "cannot be used again", "user", "list", "--data", s.Dirs[removed])
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io/fs"
 	"os"
+	"slices"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -35,8 +36,11 @@ func TestEndedInvitationsLeaveTheDisk(t *testing.T) {
 	o.sees("invite --email cy@example.test,typo", cli.ExitUsage, "--email")
 	o.sees("invite --email ,", cli.ExitUsage, "at least one address")
 	o.sees("invite --email typo@example.test;cy@example.test,", cli.ExitOK, "Sending an invite to cy@example.test")
+	invited := []string{m.next(t).To, m.next(t).To} // in any order
 	for _, address := range []string{"typo@example.test", "cy@example.test"} {
-		m.receive(address, "invited")
+		if !slices.Contains(invited, address) {
+			t.Fatalf("the invites went to %v", invited)
+		}
 		if !anyFileContains(o.dir, address) {
 			t.Fatalf("no file contains the open invite's address %s", address)
 		}

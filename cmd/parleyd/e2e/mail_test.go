@@ -73,7 +73,7 @@ func TestMailForOperators(t *testing.T) {
 	o.sees("mail test user@example.test", cli.ExitNo, "until its restore is confirmed")
 	o.sees("confirm-restore --yes", cli.ExitOK, "sends email")
 	o.sees("mail test user@example.test", cli.ExitOK, "n4: the relay accepted")
-	o.sees("mail off", cli.ExitOK, "email is off")
+	o.sees("mail off", cli.ExitOK, "Email is off")
 	o.sees(set+withLogin, cli.ExitOK, "password resets: off")
 	if got := len(relay.All()); got != 1+3+2+1 {
 		t.Errorf("the relay received %d test emails", got)
@@ -152,7 +152,7 @@ func (m mailTeam) exchangeEveryKind(t *testing.T) {
 	m.follow(m.receive(address, "Reset your password"), chat.UseReset{Name: "ada"})
 	o.sees("user passwd ada", cli.ExitOK, "removed the email address "+address)
 	m.receive(address, "changed or removed")
-	o.sees("user remove-email ada", cli.ExitOK, "has no email address")
+	o.sees("user remove-email ada", cli.ExitOK, "no longer has an email address")
 	m.awaitEmptyQueue()
 	o.sees("status", cli.ExitOK, "email: 0 waiting, 6 accepted")
 }
@@ -264,7 +264,7 @@ func TestRelayThatRejectsEveryone(t *testing.T) {
 	o.sees("mail test user@example.test", cli.ExitOK, "")
 	m.awaitEmptyQueue()
 	o.sees("mail failures --json", cli.ExitOK, `"failures":[]`)
-	o.sees("mail resume", cli.ExitOK, "resumed")
+	o.sees("mail resume", cli.ExitOK, "Resumed")
 	if got := len(relay.All()); got != 4 {
 		t.Errorf("%d of 4 emails arrived", got)
 	}

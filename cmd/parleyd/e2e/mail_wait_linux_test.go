@@ -26,7 +26,7 @@ func TestMailCommandsShowProgress(t *testing.T) {
 		return 0, ""
 	}})
 	m := startMailTeam(t, 1, relay.Next)
-	const progress = "n1: waiting for the relay to accept the sender. Giving up after 15 minutes (see --wait)."
+	const progress = "n1: waiting for the relay to accept the sender. Giving up after 1 minute (see --wait)."
 	for _, args := range [][]string{relay.SetArgs(), {"mail", "test", "user@example.test"}} {
 		screen, terminal := proctest.OpenPTY(t)
 		cmd := parleyd(append(args, "--data", m.Dirs[0], "--wait", "1m")...)

@@ -103,7 +103,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	s := found(t, 1, "--auth", "open", "--domain", "chat.example.test", "--acme-directory", "https://"+unused+"/dir")
 	r := &restorer{servers: s, bin: bin, home: t.TempDir(), backups: backups}
 	r.serve(oldMachine)
-	r.await(oldMachine, "parleyd domain", "domain chat.example.test")
+	r.await(oldMachine, "parleyd domain", "Domain: chat.example.test")
 	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
@@ -193,7 +193,7 @@ func (r *restorer) followLine(machine int, line string) error {
 		); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
 			return errBeforeSignOuts
 		}
-		if !strings.Contains(r.printed, "domain chat.example.test, with certificates") {
+		if !strings.Contains(r.printed, "Domain: chat.example.test, with certificates") {
 			return errBeforeDNS
 		}
 	}

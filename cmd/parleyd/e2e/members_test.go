@@ -281,7 +281,7 @@ func TestJoinNeedsItsCode(t *testing.T) {
 	says(t, cli.ExitConfig, "is the address of n1", "serve", "--advertise", s.Addresses[0], "--data", again)
 	token.Code[0]++
 	if _, err := realnet.JoinCluster(patient(t), t.TempDir(), token, "", "127.0.0.1:2"); err == nil ||
-		!strings.Contains(err.Error(), "not known") {
+		!strings.Contains(err.Error(), "is unknown") {
 		t.Errorf("with another code: %v", err)
 	}
 }

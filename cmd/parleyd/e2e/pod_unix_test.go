@@ -103,7 +103,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	}
 	p.annotate("true\n")
 	p.awaitHeld()
-	p.exec("verify --deep", "", cli.ExitOK, "sound")
+	p.exec("verify --deep", "", cli.ExitOK, "No corruption")
 	p.exec("user list", "", cli.ExitNobody, "annotate pod chat-0 parley/hold-")
 
 	store := filepath.Join(data, "store", "node.db")
@@ -126,7 +126,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	name := strings.Fields(p.exec("backup list", "", cli.ExitOK, ".backup"))[4]
 	whole := p.exec("backup cat", "", cli.ExitOK, "PARLBKUP")
 	p.exec("backup cat nothing", "", cli.ExitNo, "there is no scheduled backup")
-	p.exec("backup verify /dev/stdin", whole, cli.ExitOK, "files: 1 file")
+	p.exec("backup verify /dev/stdin", whole, cli.ExitOK, "checksums of 1 file")
 	p.exec("backup restore - --name n1 --data DIR", whole, cli.ExitConfig, "parleyd recover --data "+data+" --from -")
 	p.exec("recover --data DIR --from -", whole[:len(whole)-1], cli.ExitNo, "nothing was changed")
 	p.exec("recover --data DIR --from "+name, "", cli.ExitOK, "kept 1 file")
@@ -183,7 +183,7 @@ func TestEncryptedBackupThroughStreams(t *testing.T) {
 	p.Kill(0)
 	p.exec("backup cat", "", cli.ExitNo, "--identity - < FILE")
 	whole := p.exec("backup cat --identity -", string(key), cli.ExitOK, "age-encryption.org/v1")
-	p.exec("backup verify - --identity -", string(key)+whole, cli.ExitOK, "files: 1 file")
+	p.exec("backup verify - --identity -", string(key)+whole, cli.ExitOK, "checksums of 1 file")
 	p.exec("backup verify - --identity -", whole, cli.ExitUsage, "the key first")
 }
 
@@ -242,7 +242,7 @@ func TestImportSlackFromAStream(t *testing.T) {
 	sees("hello", "-", cli.ExitNo, "not a zip")
 	sees(export, "- --match -", cli.ExitUsage, "the matches first")
 	sees("U1 lea\r\n"+export, "- --match - --yes", cli.ExitOK, "1 imported")
-	sees("U1 lea"+export, "- --match - --yes", cli.ExitOK, "there already")
+	sees("U1 lea"+export, "- --match - --yes", cli.ExitOK, "Already imported")
 	sees(export, "- --verify", cli.ExitOK, "Nothing in this export would be lost")
 	operator{t: t, dir: c.Dir(0)}.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
 

@@ -50,7 +50,7 @@ func TestInitTeam(t *testing.T) {
 		}
 	}
 	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily",
-		cli.ExitUsage, `--backup-every cannot be "daily", want off or 1s to 365d`)
+		cli.ExitUsage, `"daily" for backup-every; expected off or 1s to 365d`)
 }
 
 // A server that joins a team makes backups and refuses short passwords without any flag, and follows parleyd set. Its
@@ -65,7 +65,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	first := operator{t, s.Dirs[0], "short\n"}
 	joined := operator{t, s.Dirs[1], "short\n"}
 	s.AwaitText(1, "backup made")
-	joined.sees("backup schedule", cli.ExitOK, "every 1d in "+filepath.Join(joined.dir, "backups")+", and keeps 7")
+	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps the latest 7")
 	first.sees("backup schedule", cli.ExitOK, "makes no backups")
 	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
 	ada := realnettest.NewPerson("ada", "short", s.Addresses[:1])

@@ -39,12 +39,12 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitUsage, "did you mean parleyd status?", "stauts")
 	says(t, cli.ExitUsage, "unexpected argument", "serve", "nonsense")
 	says(t, cli.ExitUsage, "use n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitUsage, "want password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitUsage, "must be password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "invalid cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "the token already sets", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
-	says(t, cli.ExitConfig, "not a member", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitConfig, "not one of the cluster's servers", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitConfig, "is not empty", "init", "--name", "n1", "--data", s.Dirs[0])
 	says(t, cli.ExitConfig, "is not a Parley data directory", "serve", "--data", empty)
 	says(t, cli.ExitNoQuorum, "no server is responding", "status", "--data", s.Dirs[0])
@@ -88,7 +88,7 @@ func TestWipedDirectoryRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	says(t, cli.ExitConfig, "is not a Parley data directory", "serve", "--data", s.Dirs[victim])
-	says(t, 0, "made", "init", "--name", name(victim), "--data", s.Dirs[victim], "--cluster", token)
+	says(t, 0, "Created", "init", "--name", name(victim), "--data", s.Dirs[victim], "--cluster", token)
 	s.start(victim)
 	s.refused(victim, "was recreated")
 	c.say(10)
@@ -184,7 +184,7 @@ func TestForeignPeerRefused(t *testing.T) {
 	// n3 of the other cluster comes to the address of n3, and knows nobody else's.
 	stranger := proctest.Start(t, parleyd("serve", "--data", other.Dirs[2], "--listen", s.Addresses[2]))
 	realnettest.Until(t, "the refusal", func() bool {
-		return strings.Contains(s.Servers[0].Log.String(), "another cluster") &&
+		return strings.Contains(s.Servers[0].Log.String(), "belongs to cluster") &&
 			strings.Contains(stranger.Log.String(), "rejected a peer connection")
 	})
 	s.leader()
@@ -227,7 +227,7 @@ func TestOpenError(t *testing.T) {
 		{syscall.EACCES, cli.ExitConfig, "chown", "chown"},
 		{syscall.EPERM, cli.ExitConfig, "chattr -i", "chattr -i"},
 		{syscall.EADDRINUSE, cli.ExitConfig, "--advertise", "--advertise"},
-		{syscall.ENOSPC, cli.ExitDisk, "make room", "make room"},
+		{syscall.ENOSPC, cli.ExitDisk, "free some space", "free some space"},
 		{syscall.EDQUOT, cli.ExitDisk, "raise the quota", "raise the quota"},
 		{syscall.EMFILE, cli.ExitDisk, "ulimit -n", "ulimit -n"},
 		{syscall.EIO, cli.ExitDisk, "the other servers keep working", "No other server has this data"},

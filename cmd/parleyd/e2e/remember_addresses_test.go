@@ -58,7 +58,7 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	}
 	occupy(taken)
 	start("", "--web "+taken+" --metrics "+taken, "--web "+taken+" doesn't work, so it is not remembered",
-		"--metrics "+taken+" fails")
+		"--metrics "+taken+" doesn't work")
 	start("", "", "address="+listen, "url=https://example.com",
 		"listen="+page, "url=http://"+metrics, "--metrics off, or --metrics default")
 	if answer, err := http.Get("http://" + metrics + "/healthz"); err != nil {

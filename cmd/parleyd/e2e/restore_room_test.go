@@ -51,8 +51,8 @@ func TestRestoreOneRoom(t *testing.T) {
 	s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
 	s.o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "")
 	ada.does(chat.Send{To: chat.General, Body: "since the backup"})
-	s.o.sees(restore, cli.ExitUsage, "taken back")
-	s.o.sees(restore+" --yes", cli.ExitOK, "restored #plans with 3 messages")
+	s.o.sees(restore, cli.ExitUsage, "may reappear")
+	s.o.sees(restore+" --yes", cli.ExitOK, "Restored #plans with 3 messages")
 	s.o.sees(restore+" --yes", cli.ExitOK, "already")
 	s.o.sees("room list", cli.ExitOK, "private")
 	if m := history()[root-1]; m.Time != before[root-1].Time || m.Date != before[root-1].Date ||
@@ -125,7 +125,7 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 	s.o.sees(restore, cli.ExitUsage,
 		"private room with 3 members: ada, owner bob, reads from message 3 dan, owner, new, reads only new messages "+
 			"Not restored: cy (--without), sue (suspended), 1 deleted or erased account.")
-	s.o.sees(restore+" --yes", cli.ExitOK, "as a private room of 3 members")
+	s.o.sees(restore+" --yes", cli.ExitOK, "as a private room with 3 members")
 	s.o.sees("room restore open --with-members --yes --from "+file, cli.ExitOK, "as a public room of 1 member")
 	after := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}
 	if after != before || strings.Contains(after[1], "before bob") || dan.reads("#plans") != "" {
@@ -165,7 +165,7 @@ func TestLaterExportContinuesARestoredRoom(t *testing.T) {
 		restore := "room restore plans --yes --from " + file + cli.Either(i == 0, " --owner ada", " --with-members")
 		s.o.sees("backup create "+file, cli.ExitOK, "")
 		s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
-		s.o.sees(restore, cli.ExitOK, "restored #plans")
+		s.o.sees(restore, cli.ExitOK, "Restored #plans")
 		s.o.sees(restore, cli.ExitOK, "already")
 		export(texts...)
 	}

@@ -35,7 +35,7 @@ func TestRetentionOfImportedMessages(t *testing.T) {
 	o.sees("retention", cli.ExitOK, stay)
 	o.sees("retention --imported yes", cli.ExitUsage, "must be by-date or from-import")
 	o.sees("retention 5 --imported by-date", cli.ExitUsage, "a separate command")
-	o.sees("retention --imported by-date", cli.ExitUsage, "This erases 2 messages now")
+	o.sees("retention --imported by-date", cli.ExitUsage, "immediately erases 2 messages")
 	o.sees("room delete ops", cli.ExitUsage, "erases 3 messages")
 	o.sees("retention --imported by-date --yes", cli.ExitOK, "is counted from their original dates")
 	c.Until("the erasure", func() bool { return c.Status(0).GetErasure().GetLast() > 0 })

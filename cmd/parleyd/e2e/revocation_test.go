@@ -77,7 +77,7 @@ func TestOperatorResumesABot(t *testing.T) {
 	o.sees("bot resume ada", cli.ExitNo, "is a person")
 	o.sees("bot resume digest", cli.ExitOK, "digest is no longer paused.")
 	o.sees("bot list", cli.ExitOK, "offline yes")
-	o.sees("bot revoke digest", cli.ExitOK, "has no token")
+	o.sees("bot revoke digest", cli.ExitOK, "Revoked the token")
 	o.sees("bot resume digest", cli.ExitNo, "parleyd bot token digest")
 }
 
@@ -104,7 +104,7 @@ func TestGuestKeepsOnlyNamedRooms(t *testing.T) {
 	lea.changes(chat.CreateRoom, "#plans")
 	ada.changes(chat.JoinRoom, "#plans")
 	o.sees("user role ada member --rooms ops", cli.ExitUsage, "only with the guest role")
-	o.sees("user role ada guest --rooms ops,nowhere", cli.ExitNo, `no room "#nowhere"`)
+	o.sees("user role ada guest --rooms ops,nowhere", cli.ExitNo, `no room named "#nowhere"`)
 	o.sees("user role ada guest --rooms ops --json", cli.ExitOK, `"#plans"`)
 	if b, err := realnet.ReadBelongings(patient(t), o.dir, "ada"); err != nil || fmt.Sprint(b.MemberOf) != "[#ops]" {
 		t.Errorf("ada has %+v, %v", b, err)

@@ -36,7 +36,7 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	c.Stop(leader)
 	does(chat.Send{To: "#junk", Body: "two"}, chat.DailyLimit)
 
-	o.sees("user delete eve --yes", cli.ExitOK, "is deleted")
+	o.sees("user delete eve --yes", cli.ExitOK, "has been deleted")
 	o.sees("room clean --yes", cli.ExitUsage, "NAME|--abandoned")
 	o.sees("room clean eve", cli.ExitUsage, "add --yes")
 	o.sees("room clean nobody --yes", cli.ExitNo, `no account named "nobody"`)

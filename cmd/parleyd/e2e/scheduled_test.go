@@ -33,7 +33,7 @@ func TestScheduledForOperators(t *testing.T) {
 			t.Fatalf("%T: %q, %v", cmd, r.Code, err)
 		}
 	}
-	o.sees("status", cli.ExitOK, "Scheduled messages and reminders: 1 waiting, 0 failed, 0 held")
+	o.sees("status", cli.ExitOK, "Scheduled messages and reminders: 1 waiting, 0 failed, 0 on hold")
 	s.Signal(0, syscall.SIGTERM)
 	s.Wait(0)
 	if shown := s.on(0, "log", "inspect"); strings.Contains(shown, "SECRET") || !strings.Contains(shown, "schedule") {

@@ -95,7 +95,7 @@ func TestScratchWithoutRoom(t *testing.T) {
 func TestABackupThroughAPipe(t *testing.T) {
 	s := found(t, 1)
 	code, text, stderr := outcome(t, "backup", "create", "-", "--data", s.Dirs[0])
-	if code != 0 || !strings.HasPrefix(text, "PARLBKUP") || !strings.Contains(stderr, "standard output: cluster home") {
+	if code != 0 || !strings.HasPrefix(text, "PARLBKUP") || !strings.Contains(stderr, "standard output is a backup of cluster") {
 		t.Fatalf("%d %.20q %s", code, text, stderr)
 	}
 	for _, args := range [][]string{

@@ -65,7 +65,7 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	other.sees("set", cli.ExitOK, "registration closed open, invite or closed")
 	c.Until("the new policy in the status", func() bool { return c.Status(leader).GetPolicy().GetMultiLogin() })
 	o.sees("set auth open", cli.ExitUsage, "auth is fixed")
-	o.sees("set max-body 0", cli.ExitUsage, "want 1 to 65536")
+	o.sees("set max-body 0", cli.ExitUsage, "expected 1 to 65536")
 	o.sees("set colour", cli.ExitUsage, "no setting")
 
 	other.sees("user list", cli.ExitOK, "ada member online 2 0")

@@ -24,7 +24,7 @@ func TestRemarksGoOnlyToATerminal(t *testing.T) {
 		for _, step := range []struct{ line, remark string }{
 			{"backup create " + backup + data, levelOfBackup},
 			{"backup verify " + backup, levelOfBackup},
-			{"status" + data, "All servers are ready"},
+			{"status" + data, ""},
 			{"upgrade" + data, "Upgraded from feature level"},
 			{"upgrade" + data, "nothing was changed"},
 		} {

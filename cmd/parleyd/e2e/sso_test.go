@@ -442,7 +442,7 @@ func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 	o.sees("sso set --client-id parley --client-secret-file - --url https://chat.test --issuer "+provider.Issuer,
 		cli.ExitOK, "/signin")
 	isSilent()
-	o.sees("domain set next.test"+ca, cli.ExitOK, "the redirect URI https://next.test/signin")
+	o.sees("domain set next.test"+ca, cli.ExitOK, "redirect URI to https://next.test/signin")
 	o.sees("domain off", cli.ExitOK, "SSO still redirects to https://chat.test")
 }
 

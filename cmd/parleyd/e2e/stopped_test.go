@@ -1,19 +1,22 @@
 package e2e
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/replica"
+	"parley/core/row"
 	"parley/internal/tier"
+	"parley/realnet/backup"
 	"parley/realnet/realnettest"
 )
 
@@ -36,7 +39,7 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 		before := contents(t, s.Dirs[0])
 		file := filepath.Join(t.TempDir(), "b")
 		code, out, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])
-		if code != 0 || !regexp.MustCompile(`\baccount 1\b.*\bmessage 5\b`).MatchString(out) {
+		if code != 0 || rowsIn(t, file, "account") != 1 || rowsIn(t, file, "message") != 5 {
 			t.Errorf("after %v: %d\n%s%s", sig, code, out, stderr)
 		}
 		if after := contents(t, s.Dirs[0]); !maps.Equal(before, after) {
@@ -49,7 +52,7 @@ func TestABackupOfAStoppedServerHasTheWholeLog(t *testing.T) {
 		if code, _, stderr := outcome(t, "verify", "--data", s.Dirs[0]); code != cli.ExitOK || stderr != "" {
 			t.Errorf("verify exits with %d, and tells a pipe %q", code, stderr)
 		}
-		says(t, cli.ExitOK, "the log of n1 ends at entry", "log", "inspect", "--data", s.Dirs[0])
+		says(t, cli.ExitOK, "The log of n1 ends at entry", "log", "inspect", "--data", s.Dirs[0])
 		follows(t, s.Dirs[0], "an empty cluster", "--deep")
 		follows(t, s.Dirs[0], "the backup", "--since", file)
 	}
@@ -97,4 +100,28 @@ func contents(t testing.TB, dir string) map[string]string {
 		t.Fatal(err)
 	}
 	return found
+}
+
+// rowsIn returns the number of rows that a table has in a backup file.
+func rowsIn(t *testing.T, file, table string) int {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b, err := backup.Read(bytes.NewReader(text), int64(len(text)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := 0
+	err = replica.ScanSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(s []byte) string { return string(s) },
+		func(r row.Row) error {
+			if r.Table.Name == table {
+				rows++
+			}
+			return nil
+		})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rows
 }

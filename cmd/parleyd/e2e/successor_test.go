@@ -40,7 +40,7 @@ func (s *servers) superseded(i, since int) {
 	s.t.Helper()
 	code := s.Wait(i)
 	log := s.Servers[i].Log.String()[since:]
-	if code != cli.ExitConfig || !strings.Contains(log, "stopped for good") || strings.Contains(log, "leader elected") {
+	if code != cli.ExitConfig || !strings.Contains(log, "stopped permanently") || strings.Contains(log, "leader elected") {
 		s.t.Errorf("%s ended with %d:\n%s", name(i), code, log)
 	}
 	if !strings.Contains(log, "parleyd backup create FILE --data "+s.Dirs[i]+" saves") {
@@ -86,7 +86,7 @@ func TestOldServersStopForGood(t *testing.T) {
 	s.returns(0)
 	s.warns(2, "n1 of the old cluster was started", true)
 
-	says(t, cli.ExitConfig, "stopped for good", "status", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "stopped permanently", "status", "--data", s.Dirs[0])
 
 	s.Kill(2)
 	since := s.Servers[1].Log.Len()

@@ -44,7 +44,7 @@ func TestSystemdReadiness(t *testing.T) {
 	if r, err := keys.AskStatus(patient(t), s.Addresses[0]); err != nil || r.GetVersion() != realnet.BuildVersion() {
 		t.Fatalf("status: %v, %v", r, err)
 	}
-	expect("STATUS=n1 listens on " + s.Addresses[0])
+	expect("STATUS=n1 is listening on " + s.Addresses[0])
 	s.Signal(0, syscall.SIGTERM)
 	expect("STOPPING=1")
 	if code, log := s.Wait(0), s.Servers[0].Log.String(); code != cli.ExitOK ||

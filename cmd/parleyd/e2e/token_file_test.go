@@ -62,7 +62,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 	empty := operator{t: t, dir: t.TempDir()}
 	empty.sees("init --serve --token-file "+file, cli.ExitConfig, "the token of an existing cluster")
 	empty.sees("join --token-file "+filepath.Join(root, "typo", "token"), cli.ExitConfig, "read the token")
-	empty.sees("join --web :80 --token-file "+file, cli.ExitUsage, "clear text")
+	empty.sees("join --web :80 --token-file "+file, cli.ExitUsage, "unencrypted")
 }
 
 // A token does not go into a file that somebody has left under the name of its draft, and can still read.

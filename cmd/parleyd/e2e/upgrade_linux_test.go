@@ -15,7 +15,7 @@ import (
 func TestUpgradeAsksAtATerminal(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	const question = "Type yes to go on"
+	const question = "Type yes to continue"
 	for _, consent := range []struct {
 		answer string
 		flags  []string

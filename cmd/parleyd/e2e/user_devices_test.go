@@ -35,9 +35,9 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints("", "upgrade")
 
 	prints("members 1     owners: none", "room", "list")
-	says(t, cli.ExitNo, "no room \"#ops\"\nhint: to see all rooms, run parleyd room list --data ",
+	says(t, cli.ExitNo, "no room named \"#ops\"\nhint: to see all rooms, run parleyd room list --data ",
 		"room", "owner", "ops", "bob", "--data", dir)
-	prints("bob is an owner of #general", "room", "owner", "general", "bob")
+	prints("bob is now an owner of #general", "room", "owner", "general", "bob")
 	says(t, cli.ExitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
 
 	id, _, _ := strings.Cut(prints(`"test"`, "user", "devices", "BOB"), " ")

@@ -25,7 +25,7 @@ func TestWebPushForOperators(t *testing.T) {
 	o := operator{t: t, dir: s.Dirs[0]}
 	host := "http://" + realnettest.FreeAddresses(t, 1)[0]
 	o.sees("set push maybe", cli.ExitUsage, "want on or off")
-	o.sees("set push-delay 0s", cli.ExitUsage, "between 1s and 1h")
+	o.sees("set push-delay 0s", cli.ExitUsage, "1s to 1h")
 	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")
 	realnettest.Until(t, "the newest level", func() bool {
 		return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel)

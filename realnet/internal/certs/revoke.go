@@ -54,7 +54,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 
 func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ error) {
 	if len(d.Certificates) == 0 || (d.Directory == chat.LetsEncrypt && allReserved(d)) {
-		return "the cluster has never asked the CA for a certificate", nil
+		return "The cluster has never requested a certificate from the CA.", nil
 	}
 	client, err := newClient(d)
 	if err != nil {

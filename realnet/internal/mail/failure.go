@@ -60,8 +60,7 @@ func connectionHint(at smtpStep, err error, options mailconfig.Options) string {
 	case errors.As(err, new(textproto.ProtocolError)):
 		return "check that --relay is the address of an SMTP server"
 	case at == greeting && options.TLSMode() == mailconfig.StartTLS:
-		return "this port probably expects implicit TLS instead of STARTTLS: pass --tls implicit, or use port 587. " +
-			"If the relay is only slow to greet, pass --wait 5m"
+		return "this port probably expects implicit TLS instead of STARTTLS: pass --tls implicit, or use port 587. If the relay is only slow to greet, pass a longer --wait"
 	case errors.As(err, new(tls.RecordHeaderError)) && options.ImplicitTLS:
 		return "this port probably expects STARTTLS instead of implicit TLS: pass --tls starttls, or use port 465"
 	case errors.Is(err, errNoStartTLS):
@@ -78,7 +77,7 @@ func connectionHint(at smtpStep, err error, options mailconfig.Options) string {
 	case errors.Is(err, errNoMechanism):
 		return `if the relay needs no password, pass --user "". ` + noOAuthHint
 	case isTimeout(err):
-		return "the relay is slow or has stalled: check its log. To test it with a longer timeout, pass --wait 15m"
+		return "the relay is slow or has stalled: check its log. To give it more time, pass a longer --wait"
 	}
 	return "check the relay's log"
 }

@@ -82,7 +82,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	phone.until("location.origin === $[0]", "https://"+teamName)
 	phone.say("from the phone")
 	laptop.shows("from the laptop", "from the phone")
-	n2.status(0, "certificate of "+teamName+" on n1, n2, n3: expires on", "certificate of n3."+teamName+" on n3: ends on")
+	n2.status(0, "Certificate for "+teamName+" on n1, n2, n3: expires on", "certificate of n3."+teamName+" on n3: ends on")
 	n2.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 
 	n1.kill()
@@ -151,10 +151,10 @@ func TestDomainWithBadInput(t *testing.T) {
 	n.setRecords(teamName, m.ip)
 	n.setRecords(own, routerAddress)
 	first := m.serves(teamName, nil)
-	m.status(1, `"`+own+" A "+routerAddress+`" doesn't point to this server`, "certificate of "+own+" on n1: none yet")
+	m.status(1, `"`+own+" A "+routerAddress+`" doesn't point to this server`, "Certificate for "+own+" on n1: none yet")
 	n.setRecords(own, m.ip)
-	m.status(0, "certificate of "+own+" on n1: expires on")
-	m.parleyd([]string{"status", "--only"}, "certificate of "+own+" on n1: expires on")
+	m.status(0, "Certificate for "+own+" on n1: expires on")
+	m.parleyd([]string{"status", "--only"}, "Certificate for "+own+" on n1: expires on")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
 		metrics, `parley_certificate_lifetime_seconds{name="`+own+`"} 7.77`,
 	) {

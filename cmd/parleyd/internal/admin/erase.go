@@ -92,8 +92,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if cli.RefusalOf(err) == chat.NoSuchUser {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount named %.40q was found; it may already have been erased",
 			cli.Either(f.deleted, "deleted ", ""), name),
-			"to see the current accounts, run parleyd user list"+cli.Either(f.deleted, "",
-				". To select an earlier account with that name, pass --deleted"))
+			cli.Either(f.deleted, "", "pass --deleted to select an earlier account with that name; ")+
+				"to see the current accounts, run parleyd user list")
 	} else if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	in := keys.Invitation(nil)
 	if len(in.Keys) == 0 {
 		return cli.Misconfigured(errors.New("this server has no key yet"),
-			"start it once to create a key: "+cli.DirOf(f.data).StartCommand())
+			"to create one, run: "+cli.DirOf(f.data).StartCommand())
 	}
 
 	if !f.noCode {

@@ -15,7 +15,7 @@ type jsonError struct {
 	V    int    `json:"v"`
 	T    string `json:"t"`
 	Code string `json:"code"`
-	Text string `json:"text"`
+	Msg  string `json:"msg"`
 	Hint string `json:"hint,omitempty"`
 }
 
@@ -27,7 +27,7 @@ func ReportJSON(err error, w io.Writer) int {
 	exit := classify(err)
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(jsonError{1, "error", errorCode(exit), exit.Error(), exit.Hint}) // the exit code remains
+	_ = encoder.Encode(jsonError{1, "err", errorCode(exit), exit.Error(), exit.Hint}) // the exit code remains
 	return exit.Code
 }
 

@@ -36,8 +36,7 @@ var (
 	}
 	missingRemedy = remedy{
 		several: "if its database was moved, move it back. If it is lost, keep this server stopped, because it has lost its votes and acknowledged entries",
-		alone: "if its database was moved, move it back. If it is lost, " +
-			restoreCommand + " creates a new cluster from a backup",
+		alone:   "if its database was moved, move it back. If it is lost, create a new cluster from a backup: " + restoreCommand,
 	}
 	damagedRemedy    = "keep the directory unchanged, because no other server has the missing data. Save what is intact with  parleyd backup create FILE --data DIR --damaged  and create a new cluster from that backup with  " + restoreCommand
 	rolledBackRemedy = "if you still have its newest data directory, put all of it back. If it is lost, create a new cluster from this " +

@@ -42,6 +42,6 @@ const exitCodesHelp = `  0  Success. For status: the cluster is healthy, or (wit
 Restarting does not help after 64, 74 or 78. Follow the printed hint instead. A crash also exits
 with 2, and prints a stack trace.
 
-With --json, an error is printed to standard error as one JSON object with the fields code, text and
+With --json, an error is printed to standard error as one JSON object with the fields code, msg and
 hint. The code is that of the cluster's rejection, such as E_NO_SUCH_USER, or one of E_FAILED,
 E_TIMEOUT, E_NO_QUORUM, E_USAGE, E_UNREACHABLE, E_DISK, E_TRY_AGAIN and E_CONFIG.`

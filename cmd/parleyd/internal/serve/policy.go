@@ -112,7 +112,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	for _, set := range p.namedSettings() {
 		var bad error
 		if s, bad = s.With(set.Name, set.Value); bad != nil {
-			err = errors.Join(err, cli.Usage("--%v", bad))
+			err = errors.Join(err, cli.Usage("%v", bad))
 		}
 	}
 	if err == nil {

@@ -297,7 +297,7 @@ func (f *serveFlags) run(ctx context.Context, io cli.Stdio) error {
 // noDirectoryRemedy names the server that is here, if there is one: a second init would begin another cluster.
 func noDirectoryRemedy() string {
 	if dir, _ := cli.FindServer(); dir != "" {
-		return "to start the server that was found here, run: " + cli.DirOf(dir).StartCommand()
+		return "a server was found here. To run it: " + cli.DirOf(dir).StartCommand()
 	}
 	return "create a data directory with parleyd init, or try a local cluster with parleyd dev"
 }

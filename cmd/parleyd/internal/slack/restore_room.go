@@ -208,7 +208,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	if err := c.checkRestorable(&site, begin); err != nil {
 		return err
 	}
-	whoReads := strings.Join(r.owners, " and ") + " will read all of it"
+	whoReads := strings.Join(r.owners, " and ") + " will be able to read the whole history"
 	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
 		whoReads = r.access.describe(&r.room)

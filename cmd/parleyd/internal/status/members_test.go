@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/realnet"
 	"parley/realnet/wire"
 )
@@ -34,7 +35,7 @@ func TestMembersShowsReplacement(t *testing.T) {
 		m.Role = "learner"
 		m.InsteadOf = "n3"
 		if got := new(View).stateSuffix(&m); !strings.Contains(got, "replaces n3") ||
-			(m.State == "down" && !strings.Contains(got, "seen")) {
+			(m.State == "down" && !strings.Contains(got, cli.Either(m.NeverHeard, "never connected", "last seen"))) {
 			t.Errorf("%+v: %q", m, got)
 		}
 	}

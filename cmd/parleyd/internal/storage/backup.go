@@ -122,7 +122,7 @@ you cannot restore the backup.`,
 
 func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	if c.data == "" {
-		return cli.Usage("backup create needs --data DIR")
+		return cli.ErrNoData
 	}
 	home, err := realnet.LoadHome(c.data)
 	if err != nil {

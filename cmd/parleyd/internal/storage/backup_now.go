@@ -53,7 +53,7 @@ type takenBackupView struct {
 
 func backUpNow(ctx context.Context, io cli.Stdio, data string, asJSON bool) error {
 	if data == "" {
-		return cli.Usage("backup now needs --data DIR")
+		return cli.ErrNoData
 	}
 	r, err := realnet.BackUpNow(ctx, data)
 	if err := explainNoBackup(ctx, data, r, err); err != nil {

@@ -45,7 +45,7 @@ that are no longer in this server's log.`,
 
 func condemn(ctx context.Context, io cli.Stdio, data string) error {
 	if data == "" {
-		return cli.Usage("condemn needs --data DIR")
+		return cli.ErrNoData
 	}
 	if err := realnet.MayServe(data); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("nothing is condemned, because this server must not run again: %w", err))

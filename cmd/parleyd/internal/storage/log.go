@@ -44,7 +44,7 @@ entry's index, term, cluster time, size, command and device. Message text is not
 func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	switch {
 	case data == "":
-		return cli.Usage("log inspect needs --data DIR")
+		return cli.ErrNoData
 	case limit < 0:
 		return cli.Usage("--limit must not be negative")
 	}

@@ -61,7 +61,7 @@ To compare data between running servers, use parleyd status.`,
 
 func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	if v.data == "" {
-		return cli.Usage("verify needs --data DIR")
+		return cli.ErrNoData
 	}
 	if v.deep || v.since != "" {
 		return v.inDepth(ctx, io)
