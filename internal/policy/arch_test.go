@@ -311,12 +311,11 @@ var rooms = []room{
 	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
-	{name: "cmd/parley/internal/wording", ours: "cmd/internal/plaintext", tests: "cmd/internal/plaintext/plaintexttest"},
 	{name: "cmd/parley/internal/geotag"},
 	{name: "cmd/parley/internal/when", ours: "core/chat", tests: "internal/whentest " + goja},
 	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
 	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
-	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe wording") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
+	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica", tests: "internal/mentiontest"},
@@ -328,7 +327,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
 		"internal/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
-	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput wording") + "cmd/internal/shell " +
+	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
 		"internal/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
@@ -349,7 +348,7 @@ var rooms = []room{
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
-		"localfile problem profile render safe textinput tui when wording") + "internal/settingtext " +
+		"localfile problem profile render safe textinput tui when") + "internal/settingtext " +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
 		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime internal/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +

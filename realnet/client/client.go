@@ -137,7 +137,7 @@ type UnknownError struct {
 }
 
 func (e *UnknownError) Error() string {
-	return withCause(fmt.Sprintf("command %d may or may not have been applied", e.DSeq), e.Cause)
+	return withCause("the command may or may not have taken effect", e.Cause)
 }
 
 func (e *UnknownError) Unwrap() error { return e.Cause }

@@ -60,15 +60,15 @@ type FeedEndedError struct {
 
 func (e *FeedEndedError) Error() string {
 	if e.WentBack {
-		return "feed ended: the cluster went back in time"
+		return "disconnected because the cluster was restored to an earlier state"
 	}
-	return "feed ended: " + WhyText(e.Why, e.By)
+	return "disconnected: " + WhyText(e.Why, e.By)
 }
 
 // WhyText says in words why a feed ended.
 func WhyText(why replica.Why, by string) string {
 	if by != "" && (why == replica.DeviceClosed || why == replica.NoSession) {
-		return "logged out by " + by
+		return "signed out by " + by
 	}
 	switch why {
 	case 0:
@@ -76,17 +76,17 @@ func WhyText(why replica.Why, by string) string {
 	case replica.Resume:
 		return "resume"
 	case replica.LoggedOut:
-		return "logged out"
+		return "signed out"
 	case replica.TakenOver:
 		return fmt.Sprintf("taken over by %q", by)
 	case replica.AccountDeleted:
 		return "account deleted"
 	case replica.DeviceClosed:
-		return "device closed"
+		return "this device was signed out"
 	case replica.NoSession:
-		return "this device is not logged in"
+		return "this device is not signed in"
 	case replica.Fenced:
-		return "another device has logged in"
+		return "you signed in on another device"
 	case replica.OtherHistory:
 		return "the cluster's history is not the one seen before"
 	}

@@ -118,7 +118,7 @@ func (rd *reader) runOnce(r reading, flags ...string) proctest.Result {
 var aboutServers = []string{"parley status", "parleyd status", "parleyd members", "parleyd health", "parleyd files"}
 
 // passingState finds a server that has not answered in time, has lost touch, or still counts a client that has left.
-var passingState = regexp.MustCompile(`\b(down|candidate|leaving|nobody leads)\b|"(feeds|sessions)":[1-9]`)
+var passingState = regexp.MustCompile(`\b(down|candidate|leaving|nobody leads|no leader)\b|"(feeds|sessions)":[1-9]`)
 
 // run repeats a reading that has met an election, a new entry, a silent server or a search index that is behind.
 // It never looks at what the other version has printed.

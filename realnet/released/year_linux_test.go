@@ -142,7 +142,7 @@ func (y *year) hostGuest() {
 	contains(y.t, y.user(y.bob, 0, "room", "invite", "project", "gil"), "gil is a guest")
 	y.say(gil, "#project", "my work is done")
 	contains(y.t, y.user(gil, 67, "history", "#ops"), "no such room")
-	contains(y.t, y.user(y.ada, 0, "user", "offboard", "gil", "--yes"), "at the provider too")
+	contains(y.t, y.user(y.ada, 0, "user", "offboard", "gil", "--yes"), "at the identity provider")
 	y.user(gil, refusedCode, "history", "#project")
 	contains(y.t, y.say(y.bob, "gil", "thank you"), "gil is suspended")
 }
@@ -174,7 +174,7 @@ func (y *year) losePhone() {
 	); reply.Code != "E_NO_SESSION" {
 		y.t.Errorf("the lost phone gets %q, %v", reply.Code, err)
 	}
-	contains(y.t, y.user(y.cy, refusedCode, "unread"), "logged out by an operator")
+	contains(y.t, y.user(y.cy, refusedCode, "unread"), "signed out by an operator")
 	y.user(y.cy, 0, "login", "cy", "--password-file", y.password)
 }
 

@@ -73,7 +73,7 @@ func (in Invitation) String() string {
 func ParseInvitation(text string) (in Invitation, err error) {
 	rest, ok := strings.CutPrefix(pasted.Token(text), invitationScheme)
 	if !ok {
-		return in, fmt.Errorf("this is not an invite: those begin with %s", invitationScheme)
+		return in, fmt.Errorf("this is not a valid invite: invites start with %s", invitationScheme)
 	}
 	servers, rest, _ := strings.Cut(rest, "#")
 	keysText, codeText, coded := strings.Cut(rest, ".")
@@ -102,7 +102,7 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	return in, nil
 }
 
-var errDamagedInvitation = errors.New("the invite is damaged or cut off: copy all of it")
+var errDamagedInvitation = errors.New("the invite is incomplete or corrupt; copy the whole invite")
 
 // Lifetime is a flag value for how long an invite is valid. It accepts a time.Duration, or whole days such as 7d.
 type Lifetime time.Duration

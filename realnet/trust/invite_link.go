@@ -55,7 +55,7 @@ func parseInviteLink(link string) (page string, code []byte, err error) {
 	link, codeText, coded := strings.Cut(link, "#")
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" || u.Path != "/join" {
-		return "", nil, fmt.Errorf("this is not an invite: those begin with %s, or look like https://NAME/join#CODE",
+		return "", nil, fmt.Errorf("this is not a valid invite: invites start with %s or look like https://NAME/join#CODE",
 			invitationScheme)
 	}
 	if u.Scheme != "https" && !hostport.IsLoopback(u.Hostname()) {

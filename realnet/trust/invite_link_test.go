@@ -12,8 +12,8 @@ const linkCode = "MDEyMzQ1Njc4OWFiY2RlZg"
 func TestBadInviteLinks(t *testing.T) {
 	for link, why := range map[string]string{
 		"http://chat.example/join#" + linkCode:       "without TLS",
-		"https://chat.example/#" + linkCode:          "not an invite",
-		"https://chat.example/join#" + linkCode[:20]: "cut off",
+		"https://chat.example/#" + linkCode:          "not a valid invite",
+		"https://chat.example/join#" + linkCode[:20]: "incomplete",
 	} {
 		_, _, err := parseInviteLink(link)
 		if said := fmt.Sprint(err); !strings.Contains(said, why) || strings.Contains(said, linkCode[:8]) {

@@ -57,7 +57,7 @@ func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error)
 	where, _, _ = strings.Cut(where, "?") // email link scanners may add a query string
 	where, ok := strings.CutSuffix(where, "/reset")
 	if !ok {
-		return l, fmt.Errorf("this is not a reset link: those look like https://NAME/reset#… or %s…/reset#…",
+		return l, fmt.Errorf("this is not a valid reset link: reset links look like https://NAME/reset#… or %s…/reset#…",
 			invitationScheme)
 	}
 	invite := where + "/join"
@@ -81,4 +81,4 @@ func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error)
 	return l, nil
 }
 
-var errDamagedReset = errors.New("the reset link is damaged or cut off: copy all of it")
+var errDamagedReset = errors.New("the reset link is incomplete or corrupt; copy the whole link")

@@ -15,5 +15,5 @@ func TestFiltersForThePage(t *testing.T) {
 	v.want(http.StatusForbidden, "POST", "/api/filters", asked)
 	contains(t, v.signUp("ada").want(http.StatusOK, "POST", "/api/filters", asked),
 		`{"from":"ada","in":"#ops","since":0,"until":86400000,"words":"plan"}`)
-	contains(t, v.want(http.StatusBadRequest, "POST", "/api/filters", `{"words":"after:lunch"}`), "needs a date")
+	contains(t, v.want(http.StatusBadRequest, "POST", "/api/filters", `{"words":"after:lunch"}`), "is not a date")
 }

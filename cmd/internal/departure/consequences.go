@@ -46,38 +46,38 @@ func (c Cluster) Consequences(b *chat.Belongings, change Change) (lines []string
 	switch {
 	case b.Suspended:
 		say(hooks != "" && change >= Deletion,
-			"these webhooks end for good with the account: %s. Until then, this hands them over: %s", hooks, offboard)
+			"These webhooks will be permanently revoked with the account: %s. To transfer them first: %s", hooks, offboard)
 	case c.pauses():
 		say(hooks != "" && change >= Deletion,
-			"these webhooks will be paused: %s. To give one a new owner and URL: parley hook take ROOM NAME --new-url", hooks)
+			"These webhooks will be paused: %s. To give one a new owner and URL: parley hook take ROOM NAME --new-url", hooks)
 	default:
-		say(hooks != "" && change >= Deletion, "these webhooks will keep working: %s. To revoke them: %s", hooks, offboard)
+		say(hooks != "" && change >= Deletion, "These webhooks will keep working: %s. To revoke them: %s", hooks, offboard)
 	}
-	tokens := "these bots will lose their tokens: %s. To issue a new token: %s"
+	tokens := "These bots will lose their tokens: %s. To issue a new token: %s"
 	if !c.pauses() {
-		tokens = "the tokens of these bots will keep working: %s. To replace one: %s"
+		tokens = "The tokens of these bots will keep working: %s. To replace one: %s"
 	}
 	say(change >= Suspension && ownerlessRooms(b) != "",
-		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
+		"These rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
 	say(change >= Deletion && len(b.Bots) > 0, tokens, list(b.Bots), command("bot token NAME"))
 	say(change == Suspension && len(b.UserGroups) > 0,
-		"%s stays in these user groups, but reads no mention of them: %s",
+		"These user groups still include %s, who is not notified of their mentions: %s",
 		b.Name, list(b.UserGroups))
-	say(change >= Deletion && len(b.UserGroups) > 0, "these user groups go on without %s: %s",
+	say(change >= Deletion && len(b.UserGroups) > 0, "This removes %s from these user groups: %s",
 		b.Name, list(b.UserGroups))
-	say(change >= Suspension && len(b.Reminders) > 0, "these recurring reminders stop: %s",
+	say(change >= Suspension && len(b.Reminders) > 0, "These recurring reminders will stop: %s",
 		list(each(b.Reminders, reminderName)))
 	if change >= Suspension {
 		lines = append(lines, emptiedGroupNotes(b)...)
 	}
-	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
-	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
-	say(change >= Deletion && b.Groups > 0, "this closes %s with %s; the others can still read them",
-		overview.Count(b.Groups, "group"), b.Name)
+	say(len(b.Invites) > 0, "This revokes %s created by %s.", overview.Count(len(b.Invites), "invite"), b.Name)
+	say(b.ResetLinks > 0, "This revokes %s created by %s.", overview.Count(b.ResetLinks, "reset link"), b.Name)
+	say(change >= Deletion && b.Groups > 0, "%s is in %s, which will become read-only for the other members.",
+		b.Name, overview.Count(b.Groups, "group"))
 	say(change >= Deletion && b.Suspended,
-		"if your team uses company sign-in, it no longer refuses %s afterwards: remove them at the provider first",
+		"If your team uses SSO, remove %s at the identity provider first, or they can sign up again.",
 		b.Name)
-	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s",
+	say(change == Erasure && b.Reports > 0, "This closes %s by or about %s.",
 		overview.Count(b.Reports, "open report"), b.Name)
 	return append(lines, adminNotes(b, command)...)
 }
@@ -85,12 +85,12 @@ func (c Cluster) Consequences(b *chat.Belongings, change Change) (lines []string
 // adminNotes returns the additional warnings for when an administrator loses access.
 func adminNotes(b *chat.Belongings, command Speller) (lines []string) {
 	if b.Admin && len(b.OtherBots) > 0 {
-		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s",
+		lines = append(lines, fmt.Sprintf("There is no record of who has the tokens of these bots: %s. To replace a token: %s",
 			list(b.OtherBots), command("bot token NAME")))
 	}
 	if b.LastAdmin {
 		lines = append(lines,
-			fmt.Sprintf("there is no administrator but %s, and without one, warnings and reports reach nobody. To appoint another: %s",
+			fmt.Sprintf("The only administrator is %s, and without one nobody receives warnings or reports. To appoint another: %s",
 				b.Name, command("user role NAME admin")))
 	}
 	return lines

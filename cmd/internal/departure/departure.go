@@ -29,8 +29,8 @@ confirmation, and then makes all these changes atomically:
             Below feature level 13, they are revoked instead.
   invites   Other people's shared invites are revoked, because NAME could use
             them to rejoin. The command shows how to replace each of them.
-  bots      Bot tokens that were issued to NAME are revoked. From feature level
-            11, those bots' scheduled messages are held for review.
+  bots      Bot tokens that were issued to NAME are revoked, and those bots'
+            scheduled messages are held for review.
   reminders NAME's recurring reminders in rooms stop. Room owners and
             administrators can keep them with parley later take.
 
@@ -40,7 +40,7 @@ to block other addresses of a user whose account is not linked.
 
 Messages are kept, and NAME can already be suspended or deleted. You can safely
 run the command again, for example after a failover or with a different --to for
-the remaining rooms. It requires feature level 8, except with --dry-run.`
+the remaining rooms.`
 
 // Options holds the flags of user offboard.
 type Options struct {
@@ -61,7 +61,7 @@ func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive rooms that would be left without an owner")
 	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke emailed and single-use invites from other people")
 	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
-		"block SSO for `ADDRESS` until NAME is resumed or deleted (repeatable; requires feature level 9)")
+		"block SSO for `ADDRESS` until NAME is resumed or deleted (repeatable)")
 	fl.BoolVar(&o.DryRun, "dry-run", false, "show what would happen without changing anything")
 	fl.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 }
@@ -88,22 +88,10 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	return c, nil
 }
 
-// PlanForPipe is like Plan, but keeps the original wording that scripts depend on. Scripts can get the newer details,
-// such as the rooms that the --to user is a member of, from the JSON output.
-func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
-	plain := *b
-	plain.WithTo = nil
-	plain.WithoutTo = nil
-	plain.Reminders = nil
-	plain.EmptiedGroups = nil
-	return Plan(&plain, c, func(outcome string) string { return outcome })
-}
-
-// Plan returns one line for each thing that the account owns, saying what the command will do to it. It passes each
-// outcome through reword.
-func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []string {
+// Plan returns one line for each thing that the account owns, saying what the command will do to it.
+func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	var rows [][]string
-	add := func(kind, name, outcome string) { rows = append(rows, []string{kind, name, reword(outcome)}) }
+	add := func(kind, name, outcome string) { rows = append(rows, []string{kind, name, outcome}) }
 	add("account", b.Name, accountOutcome(b))
 	for _, r := range b.Rooms {
 		add(either(r.Private, "private room", "room"), r.Name, roomOutcome(b, r, c))
@@ -112,11 +100,11 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 		add("webhook", hookName(h), hookOutcome(c))
 	}
 	for _, name := range b.Bots {
-		add("bot", name, either(c.KeepTokens, "keeps the token that "+b.Name+" got",
-			"loses its token, and stops until it gets a new one"))
+		add("bot", name, either(c.KeepTokens, "keeps the token that was issued to "+b.Name,
+			"will lose its token, and needs a new one to keep working"))
 	}
 	for _, name := range b.OtherBots {
-		add("bot", name, "keeps its token; it is not known who got that")
+		add("bot", name, "keeps its token, whose holder is unknown")
 	}
 	for _, name := range b.UserGroups {
 		add("user group", name, groupOutcome(b, name))
@@ -125,22 +113,22 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 		add("reminder", reminderName(r), reminderOutcome(r))
 	}
 	for _, v := range b.Invites {
-		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")
+		add("invite", v.Hash.ID(), "will be revoked ("+overview.Count(v.Uses, "use")+" left)")
 	}
 	for _, v := range b.SharedInvites {
-		add("shared invite", v.Hash.ID(), "will be revoked, with "+overview.Count(v.Uses, "use")+" left")
+		add("shared invite", v.Hash.ID(), "will be revoked ("+overview.Count(v.Uses, "use")+" left)")
 	}
 	if b.ResetLinks > 0 {
-		add("reset links", fmt.Sprint(b.ResetLinks), "end")
+		add("reset links", fmt.Sprint(b.ResetLinks), "will be revoked")
 	}
 	for _, d := range b.Devices {
-		add("device", fmt.Sprintf("%q", d.Label), "is logged out")
+		add("device", fmt.Sprintf("%q", d.Label), "will be signed out")
 	}
 	if c.Refuse != "" {
-		add("address", fmt.Sprintf("%q", c.Refuse), "is refused at company sign-in")
+		add("address", fmt.Sprintf("%q", c.Refuse), "will be blocked from SSO")
 	}
 	if b.More {
-		add("more", "", "is not listed, and is treated alike")
+		add("more", "", "further items are not listed, but are handled in the same way")
 	}
 	return overview.Table(rows)
 }
@@ -148,11 +136,11 @@ func Plan(b *chat.Belongings, c chat.Offboard, reword func(string) string) []str
 func hookOutcome(c chat.Offboard) string {
 	switch {
 	case c.EndHooks:
-		return "is revoked"
+		return "will be revoked"
 	case c.To == "":
 		return "needs --to or --end-hooks"
 	case c.KeepHooks:
-		return "goes to " + c.To + ", with the same URL"
+		return "will be transferred to " + c.To + ", with the same URL"
 	}
 	return "will be paused and transferred to " + c.To
 }
@@ -175,48 +163,48 @@ func SuccessorNotes(b *chat.Belongings, c chat.Offboard) []string {
 
 func accountOutcome(b *chat.Belongings) string {
 	if b.Deleted {
-		return "is deleted already"
+		return "is already deleted"
 	}
-	role := either(b.LastAdmin, ", and the cluster loses its last administrator",
-		either(b.Admin, ", and loses the role of administrator", ""))
-	return either(b.Suspended, "stays suspended", "will be suspended") + role
+	role := either(b.LastAdmin, ", which leaves the cluster without an administrator",
+		either(b.Admin, " and lose the administrator role", ""))
+	return either(b.Suspended, "will stay suspended", "will be suspended") + role
 }
 
 func roomOutcome(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
 	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General),
-		"is archived, which stops its webhooks", "is managed by administrators")
+		"will be archived, which disables its webhooks", "will be managed by administrators")
 	switch {
 	case len(r.Owners) > 0:
 		return "stays with " + strings.Join(r.Owners, ", ")
 	case c.To == "" || r.Members == 1:
 		return otherwise
 	case slices.Contains(b.WithTo, r.Name):
-		return "goes to " + c.To
+		return "will be transferred to " + c.To
 	case slices.Contains(b.WithoutTo, r.Name):
-		return fmt.Sprintf("%s; %s is not a member", otherwise, c.To)
+		return fmt.Sprintf("%s, because %s is not a member", otherwise, c.To)
 	}
-	return fmt.Sprintf("goes to %s if %[1]s is a member, or else %s", c.To, otherwise)
+	return fmt.Sprintf("will be transferred to %s if they are a member, and otherwise %s", c.To, otherwise)
 }
 
 // ToDo returns the manual steps that remain after offboarding. after is nil if the cluster didn't respond to the second
 // lookup.
 func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lines []string) {
 	if after != nil && ownerlessRooms(after) != "" {
-		lines = append(lines, fmt.Sprintf("these rooms have no owner now: %s. To hand them to one of their members: %s",
+		lines = append(lines, fmt.Sprintf("These rooms no longer have an owner: %s. To transfer them to one of their members: %s",
 			ownerlessRooms(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
 	}
 	if len(before.Hooks) > 0 && c.KeepHooks {
 		lines = append(lines,
-			fmt.Sprintf("%s may still know the URLs of %s. To replace one: parley hook take ROOM NAME --new-url",
+			fmt.Sprintf("The URLs of these webhooks are unchanged, and %s may still know them: %s. To replace a URL: parley hook take ROOM NAME --new-url",
 				c.Name, hookNames(before)))
 	}
 	if len(before.Bots) > 0 {
 		lines = append(lines,
-			fmt.Sprintf("these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s",
+			fmt.Sprintf("These bots need a new token: %s. Anyone with a bot's token can read its private rooms. To create a token: %s",
 				list(before.Bots), command("bot token NAME")))
 	}
 	if rooms := roomsOwnedOnlyByBots(before); rooms != "" {
-		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s",
+		lines = append(lines, fmt.Sprintf("These rooms are now owned only by those bots: %s. To transfer them to a person: %s",
 			rooms, command("user offboard BOT --to NAME")))
 	}
 	lines = append(lines, reminderAndGroupNotes(before)...)
@@ -225,12 +213,15 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 			fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
 				c.Name, command("bot list")))
 	}
-	lines = append(lines, fmt.Sprintf("if your team uses company sign-in, remove %s at the provider too", c.Name)+
-		either(c.Refuse != "", "", ". If they are not linked and have another name there, they may get a new account"+
-			either(before.Deleted, "", ", unless you repeat this with --refuse-address")))
+	sso := fmt.Sprintf("If your team uses SSO, also remove %s at the identity provider.", c.Name)
+	if c.Refuse == "" {
+		sso += " Otherwise, if their account was not linked, they could sign up again under another name." +
+			either(before.Deleted, "", " To block their address, run this command again with --refuse-address.")
+	}
+	lines = append(lines, sso)
 	if before.Admin {
 		lines = append(lines,
-			fmt.Sprintf("the setting contact tells people whom to ask for a reset link. If it names %s, change it",
+			fmt.Sprintf("If the contact setting names %s, change it so that people know who to ask for a reset link.",
 				c.Name))
 	}
 	return append(lines, adminNotes(before, command)...)

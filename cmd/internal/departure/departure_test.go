@@ -21,8 +21,8 @@ func TestToDoAfterOffboarding(t *testing.T) {
 		{chat.Belongings{Deleted: true}, "offboarded before", true},
 		{chat.Belongings{}, "offboarded before", false},
 		{chat.Belongings{Suspended: true, Admin: true}, "offboarded before", false},
-		{chat.Belongings{Rooms: rooms, Bots: []string{"digest"}}, "bots own these rooms now: #ops.", true},
-		{chat.Belongings{Rooms: rooms}, "bots own", false},
+		{chat.Belongings{Rooms: rooms, Bots: []string{"digest"}}, "owned only by those bots: #ops.", true},
+		{chat.Belongings{Rooms: rooms}, "by those bots", false},
 	} {
 		lines := ToDo(&tt.before, nil, chat.Offboard{Name: "lea"}, func(words string) string { return words })
 		if got := strings.Contains(strings.Join(lines, "\n"), tt.text); got != tt.want {
@@ -42,7 +42,7 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 		want   string
 	}{
 		{chat.Belongings{Bots: []string{"idle", "digest"}},
-			"news in #ops (of digest). To replace one: parley hook take"},
+			"news in #ops (of digest). To replace a URL: parley hook take"},
 		{chat.Belongings{Bots: []string{"idle", "lost", "digest"}},
 			"URLs: lost, digest. To see them: user offboard BOT"},
 		{chat.Belongings{Admin: true, OtherBots: []string{"digest"}}, "news in #ops"},
@@ -62,9 +62,9 @@ func TestUserGroupsAreNamed(t *testing.T) {
 	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
 	c := Cluster{Level: chat.SafeDefaults, Command: strings.Clone}
 	for want, lines := range map[string][]string{
-		"goes on without lea":                         Plan(b, chat.Offboard{}, strings.Clone),
-		"but reads no mention of them: oncall":        c.Consequences(b, Suspension),
-		"these user groups go on without lea: oncall": c.Consequences(b, Erasure),
+		"will no longer include lea":                    Plan(b, chat.Offboard{}),
+		"who is not notified of their mentions: oncall": c.Consequences(b, Suspension),
+		"removes lea from these user groups: oncall":    c.Consequences(b, Erasure),
 	} {
 		if got := strings.Join(lines, "\n"); !strings.Contains(got, want) {
 			t.Errorf("%q is missing from:\n%s", want, got)

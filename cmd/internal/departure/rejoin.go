@@ -37,30 +37,23 @@ func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []stri
 		return []string{fmt.Sprintf("%s may know open invites. To see them: %s", name, command("invite list"))}
 	case len(w.Invites) == 0:
 	case ending:
-		lines = append(lines, fmt.Sprintf("this ends %s that others have made:", count))
+		lines = append(lines, fmt.Sprintf("This revokes %s created by others:", count))
 	default:
-		lines = append(lines, fmt.Sprintf("%s may know %s, and could join again under another name:", name, count))
+		lines = append(lines, fmt.Sprintf("Warning: %s may know %s and could use one to sign up under another name:", name, count))
 	}
 	const most = 20
 	for _, v := range w.Invites[:min(most, len(w.Invites))] {
-		lines = append(lines, "  "+invites.Describe(v).String())
+		lines = append(lines, "  "+invites.Summary(v))
 	}
 	if len(w.Invites) > most {
 		lines = append(lines, "  to see the others: "+command("invite list"))
 	}
 	if len(w.Invites) > 0 && !ending {
-		lines = append(lines, "to end all, offboard with --end-invites. To end one: "+command("invite revoke ID"))
+		lines = append(lines, "To revoke them all, offboard with --end-invites. To revoke one: "+command("invite revoke ID"))
 	}
 	if w.Open {
 		lines = append(lines,
-			fmt.Sprintf("the setting registration is open, so %s can sign up again without an invite", name))
+			fmt.Sprintf("Registration is open, so %s can sign up again without an invite.", name))
 	}
 	return lines
-}
-
-// InWarningRoom returns the note for a former administrator below feature level chat.Continuity, where losing the role
-// doesn't immediately remove them from #parley.
-func InWarningRoom(name string) string {
-	return fmt.Sprintf("%s may stay in #parley until its next warning. "+
-		"An administrator can end that now: parley room remove '#parley' %[1]s", name)
 }

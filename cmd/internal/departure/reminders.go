@@ -20,18 +20,18 @@ func reminderName(r chat.LeftReminder) string {
 }
 
 func reminderOutcome(r chat.LeftReminder) string {
-	return either(r.ID == 0, "stops; it has not posted yet, so it stays private", "stops, unless someone takes it over")
+	return either(r.ID == 0, "will stop; it has not posted yet, so it stays private", "will stop, unless someone takes it over")
 }
 
 func groupOutcome(b *chat.Belongings, name string) string {
-	return "goes on without " + b.Name + either(slices.Contains(b.EmptiedGroups, name), ", and has no members left", "")
+	return "will no longer include " + b.Name + either(slices.Contains(b.EmptiedGroups, name), ", which leaves it empty", "")
 }
 
 // reminderAndGroupNotes returns the steps needed to keep reminders posting and group mentions notifying someone.
 func reminderAndGroupNotes(b *chat.Belongings) (lines []string) {
 	posted := slices.DeleteFunc(slices.Clone(b.Reminders), func(r chat.LeftReminder) bool { return r.ID == 0 })
 	if len(posted) > 0 {
-		lines = append(lines, fmt.Sprintf("these recurring reminders stop: %s. To keep one, an owner of its room "+
+		lines = append(lines, fmt.Sprintf("These recurring reminders will stop: %s. To keep one, an owner of its room "+
 			"or an administrator who is a member runs: parley later take ID", list(each(posted, reminderName))))
 	}
 	return append(lines, emptiedGroupNotes(b)...)

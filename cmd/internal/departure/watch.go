@@ -40,7 +40,7 @@ func (c Cluster) PlanOffboarding(b *chat.Belongings, cmd chat.Offboard) chat.Off
 	isListed := slices.ContainsFunc(strings.Split(cmd.Refuse, ","), func(address string) bool {
 		return strings.EqualFold(address, b.Address)
 	})
-	mayRefuse := c.HasSSO && c.Level >= chat.Continuity && !b.Deleted
+	mayRefuse := c.HasSSO && !b.Deleted
 	if !mayRefuse || b.Address == "" || isListed {
 		return cmd
 	}
@@ -90,7 +90,7 @@ func (w *Watch) Revoked(ctx context.Context, keep chat.Keep) (Stopped, error) {
 
 func (w *Watch) revokeBelowLevel(ctx context.Context, keep chat.Keep) (held uint64, _ error) {
 	c := w.cluster
-	if c.pauses() || c.Level < chat.Safeguards {
+	if c.pauses() {
 		return 0, nil
 	}
 	if keep&chat.KeepCreated == 0 {

@@ -64,7 +64,7 @@ func roughly(d time.Duration) string {
 	return "under 2 minutes"
 }
 
-// Revoked confirms at a terminal that an invite was revoked.
+// Revoked confirms that an invite was revoked.
 func Revoked(v chat.OpenInvite) string {
 	if v.Address == "" {
 		return "Revoked invite " + v.Hash.ID() + "."
@@ -75,4 +75,11 @@ func Revoked(v chat.OpenInvite) string {
 // Resent confirms that an invite is being emailed again.
 func Resent(v chat.OpenInvite) string {
 	return "Sending a new invite to " + v.Address + ". The earlier link no longer works."
+}
+
+// Summary describes an invite in words, for a list inside a note.
+func Summary(invite chat.OpenInvite) string {
+	v := Describe(invite)
+	return fmt.Sprintf("%s (%s): created by %s, expires in %s, uses left: %d", v.ID, v.role(), cmp.Or(v.By, "an operator"),
+		roughly(time.Duration(invite.LeftNs)), v.Uses)
 }

@@ -27,9 +27,9 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 // retention.
 func ParseRetention(text string, room bool) (seconds int64, err error) {
 	const most = chat.MaxRetentionSec / secondsPerDay
-	want := fmt.Sprintf("want 1 to %d days, such as 90, or off to keep everything", most)
+	want := fmt.Sprintf("use 1 to %d days, such as 90, or off to keep everything", most)
 	if room {
-		want += ", or cluster to follow the cluster's retention"
+		want = fmt.Sprintf("use 1 to %d days, off to keep everything, or cluster to follow the cluster's retention", most)
 	}
 	word := strings.ToLower(strings.TrimSpace(text))
 	number := strings.TrimRight(word, " days")
@@ -40,9 +40,9 @@ func ParseRetention(text string, room bool) (seconds int64, err error) {
 	case word == "off", word == "cluster" && room:
 		return 0, nil
 	case err != nil, days < 0, days > most, unit != "" && unit != "d" && unit != "day" && unit != "days":
-		return 0, fmt.Errorf("%.40q is no retention: %s", text, want)
+		return 0, fmt.Errorf("%.40q is not a valid retention period: %s", text, want)
 	case days == 0:
-		return 0, errors.New("a retention of 0 days would erase every message at once: " + want)
+		return 0, errors.New("a retention of 0 days would erase every message immediately: " + want)
 	}
 	return days * secondsPerDay, nil
 }
@@ -62,14 +62,17 @@ func Retention(seconds int64) string {
 // RetentionIs describes the retention of a room, or of the cluster if room is "". seconds is encoded as in
 // chat.SetRetention.
 func RetentionIs(room string, seconds int64) string {
-	switch who := cmp.Or(room, "the cluster"); {
-	case seconds > 0:
-		return who + " erases messages and files after " + Retention(seconds)
-	case seconds == 0 && room != "":
-		return who + " follows the cluster's retention"
-	default:
-		return who + " keeps everything"
+	what := "Messages and files"
+	if room != "" {
+		what += " in " + room
 	}
+	switch {
+	case seconds > 0:
+		return what + " are erased after " + Retention(seconds) + "."
+	case seconds == 0 && room != "":
+		return room + " follows the cluster's retention"
+	}
+	return what + " are kept forever."
 }
 
 // RetentionWarning returns the confirmation text that describes what a new retention period erases. It returns "" if no
@@ -78,7 +81,7 @@ func RetentionIs(room string, seconds int64) string {
 func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	before := p.Seconds
 	after := seconds
-	where := "in direct conversations, groups, and rooms without a retention of their own"
+	where := "in DMs, group DMs and rooms without their own retention period"
 	if p.Room != 0 {
 		before = cmp.Or(before, clusterSec)
 		after = cmp.Or(after, clusterSec)
@@ -87,7 +90,7 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	if after <= 0 || (p.Messages == 0 && 0 < before && before <= after) {
 		return ""
 	}
-	now := "Nothing is that old yet."
+	now := "No messages are that old yet."
 	if p.Messages > 0 {
 		now = "This erases " + Erased(p) + " now."
 		if p.Pins > 0 {
@@ -108,7 +111,7 @@ func ImportedStay(messages uint64) string {
 	}
 	return Count(messages, "imported message") +
 		" with an older date will stay, because age counts from the import.\n" +
-		"To count by their dates, an operator runs: parleyd retention --imported by-date"
+		"To use their original dates, an operator can run parleyd retention --imported by-date"
 }
 
 // RoomWarning returns the confirmation text for deleting a room.
@@ -118,14 +121,14 @@ func RoomWarning(p chat.Preview) string {
 
 // AccountWarning returns the confirmation text for erasing an account.
 func AccountWarning(p chat.Preview) string {
-	what := "all its messages and reactions"
+	what := "messages and reactions"
 	if p.Files.Files > 0 {
-		what += ", and " + formatFileCount(p.Files)
+		what = "messages, reactions and " + formatFileCount(p.Files)
 	}
 	if p.Deleted {
-		return fmt.Sprintf("The account %s is deleted already. This erases %s. It cannot be undone.", p.Name, what)
+		return fmt.Sprintf("The account %s is already deleted. This erases its %s. It cannot be undone.", p.Name, what)
 	}
-	return fmt.Sprintf("This deletes the account %s, and erases its profile, %s. It cannot be undone.", p.Name, what)
+	return fmt.Sprintf("This deletes the account %s and erases its profile, %s. It cannot be undone.", p.Name, what)
 }
 
 // Erased formats a preview's counts, as in "1,204 messages and 3 files (2.0 MiB) in 12 conversations". It omits the

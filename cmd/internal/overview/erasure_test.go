@@ -44,7 +44,7 @@ func TestRetentionWarning(t *testing.T) {
 		want                string
 	}{
 		{old, week, 0, "This erases 1,204 messages and 3 files (2.0 MiB) in 12 conversations now."},
-		{chat.Preview{}, week, 0, "after 7 days.\nNothing is that old yet."},
+		{chat.Preview{}, week, 0, "after 7 days.\nNo messages are that old yet."},
 		{chat.Preview{Seconds: month}, week, month, "after 7 days"},
 		{chat.Preview{Seconds: week}, month, week, ""},
 		{chat.Preview{Seconds: week}, 0, week, ""},

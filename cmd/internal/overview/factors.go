@@ -11,9 +11,6 @@ out everywhere. They can then sign in with just their existing password. If the
 team requires 2FA, they set it up again at that sign-in. The reset is recorded in
 the audit log.`
 
-// FactorsReset is printed after the account name once its 2FA has been reset.
-const FactorsReset = "has no second factor now, and is logged out everywhere"
-
 // factorsOf lists an account's 2FA methods.
 func factorsOf(a chat.Account) string {
 	switch {

@@ -54,9 +54,9 @@ func devicesWithIDPrefix(list []chat.Device, digits string) []chat.Device {
 func FindDevice(list []chat.Device, id string) (chat.Device, error) {
 	switch found := devicesWithIDPrefix(list, strings.ToLower(id)); {
 	case len(id) < shortIDDigits || len(found) == 0:
-		return chat.Device{}, fmt.Errorf("no device with the id %.40q is logged in to this account", id)
+		return chat.Device{}, fmt.Errorf("no signed-in device has the ID %.40q", id)
 	case len(found) > 1:
-		return chat.Device{}, fmt.Errorf("the ids of %d devices begin with %s: give all of one", len(found), id)
+		return chat.Device{}, fmt.Errorf("%d device IDs start with %s; pass the full ID", len(found), id)
 	default:
 		return found[0], nil
 	}
@@ -80,7 +80,7 @@ func (d Device) String() string {
 }
 
 // Ended returns the message that says how many devices a command signed out.
-func Ended(n uint64) string { return fmt.Sprintf("devices logged out: %d", n) }
+func Ended(n uint64) string { return fmt.Sprintf("Signed out %s.", Count(n, "device")) }
 
 // Role returns "admin", "member" or "guest".
 func Role(a chat.Account) string {
@@ -154,15 +154,16 @@ func signInMethod(a chat.Account) string {
 
 // TokenNote returns the warning shown with a bot's new token.
 func TokenNote(name string) string {
-	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name +
-		", also in its private rooms and direct conversations"
+	return "This token is shown only once. Keep it secret: anyone who has it can read and post as " + name + ", including in private rooms and DMs."
 }
 
 // SparedNote returns the note about the n conversations that "room clean" skipped.
 func SparedNote(n uint64) string {
-	return fmt.Sprintf(
-		"groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam", n,
-	)
+	what := fmt.Sprintf("%d group DMs and private rooms", n)
+	if n == 1 {
+		what = "1 group DM or private room"
+	}
+	return "Skipped " + what + ", whose members would permanently lose the history. Pass --spam to include them."
 }
 
 // SpamUsage is the help for the --spam flag of "room clean".
@@ -231,7 +232,7 @@ type ResetFlag struct{ *trust.Lifetime }
 // Set parses the flag's value.
 func (f ResetFlag) Set(text string) error {
 	if f.Lifetime.Set(text) != nil {
-		return fmt.Errorf("want a time such as 2h or 3d, at most %v, or %v for an unclaimed account",
+		return fmt.Errorf("expected a duration such as 2h or 3d, up to %v (%v for an unclaimed account)",
 			trust.Lifetime(chat.MaxResetLifeNs), trust.Lifetime(chat.MaxClaimLifeNs))
 	}
 	return nil
@@ -240,7 +241,29 @@ func (f ResetFlag) Set(text string) error {
 // ResetNote returns the instructions shown with a new reset link.
 func ResetNote(name string, life trust.Lifetime) string {
 	return fmt.Sprintf(
-		"for %s, once, within %v. Whoever has it gets the account, so pass it on in private; parley reset asks for it",
-		name, life,
+		"This reset link for %s works once and expires in %s. Keep it private: anyone who has it can take over the account. Open it in a browser or with parley reset.",
+		name, Duration(time.Duration(life)),
 	)
+}
+
+// InviteNote returns the warning shown with a new invite.
+func InviteNote(uses int, life trust.Lifetime) string {
+	often := "once"
+	if uses != 1 {
+		often = Count(uses, "time")
+	}
+	return fmt.Sprintf("This invite works %s and expires in %s. Keep it private.", often, Duration(time.Duration(life)))
+}
+
+// Duration spells out d in the largest unit that divides it, as in "7 days" or "90 minutes".
+func Duration(d time.Duration) string {
+	for _, unit := range []struct {
+		length time.Duration
+		name   string
+	}{{24 * time.Hour, "day"}, {time.Hour, "hour"}, {time.Minute, "minute"}, {time.Second, "second"}} {
+		if d%unit.length == 0 {
+			return Count(int64(d/unit.length), unit.name)
+		}
+	}
+	return d.String()
 }

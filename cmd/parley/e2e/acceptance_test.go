@@ -218,7 +218,7 @@ func TestWatchSignalsAndLock(t *testing.T) {
 		}
 		second := parley(t, filepath.Join(r.dir, "bob"), r.servers.addresses(), "read")
 		text, _ := second.CombinedOutput()
-		if got := second.ProcessState.ExitCode(); got != exit.NotApplied || !strings.Contains(string(text), "another parley is reading") {
+		if got := second.ProcessState.ExitCode(); got != exit.Config || !strings.Contains(string(text), "already in use") {
 			t.Errorf("a second reader: exit %d, %s", got, text)
 		}
 		cmd.Process.Signal(signal)

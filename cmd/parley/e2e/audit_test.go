@@ -132,7 +132,7 @@ func TestTerminalsNoticeARollback(t *testing.T) {
 		news += fmt.Sprintf("R[eve] new%d\n", i)
 	}
 
-	const notice = "went back in time"
+	const notice = "was rolled back"
 	run("bob whoami", 0, notice) // the outbox follows before the inbox does
 	run("bob read", 0, news)
 	if out := run("bob read", 0); out != "" {
@@ -141,12 +141,12 @@ func TestTerminalsNoticeARollback(t *testing.T) {
 	run("ada send fay new", 0, notice, "4 missing", "to #general: lost", "--resend")
 	run("fay read", 0, notice, "parley audit", "R[ada] lost\nR[ada] new\n")
 	run("ada audit --resend", 0, "S[cat] lost")
-	run("ada audit", 0, "5 there, 0 missing")
+	run("ada audit", 0, "All 5 messages")
 	run("eve room create den --private", 0)
 	run("eve send #den hello", 0)
 	run("eve room leave den --yes", 0)
-	run("eve audit", 0, "1 cannot be checked")
-	run("dan send ada hello", exit.Refused, notice, "not logged in")
+	run("eve audit", 0, "1 could not be checked")
+	run("dan send ada hello", exit.Refused, notice, "signed out")
 	if out := run("eve read", 0); strings.Contains(out, notice) {
 		t.Errorf("eve has seen nothing that is lost: %s", out)
 	}
@@ -191,16 +191,16 @@ func TestDevicesGoOnAfterRestore(t *testing.T) {
 		t.Errorf("it is said again: %s", out)
 	}
 	watched("new")
-	run("ada audit --json", exit.No, `"state":"lost"`, "5 there")
+	run("ada audit --json", exit.No, `"state":"lost"`, "5 on the servers")
 	run("ada audit --resend", exit.NoSuch, "S[bob] lost", "not sent again")
 	watched("lost")
 	run("ada audit --dismiss", 0, "1 missing")
-	run("ada audit", 0, "8 there, 0 missing")
+	run("ada audit", 0, "All 8 messages")
 	run("bob whoami", 0) // the outbox follows before the inbox does
 	if out := run("bob read", 0); out != "R[ada] new\nR[ada] lost\n" {
 		t.Errorf("bob reads\n%s", out)
 	}
-	run("dan send ada hello", exit.Refused, "not logged in")
+	run("dan send ada hello", exit.Refused, "signed out")
 	run("dan logout", 0)
 	run("dan signup dan", 0)
 }

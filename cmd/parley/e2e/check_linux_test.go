@@ -43,7 +43,7 @@ func TestCheckWithoutMemory(t *testing.T) {
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != lin.Unknown.ExitCode() {
 		t.Errorf("ended with %v", err)
 	}
-	if !strings.HasPrefix(stderr.String(), "parley: there is not enough memory to judge -\n") {
+	if !strings.HasPrefix(stderr.String(), "parley: not enough memory to check -\n") {
 		t.Errorf("stderr: %s", stderr.String())
 	}
 	in.Close()

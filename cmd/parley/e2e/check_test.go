@@ -44,8 +44,8 @@ ANSWER
 		{refused, "--json", `"verdict":"Pass","findings":[],"porcupine":{"checked":2,`, 0},
 		{refused, "--budget=1", "left 2 unknown", 12},
 		{accepted, "--html=" + picture, "it belongs to account 2, but call 2 of b signs up as account 3", 10},
-		{refused, "--search", "leave out --porcupine", 64},
-		{"no line", "--budget=0", "is no history", 65},
+		{refused, "--search", "cannot be combined with --porcupine", 64},
+		{"no line", "--budget=0", "is not a history file", 65},
 	} {
 		cmd := parley(t, t.TempDir(), nil, "check", "--porcupine", c.flag, "-")
 		cmd.Stdin = strings.NewReader(strings.Replace(history, "ANSWER", c.answer, 1))

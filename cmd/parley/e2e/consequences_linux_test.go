@@ -35,7 +35,7 @@ func TestGuestsAndLastReadersAreAskedAbout(t *testing.T) {
 	s.press("\\invite #board gil\r")
 	s.see("Add the guest?")
 	s.press("y\r")
-	s.see("you can undo that")
+	s.see("To undo")
 }
 
 // Before line mode asks whether to delete the account, it names what that leaves behind.

@@ -53,7 +53,7 @@ func TestEmailAddressAndReset(t *testing.T) {
 	tier.Slow(t)
 	p, relay := startWithEmail(t)
 	p.prints("bob", exit.Data, "email set bob@example", "domain is incomplete")
-	p.prints("bob", exit.Usage, "email set bob@example.test", "a password is needed")
+	p.prints("bob", exit.Usage, "email set bob@example.test", "cannot ask for a password")
 	p.prints("bob", 0, "email set bob@example.test --password-stdin", "Sending a confirmation link")
 	p.prints("bob", 0, "email", `none\nunconfirmed: +bob@example.test\n`)
 	email := relay.Next(t)
@@ -88,11 +88,11 @@ func TestEmailAddressAndReset(t *testing.T) {
 func TestEmailInvites(t *testing.T) {
 	tier.Slow(t)
 	p, relay := startWithEmail(t)
-	p.prints("bob", exit.Refused, "invite --email cy@example.test", "only an administrator")
+	p.prints("bob", exit.Refused, "invite --email cy@example.test", "only administrators")
 	p.prints("ada", exit.Data, "invite --email cy@example.test,dee", `"dee"`)
 	p.as("ada", exit.Data, "invite --email=")
 	p.as("ada", exit.Usage, "invite --email cy@example.test --uses 2")
-	p.prints("ada", 0, "invite list", "no open invites")
+	p.prints("ada", 0, "invite list", "There are no open invites.")
 	p.prints("ada", 0, "invite --guest --email cy@example.test,CY@example.test --email dee@example.test",
 		`^Sending an invite to cy@example.test.\nSending an invite to dee@example.test.\n$`)
 	for range 2 {
@@ -121,12 +121,12 @@ func TestManageEmailedInvites(t *testing.T) {
 	p.operator(chat.ImportAccount{Source: "U1", Name: "eve", Role: chat.AsMember})
 	p.as("ada", 0, "user reset eve --email eve@example.test")
 	replaced := relay.Next(t).Link()
-	p.prints("ada", 0, "invite list", `^\w{8}  uses left 1 +ends in 7d +member +by ada\n$`)
-	p.prints("ada", 0, "invite list --json", `^[^\n]*"email":"cy@exmaple.test","delivery":"(queued|sent)"}\n$`)
+	p.prints("ada", 0, "invite list", `^\w{8}  uses left 1 +ends in 7d +member +by ada\n\w{8} .*\n$`)
+	p.prints("ada", 0, "invite list --json", `^.*"email":"cy@exmaple.test","delivery":"(queued|sent)"}\n.*"account":"eve"}\n$`)
 	p.prints("ada", 0, "invite list --emailed", `DELIVERY +EMAIL\n.*cy@exmaple.test\n.*claims eve.*eve@example.test\n$`)
 	p.as("bob", exit.Refused, "invite list --emailed")
 
-	p.prints("ada", 0, "invite revoke CY@exmaple.test", "^revoked: ")
+	p.prints("ada", 0, "invite revoke CY@exmaple.test", "^Revoked invite")
 	p.as("cy", exit.Refused, "join --password-stdin --name cy "+mistyped)
 	p.prints("ada", exit.NoSuch, "invite resend cy@exmaple.test", "no active invite was emailed")
 	p.prints("ada", 0, "invite resend eve@example.test", "Sending a new invite")
@@ -141,7 +141,7 @@ func TestScriptedJoinConfirmsNoAddress(t *testing.T) {
 	tier.Slow(t)
 	p, relay := startWithEmail(t)
 	for _, c := range []struct{ name, flags, want string }{
-		{"cy", "", `^Signup successful!\nparley: PARLEY_SERVER .*\n$`},
+		{"cy", "", `^Signup successful!\nOther commands will use the servers in PARLEY_SERVER .*\n$`},
 		{"dee", "--confirm-email dee@example.test ", "not emailed to dee@example.test"},
 	} {
 		p.as("ada", 0, "invite --email forwarder@example.test")

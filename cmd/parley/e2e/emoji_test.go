@@ -34,30 +34,30 @@ func TestEmojiCommands(t *testing.T) {
 	p.write("empty.png", "")
 	p.play([]step{
 		{"ada", 0, "emoji list", `no custom emoji`},
-		{"ada", 0, "emoji add :Party: $D/one.png", `\A:party: is added\.\n\z`},
+		{"ada", 0, "emoji add :Party: $D/one.png", `\AAdded :party:\.\n\z`},
 		{"bob", 0, "emoji add party $D/one.png --json", `"state":"unchanged","name":"party","by":"ada"`},
 		{"bob", 0, "emoji add 了解 $D/two.png --json",
 			`"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
-		{"bob", exit.Taken, "emoji add party $D/two.png", `another picture is called "party"`},
+		{"bob", exit.Taken, "emoji add party $D/two.png", `an emoji named "party" already exists`},
 		{"bob", exit.Taken, "emoji add tada $D/two.png", `belongs to a standard emoji`},
-		{"bob", exit.Data, "emoji add a.b $D/two.png", `cannot name an emoji: the name has "\."`},
-		{"bob", exit.Data, "emoji add x1 $D/a.txt", `"a.txt" cannot be an emoji: the file holds text`},
+		{"bob", exit.Data, "emoji add a.b $D/two.png", `is not a valid emoji name: the name has "\."`},
+		{"bob", exit.Data, "emoji add x1 $D/a.txt", `cannot use "a.txt" as an emoji: it is a text file`},
 		{"bob", exit.Data, "emoji add x1 $D/wide.png", `1025×1025 pixels`},
-		{"bob", exit.Data, "emoji add x1 $D/heavy.png", `an emoji may have 256 ?KiB`},
+		{"bob", exit.Data, "emoji add x1 $D/heavy.png", `the limit for an emoji is 256 ?KiB`},
 		{"bob", exit.Data, "emoji add x1 $D/empty.png", `is empty`},
 		{"bob", exit.NoInput, "emoji add x1 $D/absent.png", `no such file`},
 		{"bob", exit.NoInput, "emoji add $D/out", `has no files`},
 		{"bob", 0, "emoji list", `\A:party: +png +1×1 +by ada\n:了解: +png +2×2 +by bob\n\z`},
 		{"ada", 0, "send #ops :party:", `:party:`},
-		{"bob", 0, "react #ops last Party", `You reacted :party: `},
-		{"bob", 0, "react #ops last 了解", `You reacted :了解: `},
+		{"bob", 0, "react #ops last Party", `You reacted with :party: `},
+		{"bob", 0, "react #ops last 了解", `You reacted with :了解: `},
 		{"bob", exit.Refused, "emoji remove party", `only the member who added "party"`},
-		{"ada", 0, "emoji remove :party:", `:party: is removed`},
-		{"ada", exit.NoSuch, "emoji remove party", `no custom emoji is called "party"`},
+		{"ada", 0, "emoji remove :party:", `Removed :party:`},
+		{"ada", exit.NoSuch, "emoji remove party", `there is no custom emoji named "party"`},
 		{"ada", 0, "history #ops --json", `"emoji":":party:","count":1`},
 	})
 	p.operate(chat.Set{Name: "add-emoji", Value: "admins"})
-	p.play([]step{{"ada", exit.Refused, "emoji add x1 $D/one.png", `only administrators may add emoji`}})
+	p.play([]step{{"ada", exit.Refused, "emoji add x1 $D/one.png", `only administrators can add emoji`}})
 	p.stores(1)
 	tab := parley(t, filepath.Join(p.dir, "bob"), p.servers.addresses(), "__complete", "--timeout", "10m",
 		"emoji", "remove", "了")
@@ -81,9 +81,9 @@ func TestEmojiFolder(t *testing.T) {
 	p.write("out/nested.png", squarePNG(1))
 	p.play([]step{
 		{"ada", exit.Taken, "emoji add $D",
-			`(?s):e1: is added.*:my_holiday: is added.*"a\.txt": the name "a" belongs.*"b\.txt".*Refused: "e1\.png": another picture`},
+			`(?s)Added :e1:.*Added :my_holiday:.*"a\.txt": the name "a" belongs.*"b\.txt".*Refused: "e1\.png": an emoji named`},
 		{"ada", exit.Taken, "emoji add $D",
-			`(?s)subfolder "out" is left out.*of 14 files, 0 added, 11 unchanged, 3 refused`},
+			`(?s)skipped the subfolder "out".*of 14 files, 0 added, 11 unchanged, 3 refused`},
 		{"ada", exit.Taken, "emoji add $D --json",
 			`"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
 	})

@@ -93,9 +93,9 @@ func TestErasedTextsLeaveTheProfile(t *testing.T) {
 
 	p.does("bob edit ada 1 present", 0)
 	p.does("bob unsend ada 2", 0)
-	p.does("ada remove #ops 2", 0, "Message 2 in #ops is removed.")
+	p.does("ada remove #ops 2", 0, "Removed message 2 in #ops.")
 	p.holds("ada", "removed-mark")
-	p.does("ada read --peek", 0, "present (edited)", "(taken back)", "(removed by ada)")
+	p.does("ada read --peek", 0, "present (edited)", "(deleted)", "(removed by ada)")
 	p.does("bob read", 0, "ada removed message 2 of bob")
 	for _, text := range []string{"edited-mark", "unsent-mark", "removed-mark"} {
 		p.holds("ada", text)
@@ -107,7 +107,7 @@ func TestErasedTextsLeaveTheProfile(t *testing.T) {
 	p.does("bob whoami", 0)
 	p.holds("bob", "room-mark")
 	p.holds("bob", "account-mark", "receipts", "history")
-	p.does("bob audit", 0, "2 there, 0 missing\n")
+	p.does("bob audit", 0, "All 2 messages")
 
 	p.does("bob delete-account --erase --confirm bob", 0, "erased")
 	p.holds("bob", "account-mark")
@@ -132,33 +132,33 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 	}{
 		{"ada retention 0", exit.Data, "or off"},
 		{"ada retention -1", exit.Data, "1 to 36500 days"},
-		{"ada retention ops 6m", exit.Data, "is no retention"},
-		{"ada retention cluster", exit.Data, "is no retention"},
+		{"ada retention ops 6m", exit.Data, "is not a valid retention"},
+		{"ada retention cluster", exit.Data, "is not a valid retention"},
 		{"ada retention nowhere 7 --yes", exit.NoSuch, "no such room #nowhere"},
 		{"ada retention nowhere", exit.NoSuch, "no such room #nowhere"},
 		{"ada retention 7", exit.Usage, "add --yes"},
 		{"ada retention ops 7 --json", exit.Usage, `"t":"preview","conv":"#ops"`},
-		{"bob retention 7 --yes --all-rooms", exit.Refused, "only an administrator"},
+		{"bob retention 7 --yes --all-rooms", exit.Refused, "only administrators"},
 		{"ada room delete ops", exit.Usage, "erases 2 messages"},
 		{"ada room delete ops --confirm oops", exit.Data, "nothing was changed"},
 		{"ada room delete nowhere --confirm nowhere", exit.NoSuch, "no such room"},
 		{"ada room delete general --confirm general", exit.Refused, "cannot be deleted"},
-		{"bob room delete ops --confirm ops", exit.Refused, "only an administrator"},
+		{"bob room delete ops --confirm ops", exit.Refused, "only administrators"},
 		{"ada user erase bob", exit.Usage, "add --confirm bob"},
 		{"ada user erase bob --confirm ada", exit.Data, "nothing was changed"},
 		{"ada user erase bob --deleted --confirm bob", exit.NoSuch, "no such user"},
 		{"ada user erase ada --confirm ada", exit.Refused, "delete-account --erase"},
 		{"bob delete-account --erase --yes", exit.Usage, "add --confirm bob"},
-		{"bob delete-account --confirm bob", exit.Usage, "goes with --erase"},
+		{"bob delete-account --confirm bob", exit.Usage, "requires --erase"},
 		{"bob remove #ops 1", exit.Refused, "parley report '#ops' 1"},
 		{"ada remove #ops last", exit.Usage, "add --yes"},
 		{"ada remove #ops last --quiet", exit.Usage, "add --yes"},
 		{"ada remove #ops 9", exit.Data, "no message 9"},
 		{"bob report #ops 2", exit.Refused, "your own"},
 		{"ada report #ops 2 " + strings.Repeat("x", chat.MaxReason+1), exit.Data, "500 bytes"},
-		{"ada reports dismiss 3", exit.NoSuch, "no such open report"},
-		{"bob reports", exit.Refused, "only an administrator"},
-		{"bob actions", exit.Refused, "only an administrator"},
+		{"ada reports dismiss 3", exit.NoSuch, "does not exist or is already closed"},
+		{"bob reports", exit.Refused, "only administrators"},
+		{"bob actions", exit.Refused, "only administrators"},
 	} {
 		p.does(c.line, c.exit, c.want)
 	}
@@ -169,7 +169,7 @@ func TestErasingNeedsConfirmation(t *testing.T) {
 		t.Errorf("the record was\n%sand is\n%s", before, after)
 	}
 	p.does("bob history #ops", 0, "hello")
-	p.does("ada remove #ops last --yes", 0, "Message 2 in #ops is removed.")
+	p.does("ada remove #ops last --yes", 0, "Removed message 2 in #ops.")
 }
 
 // An account that is meant by --deleted is confirmed with its id, so the same command erases no earlier
@@ -184,7 +184,7 @@ func TestErasingADeletedAccountTwice(t *testing.T) {
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	_, rest, _ := strings.Cut(p.does("ada user erase eve --deleted --confirm eve", exit.Data), "pass --confirm ")
 	line := "ada user erase eve --deleted --confirm " + strings.Trim(strings.Fields(rest)[0], "'")
-	p.does(line, 0, "eve is erased")
+	p.does(line, 0, "Erased eve")
 	p.does(line, exit.Data, "nothing was changed")
 }
 
@@ -196,23 +196,23 @@ func TestReportsAndRecord(t *testing.T) {
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.does("eve signup eve", 0)
 	p.types("eve", "@bob rude\nharmless\n", 0)
-	p.does("bob report eve 1 it is rude", 0, "is reported")
-	p.types("bob", "@eve\n\\report .\n", 0, "Message 2 in @eve is reported")
+	p.does("bob report eve 1 it is rude", 0, "Reported message")
+	p.types("bob", "@eve\n\\report .\n", 0, "Reported message 2 in @eve")
 	p.does("ada reports --json", 0, `"by":"bob"`, `"reason":"it is rude"`, `"body":"harmless"`)
-	list := strings.Split(p.does("ada reports", 0, "message 1 of eve in bob,eve"), "\n")
-	p.does("ada reports remove "+strings.Fields(list[0])[1], 0, "is removed")
-	p.types("ada", "\\reports dismiss "+strings.Fields(list[2])[1]+"\n\\reports\n", 0, "stays", "no reports are open")
+	list := strings.Split(p.does("ada reports", 0, "eve wrote in bob,eve"), "\n")
+	p.does("ada reports remove "+strings.Fields(list[0])[1], 0, "Removed message")
+	p.types("ada", "\\reports dismiss "+strings.Fields(list[2])[1]+"\n\\reports\n", 0, "Dismissed the reports", "There are no open reports.")
 	p.does("bob history eve --json", 0, `"unsent":true,"removed_by":"ada"`, "harmless")
 	p.does("bob download eve 1", exit.NoSuch, "was removed by ada")
 
 	p.does("ada retention 90 --yes --all-rooms", 0, "after 90 days")
-	p.does("ada retention ops off", 0, "#ops keeps everything")
-	p.does("bob retention", 0, "the cluster erases messages and files after 90 days\n#ops keeps everything\n")
+	p.does("ada retention ops off", 0, "Messages and files in #ops are kept forever.")
+	p.does("bob retention", 0, "Messages and files are erased after 90 days.\nMessages and files in #ops are kept forever.\n")
 	p.types("ada", "\\retention #ops cluster --yes\n", 0, "which is 90 days")
 	p.does("bob room info ops", 0, "retention: 90 days")
 
 	p.does("eve delete-account --yes", 0)
-	p.types("ada", "\\erase eve --confirm eve\n", 0, "deleted already", "eve is erased.")
+	p.types("ada", "\\erase eve --confirm eve\n", 0, "already deleted", "Erased eve.")
 	p.types("bob", "\\delete --erase --confirm bob\n", 0, "its messages erased")
 	p.holds("bob", "harmless")
 	if record := p.does(
@@ -220,7 +220,7 @@ func TestReportsAndRecord(t *testing.T) {
 	); strings.Contains(record, "rude") {
 		t.Errorf("the record has a text:\n%s", record)
 	}
-	p.does("ada actions --limit 1", 0, "older ones")
+	p.does("ada actions --limit 1", 0, "older entries")
 }
 
 // asCatchUp has a feed name the messages of direct conversations in one catch-up, from 1 to a number, as
@@ -321,7 +321,7 @@ func TestConversationsBeginLater(t *testing.T) {
 	if got := p.watchUntil("bob", "R[ada] new\n", "watch ada --text"); strings.Contains(got, "old-mark") {
 		t.Errorf("watch printed %q", got)
 	}
-	p.does("ada audit", 0, "2 there, 0 missing\n")
+	p.does("ada audit", 0, "All 2 messages")
 
 	restore := backUp(t, p.servers)
 	p.does("ada send bob lost", 0)

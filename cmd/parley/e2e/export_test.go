@@ -86,10 +86,10 @@ func TestPersonalExport(t *testing.T) {
 	p.wrap = func(l app.Link) app.Link { return smallPages{Link: l} }
 	p.play([]step{
 		{"bob", 0, "export $D/out/bob.zip",
-			`: 2 accounts, 3 public rooms, 1 private room, 1 direct conversation, \d messages, 1 file \(6 B\)$`},
-		{"bob", exit.Taken, "export $D/out/bob.zip", "exists, and is not replaced"},
+			`Exported 2 accounts, 3 public rooms, 1 private room, 1 direct conversation, \d messages, 1 file \(6 B\) to `},
+		{"bob", exit.Taken, "export $D/out/bob.zip", "already exists"},
 		{"bob", exit.IO, "export $D/none/bob.zip", "none"},
-		{"bob", exit.Usage, "export - --json", "give one"},
+		{"bob", exit.Usage, "export - --json", "cannot be combined"},
 	})
 	content, err := os.ReadFile(p.path("out/bob.zip"))
 	ok(t, err)

@@ -99,12 +99,12 @@ func TestSendAndDownloadFiles(t *testing.T) {
 		{"bob", 0, "download #ops 2 a.txt -o $D/out --json",
 			`\A{"v":1,"t":"file","conv":"#ops","seq":2,"from":"ada",.*"path":".*/a \(1\)\.txt"}\n\z`},
 		{"bob", 0, "download #ops last -o $D/out", `out/_\.profile$`},
-		{"bob", exit.Taken, "download #ops 2 2 -o $D/out/a.txt", "exists, and is not replaced"},
+		{"bob", exit.Taken, "download #ops 2 2 -o $D/out/a.txt", "already exists"},
 		{"bob", exit.Usage, "download #ops 2 -o -", `1 is "a.txt", 2 is "b.txt"`},
 		{"ada", 0, "edit #ops 2 see", `is now: see\n    \[file: a.txt\]\n    \[file: b.txt\]\n\z`},
 		{"bob", 0, "download #ops 2 2 -o -", `\Asecond\n\z`},
 		{"ada", 0, "unsend #ops 2", ""},
-		{"bob", exit.NoSuch, "download #ops 2", "message 2 was taken back"},
+		{"bob", exit.NoSuch, "download #ops 2", "message 2 was deleted"},
 	})
 	p.saved("_.profile", p.stdin, "a (1).txt", "first\n", "a.txt", "first\n", "b.txt", "second\n")
 }
@@ -123,21 +123,21 @@ func TestBadFiles(t *testing.T) {
 	p.play([]step{
 		{"ada", exit.Data, "send bob --file $D/a.txt --file $D/empty", `"empty" is empty`},
 		{"ada", exit.Data, "send bob --file $D/large",
-			`"large" is too large: a file may have 2 KiB \(limit max-file\)`},
+			`"large" is too large: the limit is 2 KiB \(max-file\)`},
 		{"ada", exit.Data, "send bob --file - --name n --json", `"code":"E_TOO_LARGE"`},
 		{"ada", exit.Refused, "send bob --file $D/a.txt --file $D/half",
-			`no room for "half": your files may have 2KiB in all`},
+			`"half" would exceed your storage quota of 2KiB`},
 		{"ada", exit.NoInput, "send bob --file $D/out", "it is a folder"},
 		{"ada", exit.NoInput, "send bob --file $D/none", "no such file or directory"},
 		{"ada", exit.NoSuch, "send nobody --file $D/a.txt", `no such user "nobody"`},
-		{"ada", exit.Data, "send bob --reply 9 --file $D/a.txt", "no such message"},
-		{"ada", exit.Usage, "send bob --file -", "needs --name"},
+		{"ada", exit.Data, "send bob --reply 9 --file $D/a.txt", "replying to does not exist"},
+		{"ada", exit.Usage, "send bob --file -", "requires --name"},
 		{"ada", exit.Usage, "send bob - --file - --name n", "not both"},
-		{"ada", exit.Usage, "send bob --lines --file $D/a.txt", "one message"},
-		{"ada", exit.Usage, "send bob" + strings.Repeat(" --file $D/a.txt", 11), "at most 10 files"},
-		{"ada", exit.Data, "me --photo $D/page.png", `"page.png" cannot be a photo`},
+		{"ada", exit.Usage, "send bob --lines --file $D/a.txt", "cannot be combined"},
+		{"ada", exit.Usage, "send bob" + strings.Repeat(" --file $D/a.txt", 11), "the limit is 10"},
+		{"ada", exit.Data, "me --photo $D/page.png", `cannot use "page.png" as a photo`},
 		{"ada", exit.NoSuch, "download bob last", "there are no files in @bob"},
-		{"ada", exit.NoSuch, "download #ops 1", "message 1 has no files"},
+		{"ada", exit.NoSuch, "download #ops 1", "message 1 has no attachments"},
 	})
 	p.stores(0)
 	p.stdin = "@bob\n\\upload " + p.path("a.txt") + "\n"
@@ -145,7 +145,7 @@ func TestBadFiles(t *testing.T) {
 		{"ada", exit.Usage, "", `\\upload works only at a terminal`},
 		{"ada", 0, "send #ops --file $D/a.txt --name \"x\u202e\x1b[2J@channel`.txt", ""},
 		{"bob", 0, "read --json", `!"mention"|202e|001b`},
-		{"bob", exit.NoSuch, "download #ops 2 b.txt", `message 2 has no file "b.txt"`},
+		{"bob", exit.NoSuch, "download #ops 2 b.txt", `message 2 has no attachment "b.txt"`},
 		{"bob", exit.IO, "download #ops 2 -o $D/none/x", "no such file or directory"},
 		{"bob", 0, "download #ops 2 -o $D/out", ""},
 	})
@@ -179,10 +179,10 @@ func TestFilesUnderKey(t *testing.T) {
 		{"ada", exit.No, "send bob --id k --file $D/a.txt", "crashed"},
 		{"ada", 0, "send bob --id k --file $D/a.txt --json", `"seq":1,`},
 		{"ada", 0, "send bob --id k --file - --name a.txt --json", `"seq":1,.*"name":"a.txt"`},
-		{"ada", exit.Data, "send bob --id k --file $D/b.txt --name a.txt", "another message was sent under this key"},
-		{"ada", exit.Data, "send bob --id k --file $D/a.txt more", "another message was sent under this key"},
+		{"ada", exit.Data, "send bob --id k --file $D/b.txt --name a.txt", "already used for a different message"},
+		{"ada", exit.Data, "send bob --id k --file $D/a.txt more", "already used for a different message"},
 		{"ada", 0, "send bob --id text hello --json", `"seq":2,`},
-		{"ada", exit.Data, "send bob --id text hello --file $D/a.txt", "another message was sent under this key"},
+		{"ada", exit.Data, "send bob --id text hello --file $D/a.txt", "already used for a different message"},
 	})
 	if len(files) != 2 || files[0] != files[1] {
 		t.Errorf("the uploads gave %+v", files)
@@ -220,7 +220,7 @@ func TestLostFile(t *testing.T) {
 	p.servers.stop()
 	ok(t, errors.Join(os.Remove(copies[0]), p.servers.start()))
 	p.play([]step{
-		{"bob", exit.NoSuch, "download ada 1 -o $D/out", `b\.txt\nparley: "a.txt" is lost`},
+		{"bob", exit.NoSuch, "download ada 1 -o $D/out", `b\.txt\nparley: "a.txt" is missing`},
 		{"bob", 0, "files ada", `lost +a\.txt\n.*7 B +b\.txt`},
 		{"bob", 0, "history ada --json", `"name":"a.txt",[^}]*"lost":true`},
 	})
@@ -310,7 +310,7 @@ func TestFileChangesDuringUpload(t *testing.T) {
 		rewrite("second\n", long)
 		p.wrap = func(link app.Link) app.Link { return killer{link, func(int64) { rewrite(c.text, c.modified) }} }
 		p.play([]step{{"ada", exit.NoInput, "send bob --file $D/a.txt --file $D/b.txt " + c.flags,
-			`"b.txt" changed while it was read`}})
+			`"b.txt" changed while it was being read`}})
 		p.stores(0)
 	}
 }

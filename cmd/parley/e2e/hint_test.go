@@ -57,7 +57,7 @@ func TestHintsWork(t *testing.T) {
 		hint, gives      string
 		mended           bool // the first command works afterwards
 	}{
-		{"ada", "list", exit.Refused, "parley signup", "Signup successful", true},
+		{"ada", "list", exit.Refused, "parley signup .* to", "Signup successful", true},
 		{"ada", "send nobody hi", exit.NoSuch, "parley list .* to", "bob", false},
 		{"ada", "send #nowhere hi", exit.NoSuch, "parley room list .* to", "#ops", false},
 		{"ada", "send #ops hi", exit.Refused, "parley room join .* to", "#ops", true},
@@ -97,7 +97,7 @@ func TestHintsWork(t *testing.T) {
 	}
 }
 
-// shortQueue is a server of version 0.2 that was put back: it refuses a place in the feed, and cannot say why.
+// shortQueue is a server that was rolled back, and only detects that its queue is shorter than the inbox.
 type shortQueue struct{ app.Link }
 
 func (l shortQueue) Watch(ctx context.Context, from client.WatchFrom) (app.Feed, error) {
@@ -115,7 +115,7 @@ func TestReadGoesOnBehindAShortQueue(t *testing.T) {
 	p.as("ada", 0, "send bob new")
 	p.wrap = func(l app.Link) app.Link { return shortQueue{l} }
 	if got, said := p.as("bob", 0, "read"); !strings.Contains(got, "R[ada] new") ||
-		!strings.Contains(said, "went back in time") {
+		!strings.Contains(said, "was rolled back") {
 		t.Errorf("read printed:\n%s%s", got, said)
 	}
 }

@@ -85,12 +85,12 @@ func TestJoinAndInvite(t *testing.T) {
 	r.ends(ada, exit.OK)
 	r.nodes[0].end()
 	r.says(exit.Usage, "12h or 7d", "ada", "", "invite", "--expires", "soon")
-	invite := r.says(0, "within 2d", "ada", "", "invite", "--expires", "2d")
-	r.says(exit.Data, "cut off", "bob", invite[:len(invite)-5], "join", "--name", "bob")
+	invite := r.says(0, "expires in 2 days", "ada", "", "invite", "--expires", "2d")
+	r.says(exit.Data, "incomplete", "bob", invite[:len(invite)-5], "join", "--name", "bob")
 	r.says(0, "Signup successful!", "bob", "\ufeff\r\n"+invite+"word\r\n", "join", "--name", "bob", "--password-stdin")
 	r.says(exit.Refused, "used up", "cy", invite+"word\n", "join", "--name", "cy", "--password-stdin")
-	r.says(exit.Refused, "already logged in", "bob", invite, "join")
-	r.says(exit.Refused, "only an administrator", "bob", "", "invite")
+	r.says(exit.Refused, "already signed in", "bob", invite, "join")
+	r.says(exit.Refused, "only administrators", "bob", "", "invite")
 	r.says(0, "", "bob", "", "send", "ada", "hello")
 	r.says(0, "hello", "ada", "", "read")
 }
@@ -100,7 +100,7 @@ func TestFirstContact(t *testing.T) {
 	r := newRemote(t, 1, true)
 	address := r.addresses()[0]
 	in := r.invitation()
-	r.says(exit.NotApplied, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup",
+	r.says(exit.Protocol, "parley join '"+in.String()+"' --name bob", "bob", "y\n", "signup",
 		"bob", "--server", address)
 	r.says(0, "Signup successful!", "bob", "", "join", in.String(), "--name", "bob")
 	r.says(0, "Signup successful!", "cy", "", "signup", "cy", "--server", address, "--insecure")
@@ -134,10 +134,10 @@ func TestChangedKey(t *testing.T) {
 	after := r.invitation()
 	r.says(exit.Protocol, "from "+before.Keys[0].String()+" to "+after.Keys[0].String(), "ada", "", "send", "ada",
 		"hello", "--timeout", "3s")
-	r.says(exit.NotApplied, "parley join", "ada", "", "audit", "--timeout", "1s")
-	r.says(exit.NotApplied, "hint: the server was reinstalled", "ada", "", "history", "#general", "--timeout", "3s")
+	r.says(exit.Protocol, "parley join", "ada", "", "audit", "--timeout", "1s")
+	r.says(exit.Protocol, "hint: the server was reinstalled", "ada", "", "history", "#general", "--timeout", "3s")
 	r.says(exit.Protocol, "its key has changed", "ada", before.String(), "join")
-	r.says(exit.Refused, "already logged in", "ada", after.String(), "join", "--name", "ada")
+	r.says(exit.Refused, "already signed in", "ada", after.String(), "join", "--name", "ada")
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join", after.String())
 	ada.see("Has your cluster moved there?")
 	ada.press("n\r")

@@ -53,7 +53,7 @@ func TestOffboardingReportsHeldBotMessages(t *testing.T) {
 		}
 	}
 	p.play([]step{
-		{"ada", 0, "user offboard bob --dry-run", "!held"},
+		{"ada", 0, "user offboard bob --dry-run", "1 scheduled message of the bot digest will be held"},
 		{"ada", 0, "user offboard bob --dry-run --json --keep-tokens", `"held":0,"held_bots":\[\]`},
 		{"ada", 0, "user offboard bob --dry-run --json", `"held":1,"held_bots":\[{"name":"digest","held":1}\]`},
 		{"ada", 0, "user offboard bob --yes --json", `"state":"offboarded","held":1`},

@@ -3,6 +3,7 @@ package e2e
 import (
 	"testing"
 
+	"parley/cmd/parley/internal/exit"
 	"parley/internal/tier"
 )
 
@@ -23,8 +24,10 @@ func TestEverydayPhrases(t *testing.T) {
 		{"ada", 0, "later --json", `"zone":"Europe/Lisbon","days":\["tue"\],"every_weeks":2}`},
 		{"ada", 0, "later --json", `"month_day":25,"every_months":12,"month":1}`},
 		{"ada", 0, "later move " + sprint + " every 3 weeks on fri --zone UTC", "every 3 weeks on fri"},
-		// Only a terminal rejects these ambiguous lines. In a script, they mean what they meant in 0.6.
-		{"ada", 0, "remind tomorrow at five plants", `09:00 .*reminder: at five plants\n`},
-		{"ada", 0, "remind tomorrow after 4pm plants", `09:00 .*reminder: after 4pm plants\n`},
+		// A script gets the same time zone and the same errors as a terminal.
+		{"ada", 0, "later move " + sprint + " every monday 9:30 --zone Asia/Tokyo", "Asia/Tokyo"},
+		{"ada", 0, "later move " + sprint + " every monday 9:45 --json", `"zone":"Asia/Tokyo"`},
+		{"ada", exit.Data, "remind tomorrow at five plants", "ambiguous"},
+		{"ada", exit.Data, "remind tomorrow EOD report", "TIME -- TEXT"},
 	})
 }

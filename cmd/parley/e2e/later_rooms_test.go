@@ -21,12 +21,12 @@ func TestOwnerManagesRoomReminder(t *testing.T) {
 	p := newInProcess(t)
 	id := p.bobReminds()
 	p.play([]step{
-		{"ada", 0, "later --rooms", "no recurring reminder"},
-		{"ada", exit.NoSuch, "later cancel " + id, "nothing waits"},
+		{"ada", 0, "later --rooms", "No recurring reminders"},
+		{"ada", exit.NoSuch, "later cancel " + id, "no scheduled item"},
 		{"bob", 0, "later send " + id, "sent"},
 		{"bob", 0, "later edit " + id + " secret", "secret"},
-		{"bob", 0, "later --rooms", "no recurring reminder"},
-		{"ada", 0, "later", "nothing is scheduled"},
+		{"bob", 0, "later --rooms", "No recurring reminders"},
+		{"ada", 0, "later", "You have no scheduled messages or reminders."},
 		{"ada", 0, "later --rooms ops", `\A` + id + `  scheduled  .*reminder for #ops by bob: stand-up\n\z`},
 		{"ada", 0, "later --rooms --json", `"conv":"#ops","author":"bob","body":"stand-up"`},
 		{"ada", exit.NoSuch, "later --rooms nowhere", "#nowhere"},
@@ -43,7 +43,7 @@ func TestOwnerManagesRoomReminder(t *testing.T) {
 	taken, _ := p.as("ada", 0, "later take "+id)
 	p.await("bob", "history bob", "was taken over by ada")
 	p.play([]step{
-		{"bob", 0, "later", "nothing is scheduled"},
+		{"bob", 0, "later", "You have no scheduled messages or reminders."},
 		{"ada", 0, "later send " + strings.Fields(taken)[0], "sent"},
 		{"bob", 0, "history #ops --json", `"from":"ada".*"Reminder: stand-up"`},
 	})
@@ -67,10 +67,10 @@ func TestOffboardingListsRemindersAndGroups(t *testing.T) {
 	id := p.bobReminds()
 	p.play([]step{
 		{"bob", 0, "later send " + id, "sent"},
-		{"ada", 0, "user offboard bob --dry-run", "!reminder|no members"},
+		{"ada", 0, "user offboard bob --dry-run", `(?s)leaves it empty.*reminder +` + id},
 		{"ada", 0, "user offboard bob --dry-run --json",
 			`"reminders":\[{"id":` + id + `,"conv":"#ops"}\],"emptied_groups":\["pager"\]`},
-		{"ada", 0, "user offboard bob --yes", `(?s)reminders stop: ` + id + ` in #ops.*later take ID.*notify nobody: pager`},
+		{"ada", 0, "user offboard bob --yes", `(?s)reminders will stop: ` + id + ` in #ops.*later take ID.*notify nobody: pager`},
 		{"ada", 0, "later take " + id + " payroll", "reminder for #ops: payroll"},
 	})
 }

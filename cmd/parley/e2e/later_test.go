@@ -53,21 +53,21 @@ func TestSendLater(t *testing.T) {
 	second := p.schedules("send #ops --thread 3 --at 2h --file "+file+" -",
 		anyTime+`  reply to #ops in thread 2: two\n    lines`)
 	p.play([]step{
-		{"bob", 0, "later", "nothing is scheduled"},
-		{"bob", exit.NoSuch, "later cancel " + first, "nothing waits under that ID"},
+		{"bob", 0, "later", "You have no scheduled messages or reminders."},
+		{"bob", exit.NoSuch, "later cancel " + first, "no scheduled item"},
 		{"bob", 0, "history ada", "!hello"},
 		{"ada", 0, "later --json",
 			`\A{"v":1,"t":"scheduled","id":` + second + `,"kind":"message","state":"scheduled","due":"[^"]+",` +
 				`"conv":"#ops","reply":2,"thread":2,"body":.*"files":.*\n.*"due":"[^"]+T03:30:00.000Z","conv":"@bob","body":"hello"}\n\z`},
 		{"ada", 0, "later edit " + second + " one line", `one line\n.*plan.txt`},
 		{"ada", 0, "later move " + second + " mon 2pm --zone UTC", `Mon .* 14:00 \(UTC\)`},
-		{"ada", exit.Data, "later move " + second + " every day", "only a reminder can repeat"},
+		{"ada", exit.Data, "later move " + second + " every day", "only reminders can repeat"},
 		{"ada", exit.Data, "later put-off " + second, "only on your own reminders"},
 		{"ada", 0, "later send " + second + " --json", `"state":"sent".*"seq":4`},
 		{"bob", 0, "history #ops --thread 2 --json", `"body":"one line\\n\[file: plan.txt\]"`},
-		{"ada", exit.NoSuch, "later cancel " + second, "it has been sent"},
+		{"ada", exit.NoSuch, "later cancel " + second, "already have been sent"},
 		{"ada", 0, "later cancel " + first, "cancelled .*: hello"},
-		{"ada", 0, "later", "nothing is scheduled"},
+		{"ada", 0, "later", "You have no scheduled messages or reminders."},
 	})
 }
 
@@ -83,8 +83,8 @@ func TestEditScheduledFiles(t *testing.T) {
 	reminder := p.schedules("remind 1h tea", "")
 	p.play([]step{
 		{"ada", 0, "later edit " + id + " --file " + a + " --file " + b, `my text\n.*a.txt.*\n.*b.txt`},
-		{"ada", exit.NoSuch, "later edit " + id + " --remove-file c.txt", `no file "c.txt"`},
-		{"ada", exit.Data, "later edit " + reminder + " --file " + a, "only a scheduled message"},
+		{"ada", exit.NoSuch, "later edit " + id + " --remove-file c.txt", `no attachment "c.txt"`},
+		{"ada", exit.Data, "later edit " + reminder + " --file " + a, "only scheduled messages"},
 		{"ada", 0, "later edit " + id + " --remove-file a.txt --file " + a + " new", `: new\n.*b.txt.*\n.*a.txt`},
 	})
 	p.stdin = "\\later edit " + id + " --remove-file b.txt\n\\later edit " + id + " -- --file is text\n"
@@ -108,7 +108,7 @@ func TestGuessesAtLater(t *testing.T) {
 		{"ada", exit.Data, "later move " + daily + " tomorrow 10:00", `"every day at 09:00"`},
 		{"ada", 0, "later move " + daily + " every day 10:00 --zone UTC", "every day at 10:00"},
 		{"ada", 0, "later send " + id, ""},
-		{"ada", exit.NoSuch, "later edit " + id + " new", "has come already"},
+		{"ada", exit.NoSuch, "later edit " + id + " new", "already been delivered"},
 		{"ada", 0, "later snooze last 20m", "scheduled"},
 		{"ada", 0, "later delete " + id, "cancelled"},
 	})
@@ -118,13 +118,13 @@ func TestGuessesAtLater(t *testing.T) {
 func TestWrongTimes(t *testing.T) {
 	tier.Slow(t)
 	newInProcess(t).play([]step{
-		{"ada", exit.Data, "send bob --at= hello", "is not a time"},
+		{"ada", exit.Data, "send bob --at= hello", "is not a recognised time"},
 		{"ada", exit.Data, "send bob --at yesterday hello --json", `"code":"E_BAD_TIME".*is in the past`},
 		{"ada", exit.Data, "send bob --at 3/4 hello", `ambiguous(.|\n)*"4 March"`},
 		{"ada", exit.Data, "send bob --at 400d hello", "the limit is 366 days"},
-		{"ada", exit.Usage, "send bob --at noon --zone Mars/Base hello", "no time zone"},
-		{"ada", exit.Usage, "send bob --zone UTC hello", "goes with --at"},
-		{"ada", exit.Usage, "send bob --at 1h --lines", "schedules one message"},
+		{"ada", exit.Usage, "send bob --at noon --zone Mars/Base hello", "unknown time zone"},
+		{"ada", exit.Usage, "send bob --zone UTC hello", "requires --at"},
+		{"ada", exit.Usage, "send bob --at 1h --lines", "cannot be combined"},
 		{"ada", exit.NoSuch, "send nobody --at 1h hello", "no such user"},
 		{"ada", exit.Data, "remind tomorrow 3 eggs", "TIME -- TEXT"},
 		{"ada", exit.Data, "remind me to make tea by friday", "TIME -- TEXT"},
@@ -135,14 +135,14 @@ func TestWrongTimes(t *testing.T) {
 		{"ada", exit.Usage, "remind bob in 20 minutes tea", "write @bob"},
 		{"ada", exit.Usage, "later edit 5 --at noon", "parley later move ID TIME"},
 		{"ada", exit.Usage, "remind tomorrow", "needs a time and a text"},
-		{"ada", exit.Usage, "remind --about bob 1h", "go together"},
+		{"ada", exit.Usage, "remind --about bob 1h", "used together"},
 		{"ada", exit.Data, "remind --about #ops --message 9 1h", "there is no message 9"},
-		{"ada", exit.Usage, "me --until 1h", "no status"},
-		{"ada", exit.Data, "me --title new --status away --until soon", "is not a time"},
-		{"ada", exit.Usage, "later cancel one", "is not the ID"},
-		{"ada", exit.Usage, "later move 5", "something is missing"},
+		{"ada", exit.Usage, "me --until 1h", "not set a status"},
+		{"ada", exit.Data, "me --title new --status away --until soon", "is not a recognised time"},
+		{"ada", exit.Usage, "later cancel one", "is not a scheduled item's ID"},
+		{"ada", exit.Usage, "later move 5", "missing argument"},
 		{"ada", 0, "me", "!new|away"},
-		{"ada", 0, "later", "nothing is scheduled"},
+		{"ada", 0, "later", "You have no scheduled messages or reminders."},
 		{"bob", 0, "history ada", "!hello"},
 	})
 }
@@ -162,7 +162,7 @@ func TestReminders(t *testing.T) {
 		{"ada", 0, "later", `in @bob \(bob: "the key"\)`},
 		{"bob", 0, "unsend ada 1", ""},
 		{"ada", 0, "later --json", "!the key"},
-		{"ada", exit.NoSuch, "later done last", "no reminder has come"},
+		{"ada", exit.NoSuch, "later done last", "no due reminders"},
 		{"ada", 0, "later send " + weekly, ""},
 		{"bob", 0, "read", `R\[#ops ada\] Reminder: the stand-up`},
 		{"ada", 0, "later send " + tea, ""},
@@ -251,9 +251,9 @@ func TestTimePassesInTheOutbox(t *testing.T) {
 	late := chat.Schedule{Kind: chat.ScheduledMessage, Due: 1, To: "ada", Body: "my text"}
 	p.leaveInOutbox("ada", late)
 	p.run("ada outbox", 0, "send ada --at 19", "my text")
-	p.run("ada outbox retry", exit.Data, "has passed", "my text")
+	p.run("ada outbox retry", exit.Data, "in the past", "my text")
 	p.leaveInOutbox("ada", late)
-	p.run("ada remind 1h tea", 0, "has passed", "my text")
+	p.run("ada remind 1h tea", 0, "in the past", "my text")
 	late.Due = time.Now().Add(time.Hour).UnixMilli()
 	p.leaveInOutbox("ada", late)
 	p.run("ada outbox retry", 0, "  scheduled  ", "message to ada: my text")
@@ -272,7 +272,7 @@ func TestResendScheduleOfEndedSession(t *testing.T) {
 	ok(t, err)
 	p.run("ada login ada", 0, "unsent: send ada --at", "in time", "too late")
 	for range 2 {
-		p.run("ada outbox resend", exit.Data, "has passed")
+		p.run("ada outbox resend", exit.Data, "in the past")
 	}
 	p.run("ada outbox", 0, "too late")
 	if list := p.run("ada later", 0, "in time"); strings.Count(list, "\n") != 1 {

@@ -37,7 +37,7 @@ func TestLimitsAndCleaning(t *testing.T) {
 	p.says("ada", exit.Usage, "room leave-all", "either a NAME or --archived")
 	p.says("ada", 0, "room leave-all bob", "You have left 1 room.")
 	p.says("ada", exit.Usage, "room clean bob", "add --yes")
-	p.says("ada", exit.Refused, "room clean bob --yes", "only an administrator")
+	p.says("ada", exit.Refused, "room clean bob --yes", "only administrators")
 	operate(chat.SetRole{Name: "ada", Admin: true})
 	p.says("ada", 0, "room clean bob --yes --json", `"t":"cleaned","rooms":2,"memberships":0`)
 }
@@ -53,8 +53,8 @@ func TestMarkAllReadInGroups(t *testing.T) {
 	p.as("ada", 0, "")
 	want := ""
 	for i := range rooms {
-		want += fmt.Sprintf("#r%d is read up to message 2.\n", rooms-1-i)
+		want += fmt.Sprintf("Marked #r%d as read up to message 2.\n", rooms-1-i)
 	}
 	p.says("bob", 0, "mark all-read", want)
-	p.says("bob", 0, "unread", "nothing is unread")
+	p.says("bob", 0, "unread", "You have no unread messages.")
 }

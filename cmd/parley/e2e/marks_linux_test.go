@@ -11,7 +11,7 @@ import (
 	"parley/realnet"
 )
 
-// Marks that only add to what the lists of 0.3 say go to a terminal and into JSON, and never into a pipe.
+// Piped tables keep their columns, so further annotations go only to a terminal and into JSON.
 func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 	tier.Slow(t)
 	r := newRemote(t, 1, false)
@@ -31,6 +31,7 @@ func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 		name, line, _ := strings.Cut(line, " ")
 		as(name, line, "")
 	}
+	as("ada", "reports", "edited before this report")
 	for _, list := range []struct{ line, mark, inJSON string }{
 		{"room members ops", "gil (guest)", `"guest":true`},
 		{"room members ops", "(suspended)", `"suspended":true`},
@@ -38,10 +39,9 @@ func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 		{"room info ops", "(1 guest)", `"guests":1`},
 		{"room list", "(1 guest)", `"guests":1`},
 		{"room list", "only owners", `"owners_only":true`},
-		{"room list --mine", "newcomers", `"auto_join":true`},
+		{"room list --mine", "auto-join", `"auto_join":true`},
 		{"user list", "files", `"file_bytes":`},
 		{"bot list", "token given to ada", `"token_holder":"ada"`},
-		{"reports", "edited before this report", `"edited":`},
 	} {
 		if piped := as("ada", list.line, ""); strings.Contains(piped, list.mark) {
 			t.Errorf("%s has %q in a pipe:\n%s", list.line, list.mark, piped)

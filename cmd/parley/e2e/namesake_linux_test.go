@@ -56,7 +56,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 		s.press(line + "\r")
 		s.see("the new account? [y]")
 		s.press("typed ahead\r")
-		s.see("taken as no")
+		s.see("treated as no")
 	}
 	s.press("\x04")
 	r.ends(s, exit.OK)
@@ -106,9 +106,9 @@ func TestAdministratorListsAndRevokesInvites(t *testing.T) {
 		t.Fatalf("%+v, %v", made, err)
 	}
 	r.says(exit.OK, made.ID+"  uses left 2      ends in 7d         member        by ada", "ada", "", "invite", "list")
-	r.says(exit.Refused, "only an administrator", "bob", "", "invite", "list")
-	r.says(exit.Refused, "only an administrator", "bob", "", "invite", "revoke", made.ID)
+	r.says(exit.Refused, "only administrators", "bob", "", "invite", "list")
+	r.says(exit.Refused, "only administrators", "bob", "", "invite", "revoke", made.ID)
 	r.says(exit.OK, `"state":"revoked","id":"`+made.ID, "ada", "", "invite", "revoke", made.ID, "--json")
 	r.says(exit.NoSuch, "parley invite list", "ada", "", "invite", "revoke", made.Invite)
-	r.says(exit.Refused, "withdrawn", "eve", "", "join", "--name", "eve", made.Invite)
+	r.says(exit.Refused, "been revoked", "eve", "", "join", "--name", "eve", made.Invite)
 }

@@ -67,5 +67,5 @@ func TestKeyMarksWhatLineModeShows(t *testing.T) {
 		unread, _ := p.as("ada", 0, "unread")
 		return news == "" && !strings.Contains(unread, "1 unread")
 	})
-	p.play([]step{{"ada", 0, "unread", "nothing is unread"}})
+	p.play([]step{{"ada", 0, "unread", "You have no unread messages."}})
 }

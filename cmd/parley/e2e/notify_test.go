@@ -18,7 +18,7 @@ func TestNotificationSettings(t *testing.T) {
 	_, err = realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.Set{Name: "push", Value: "off"})
 	ok(t, err)
 	p.play([]step{
-		{"ada", exit.Data, "mute bob", `no conversation with "bob" yet`},
+		{"ada", exit.Data, "mute bob", `only after the first message`},
 		{"bob", 0, "send ada hi", ""},
 		{"ada", 0, "mute @bob", `^@bob is muted\.$`},
 		{"ada", 0, "notifications --room ops everything --json",
@@ -27,14 +27,14 @@ func TestNotificationSettings(t *testing.T) {
 		{"ada", 0, "quiet 22-7:30 Asia/Tokyo", `^Quiet hours are 22:00-07:30 Asia/Tokyo\.$`},
 		{"ada", 0, "pause 2h --json", `"paused":true,"paused_until":"2.*Z",.*"silent":true,`},
 		{"ada", exit.Usage, "notifications #ops loud", "choose everything, mentions, nothing or default"},
-		{"ada", exit.Usage, "notifications nothing", "the conversation is missing"},
-		{"ada", exit.Usage, "quiet 22-7 Tokyo", "there is no time zone"},
+		{"ada", exit.Usage, "notifications nothing", "name a conversation before"},
+		{"ada", exit.Usage, "quiet 22-7 Tokyo", "unknown time zone"},
 		{"ada", exit.NoSuch, "mute #nowhere", "no such room"},
 		{"ada", exit.Refused, "set push-hosts push.example.com",
-			`only whoever runs the servers may change push-hosts\nhint: .*parleyd set push-hosts VALUE`},
-		{"ada", exit.Refused, "set push on", "only whoever runs the servers may change push"},
+			`only a server operator can change push-hosts\nhint: .*parleyd set push-hosts VALUE`},
+		{"ada", exit.Refused, "set push on", "only a server operator can change push"},
 		{"ada", 0, "notifications",
-			`\Apaused: +until .*\d\d:\d\d\nquiet hours: +22:00-07:30 Asia/Tokyo\npreviews: +on\n.*\n.*\n#ops  everything\n@bob  nothing\n.*sends no pushes`},
+			`\Apaused: +until .*\d\d:\d\d\nquiet hours: +22:00-07:30 Asia/Tokyo\npreviews: +on\n.*\n.*\n#ops  everything\n@bob  nothing\n.*Push notifications are turned off`},
 	})
 	p.stdin = "\\resume\n\\quiet off\n\\previews off\n\\unmute bob\n#ops\n\\notifications mentions\n\\notifications\n"
 	p.play([]step{{"ada", 0, "--json", `"conv":"@bob","level":"default","notifies":"everything",.*\n.*\n` +

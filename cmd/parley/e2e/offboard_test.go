@@ -24,14 +24,14 @@ func TestAdministratorOffboards(t *testing.T) {
 		status, _ := trust.ClusterKeys{}.AskStatus(t.Context(), node.listen)
 		return status.GetPage() != ""
 	})
-	p.prints("bob", exit.Refused, "user offboard ada --dry-run", "only an administrator")
+	p.prints("bob", exit.Refused, "user offboard ada --dry-run", "only administrators")
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
 	for _, line := range []string{
 		"room invite ops bob", "hook create ops alerts", "hook create ops builds", "bot create digest",
 	} {
 		p.as("ada", 0, line)
 	}
-	p.prints("ada", exit.Usage, "delete-account", "there is no administrator but ada")
+	p.prints("ada", exit.Usage, "delete-account", "The only administrator is ada")
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.prints("bob", 0, "bot list --json", `"token_holder":"ada"`)
 	p.prints("bob", 0, "user suspend ada",
@@ -41,16 +41,16 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.prints("bob", 0, "room members ops", `ada \(owner\)\n`)
 	p.prints("bob", 0, "room info ops", `owners: +ada\n`)
 	p.prints("bob", 0, "room info ops --json", `"owners":\["ada"\]`)
-	p.prints("bob", 0, "send ada urgent", "ada is suspended, and cannot read this")
+	p.prints("bob", 0, "send ada urgent", "ada is suspended and cannot read this.")
 	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"why":"maker suspended"`)
 	p.prints("bob", 0, "hook list ops", `never used +stopped: maker suspended\n`)
-	p.prints("bob", exit.Usage, "user erase ada", "end for good")
+	p.prints("bob", exit.Usage, "user erase ada", "permanently revoked")
 	p.prints("bob", 0, "hook take ops alerts", `^https://chat.example.com/hooks/\w+\n`) // it was paused
-	p.prints("bob", 0, "hook take ops alerts", "is yours, with the same URL")
+	p.prints("bob", 0, "hook take ops alerts", "Its URL is unchanged")
 	p.prints("bob", 0, "hook take ops alerts --new-url", `^https://chat.example.com/hooks/\w+\n`)
-	p.prints("bob", exit.Refused, "user offboard ada --to digest --yes", "--to needs another member")
+	p.prints("bob", exit.Refused, "user offboard ada --to digest --yes", "--to must name another")
 	p.prints("bob", exit.Usage, "user offboard ada", `(?s)builds in #ops +will be paused and transferred to bob.*--yes`)
-	p.prints("bob", 0, "user offboard ada --yes", `(?s)^ada is offboarded.*need a new token: digest.*hook resume '#ops' builds`)
+	p.prints("bob", 0, "user offboard ada --yes", `(?s)^Offboarded ada.*need a new token: digest.*hook resume '#ops' builds`)
 	p.prints("bob", 0, "hook list ops --json", `"state":"stopped".*"builds".*"paused":"departed"`)
 	p.prints("bob", 0, "hook resume ops builds", "with its old URL")
 	p.prints("bob", 0, "hook list ops --json", `"state":"active".*"builds"`)
@@ -74,11 +74,11 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p.as("ada", 0, "room create plans")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"rooms_without_to":\[[^]]*#plans`)
 	p.as("bob", 0, "room join plans")
-	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +goes to bob\n.*ab000000 +will be revoked.*cd000000.*--end-invites`)
-	p.prints("bob", 0, "user suspend ada", `(?s)cd000000.*registration is open.*ab000000: parley invite --uses 50`)
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +will be transferred to bob\n.*ab000000 +will be revoked.*cd000000.*--end-invites`)
+	p.prints("bob", 0, "user suspend ada", `(?s)cd000000.*Registration is open.*ab000000: parley invite --uses 50`)
 	p.prints("bob", exit.Usage, "user offboard ada --yes --refuse-address ada", "not an address")
 	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com",
-		"this ends 1 open invite")
+		"This revokes 1 open invite")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"other_invites":\[\]`)
 	p.prints("bob", 0, "actions", "refusing their addresses")
 }
@@ -103,7 +103,7 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 		"download ada:1 1", "react ada:1 1 +1", "files ada:1", "pins ada:1", "edit ada:1 1 x", "report ada:1 1 rude",
 		"unread ada:1", "mark read ada:1", "remove ada:1 1", "search contract --in ada:1",
 	} {
-		p.prints("bob", exit.Data, line, "is not a name")
+		p.prints("bob", exit.Data, line, "is not a valid name")
 	}
 	for _, line := range []string{"unread ada", "unsend ada 2", "report ada 1 rude"} {
 		p.as("bob", 0, line)
@@ -111,7 +111,7 @@ func TestDeletedPartnerStaysReadable(t *testing.T) {
 	for _, line := range []string{"send ada hello", "history ada:1", "history nobody"} {
 		p.prints("bob", exit.NoSuch, line, "no such user")
 	}
-	p.prints("bob", exit.Data, "send ada:1 hello", "is not a name")
+	p.prints("bob", exit.Data, "send ada:1 hello", "is not a valid name")
 }
 
 // If no way back is open, a dry run writes nothing to a standard error that is no terminal.

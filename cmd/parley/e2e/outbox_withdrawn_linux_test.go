@@ -31,7 +31,7 @@ func TestOutboxMarksWithdrawnMessage(t *testing.T) {
 	tier.Slow(t)
 	p := startWithWithdrawal(t)
 	p.servers.stop()
-	p.run("ada outbox", 0, "mistake\n", "wanted\n")
+	p.run("ada outbox", 0, "mistake  (withdrawn", "wanted\n")
 	p.run("ada outbox --json", 0, `"body":"mistake","withdrawn":true}`, `"body":"wanted"}`)
 	terminal := sit(t, filepath.Join(p.dir, "home"), p.servers.addresses(), "--profile", "ada", "outbox")
 	terminal.see("mistake  (withdrawn, awaiting confirmation)\r\n")

@@ -36,8 +36,8 @@ func TestProfileAndDirectory(t *testing.T) {
 		"account: ada\nname:    Zoë Müller\ntitle:\nstatus:  at lunch\nrole:    admin\n")
 	p.says("bob", 0, "me --name 山田太郎 --title Ops --json",
 		`"display_name":"山田太郎","title":"Ops","status":"","role":"member"`)
-	p.says("bob", exit.Data, "me --title Boss --status "+strings.Repeat("é", 141), "a status may have 140 characters")
-	p.says("bob", exit.Data, "me --name \x1b[2J", "cannot be a display name")
+	p.says("bob", exit.Data, "me --title Boss --status "+strings.Repeat("é", 141), "a status can be at most 140 characters long")
+	p.says("bob", exit.Data, "me --name \x1b[2J", "invalid display name")
 	p.typesLines("bob", exit.Usage, "\\me waves\n", "is not a command")
 
 	out, _ := p.as("bob", 0, "people")
@@ -51,7 +51,7 @@ func TestProfileAndDirectory(t *testing.T) {
 		t.Errorf("found %s", out)
 	}
 	p.as("ada", 0, "logout")
-	p.says("bob", 0, "people zoe --online", "nobody found")
+	p.says("bob", 0, "people zoe --online", "No matching people.")
 	p.says("zoe", exit.Data, "signup Zoë", "sign up as zoe, then run parley me --name 'Zoë'")
 }
 
@@ -63,9 +63,9 @@ func TestGuests(t *testing.T) {
 	invite, _ := p.as("ada", 0, "invite --guest")
 	p.says("ada", 0, "invite list", " guest ")
 	p.says("gil", 0, "join --name gil "+invite, "Ask a member to add gil to a room")
-	p.says("gil", 0, "whoami", ", guest\n")
-	p.says("gil", 0, "room list", "you are a guest")
-	p.says("gil", 0, "people", "you are a guest")
+	p.says("gil", 0, "whoami", "gil (guest)")
+	p.says("gil", 0, "room list", "As a guest")
+	p.says("gil", 0, "people", "As a guest")
 	p.says("gil", exit.NoSuch, "room join ops", "a guest cannot join rooms")
 	p.says("gil", exit.Refused, "room create mine", "a guest cannot create rooms")
 	p.as("ada", 0, "room invite ops gil")
@@ -84,22 +84,22 @@ func TestRenamingRooms(t *testing.T) {
 	tier.Slow(t)
 	p := newTeam(t)
 	p.says("bob", exit.Refused, "room rename ops dev", "only an owner of #ops")
-	p.says("ada", exit.Refused, "room rename ops general", "#general keeps its name")
+	p.says("ada", exit.Refused, "room rename ops general", "#general cannot be renamed")
 	p.says("ada", exit.Data, "room rename ops a\u200bb", "cannot contain invisible characters")
 	p.says("ada", exit.Data, "room rename ops "+strings.Repeat("長", 81), "up to 80 characters")
-	p.says("ada", 0, "room rename ops A\u0308rger", "The room is now #ärger. #ops still leads there.")
+	p.says("ada", 0, "room rename ops A\u0308rger", "Renamed #ops to #ärger. The old name still works.")
 	p.says("ada", 0, "room rename ops 運用 --json", `"state":"renamed"`)
 	p.says("bob", 0, "room info ops", "#運用: 2 members, joined\nowners:    ada\nold names: #ops, #ärger\n")
 	p.as("ada", 0, "send #ops hello")
 	p.says("bob", 0, "read #ärger", "R[#運用 ada] hello")
 	p.says("bob", 0, "room list", "#general  2 members, joined\n#運用     2 members, joined\n")
 	p.as("bob", 0, "room create "+strings.Repeat("長", 80))
-	p.says("bob", exit.Taken, "room rename "+strings.Repeat("長", 80)+" ops", "has it as an old name")
-	p.says("ada", exit.NoSuch, "room free 運用", "is not an old name")
-	p.says("ada", 0, "room free OPS", "is free")
+	p.says("bob", exit.Taken, "room rename "+strings.Repeat("長", 80)+" ops", "current or former name")
+	p.says("ada", exit.NoSuch, "room free 運用", "is not a former name")
+	p.says("ada", 0, "room free OPS", "Released")
 	p.as("bob", exit.NoSuch, "room info ops")
 	p.typesLines("ada", 0, "\\create #pläne\n\\rename später\nhello\n\\free #pläne\n",
-		"S[#später] hello\n#pläne is free")
+		"S[#später] hello\nReleased #pläne")
 	// without its #, the first word is no room
 	p.typesLines("ada", exit.Usage, "#später\n\\rename 運用 neu\n", "is not a command")
 	p.says("bob", 0, "room info 運用", "#運用: ")
@@ -112,18 +112,18 @@ func TestUnarchivingRooms(t *testing.T) {
 	p.as("ada", 0, "room archive ops")
 	p.says("bob", exit.Refused, "room unarchive ops", "only an owner")
 	p.as("ada", 0, "room create ops")
-	p.says("ada", exit.Taken, "room unarchive ops", "another room has the name #ops")
+	p.says("ada", exit.Taken, "room unarchive ops", "#ops is now the current or former name")
 	p.as("ada", 0, "room archive ops")
 	_, said := p.as("ada", exit.Usage, "room unarchive ops")
 	_, hint, _ := strings.Cut(said, "hint: run parley ")
 	p.says("ada", 0, strings.ReplaceAll(strings.TrimSuffix(hint, " to restore the newest\n"), "'", ""),
-		"#ops is open again.")
+		"Unarchived #ops.")
 	p.says("ada", 0, "room info ops", "1 member,")
 
 	p.as("bob", 0, "room create left")
 	p.as("bob", 0, "room leave left")
 	p.as("ada", 0, "room archive left")
-	p.says("ada", 0, "room unarchive left", "#left is open again.")
+	p.says("ada", 0, "room unarchive left", "Unarchived #left.")
 	p.as("ada", exit.NoSuch, "room unarchive never")
 }
 
@@ -132,11 +132,11 @@ func TestSharingHistory(t *testing.T) {
 	tier.Slow(t)
 	p := newTeam(t)
 	p.says("ada", exit.Refused, "room share ops", "#ops is public")
-	p.typesLines("ada", 0, "\\create #plans --private\nearly\n\\invite bob\n\\share\n", "members read all of it")
+	p.typesLines("ada", 0, "\\create #plans --private\nearly\n\\invite bob\n\\share\n", "including messages from before they joined")
 	p.says("bob", 0, "history #plans", "early")
 	p.says("bob", 0, "room info plans --json", `"history":"shared","owners":["ada"],"old_names":[]`)
 	p.as("ada", 0, "room unshare plans")
-	p.says("bob", 0, "room info plans", "only what was said since they joined")
+	p.says("bob", 0, "room info plans", "from the time they joined")
 	if out, _ := p.as("bob", 0, "history #plans"); strings.Contains(out, "early") {
 		t.Errorf("bob reads %s", out)
 	}
@@ -147,5 +147,5 @@ func TestLimitsOfReactionsAndResetLinks(t *testing.T) {
 	p := newTeam(t)
 	p.says("ada", 0, "settings max-reactions 7", "max-reactions is 7")
 	p.says("ada", 0, "settings max-reactions --json", `"value":"7"`)
-	p.says("ada", exit.Usage, "user reset bob --expires 0", "at most 7d")
+	p.says("ada", exit.Usage, "user reset bob --expires 0", "up to 7d")
 }

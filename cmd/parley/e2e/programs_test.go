@@ -63,7 +63,7 @@ func (l unanswered) Start(r client.Request) {
 func TestHookCommands(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.prints("ada", exit.NotApplied, "hook create ops", "no server serves the page")
+	p.prints("ada", exit.Refused, "hook create ops", "webhooks need the web app")
 	node := p.servers.nodes[0]
 	p.servers.stop()
 	node.page = "https://chat.example.com"
@@ -75,11 +75,11 @@ func TestHookCommands(t *testing.T) {
 
 	p.prints("bob", exit.Refused, "hook create ops", "only an owner of #ops")
 	p.prints("ada", exit.NoSuch, "hook revoke ops", "#ops has no webhook")
-	p.prints("ada", exit.Data, "hook create ops a/b", `"a/b" is not a name`)
-	p.prints("ada", exit.Refused, "hook list", "only an administrator may list all")
+	p.prints("ada", exit.Data, "hook create ops a/b", `"a/b" is not a valid name`)
+	p.prints("ada", exit.Refused, "hook list", "only administrators can list all")
 	p.prints("ada", 0, "hook create #ops alerts --json",
 		`"t":"hook","state":"created","id":\d+,"name":"alerts","conv":"#ops","url":"https://`)
-	p.prints("ada", 0, "room archive ops", "the webhook alerts is refused")
+	p.prints("ada", 0, "room archive ops", "the webhook alerts no longer works")
 	p.as("ada", 0, "room unarchive ops")
 
 	var given chat.Command
@@ -94,26 +94,26 @@ func TestHookCommands(t *testing.T) {
 	p.keepsNo("ada", token)
 
 	p.prints("ada", 0, "hook list ops", `^\d+ +alerts +#ops +by ada +since \S+ +never used\n\d+ +webhook `)
-	p.prints("ada", exit.Usage, "hook revoke ops", "fits 2 webhooks")
-	p.prints("ada", exit.NoSuch, "hook revoke ops other", "no such webhook")
-	p.prints("ada", 0, "hook revoke ops ALERTS", "^The webhook alerts of #ops is revoked")
+	p.prints("ada", exit.Usage, "hook revoke ops", "2 webhooks in #ops match")
+	p.prints("ada", exit.NoSuch, "hook revoke ops other", "does not exist")
+	p.prints("ada", 0, "hook revoke ops ALERTS", "^Revoked the webhook alerts in #ops")
 	p.prints("ada", 0, "hook revoke ops --json", `"state":"revoked","id":\d+,"name":"webhook"`)
-	p.prints("ada", 0, "hook list ops", "^.*no webhooks\n$")
+	p.prints("ada", 0, "hook list ops", "^.*There are no webhooks.\n$")
 }
 
 // An administrator makes a bot and revokes its token. Lists and JSON mark it, and its messages.
 func TestBotCommands(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.prints("bob", exit.Refused, "bot create echo", "only an administrator")
+	p.prints("bob", exit.Refused, "bot create echo", "only administrators")
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
 	p.prints("ada", exit.Taken, "bot create bob", "parley bot token bob")
-	p.prints("ada", exit.Refused, "bot token bob", "is a person")
+	p.prints("ada", exit.Refused, "bot token bob", "is not a bot")
 	token, _ := p.as("ada", 0, "bot create echo")
 	p.keepsNo("ada", strings.TrimSpace(token))
 	p.stdin = token
 	p.as("echo", 0, "login echo --password-stdin")
-	p.prints("echo", 0, "whoami", ", bot\n")
+	p.prints("echo", 0, "whoami", `echo \(bot\)`)
 	p.as("echo", 0, "send bob hello")
 	p.prints("bob", 0, "read echo --json", `"from":"echo".*"body":"hello","program":true`)
 	p.prints("bob", 0, "history echo", `R\[echo\] hello`)
@@ -124,7 +124,7 @@ func TestBotCommands(t *testing.T) {
 	p.as("ada", exit.Usage, "bot set echo edit-events 2m")
 	p.prints("ada", 0, "bot list --json", `"settings":\{"edit_events":true\}`)
 	p.prints("ada", exit.Usage, "bot set echo legacy-api on", "unknown bot setting")
-	p.prints("ada", 0, "bot revoke echo", "revoked")
+	p.prints("ada", 0, "bot revoke echo", "Revoked")
 	p.prints("ada", 0, "user list", `\necho .* bot without a token\n`)
 	p.as("echo", exit.Refused, "send bob again")
 	p.prints("ada", 0, "bot token echo --json", `"state":"token set","name":"echo","uid":\d+,"token":"[a-z2-7]{32}"`)
@@ -170,10 +170,10 @@ func TestImportedConversation(t *testing.T) {
 	p.as("bob", 0, "send ada today")
 	p.prints("ada", 0, "read bob", `^R\[bob\] today\n$`)
 	p.prints("ada", 0, "history bob", `^ +1  2017-07-1\d \S+  R\[bob\] long ago\n +2 .* today\n$`)
-	p.prints("bob", 0, "audit", "1 there, 0 missing")
+	p.prints("bob", 0, "audit", "The one message")
 	p.prints("ada", 0, "search goodbye", `R\[gone \(deleted\)\] goodbye`)
 	p.as("ada", 0, "react #old 1 partyparrot")
-	p.prints("ada", exit.Data, "react #old 1 :sadparrot:", "no emoji is called")
+	p.prints("ada", exit.Data, "react #old 1 :sadparrot:", "unknown emoji")
 	p.prints("ada", 0, "history #old --json",
 		`"from":"github \(bot\)".*"emoji":":partyparrot:","count":2.*"program":true`)
 }

@@ -73,7 +73,7 @@ func TestSensitiveCommandsNeedTheSecondFactor(t *testing.T) {
 	s = r.sit("laptop", "passwd --keep-devices")
 	s.changePassword()
 	r.ends(s, exit.OK)
-	r.script("desk", exit.Refused, "delete-account --yes --password-stdin", "the password is not enough")
+	r.script("desk", exit.Refused, "delete-account --yes --password-stdin", "requires a 2FA code")
 	s = r.sit("desk", "passwd --keep-devices")
 	s.changePassword()
 	s.answer(render.AskCode, recovery[1])

@@ -107,7 +107,7 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 	for found := ""; !strings.Contains(found, "R[ada] deploy"); { // until the index has the last one
 		var said string
 		if found, said = p.as("bob", 0, "search deploy --in ada"); found == "" &&
-			!strings.Contains(said, "newer messages may be missing") {
+			!strings.Contains(said, "recent messages may be missing") {
 			t.Fatalf("nothing is found, and parley says %q", said)
 		}
 	}
@@ -129,8 +129,8 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 		typed, want string
 		code        int
 	}{
-		{"before:lunch", "before: needs a date", exit.Data}, {"from:@eve", "from: names nobody", exit.Data},
-		{"in:#none", "no such room #none", exit.NoSuch}, {"in:#ops --in ada", "give one", exit.Usage},
+		{"before:lunch", "is not a date", exit.Data}, {"from:@eve", "from: names nobody", exit.Data},
+		{"in:#none", "no such room #none", exit.NoSuch}, {"in:#ops --in ada", "not both", exit.Usage},
 	} {
 		if _, said := p.as("bob", c.code, "search "+c.typed); !strings.Contains(said, c.want) {
 			t.Errorf("to %s parley says %q", c.typed, said)
@@ -154,7 +154,7 @@ func TestArchivedRoomKeepsItsMessages(t *testing.T) {
 		t.Errorf("parley edit says %q", said)
 	}
 	found, said := p.as("bob", 0, "search deploy --in "+name)
-	for found == "" && strings.Contains(said, "newer messages may be missing") {
+	for found == "" && strings.Contains(said, "recent messages may be missing") {
 		found, said = p.as("bob", 0, "search deploy --in "+name)
 	}
 	if !strings.HasSuffix(found, "R["+name+" ada] deploy\n") {

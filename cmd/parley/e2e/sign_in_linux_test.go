@@ -93,12 +93,12 @@ func TestTerminalSecondFactor(t *testing.T) {
 	recovery := codeText.FindAllString(s.see("Authenticator app added"), -1)
 	r.ends(s, exit.OK)
 
-	r.script("laptop", exit.Refused, "login ada --password-stdin", "the password is not enough")
+	r.script("laptop", exit.Refused, "login ada --password-stdin", "requires a 2FA code")
 	r.script("laptop", exit.OK, "login ada --password-stdin --code "+next, render.LoginDone)
 	s = r.sit("third", "login ada")
 	s.answer("Password: ", "secret")
 	s.answer(render.AskCode, next)
-	s.see("used already")
+	s.see("already been used")
 	s.answer(render.AskCode, strings.ToLower(recovery[9]))
 	r.ends(s, exit.OK)
 	r.script("third", exit.OK, "factor list", "recovery codes left: 9")
@@ -108,8 +108,8 @@ func TestTerminalSecondFactor(t *testing.T) {
 	r.script("root", exit.OK, "signup root --password-stdin", "")
 	r.operate(chat.SetRole{Name: "root", Admin: true})
 	r.script("root", exit.OK, "user list --json", `"app":true`)
-	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "no second factor")
-	r.script("laptop", exit.Refused, "whoami", "logged out by the administrator root")
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "Reset ada's 2FA")
+	r.script("laptop", exit.Refused, "whoami", "signed out by the administrator root")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 }
 
@@ -125,12 +125,12 @@ func TestResetFactorsHoldsScheduled(t *testing.T) {
 	r.script("root", exit.Refused, "user reset-factors root --password-stdin --hold-scheduled", "another administrator")
 	r.script("root", exit.OK, "later", "  scheduled  ")
 
-	r.script("root", exit.OK, "user reset-factors ada --password-stdin --keep-created", "no second factor")
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin --keep-created", "Reset ada's 2FA")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 	r.script("laptop", exit.OK, "later", "  scheduled  ")
 
 	r.script("root", exit.OK, "user reset-factors ada --password-stdin --hold-scheduled", "held 1 scheduled item")
-	r.script("laptop", exit.Refused, "whoami", "logged out by the administrator root")
+	r.script("laptop", exit.Refused, "whoami", "signed out by the administrator root")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 	r.script("laptop", exit.OK, "later", "someone else may have had access")
 }
@@ -141,7 +141,7 @@ func TestLineModeSecondFactor(t *testing.T) {
 	r := newSignInRoom(t)
 	r.operate(chat.Set{Name: "second-factor", Value: "required"})
 	r.script("desk", exit.OK, "whoami", "parley factor add")
-	r.script("bob", exit.Refused, "signup bob --password-stdin", "requires a second factor")
+	r.script("bob", exit.Refused, "signup bob --password-stdin", "requires 2FA")
 	s := r.sit("bob", "")
 	s.answer(askDoor, "1|bob")
 	s.answer("Password: ", "secret")
@@ -163,7 +163,7 @@ func TestLineModeSecondFactor(t *testing.T) {
 		"/reset#", "/rescue#", 1)
 	r.script("other", exit.OK, "reset "+link, render.LoginDone)
 	id := strings.Fields(r.script("other", exit.OK, "factor list", ""))[0]
-	r.script("other", exit.Refused, "factor remove "+id, "your last one")
+	r.script("other", exit.Refused, "factor remove "+id, "your last 2FA method")
 	r.operate(chat.Set{Name: "second-factor", Value: "optional"})
 	r.script("other", exit.OK, "factor remove "+id, "Removed.")
 }
@@ -235,7 +235,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 
 	r.script("one", exit.Refused, "login cy --password-stdin", "--browser")
 	approve(r.sit("one", "login"), "logged in as cy")
-	r.script("one", exit.Refused, "passwd", "has no password here")
+	r.script("one", exit.Refused, "passwd", "has no password")
 	approve(r.sit("one", "user reset-factors ada"), "Reset ada's 2FA")
 	s := r.sit("two", "")
 	s.answer(askDoor, "2|cy")
@@ -272,7 +272,7 @@ func TestUnsentMessageSurvivesItsSession(t *testing.T) {
 		}
 		r.script("desk", exit.OK, "outbox", "before "+next)
 		r.script("desk", exit.OK, "outbox resend", "before "+next)
-		r.script("desk", exit.OK, "outbox resend", "no message")
+		r.script("desk", exit.OK, "outbox resend", "no unsent messages")
 		if history := r.script("desk", exit.OK, "history ada", ""); strings.Count(history, "before "+next) != 1 {
 			t.Fatalf("the history is:\n%s", history)
 		}

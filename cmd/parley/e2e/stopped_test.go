@@ -102,7 +102,7 @@ func TestStoppedBySignal(t *testing.T) {
 	for command, want := range map[string]int{"list": 128 + 15, "read": 128 + 15, "watch --text": exit.OK} {
 		code, text := stop(syscall.SIGTERM, stderr, nowhere, strings.Fields(command)...)
 		if command == "list" && !strings.HasPrefix(
-			text, "parley: no server can be reached; "+nowhere[0]+": nobody listens there; trying for 10s\n",
+			text, "parley: cannot reach any server; retrying for up to 10s\n",
 		) {
 			t.Errorf("list says while it waits:\n%s", text)
 		}
@@ -114,13 +114,13 @@ func TestStoppedBySignal(t *testing.T) {
 		syscall.SIGTERM: exit.Unknown, syscall.SIGHUP: exit.Unknown, syscall.SIGINT: exit.Interrupted,
 	} {
 		code, text := stop(by, stderr, nowhere, "send", "ada", "done")
-		if code != want || !strings.Contains(text, "kept") || !strings.Contains(text, "parley outbox void") {
+		if code != want || !strings.Contains(text, "still in the outbox") || !strings.Contains(text, "parley outbox void") {
 			t.Errorf("%v: exit code %d, want %d\n%s", by, code, want, text)
 		}
 	}
 	void := parley(t, home, nowhere, "outbox", "void", "--timeout", "10ms")
 	if out, _ := void.CombinedOutput(); void.ProcessState.ExitCode() != exit.Unknown ||
-		!strings.Contains(string(out), "not given up yet") {
+		!strings.Contains(string(out), "not been cancelled yet") {
 		t.Errorf("outbox void while no server is there: %v\n%s", void.ProcessState, out)
 	}
 	out, err := parley(t, home, s.addresses(), "outbox", "retry").CombinedOutput()
@@ -131,13 +131,13 @@ func TestStoppedBySignal(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	out, err = parley(t, home, s.addresses(), "send", "ada", "next").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "no effect: send nobody  lost: no such user") {
+	if err != nil || !strings.Contains(string(out), "failed: send nobody  lost: no such user") {
 		t.Errorf("who was to get an earlier message is not there, and that is not said: %v\n%s", err, out)
 	}
 	stop(syscall.SIGTERM, stderr, nowhere, "send", "ada", "late")
 	out, err = parley(t, home, s.addresses(), "send", "ada", "last").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "an earlier message was acknowledged: number ") ||
-		!strings.Contains(string(out), " in @ada\n") {
+	if err != nil || !strings.Contains(string(out), "An earlier message has now been sent (message ") ||
+		!strings.Contains(string(out), " in @ada).\n") {
 		t.Errorf("the conversation of an earlier message is not named: %v\n%s", err, out)
 	}
 }

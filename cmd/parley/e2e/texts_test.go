@@ -38,8 +38,8 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 		p.as(step[0], 0, step[1])
 	}
 	const replaced = "R[eve] " + chat.ReplacedBody + "\n"
-	want := "R[#ops ada] (taken back)\nR[#ops ada] (re ada, taken back) reply\nR[#ops ada] right (edited)\nR[ada] (taken back)\n" +
-		replaced + "R[eve] (taken back)\n"
+	want := "R[#ops ada] (deleted)\nR[#ops ada] (re ada, deleted) reply\nR[#ops ada] right (edited)\nR[ada] (deleted)\n" +
+		replaced + "R[eve] (deleted)\n"
 	if got, _ := p.as("bob", 0, "read --peek"); !strings.Contains(got, want) {
 		t.Errorf("read printed\n%.400s\nwant\n%s", got, want)
 	}
@@ -47,8 +47,8 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 		t.Errorf("read eve printed %q", got)
 	}
 	if got := p.watchUntil(
-		"bob", "R[eve] (taken back)\n", "watch eve --text",
-	); got != replaced+"R[eve] (taken back)\n" {
+		"bob", "R[eve] (deleted)\n", "watch eve --text",
+	); got != replaced+"R[eve] (deleted)\n" {
 		t.Errorf("watch printed %q", got)
 	}
 	want, _, _ = strings.Cut(want, "R[eve]")

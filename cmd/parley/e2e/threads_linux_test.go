@@ -25,11 +25,12 @@ func TestThreadAtTerminal(t *testing.T) {
 		{"bob", 0, "send #ops --thread 2 hidden", ""},
 		{"bob", 0, "send #ops later", ""},
 	})
-	history := p.sit("ada", "history", "#ops")
+	history := p.sit("ada", "history", "#ops", "--no-replies")
 	history.see("S[#ops] deploy?\r\n   + thread 2: 1 reply (1 new) from bob, last ")
 	if seen := history.see("R[#ops Zoë) (bob)] later\r\n"); strings.Contains(seen, "hidden") {
 		t.Errorf("the history has a reply: %q", seen)
 	}
+	p.sit("ada", "history", "#ops").see("hidden")
 	p.sit("ada", "unread").see("#ops  1 unread\r\nparley: new replies in 1 thread that you follow; run parley threads")
 
 	ada := p.sit("ada")

@@ -49,23 +49,23 @@ func TestReactionsAndPins(t *testing.T) {
 	tier.Slow(t)
 	newInProcess(t).play([]step{
 		{"ada", 0, "send #ops shipped", ""},
-		{"bob", 0, "react #ops 2 tada", `^You reacted 🎉 to message 2 in #ops\.$`},
+		{"bob", 0, "react #ops 2 tada", `^You reacted with 🎉 to message 2 in #ops\.$`},
 		{"bob", 0, "react #ops last 🎉 --json", `"state":"reacted","pos":\d+,"conv":"#ops","seq":2,"emoji":"🎉"}`},
 		{"ada", 0, "react --room ops 2 :tada:", ""},
 		{"ada", 0, "react #ops 2 :+1::skin-tone-4:", "👍🏽"},
 		{"bob", 0, "react #ops 2 -1", "👎"},
-		{"bob", 0, "react #ops 2 -1 --remove", "is removed"},
-		{"bob", exit.Data, "react #ops 2 tadda", `no emoji is called "tadda"\n.*tada`},
-		{"bob", exit.Data, "react #ops 2 é", `no emoji is called "é"`},
-		{"bob", exit.Data, "react #ops 2 👍👍", "a reaction is one emoji"},
+		{"bob", 0, "react #ops 2 -1 --remove", "Removed your"},
+		{"bob", exit.Data, "react #ops 2 tadda", `unknown emoji "tadda"\n.*tada`},
+		{"bob", exit.Data, "react #ops 2 é", `unknown emoji "é"`},
+		{"bob", exit.Data, "react #ops 2 👍👍", "a reaction must be a single emoji"},
 		{"bob", exit.Data, "react #ops 9 tada", "there is no message 9"},
-		{"bob", 0, "pin #ops 2", `^Message 2 in #ops is pinned\.$`},
+		{"bob", 0, "pin #ops 2", `^Pinned message 2 in #ops\.$`},
 		{"bob", 0, "history #ops --limit 1", `\A   2 .* R\[#ops ada\] shipped\n\z`},
 		{"bob", 0, "pins #ops --json",
 			`"body":"shipped","reactions":\[{"emoji":"🎉","count":2,"names":\["bob","ada"\],"mine":true},` +
 				`{"emoji":"👍🏽","count":1,"names":\["ada"\]}\],"pinned_by":"bob"}\n\z`},
 		{"ada", 0, "unpin #ops 2 --json", `"state":"unpinned"`},
-		{"ada", 0, "pins #ops", `\Aparley: nothing is pinned`},
+		{"ada", 0, "pins #ops", `\AThere are no pinned messages.`},
 	})
 }
 
@@ -79,27 +79,27 @@ func TestThreads(t *testing.T) {
 		{"bob", 0, "send #ops --thread 2 now --json", `"seq":3,.*"thread":2}`},
 		{"bob", 0, "send #ops --thread 3 --also --id k done --json", `"seq":4,.*"thread":2,"also":true}`},
 		{"bob", 0, "send #ops --thread 3 --also --id k done --json", `"seq":4,.*"thread":2,"also":true}`},
-		{"bob", exit.Data, "send #ops --thread 3 --id k other", "another message was sent under this key"},
+		{"bob", exit.Data, "send #ops --thread 3 --id k other", "already used for a different message"},
 		{"bob", 0, "send #ops --thread 4 --lines --json", `"seq":5,.*"thread":2}`},
-		{"bob", exit.Usage, "send #ops --also hi", "--also goes with --thread"},
-		{"bob", exit.Usage, "send #ops --thread 0 hi", `"0" is not the number of a message`},
+		{"bob", exit.Usage, "send #ops --also hi", "--also requires --thread"},
+		{"bob", exit.Usage, "send #ops --thread 0 hi", "expected a message number"},
 		{"bob", exit.Data, "history #ops --thread 9", "there is no message 9"},
 		{"ada", 0, "history #ops --limit 1", `\A   5 .* R\[#ops bob\] \(re ada: "deploy\?"\) late\n\z`},
 		{"ada", 0, "history #ops --no-replies --limit 2", `\A   2 .*\n   4 .*\n\z`},
 		{"ada", 0, "history #ops --thread 3 --limit 1 --json",
 			`\A.*"seq":2,.*"replies":3,"last_reply":5,.*"repliers":\["bob"\],"following":true,` +
 				`"unread_replies":3}\n.*"seq":5,.*"reply":2,.*"thread":2}\n\z`},
-		{"ada", 0, "unread #ops --json", `"unread":3,"mentions":0,.*"unread_replies":2}`},
-		{"ada", 0, "mark read #ops 4 --thread 3", `^Thread 2 in #ops is read up to message 4\.$`},
+		{"ada", 0, "unread #ops --json", `"unread":1,"mentions":0,.*"unread_replies":2}`},
+		{"ada", 0, "mark read #ops 4 --thread 3", `^Marked thread 2 in #ops as read up to message 4\.$`},
 		{"ada", 0, "threads", `\A   2 .* deploy\?  \[thread 2: 3 replies \(1 new\) from bob, last .*\]\n\z`},
 		{"ada", 0, "read --json", `"seq":3,.*"thread":2}\n.*"thread":2,"also":true}`},
-		{"ada", 0, "threads", "no thread that you follow has news"},
+		{"ada", 0, "threads", "There are no new replies in the threads you follow."},
 		{"ada", 0, "unfollow #ops 5 --json", `"state":"unfollowed",.*"thread":2}`},
-		{"ada", 0, "threads --all", "you follow no thread"},
-		{"ada", 0, "follow #ops 2", `^You follow thread 2 in #ops\.$`},
+		{"ada", 0, "threads --all", "You are not following any threads."},
+		{"ada", 0, "follow #ops 2", `^You are following thread 2 in #ops\.$`},
 		{"bob", 0, "send #ops --thread 2 again", ""},
-		{"ada", 0, "mark all-read", "marked as read: 1 thread"},
-		{"ada", 0, "threads", "no thread that you follow has news"},
+		{"ada", 0, "mark all-read", "Marked 1 thread as read"},
+		{"ada", 0, "threads", "There are no new replies in the threads you follow."},
 	})
 }
 
@@ -110,7 +110,7 @@ func TestLastMessageInThread(t *testing.T) {
 	p.play([]step{{"ada", 0, "send #ops deploy?", ""}, {"ada", 0, "send #ops --thread 2 nwo", ""},
 		{"ada", 0, "send #ops lunch", ""}})
 	p.stdin = "\\thread #ops 2\n\\edit now\n\\unsend .\n"
-	p.play([]step{{"ada", 0, "", `Message 3 to #ops is now: now\n(.*\n)*Message 3 to #ops is taken back`}})
+	p.play([]step{{"ada", 0, "", `Message 3 to #ops is now: now\n(.*\n)*Deleted message 3 in #ops`}})
 }
 
 // @channel and a quote of one's message are mentions. A script is not asked, and code mentions nobody.
@@ -140,8 +140,8 @@ func TestGroups(t *testing.T) {
 		{"bob", 0, "send @cy,@ada,bob yes @ada", `^S\[ada,bob,cy\] yes @ada$`},
 		{"bob", 0, "edit cy,ada last sure @ada", "^Message 2 to ada,bob,cy is now"},
 		{"bob", 0, "react ada,cy 1 +1 --json", `"conv":"ada,bob,cy"`},
-		{"bob", exit.NoSuch, "send ada,nobody hi", "is no user"},
-		{"bob", exit.Data, "send ada,bob hi", "a group has 3 to 9"},
+		{"bob", exit.NoSuch, "send ada,nobody hi", "does not exist"},
+		{"bob", exit.Data, "send ada,bob hi", "a group DM needs 3 to 9"},
 		{"ada", 0, "unread", `^ada,bob,cy  2 unread, 1 mention$`},
 		{"ada", 0, "search lunch --in bob,cy --json", `"conv":"ada,bob,cy","seq":1,"from":"cy",`},
 		{"ada", 0, "search lunch in:@cy,bob", `R\[ada,bob,cy cy\] lunch`},
@@ -154,7 +154,7 @@ func TestGroups(t *testing.T) {
 // A closed group is read by its plain names, shown with its address, and refuses messages as closed.
 func TestClosedGroup(t *testing.T) {
 	tier.Slow(t)
-	const closed = `the group "ada,bob,eve" is closed.*\nhint: .* parley history ada,bob,eve:\d+`
+	const closed = `the group DM "ada,bob,eve" is closed.*\nhint: .* parley history ada,bob,eve:\d+`
 	p := newInProcess(t)
 	p.play([]step{
 		{"eve", 0, "signup eve", ""},
@@ -164,8 +164,8 @@ func TestClosedGroup(t *testing.T) {
 		{"bob", 0, "history eve,ada", `R\[ada,bob,eve:\d+ eve.*lunch`},
 		{"bob", 0, "pins ada,eve", "lunch"},
 		{"bob", 0, "search lunch --in ada,eve", "lunch"},
-		{"bob", 0, "files ada,eve", "there are no files"},
-		{"bob", exit.NoSuch, "download ada,eve 1", "!is no user"},
+		{"bob", 0, "files ada,eve", "This conversation has no attachments."},
+		{"bob", exit.NoSuch, "download ada,eve 1", "!does not exist"},
 		{"bob", exit.NoSuch, "send ada,eve hi", closed},
 		{"bob", exit.NoSuch, "send ada,eve --file threads_test.go", closed},
 	})

@@ -9,7 +9,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// At a terminal, a display name mentions its person, and the writer hears of other names. A script's text stays.
+// A display name mentions its person, and the writer is warned about other names. Standard input is sent unchanged.
 func TestTypedNamesAtTerminal(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -18,7 +18,11 @@ func TestTypedNamesAtTerminal(t *testing.T) {
 	send.see("@Иван does not notify anyone")
 	send.see("@bob one")
 	p.sit("ada", "send", "ada", "＠bob").see("@bob is not in this conversation")
-	p.as("ada", 0, "send #general ＠bob @Борис two")
+	p.play([]step{{"ada", 0, "send #general @Борис piped @Иван", "(?s)@bob piped.*does not notify anyone"}})
+	p.typesLines("ada", 0, "#general @Борис line\n", "@bob line")
+	p.stdin = "＠bob @Борис two"
+	p.as("ada", 0, "send #general -")
+	p.stdin = ""
 	p.play([]step{{"bob", 0, "mentions", "@bob one"}, {"bob", 0, "history #general", "＠bob @Борис two"}})
 	p.sit("ada", "edit", "#general", "last", "＠bob @Борис three").see("is now")
 	p.play([]step{{"bob", 0, "mentions", "＠bob @bob three"}})
@@ -33,7 +37,7 @@ func TestTypedNamesAtTerminal(t *testing.T) {
 	})
 }
 
-// A search forgives at a terminal, and in a pipe only with its flag.
+// A search has one grammar, at a terminal and in a pipe.
 func TestSearchForgivesPeople(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
@@ -45,18 +49,19 @@ func TestSearchForgivesPeople(t *testing.T) {
 		return found != ""
 	})
 	p.sit("ada", "search", "invoice", "-draft").see("zebra")
-	p.sit("ada", "search", "invoice", "-zeb").see("zebra") // only scripts exclude by prefix
-	p.as("ada", exit.Usage, "search invoice -draft")
+	p.sit("ada", "search", "invoice", "-zeb").see("zebra")
+	p.as("ada", exit.Usage, "search invoice -draft --forgiving=false")
 	p.play([]step{
-		{"ada", 0, "search --json invoice", `"hits":1,`},
-		{"ada", 0, "search --json has:link", `"hits":0,`},
-		{"ada", 0, "search invoice -draft,", "invoice draft"},
-		{"ada", 0, "search --json --forgiving invoice from:Борис in:@Борис", `"hits":2,`},
-		{"ada", 0, "search --json --forgiving invoice -draft has:link", `"hits":1,`},
-		{"ada", 0, "search --json --forgiving invoice -zeb", `"hits":1,`},
+		{"ada", 0, "search --json invoice", `"hits":2,`},
+		{"ada", 0, "search --json --forgiving=false invoice", `"hits":1,`},
+		{"ada", 0, "search --json has:link", `"hits":1,`},
+		{"ada", 0, "search invoice -draft,", "!invoice draft"},
+		{"ada", 0, "search --json invoice from:Борис in:@Борис", `"hits":2,`},
+		{"ada", 0, "search --json invoice -draft has:link", `"hits":1,`},
+		{"ada", 0, "search --json invoice -zeb", `"hits":2,`},
 		{"ada", 0, "search --json --forgiving drafts", `"hits":1,`},
-		{"ada", 0, "search --json --forgiving invoice -from:Борис", `"hits":0,`},
-		{"ada", 0, "search --json --forgiving invoice -in:#general -from:me", `"hits":2,`},
-		{"ada", exit.Data, "search --forgiving has:pin", "has:pin is no filter"},
+		{"ada", 0, "search --json invoice -from:Борис", `"hits":0,`},
+		{"ada", 0, "search --json invoice -in:#general -from:me", `"hits":2,`},
+		{"ada", exit.Data, "search has:pin", "has:pin is no filter"},
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"parley/internal/tier"
 )
 
-// A terminal counts what waits, and a pipe every message. Line mode keeps a message unread that was
+// A terminal and a pipe both count what waits. Line mode keeps a message unread that was
 // marked so, in a thread too.
 func TestUnreadAtTerminal(t *testing.T) {
 	tier.Slow(t)
@@ -18,7 +18,8 @@ func TestUnreadAtTerminal(t *testing.T) {
 		{"bob", 0, "send ada gone", ""},
 		{"bob", 0, "send ada contract", ""},
 		{"bob", 0, "unsend ada 1", ""},
-		{"ada", 0, "unread", `\A@bob  2 unread\n#ops  1 unread\n\z`},
+		{"ada", 0, "unread", `\A@bob  1 unread\n\z`},
+		{"ada", 0, "unread --json", `\A[^\n]*"conv":"@bob","unread":1,[^\n]*\n\z`},
 	})
 	if seen := p.sit("ada", "unread").see("@bob  1 unread\r\n"); strings.Contains(seen, "#ops") {
 		t.Errorf("a terminal gets %q", seen)
@@ -35,17 +36,17 @@ func TestUnreadAtTerminal(t *testing.T) {
 	ada.see("@bob stays unread from message 2")
 	ada.see("[@bob thread 2] ")
 	ada.press("\\mark unread\r")
-	ada.see("Thread 2 in @bob is unread from message 3")
+	ada.see("Marked thread 2 in @bob as unread from message 3")
 	p.play([]step{{"ada", 0, "unread bob --json", `"read":1,`}, {"ada", 0, "threads", `\(1 new\)`}})
 }
 
-// A terminal lists a room to which one was added, until that is marked as read. A pipe does not.
+// A room to which one was added is listed until it is marked as read, in a pipe too.
 func TestUnreadListsAddedRoom(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
 	p.typesLines("bob", 0, "\\create #new\n\\invite #new ada\n", "")
-	p.play([]step{{"ada", 0, "unread", `\Aparley: nothing is unread\n\z`}})
+	p.play([]step{{"ada", 0, "unread", `\A#new  0 unread \(you were added\)\n\z`}})
 	p.sit("ada", "unread").see("#new  0 unread (you were added)")
-	p.sit("ada", "mark", "read", "#new").see("You have no unread messages.")
+	p.says("ada", 0, "mark read #new", "You have no unread messages.")
 	p.sit("ada", "unread").see("You have no unread messages.")
 }

@@ -30,7 +30,7 @@ func TestUserGroupAtTerminal(t *testing.T) {
 	p.as("cy", 0, "signup cy")
 	p.as("bob", 0, "me --name Dev")
 	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "dev", Description: "Builds it", People: "cy"})
-	p.sit("ada", "send", "#ops", "@dev one").see("does not reach cy")
+	p.sit("ada", "send", "#ops", "@dev one").see("did not notify cy")
 	doubt := p.sit("ada", "send", "#ops", "@Dev two")
 	doubt.see("@Dev mentions the user group @dev, and not @bob (Dev). Send it?")
 	doubt.press("n\r")
@@ -43,7 +43,7 @@ func TestUserGroupAtTerminal(t *testing.T) {
 	line.tabsUntil("@onc", "@oncall  Builds it; 1 member: cy")
 	line.press("three\r")
 	line.see("S[#ops] ")
-	line.see("does not reach cy")
+	line.see("did not notify cy")
 	p.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: "oncall", NewName: "dev"})
 	line.tabsUntil("@de", "@dev  Builds it")
 	line.press("\x15@Dev four\r")
@@ -54,7 +54,7 @@ func TestUserGroupAtTerminal(t *testing.T) {
 // A person is told whom a user group has missed, whichever way the text goes out.
 func TestUnreachedAreToldEverywhere(t *testing.T) {
 	tier.Slow(t)
-	const told = "does not reach cy: not in #ops"
+	const told = "did not notify cy (not in #ops"
 	p := newInProcess(t)
 	p.as("cy", 0, "signup cy")
 	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "cy"})
@@ -77,5 +77,5 @@ func TestUnreachedAreToldEverywhere(t *testing.T) {
 	screen := p.sit("bob", "tui", "#ops")
 	screen.see("mine")
 	screen.press("\x1b[A\x05 @oncall\r")
-	screen.see("does not reach cy")
+	screen.see("did not notify cy")
 }

@@ -14,30 +14,30 @@ import (
 func TestUserGroupCommands(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.does("ada usergroup create oncall", exit.Refused, "only an administrator")
+	p.does("ada usergroup create oncall", exit.Refused, "only administrators")
 	p.operate(chat.SetRole{Name: "ada", Admin: true})
 	p.stdin, _ = p.as("ada", 0, "bot create rota")
 	p.as("rota", 0, "login rota --password-stdin")
 	p.play([]step{
-		{"bob", 0, "usergroup list", "no user groups"},
-		{"ada", exit.Taken, "usergroup create Bob", `an account or a user group has the name "Bob"`},
+		{"bob", 0, "usergroup list", "There are no user groups."},
+		{"ada", exit.Taken, "usergroup create Bob", `the name "Bob" is already used by an account or a user group`},
 		{"ada", exit.Data, "usergroup create here", "reserved"},
-		{"ada", exit.Data, "usergroup create a/b", "cannot be the name of a user group"},
+		{"ada", exit.Data, "usergroup create a/b", "is not a valid user group name"},
 		{"ada", exit.Data, "usergroup create oncall --description " + strings.Repeat("é", 141),
-			"may have 140 characters"},
+			"at most 140 characters"},
 		{"ada", exit.NoSuch, "usergroup create oncall ada nobody", `no such user "nobody"`},
 		{"ada", 0, "usergroup create @oncall @ada --description Pager --json",
 			`_change","state":"created","id":\d+,"name":"oncall"`},
 		{"ada", exit.NoSuch, "usergroup add other bob", "no such user group @other"},
-		{"rota", exit.Refused, "usergroup set oncall bob", "you may not change the members of @oncall"},
+		{"rota", exit.Refused, "usergroup set oncall bob", "you don't have permission to change the members of @oncall"},
 		{"ada", exit.Usage, "usergroup managers oncall", "--nobody"},
 		{"ada", 0, "usergroup managers oncall rota --members", "administrators, rota, its members"},
 		{"rota", exit.Usage, "usergroup set oncall", "--nobody"},
-		{"rota", exit.Usage, "usergroup set oncall bob --nobody", "one or the other"},
+		{"rota", exit.Usage, "usergroup set oncall bob --nobody", "not both"},
 		{"rota", exit.Usage, "usergroup set oncall @", "a name is empty"},
 		{"rota", 0, "usergroup set oncall bob", "@oncall now mentions bob"},
-		{"bob", 0, "usergroup add oncall ada,rota", "also mentions ada, rota"},
-		{"bob", 0, "usergroup remove oncall rota", "no longer mentions rota"},
+		{"bob", 0, "usergroup add oncall ada,rota", "Added ada, rota"},
+		{"bob", 0, "usergroup remove oncall rota", "Removed rota from"},
 		{"bob", 0, "usergroup list", `\A@oncall  2 members  ada, bob  Pager\n\z`},
 		{"bob", 0, "usergroup show ONCALL --json",
 			`"members":\["ada","bob"\],"managers":\["rota"\],"members_manage":true,"may_change":true`},
@@ -45,7 +45,7 @@ func TestUserGroupCommands(t *testing.T) {
 		{"ada", 0, "usergroup rename oncall duty", "@oncall is now called @duty"},
 		{"bob", exit.NoSuch, "usergroup show oncall", "no such user group @oncall"},
 		{"bob", 0, "usergroup show duty",
-			`\A@duty  Answers first\n2 members: ada, bob\nwho may change them: administrators, rota, its members\n\z`},
+			`\A@duty  Answers first\n2 members: ada, bob\nManaged by: administrators, rota, its members\n\z`},
 		{"ada", 0, "actions", "rota .*oncall"},
 	})
 	p.completes("bob", "usergroup add @d", "@duty\tAnswers first; 2 members: ada, bob")
@@ -53,7 +53,7 @@ func TestUserGroupCommands(t *testing.T) {
 	p.types("ada", "\\usergroup set duty --nobody\n\\usergroup describe duty ''\n\\usergroup @duty\n",
 		0, "@duty\n0 members\n")
 	p.types("ada", "\\usergroup create sre bob --description 'Keeps it up'\n\\usergroup\n", 0, "Keeps it up\n")
-	p.does("ada usergroup delete duty", 0, "@duty is deleted")
+	p.does("ada usergroup delete duty", 0, "Deleted @duty")
 }
 
 // A mention of a user group reaches its members in the room at that moment. Only JSON tells a script of the others.
@@ -63,7 +63,7 @@ func TestMentionOfUserGroup(t *testing.T) {
 	p.as("cy", 0, "signup cy")
 	p.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "bob,cy"})
 	p.play([]step{
-		{"ada", 0, "send #ops @oncall one", `\AS\[#ops\] @oncall one\n\z`},
+		{"ada", 0, "send #ops @oncall one", `\AS\[#ops\] @oncall one\n.*did not notify cy`},
 		{"ada", 0, "send #ops @oncall two --json", `"unreached":\["cy"\],"unreached_count":1`},
 		{"ada", 0, "send #ops @channel three", ""},
 		{"ada", 0, "send bob @oncall four", ""},
@@ -97,7 +97,7 @@ func TestGuestSeesPartOfUserGroups(t *testing.T) {
 		{"gil", 0, "usergroup list", `\A@oncall  2 members  bob, gil\n\z`},
 		{"gil", 0, "usergroup show oncall --json", `"members":\["bob","gil"\],"managers":\[\],.*"may_change":false`},
 		{"gil", exit.NoSuch, "usergroup show owners", "no such user group"},
-		{"gil", exit.Refused, "usergroup remove oncall bob", "you may not change"},
+		{"gil", exit.Refused, "usergroup remove oncall bob", "don't have permission"},
 		{"gil", 0, "send #ops @oncall @owners look --json", `!unreached`},
 		{"bob", 0, "send #ops @oncall seen --json", `"unreached":\["cy"\]`},
 		{"gil", 0, "mentions", `@oncall seen\n\z`},

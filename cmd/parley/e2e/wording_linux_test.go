@@ -1,49 +1,34 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"parley/cmd/parley/internal/exit"
 	"parley/internal/tier"
 )
 
-// A terminal shows messages, topics and names as they were written, even if they match a message that is reworded.
-func TestUserTextIsNeverReworded(t *testing.T) {
+// Confirmations, notes, errors and hints have the same wording at a terminal and in a pipe.
+func TestOneWording(t *testing.T) {
 	tier.Slow(t)
-	const (
-		note   = "nothing is pinned"
-		result = "Message 2 to #ops is taken back."
-		cause  = "down: connection refused"
-		name   = "that is you"
-	)
 	p := newInProcess(t)
-	for _, c := range []struct {
-		user  string
-		args  []string
-		shows []string
-	}{
-		{"ada", []string{"pins", "#general"}, []string{"There are no pinned messages."}}, // note, when parley says it
-		{"bob", []string{"me", "--name", name, "--status", note}, []string{name, note}},
-		{"bob", []string{"room", "create", "plans", result}, nil},
-		{"bob", []string{"room", "topic", "plans"}, []string{result}},
-		{"bob", []string{"send", "ada", note}, []string{note}},
-		{"bob", []string{"edit", "ada", "last", result}, []string{result}},
-		{"ada", []string{"history", "bob"}, []string{name, result}},
-		{"ada", []string{"remind", "in 2 hours", "--", cause}, []string{cause}},
+	for line, code := range map[string]int{
+		"whoami": exit.OK, "pins ada": exit.OK, "star #ops": exit.OK, "retention": exit.OK, "later": exit.OK,
+		"history": exit.Usage, "list --limit x": exit.Usage, "send nobody hi": exit.NoSuch, "bot create x": exit.Refused,
 	} {
-		terminal := p.sit(c.user, c.args...)
-		for _, text := range c.shows {
-			terminal.see(text)
-		}
-		if err := terminal.cmd.Wait(); err != nil {
-			t.Fatalf("%q: %v", c.args, err)
-		}
+		stdout, stderr := p.as("ada", code, line)
+		terminal := p.sit("ada", strings.Fields(line+" --color never")...)
+		terminal.see(strings.ReplaceAll(stdout+stderr, "\n", "\r\n"))
 	}
+}
 
+// At a terminal, a list without matches says so.
+func TestListWithoutMatches(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.sit("ada", "list", "z").see("No matching users.")
 	line := p.sit("ada")
-	line.see(result)
-	p.as("bob", exit.OK, "send ada "+cause)
-	line.see(cause)
-	line.press("@nobody " + note + "\r")
-	line.see("not sent to nobody: " + note)
+	line.see("logged in as ada")
+	line.press("\\list a*\r")
+	line.see("Wildcards are not supported")
 }

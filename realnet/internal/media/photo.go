@@ -15,7 +15,7 @@ const photoSide = 512
 func Photo(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
 	if !info.IsPicture() {
-		return nil, fmt.Errorf("it is no PNG, JPEG, GIF or WebP of at most %d million pixels", MaxPixels/1_000_000)
+		return nil, fmt.Errorf("it must be a PNG, JPEG, GIF or WebP image of at most %d megapixels", MaxPixels/1_000_000)
 	}
 	return renderPreview(io.NewSectionReader(r, 0, size), imageFormats[info.Type], info, profilePhoto)
 }

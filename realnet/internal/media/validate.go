@@ -26,11 +26,11 @@ func CheckWhole(file []byte, side uint32) error {
 	name := strings.ToUpper(strings.TrimPrefix(found.Extension(), "."))
 	switch {
 	case !isPicture && name == "TXT":
-		return errors.New("the file holds text, not " + kinds)
+		return errors.New("it is a text file, not a " + kinds + " image")
 	case !isPicture && name != "":
 		return fmt.Errorf("the file holds %s, not %s", name, kinds)
 	case !isPicture:
-		return errors.New("the file holds no " + kinds)
+		return errors.New("it is not a " + kinds + " image")
 	}
 	r := io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
 	info := Describe(r, r.Size())

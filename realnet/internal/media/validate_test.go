@@ -68,8 +68,8 @@ func TestCheckWholeNamesTheCause(t *testing.T) {
 	}{
 		{[]byte(`<svg xmlns="http://www.w3.org/2000/svg"/>`), "holds SVG"},
 		{slices.Concat(box("ftyp", []byte("heic\x00\x00\x00\x00mif1heic")), box("meta")), "holds HEIC"},
-		{[]byte("just words\n"), "holds text"},
-		{[]byte{1, 2, 0, 255}, "holds no PNG"},
+		{[]byte("just words\n"), "is a text file"},
+		{[]byte{1, 2, 0, 255}, "is not a PNG"},
 		{claimedPNG(40_000, 25_000, 8), "has 40000×25000 pixels, and may have 64×64"},
 		{asPNG(quarters(2, 65, "RGBW")), "has 2×65 pixels"},
 		{asJPEG(quarters(64, 64, "RGBW"))[:620], "is cut off or damaged"},

@@ -161,8 +161,8 @@ func (f *Filters) setDates(key, value string, now time.Time) error {
 		first, next, ok = parseCurrentPeriod(strings.ToLower(value), now)
 	}
 	if !ok {
-		return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march",
-			key, value)
+		return fmt.Errorf("%q is not a date; use a value such as %s:2026-03-14, %[2]s:2026-03, %[2]s:yesterday or %[2]s:friday",
+			value, key)
 	}
 	since := startOfDayMs(first, now.Location())
 	until := startOfDayMs(next, now.Location())

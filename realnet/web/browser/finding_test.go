@@ -95,7 +95,7 @@ func TestSwitcherFiltersAndEscape(t *testing.T) {
 		ada.findsInTheEnd("texts('.hits a > bdi').includes('dated')")
 	}
 	ada.submit("words", "before:lunch")
-	ada.sees(".error", "before: needs a date")
+	ada.sees(".error", "is not a date")
 	ada.lookIfAsked("wrong-filter")
 	ada.click("Close")
 

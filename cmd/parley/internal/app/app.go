@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
+	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -21,7 +23,6 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
-	"parley/cmd/parley/internal/wording"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 	"parley/realnet/trust"
@@ -34,11 +35,6 @@ type App struct {
 	Stderr io.Writer
 	Getenv func(string) string
 	Dial   dialer
-
-	// StderrIsTerminal is set by Run, and by line mode when it starts showing errors on its own terminal.
-	StderrIsTerminal bool
-	// isStderrRedirected is set only by Run. The final error goes to the real standard error, even after line mode.
-	isStderrRedirected bool
 
 	Settings Settings
 	Dirs     profile.Dirs
@@ -57,8 +53,8 @@ type App struct {
 	recorder *recording.Recorder
 	input    *textinput.Reader // wraps Stdin; created on first use
 
-	// OtherKey is set by the session while a server presents an unexpected key, as it does after a restore. Its hint
-	// replaces the generic one if the command times out.
+	// OtherKey is set by the session while a server presents an untrusted key, as it does after a restore. Its hint
+	// and exit code replace the generic ones if the command times out.
 	OtherKey atomic.Pointer[problem.Error]
 
 	// PasswordFlaw describes a possible mistake in the password that was read. It becomes the hint if the cluster
@@ -69,9 +65,6 @@ type App struct {
 // Run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels the
 // command's context, and the second terminates the process.
 func (a *App) Run(ctx context.Context, command func(context.Context) error) int {
-	stderr, isFile := a.Stderr.(*os.File)
-	a.StderrIsTerminal = isFile && term.IsTerminal(int(stderr.Fd()))
-	a.isStderrRedirected = !a.StderrIsTerminal
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	signals := make(chan os.Signal, 1)
@@ -123,6 +116,9 @@ func (a *App) reportError(ctx context.Context, err error) int {
 			p.Hint = cause.Hint
 		}
 	}
+	if a.OtherKey.Load() != nil && p.Exit == exit.NotApplied { // a retry would meet the same key
+		p.Exit = exit.Protocol
+	}
 	p.Hint = a.Complete(p.Hint)
 	if p.Code == "E_BAD_PASSWORD" && a.PasswordFlaw != "" {
 		p.Hint = strings.TrimSuffix(a.PasswordFlaw+". Otherwise: "+p.Hint, ". Otherwise: ")
@@ -134,14 +130,7 @@ func (a *App) reportError(ctx context.Context, err error) int {
 }
 
 // Report prints p and its hint to standard error, and returns the exit code.
-func (a *App) Report(p *problem.Error) int {
-	shown := *p
-	if a.RewordsErrors() && !a.isStderrRedirected {
-		shown.Text = p.TerminalText()
-		shown.Hint = a.RewordNote(p.Hint)
-	}
-	return problem.Report(a.Stderr, &shown)
-}
+func (a *App) Report(p *problem.Error) int { return problem.Report(a.Stderr, p) }
 
 // Terminal returns stdin and stdout. ok is true if both are terminals that can redraw a line.
 func (a *App) Terminal() (in, out *os.File, ok bool) {
@@ -161,6 +150,12 @@ func (a *App) StdinIsTerminal() bool {
 // StdoutIsTerminal reports whether standard output is a terminal.
 func (a *App) StdoutIsTerminal() bool {
 	out, ok := a.Stdout.(*os.File)
+	return ok && term.IsTerminal(int(out.Fd()))
+}
+
+// StderrIsTerminal reports whether standard error is a terminal.
+func (a *App) StderrIsTerminal() bool {
+	out, ok := a.Stderr.(*os.File)
 	return ok && term.IsTerminal(int(out.Fd()))
 }
 
@@ -187,12 +182,16 @@ func (a *App) Note(format string, args ...any) {
 	if a.Settings.Quiet {
 		return
 	}
-	released := fmt.Sprintf(a.complete(format, "%%"), args...)
-	if isListItem := strings.HasPrefix(released, "  "); isListItem && a.RewordsErrors() {
-		fmt.Fprintln(a.Stderr, a.RewordNote(released))
-		return
+	fmt.Fprintln(a.Stderr, noteLine(fmt.Sprintf(a.complete(format, "%%"), args...)))
+}
+
+// noteLine adds the program's name to a note, unless the note is a complete sentence or an item of a list.
+func noteLine(text string) string {
+	first, _ := utf8.DecodeRuneInString(text)
+	if unicode.IsUpper(first) || strings.HasSuffix(text, ".") || strings.HasPrefix(text, "  ") {
+		return text
 	}
-	fmt.Fprintln(a.Stderr, wording.Note(released, a.RewordNote(released)))
+	return "parley: " + text
 }
 
 // Show prints object if --json is set. Otherwise it prints line, unless line is empty.
@@ -210,14 +209,14 @@ func (a *App) Show(object any, line string) error {
 // already taken effect.
 func (a *App) ShowDone(object any, line string) {
 	if err := a.Show(object, line); !errors.Is(err, syscall.EPIPE) {
-		a.Warn("it is done, but the result cannot be printed", err)
+		a.Warn("the command succeeded, but its result could not be printed", err)
 	}
 }
 
 // Warn prints a warning about a local error that does not affect the command's outcome. It does nothing if err is nil.
 func (a *App) Warn(what string, err error) {
 	if err != nil {
-		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", a.RewordNote(what), safe.Text(a.RewordNote(err.Error())))
+		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", what, safe.Text(err.Error()))
 	}
 }
 
@@ -256,7 +255,7 @@ func awaitAnswer(ctx context.Context, question string, read func() (string, erro
 	select {
 	case err := <-done:
 		if errors.Is(err, io.EOF) {
-			err = problem.Usage("standard input ended before an answer to %q", strings.TrimSpace(question))
+			err = problem.Usage("standard input ended at the prompt %q", strings.TrimSpace(question))
 		}
 		return strings.TrimSpace(line), err
 	case <-ctx.Done():
@@ -268,7 +267,7 @@ func awaitAnswer(ctx context.Context, question string, read func() (string, erro
 func (a *App) Confirm(ctx context.Context, question string) error {
 	answer, err := a.Prompt(ctx, question+" (y/n) ")
 	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {
-		return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was sent"}
+		return &problem.Error{Exit: exit.No, Text: "cancelled; nothing was sent"}
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func (a *App) readKeys() (k knownKeys, err error) {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return knownKeys{},
-			problem.BadConfig("remove the file, then give parley join an invite without a code: the login stays",
+			problem.BadConfig("delete the file, then run parley join with an invite that has no code; you stay signed in",
 				"%s: %v", a.keysPath(), err)
 	}
 	return k, nil
@@ -70,7 +70,7 @@ func (a *App) Trust(keys trust.ClusterKeys) {
 		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
 		// The profile directory may not exist, because parley status does not create one.
 		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) {
-			a.Warn("the servers' keys cannot be remembered", err)
+			a.Warn("could not save the server keys", err)
 		}
 	})
 }

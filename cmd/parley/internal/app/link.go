@@ -118,12 +118,12 @@ func (a *App) AnyServerOf(ctx context.Context, link Link) (client.ServerStatus, 
 // BetweenRounds keeps a server that is known to be out of reach from being asked without a pause.
 const BetweenRounds = 100 * time.Millisecond
 
-const fewerFeeds = "close Parley on another device, or ask whoever runs the servers to raise the limit: parleyd serve --data DIR --feeds NUMBER"
+const fewerFeeds = "close Parley on another device, or ask the server operator to raise the limit: parleyd serve --data DIR --feeds NUMBER"
 
 // FeedRefused says, once, why no messages come.
 func (a *App) FeedRefused(n client.Note) {
 	var limit *client.LimitError
 	if errors.As(n.Cause, &limit) && a.noFeed.Swap(limit) == nil {
-		a.Note("%s; trying on. If no messages come, %s", safe.Text(limit.Error()), fewerFeeds)
+		a.Note("%s; retrying. If no messages arrive, %s", safe.Text(limit.Error()), fewerFeeds)
 	}
 }

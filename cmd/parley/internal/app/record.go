@@ -30,7 +30,7 @@ func (a *App) StartRecording(ctx context.Context) error {
 // NewRecorder writes over no history: of one that has lost its beginning no verdict means anything.
 func NewRecorder(path, login, cluster string) (*recording.Recorder, error) {
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > 0 {
-		return nil, problem.BadConfig("each process records into a file of its own; parley check --join OUT FILE… judges them together",
+		return nil, problem.BadConfig("each process needs its own file; run parley check --join OUT FILE… to check them together",
 			"--record: %s exists", path)
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

@@ -34,7 +34,7 @@ func (a *App) readServers() (k knownServers, err error) {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return k, problem.BadConfig("parley"+a.Settings.connectionFlags(false)+
-			" --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
+			" --server HOST:PORT finds the cluster and recreates the file", "%s: %v", a.serversPath(), err)
 	}
 	return k, nil
 }

@@ -68,7 +68,7 @@ func (s *Settings) fill(f *pflag.FlagSet, getenv func(string) string, configPath
 	known := func(name string) bool { return f.Lookup(name) != nil || name == "password-file" }
 	for _, l := range lines {
 		if !known(l.flag) || l.flag == "help" {
-			return problem.BadConfig(problem.DidYouMean("", problem.SimilarFlags(l.flag, f), "parley help --all lists the global flags"), "%s: no flag %q", configPath, l.flag)
+			return problem.BadConfig(problem.DidYouMean("", problem.SimilarFlags(l.flag, f), "parley help --all lists the global flags"), "%s: unknown flag %q", configPath, l.flag)
 		}
 	}
 	var failed error
@@ -113,16 +113,16 @@ func (s *Settings) check(origins map[string]string) error {
 		}
 	}
 	if !slices.Contains([]string{"auto", "always", "never"}, s.color) {
-		return bad("color", "auto, always or never", " %s is none of the choices", s.color)
+		return bad("color", "auto, always or never", " %s is not a valid choice", s.color)
 	}
 	if s.Notify != "" && NotifyChoices[s.Notify] == "" {
-		return bad("notify", "off, bell or desktop", " %s is none of the choices", s.Notify)
+		return bad("notify", "off, bell or desktop", " %s is not a valid choice", s.Notify)
 	}
 	if !profile.ValidName(s.Profile) {
-		return bad("profile", "letters, digits, '.', '_' and '-', beginning with a letter or digit", " %q cannot name a profile", s.Profile)
+		return bad("profile", "use letters, digits, '.', '_' and '-', starting with a letter or digit", " %q is not a valid profile name", s.Profile)
 	}
 	if s.Timeout <= 0 {
-		return bad("timeout", "for example 10s", " %v: it must be above 0", s.Timeout)
+		return bad("timeout", "for example 10s", " %v: must be greater than 0", s.Timeout)
 	}
 	var err error
 	if s.Servers, err = client.ServerAddresses(s.Servers); err != nil {
@@ -140,12 +140,12 @@ func readConfig(path string) ([]configLine, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, problem.BadConfig("", "read the configuration: %v", err)
+		return nil, problem.BadConfig("", "cannot read the config file: %v", err)
 	}
 	defer file.Close()
 	all, err := textinput.NewReader(file).All()
 	if err != nil {
-		return nil, problem.BadConfig("", "read the configuration: %v", err)
+		return nil, problem.BadConfig("", "cannot read the config file: %v", err)
 	}
 	if bad := textinput.Check(path, all); bad != nil {
 		return nil, problem.BadConfig(bad.Hint, "%s", bad.Text)
@@ -159,7 +159,7 @@ func readConfig(path string) ([]configLine, error) {
 		}
 		flag, value, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, problem.BadConfig("one flag = value per line", "%s, line %d: no '='", path, n)
+			return nil, problem.BadConfig("write one flag = value per line", "%s, line %d: no '='", path, n)
 		}
 		flag = strings.ToLower(strings.TrimSpace(flag))
 		if i := strings.IndexByte(value, '#'); i > 0 && flag != "password-file" && flag != "record" { // only paths can have a #
@@ -189,9 +189,9 @@ func (s *Settings) Scaled(d time.Duration) time.Duration {
 
 // NotifyChoices are the choices, and what is said of each.
 var NotifyChoices = map[string]string{
-	"off":     "new messages are shown, and nothing more",
-	"bell":    "new messages ring the bell",
-	"desktop": "new messages show a notification, if this terminal can",
+	"off":     "Alerts for new messages are off.",
+	"bell":    "New messages will ring the terminal bell.",
+	"desktop": "New messages will show a desktop notification, if this terminal supports them.",
 }
 
 // Configure completes the parsed flags from the environment, the config file and what the profile remembers.

@@ -64,13 +64,13 @@ func (u *Unsettled) Error() string {
 	switch n := len(u.Lines); {
 	case n > 1:
 		return fmt.Sprintf(
-			"stopped before the answer came: %d commands are kept, and take effect once, with the next parley command", n,
+			"interrupted: %d commands are still in the outbox and will complete the next time you run parley", n,
 		)
 	case last.Secret:
-		return fmt.Sprintf("stopped before the answer came: it is not known whether %s was done", what)
+		return fmt.Sprintf("interrupted: %s may or may not have taken effect", what)
 	}
 	return fmt.Sprintf(
-		"stopped before the answer came: %s is kept, and takes effect once, with the next parley command", what,
+		"interrupted: %s is still in the outbox and will complete the next time you run parley", what,
 	)
 }
 

@@ -65,13 +65,13 @@ func (c *Checker) Flags(f *pflag.FlagSet) {
 func (c *Checker) Run(ctx context.Context, files []string) error {
 	switch {
 	case c.options.Budget < 0:
-		return problem.Usage("--budget %d: at least 1, or 0 for the usual one", c.options.Budget)
+		return problem.Usage("--budget %d: must be at least 1, or 0 for the default", c.options.Budget)
 	case c.lease != 0 && c.lease < time.Millisecond:
-		return problem.Usage("--lease %v: at least 1ms", c.lease)
+		return problem.Usage("--lease %v: must be at least 1ms", c.lease)
 	case c.porcupine && (c.options.Certificate || c.options.Search || c.core.path != "" || c.lease != 0 || c.devices != 0):
-		return problem.Usage("--certificate, --search, --core, --lease and --max-devices are for the judge: leave them out, or leave out --porcupine")
+		return problem.Usage("--certificate, --search, --core, --lease and --max-devices cannot be combined with --porcupine")
 	case c.skew < 0:
-		return problem.Usage("--skew %v: clocks differ by 0 or more", c.skew)
+		return problem.Usage("--skew %v: must be 0 or more", c.skew)
 	}
 	if done, err := c.judgeApart(ctx, files); done || err != nil {
 		return err
@@ -192,7 +192,7 @@ func (c *Checker) writeCore(file string, r lin.Report) error {
 	case r.Core != nil && r.Core.History != nil:
 		return c.core.write(file, r.Core.History.Write)
 	case c.core.path != "" && r.Verdict > lin.Unknown:
-		c.Note("%s: no small set of operations fails alone; --core writes nothing.", safe.Text(file))
+		c.Note("%s: no small subset of operations fails on its own, so --core wrote nothing.", safe.Text(file))
 	}
 	return nil
 }
@@ -208,8 +208,8 @@ func (c *Checker) read(name string, in io.Reader, size int64) (*lin.History, err
 	var format *lin.FormatError
 	switch {
 	case errors.As(err, &format):
-		return nil, &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("%s is no history: %v", name, format),
-			Hint: "linearizability/README.md has the format"}
+		return nil, &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("%s is not a history file: %v", name, format),
+			Hint: "see linearizability/README.md for the format"}
 	case err != nil:
 		return nil, &problem.Error{Exit: exit.NoInput, Text: fmt.Sprintf("%s: %s", name, problem.Cause(err))}
 	}

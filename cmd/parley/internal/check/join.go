@@ -44,7 +44,7 @@ func (c *Checker) doubtClocks(h *lin.History) {
 	}
 	again := *h
 	if again.Meta.Skew = wanted; lin.Check(&again, c.options).Verdict == lin.Pass {
-		c.Note("if the recorders' clocks differed by %v, all is explained: either they did (--skew), or a server is wrong.",
+		c.Note("if the recorders' clocks differed by %v, the history would be linearizable: either they did (pass --skew), or a server has a bug.",
 			time.Duration(wanted).Truncate(time.Microsecond)+time.Microsecond)
 	}
 }

@@ -53,8 +53,8 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	status, _ := exit.Sys().(syscall.WaitStatus)
 	if (status.Signaled() && status.Signal() == syscall.SIGKILL) || outOfMemory.Match(crash.Bytes()) {
 		return true, &problem.Error{Exit: lin.Unknown.ExitCode(),
-			Text: "there is not enough memory to judge " + safe.Text(strings.Join(files, ", ")),
-			Hint: "it needs about the size of the file; close other programs, raise the limit (ulimit -v), or take another machine"}
+			Text: "not enough memory to check " + safe.Text(strings.Join(files, ", ")),
+			Hint: "the check needs about as much memory as the file's size; close other programs, raise the limit (ulimit -v), or use another machine"}
 	}
 	_, _ = real.Write(crash.Bytes())
 	return true, &problem.Error{Exit: exit.ExitCode(), Quiet: true}

@@ -52,9 +52,9 @@ func (s *Session) Belongings(ctx context.Context, name string) *chat.Belongings 
 	return reply.Belongings
 }
 
-// withOwnAddress adds the user's email address to their belongings, which an older server leaves out.
+// withOwnAddress adds the user's email address to their belongings, which a 0.8 server leaves out.
 func (s *Session) withOwnAddress(ctx context.Context, b *chat.Belongings, level uint8) *chat.Belongings {
-	mayBeMissing := level >= chat.Safeguards && level < chat.SafeDefaults
+	mayBeMissing := level < chat.SafeDefaults
 	if b == nil || b.Address != "" || !mayBeMissing || !format.SameName(b.Name, s.Profile.Device.Account) {
 		return b
 	}

@@ -14,8 +14,7 @@ import (
 	"parley/core/replica"
 )
 
-// This file fetches the data from which package attention computes unread indicators and read markers. Older servers
-// don't support all of these queries, in which case the results are empty.
+// This file fetches the data from which package attention computes unread indicators and read markers.
 
 // ignoreNotFound returns nil if err says that a conversation or message does not exist or is not visible to this
 // account. Otherwise it returns err.
@@ -103,10 +102,6 @@ func (s *Session) fetchGap(ctx context.Context, g attention.Gap) ([]event.Event,
 	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0,
 		Limit: HistoryPage}
 	reply, err := s.askOptional(ctx, q)
-	if err == nil && reply.Thread == nil && q.WithoutReplies { // an older server without thread support
-		q.WithoutReplies = false
-		reply, err = s.askOptional(ctx, q)
-	}
 	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }),
 		ignoreNotFound(err)
 }
@@ -133,7 +128,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	if err != nil {
 		return nil, err
 	}
-	if facts.Choices, err = s.ChoicesIfKept(ctx); err != nil {
+	if facts.Choices, err = s.ChoicesInBackground(ctx); err != nil {
 		return nil, err
 	}
 	var gaps []attention.Gap

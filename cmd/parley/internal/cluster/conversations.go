@@ -67,7 +67,7 @@ func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*r
 		return reply.Listing, err
 	}
 	if reply.Listing == nil || (len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More)) {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer lists no conversation"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the response lists no conversation"}
 	}
 	return reply.Listing, err
 }
@@ -156,16 +156,12 @@ func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []stri
 	return names
 }
 
-// MoveMarks advances read marks, if the cluster supports them. A rejection is ignored, because it only means that the
-// user has left the room.
+// MoveMarks advances read marks. A rejection is ignored, because it only means that the user has left the room.
 func MoveMarks(ctx context.Context, link app.Link, marks event.ReadMarks) error {
 	ids := slices.Collect(maps.Keys(marks))
-	err := Together(len(ids), func(i int) error {
+	return Together(len(ids), func(i int) error {
 		_, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: ids[i]}, Seq: marks[ids[i]]})
 		return err
 	})
-	if problem.HasCode(err, "E_OLDER_SERVER") {
-		return nil
-	}
-	return err
+
 }

@@ -74,7 +74,7 @@ func (s *Session) findDeletedPartnerDM(ctx context.Context, typed string, err er
 	}
 	p := problem.From(err)
 	p.Text = fmt.Sprintf("several deleted accounts were called %s", meant.Name)
-	p.Hint = "name one of these conversations, the oldest first: " + strings.Join(addresses, ", ")
+	p.Hint = "pass one of these conversations (oldest first): " + strings.Join(addresses, ", ")
 	return 0, p
 }
 

@@ -36,8 +36,7 @@ type erasureList struct {
 }
 
 // fetchErasures fetches the erasures that the profile has not applied yet, using a stale read from the connected
-// server. If all is true, it fetches every erasure with a linearizable read. The result is empty if the server is too
-// old to support erasure.
+// server. If all is true, it fetches every erasure with a linearizable read.
 func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasureList, error) {
 	var mark profile.ErasedMark
 	if !all {
@@ -57,12 +56,7 @@ func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID
 	if errors.As(err, new(*client.UnknownError)) { // a query has no side effects, so report a plain timeout
 		return erasureList{}, context.DeadlineExceeded
 	}
-	if err = problem.OfOutcome(
-		client.Outcome{Reply: reply, Err: err}, problem.Details{},
-	); problem.HasCode(err, string(replica.OlderServer)) {
-		err = nil
-	}
-	return erasureList{}, err
+	return erasureList{}, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 }
 
 // removeErasedCopies removes erased messages from the terminal profile's files. inbox is nil unless the caller has it
@@ -133,7 +127,7 @@ func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was eve
 	_, err := s.Profile.ChangeInbox(func(in *profile.Inbox) error {
 		return in.Replace(reply.Pos.Epoch, id, body, removedBy)
 	})
-	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
+	s.Warn("could not update this profile's copy of the message", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
 }
 
 // fetchMessageDate returns a message's timestamp, or 0 if no server responds in time.

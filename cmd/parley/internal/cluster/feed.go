@@ -78,9 +78,9 @@ func (s *Session) OpenReader() (*Reader, error) {
 	if err != nil || !mine {
 		lock.Close()
 		if err == nil {
-			err = &problem.Error{Exit: exit.NotApplied, Class: "not applied",
-				Text: fmt.Sprintf("another parley is reading the messages of profile %q", s.Settings.Profile),
-				Hint: "close it, or use another --profile"}
+			err = &problem.Error{Exit: exit.Config, Class: "not applied", Code: problem.ProfileInUse,
+				Text: fmt.Sprintf("profile %q is already in use in another terminal", s.Settings.Profile),
+				Hint: "close the other parley, or sign in with another --profile. To see new messages while it runs, use parley unread"}
 		}
 		return nil, err
 	}
@@ -142,8 +142,7 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	return g, err
 }
 
-// isRollback reports whether err means that the cluster has lost the last events in the inbox. A 0.2 server does not
-// support anchors (log checksums), and only detects that its queue is too short.
+// isRollback reports whether err means that the cluster has lost the last events in the inbox.
 func isRollback(err error) bool {
 	var ended *client.FeedEndedError
 	return errors.As(err, &ended) && (ended.WentBack || ended.Why == replica.OtherHistory)
@@ -228,7 +227,7 @@ func (r *Reader) Detach() {
 	}
 }
 
-// SettleWithin limits the wait for the final acknowledgement to commit. Older servers need two seconds.
+// SettleWithin limits the wait for the final acknowledgement to commit.
 const SettleWithin = 3 * time.Second
 
 // Release stops consuming the feed. The returned function waits for the cluster to commit the last acknowledgement and
@@ -252,7 +251,7 @@ func (r *Reader) Release() (leave func()) {
 		defer cancel()
 		if err := f.SettleIn(ctx, epoch, n); errors.Is(err, context.DeadlineExceeded) {
 			r.session.Note(
-				"the servers could not note yet that these messages were received; the next parley read does it",
+				"the servers have not confirmed that these messages were received; the next parley read will try again",
 			)
 		}
 	}
@@ -553,4 +552,24 @@ func (r *Reader) receiveQueued(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// readerPatience is how long OpenReaderSoon waits for another process to release the profile's feed.
+const readerPatience = 3 * time.Second
+
+// OpenReaderSoon is like OpenReader, but waits for a short-lived reader, such as an overlapping run of the same script.
+func (s *Session) OpenReaderSoon(ctx context.Context) (*Reader, error) {
+	ctx, cancel := context.WithTimeout(ctx, min(readerPatience, s.Settings.Timeout))
+	defer cancel()
+	for {
+		r, err := s.OpenReader()
+		if !problem.HasCode(err, problem.ProfileInUse) {
+			return r, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(app.BetweenRounds):
+		}
+	}
 }

@@ -34,9 +34,9 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 		}
 		return p
 	}
-	fmt.Fprintf(s.Stderr, "This is the first contact with %s. Its key is\n\n  %v\n\n"+
-		"Whoever runs it sees the key in parleyd status. ", safe.Text(p.TLS.Server), p.TLS.Got)
-	if err := s.Confirm(ctx, "Is it the same?"); err != nil {
+	fmt.Fprintf(s.Stderr, "This is your first connection to %s. Its key is\n\n  %v\n\n"+
+		"The server operator can see the key with parleyd status. ", safe.Text(p.TLS.Server), p.TLS.Got)
+	if err := s.Confirm(ctx, "Do the keys match?"); err != nil {
 		return err
 	}
 	s.Trust(problem.InvitationTo(p.TLS).ClusterKeys())

@@ -74,6 +74,9 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 			reply, err = s.awaitLogin(ctx, client.Request{Command: c.command(s.Profile.Device)}, c.Name, c)
 		}
 		again, err := s.finishLogin(c, reply, err)
+		if limited, ok := errors.AsType[*problem.GuessLimitError](err); ok {
+			return reply, limited.Limit // the next sign-in resolves the earlier attempt
+		}
 		if !again {
 			s.addPasswordHint(ctx, err)
 			if err == nil && c.DisplayName != "" {
@@ -86,7 +89,7 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		}
 	}
 	return replica.Reply{}, &problem.Error{Exit: exit.NotApplied, Class: "rejected", Code: "E_RETRY",
-		Text: "the account changed each time it was asked", Hint: "run the command again"}
+		Text: "the account changed during each attempt to sign in", Hint: "run the command again"}
 }
 
 func (s *Session) awaitLogin(ctx context.Context, r client.Request, name string, c Login) (replica.Reply, error) {
@@ -183,7 +186,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	if me, err := s.Link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Code == "" && me.Identity != nil {
 		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) {
 			return reply, false, &problem.Error{Exit: exit.Refused,
-				Text: fmt.Sprintf("an earlier command logged in as %q", me.Identity.Name),
+				Text: fmt.Sprintf("an earlier command signed you in as %q", me.Identity.Name),
 				Hint: "run parley logout first, or use another --profile"}
 		}
 		me.Result.UID = me.Identity.UID
@@ -212,7 +215,7 @@ func isCommand[C chat.Command](line client.PendingLine) bool {
 
 // AlreadyLoggedIn returns the error for signing up or in with a profile that belongs to another account.
 func AlreadyLoggedIn(d *profile.Device) *problem.Error {
-	return &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("already logged in as %q", d.Account),
+	return &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("you are already signed in as %q", d.Account),
 		Hint: "run parley logout first, or use another --profile"}
 }
 
@@ -242,10 +245,10 @@ func (s *Session) finishLogin(c Login, reply replica.Reply, err error) (again bo
 		d.Epoch = reply.Pos.Epoch
 		s.authenticated.Store(true)
 		if s.outbox != nil {
-			s.Warn("keys of earlier messages are lost", s.Profile.InheritKeys(s.outbox))
+			s.Warn("could not keep the --id keys of earlier messages", s.Profile.InheritKeys(s.outbox))
 		}
-		s.Warn("the servers cannot be remembered", s.KeepServers(true, nil))
-		s.Warn("this machine cannot remember the login, "+s.Complete("parley login "+c.Name)+" repeats it",
+		s.Warn("could not save the server addresses", s.KeepServers(true, nil))
+		s.Warn("could not save the sign-in; run "+s.Complete("parley login "+c.Name)+" again",
 			s.Profile.Save())
 		return false, nil
 	case errors.As(err, &unknown) && unknown.Code == "E_NO_SESSION" && d.Known():
@@ -292,7 +295,7 @@ func (s *Session) Logout(ctx context.Context) error {
 
 // ForgetClosed calls Forget for a device that the cluster has signed out, and warns if that fails.
 func (s *Session) ForgetClosed() {
-	s.Warn("this device is logged out, but its files stay", s.Forget())
+	s.Warn("this device is signed out, but its files could not be deleted", s.Forget())
 }
 
 // DeleteAccount deletes the account and optionally erases its data. If browser is true, a browser approval replaces the

@@ -69,10 +69,6 @@ func (s *Session) fetchPages(
 			q.Limit = min(HistoryPage, limit-n)
 		}
 		reply, err := s.Ask(ctx, q)
-		if q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) { // an older server has no replies
-			q.WithoutReplies = false
-			continue
-		}
 		id, err := s.findDeletedPartnerDM(ctx, q.With, err)
 		if id != 0 {
 			q.With = ""
@@ -175,13 +171,13 @@ func (s *Session) fetchMessages(ctx context.Context, wanted wantedMessages) (map
 }
 
 // askOptional is like Ask, for supplementary queries that the user did not request. It prints no note about --stale,
-// and returns an empty reply if the server is too old or the account is not a member.
+// and returns an empty reply if the account is not a member.
 func (s *Session) askOptional(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	switch {
 	case errors.As(err, new(*client.UnknownError)): // a query has no side effects, so report a plain timeout
 		return reply, problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{})
-	case reply.Code == string(replica.OlderServer), reply.Code == string(chat.NotMember):
+	case reply.Code == string(chat.NotMember):
 		return replica.Reply{}, nil
 	}
 	return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})

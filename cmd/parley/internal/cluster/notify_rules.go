@@ -7,13 +7,11 @@ import (
 	_ "time/tzdata" // the account's zone need not be one that this machine knows
 
 	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
 )
 
-// NotifyRules holds an account's notification settings. The zero value has the defaults, which also apply below feature
-// level 7.
+// NotifyRules holds an account's notification settings. The zero value has the defaults.
 type NotifyRules struct {
 	chat.NotifySettings
 	levels map[chat.ConversationID]chat.NotifyLevel
@@ -92,7 +90,7 @@ func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) Notify
 	defer cancel()
 	if !r.notifyCurrent && slices.ContainsFunc(events, func(e event.Event) bool { return mayNotify(&e) }) {
 		reply, err := r.session.askOptional(ctx, replica.ShowNotify{})
-		if r.notifyCurrent = err == nil || problem.HasCode(err, string(replica.OlderServer)); r.notifyCurrent {
+		if r.notifyCurrent = err == nil; r.notifyCurrent {
 			r.notifyRules = NotifyRulesOf(reply.Notify)
 		} else {
 			r.notifyRules.HideText = true

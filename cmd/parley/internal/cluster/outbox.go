@@ -65,11 +65,11 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 		return err
 	case chat.Logout:
 		s.ShowDone(s.AccountObject("logged out", 0), render.LogoutDone)
-		s.Warn("the files of this device stay", s.Profile.Forget())
+		s.Warn("could not delete this device's files", s.Profile.Forget())
 	case chat.DeleteAccount:
 		s.ShowDone(s.AccountObject("deleted", 0), render.AccountDeleted)
 		uid := s.Profile.Device.UID
-		s.Warn("the files of this device stay", s.Profile.Forget())
+		s.Warn("could not delete this device's files", s.Profile.Forget())
 		if c.Erase {
 			s.DropAccount(uid, nil)
 		}
@@ -85,7 +85,7 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File) {
 	to := sent.To
 	p := s.Painter()
-	s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(sent, r))
+	s.Warn("the message was sent, but its receipt could not be saved", s.Profile.KeepReceipt(sent, r))
 	if news := p.Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
 		s.Note("%s", news)
 	}
@@ -134,12 +134,8 @@ func IsReadMark(line client.PendingLine) bool {
 // noteFailure says why an outbox entry failed or is still unconfirmed.
 func (s *Session) noteFailure(line client.PendingLine, p *problem.Error) {
 	what := safe.Text(render.Describe(line.Command))
-	if !s.RewordsErrors() {
-		s.Note("%d %s: %s", line.DSeq, what, safe.Text(p.Text))
-		return
-	}
 	if recipient, isSend := strings.CutPrefix(what, "send "); isSend {
 		what = "message to " + recipient
 	}
-	s.Note("outbox entry %d (%s): %s", line.DSeq, what, safe.Text(p.TerminalText()))
+	s.Note("outbox entry %d (%s): %s", line.DSeq, what, safe.Text(p.Text))
 }

@@ -25,11 +25,6 @@ type Page struct {
 func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	q.WithoutReplies = q.Root == 0
 	reply, err := s.Ask(ctx, q)
-	older := q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) // the server has no thread support
-	if older {
-		q.WithoutReplies = false
-		reply, err = s.Ask(ctx, q)
-	}
 	t := reply.Thread
 	if err != nil || t == nil {
 		return Page{}, err
@@ -39,9 +34,6 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 		return Page{}, s.lostRoomError(ctx, q.Conversation)
 	}
 	p := Page{Messages: s.PageEvents(reply), More: t.More, Last: t.Last}
-	if older && len(p.Messages) > 0 {
-		p.More = advancePage(&q, p.Messages) && q.After < t.Last
-	}
 	if t.Room == "" && !chat.IsGroup(q.With) {
 		p.Partner = s.Partner(t)
 	}
@@ -62,7 +54,7 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 }
 
 // ErrBehind means that a server does not yet have data that another server returned. It occurs only with --stale.
-var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
+var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "this server has not caught up with the cluster yet"}
 
 // lostRoomError returns the error that explains why the account can no longer read a room.
 func (s *Session) lostRoomError(ctx context.Context, id chat.ConversationID) error {

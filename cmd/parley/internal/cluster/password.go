@@ -2,11 +2,8 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"parley/cmd/internal/invites"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
@@ -28,12 +25,8 @@ func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() [
 	before, _ := list()
 	return func() []string {
 		after, known := list()
-		switch {
-		case !known:
+		if !known {
 			return nil
-		case slices.ContainsFunc(after, func(v chat.OpenInvite) bool { return format.SameName(v.By, name) }):
-			return []string{fmt.Sprintf("the invites of %s stay open, because feature level 7 waits for parleyd upgrade. "+
-				"Another administrator than %[1]s can end them: parley user role %[1]s member", name)}
 		}
 		return invites.EndedWithPassword(name, before, after)
 	}

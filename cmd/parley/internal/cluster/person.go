@@ -17,7 +17,7 @@ type Person struct {
 	Namesake int64
 }
 
-// Person looks up the account with the given name. Servers of 0.1 and 0.2 don't report Namesake.
+// Person looks up the account with the given name.
 func (s *Session) Person(ctx context.Context, name string) (Person, error) {
 	reply, err := s.Query(ctx, replica.History{With: name, After: math.MaxInt64, Limit: 1}, problem.Details{Name: name})
 	if err != nil || reply.Thread == nil {

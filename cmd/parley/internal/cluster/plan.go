@@ -63,12 +63,12 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 	switch {
 	case p.Name != "" && given.Name != "" && !p.matchesName(given.Name):
 		return false, &problem.Error{Exit: exit.Data, Code: string(chat.NotConfirmed), Hint: "to confirm, pass " + flag,
-			Text: fmt.Sprintf("--confirm %.100q is not the name %s: nothing was changed", given.Name, p.Name)}
+			Text: fmt.Sprintf("--confirm %.100q does not match %s; nothing was changed", given.Name, p.Name)}
 	case len(p.Warning) == 0, p.Name != "" && given.Name != "", p.Name == "" && given.Yes, p.Scripted && !canAsk:
 		return false, nil
 	case !canAsk:
 		return false, &problem.Error{Exit: exit.Usage,
-			Text: "this needs a confirmation, and there is no terminal to ask at: nothing was changed",
+			Text: "cannot ask for confirmation without a terminal; nothing was changed",
 			Hint: "to confirm, add " + flag}
 	}
 	return true, nil
@@ -97,5 +97,5 @@ func (p Plan) Answer(line string) error {
 	if (p.Name != "" && p.matchesName(line)) || (p.Name == "" && saysYes) {
 		return nil
 	}
-	return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was changed"}
+	return &problem.Error{Exit: exit.No, Text: "cancelled; nothing was changed"}
 }

@@ -16,8 +16,8 @@ func (s *Session) Choices(ctx context.Context) (attention.Choices, error) {
 	return choicesIn(s.Query(ctx, replica.ListChoices{}, problem.Details{}))
 }
 
-// ChoicesIfKept is like Choices, but returns empty preferences if the cluster is too old to store them.
-func (s *Session) ChoicesIfKept(ctx context.Context) (attention.Choices, error) {
+// ChoicesInBackground is like Choices, for a query that the user did not request.
+func (s *Session) ChoicesInBackground(ctx context.Context) (attention.Choices, error) {
 	return choicesIn(s.askOptional(ctx, replica.ListChoices{}))
 }
 
@@ -59,13 +59,12 @@ func (s *Session) setChoices(ctx context.Context, list []chat.SetChoice) error {
 	})
 }
 
-// AcceptRooms clears the indicator on rooms that the account was added to, now that the user has seen them. It does
-// nothing for a script.
+// AcceptRooms clears the indicator on rooms that the account was added to, now that the user has seen them.
 func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
-	if !s.Painter().People || !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
+	if !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
 		return
 	}
-	if choices, err := s.ChoicesIfKept(ctx); err == nil {
+	if choices, err := s.ChoicesInBackground(ctx); err == nil {
 		_ = s.setChoices(ctx, choices.AcceptAll(list)) // on failure, the indicator just stays
 	}
 }

@@ -47,15 +47,15 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	case c.Browser:
 	case problem.HasCode(refusal, string(chat.CodeNeeded)):
 		q := &CodeQuestion{Text: []string{
-			"This account has a second factor. Type a recovery code, or the code of your authenticator app if you have one.",
+			"This account uses 2FA. Enter the code from your authenticator app, or a recovery code.",
 		}}
 		if q.orBrowser = !c.Reset && s.webAppURL(ctx) != ""; q.orBrowser {
-			q.Text = append(q.Text, "With a passkey, press Enter alone and go on in a browser.")
+			q.Text = append(q.Text, "To use a passkey, press Enter and continue in a browser.")
 		}
 		return q
 	case problem.HasCode(refusal, string(chat.FactorNeeded)):
 		q := s.NewApp(ctx, c.Name)
-		q.Text[0] = "This team requires a second factor. Add this key to an authenticator app:"
+		q.Text[0] = "This team requires 2FA. Add this key to an authenticator app:"
 		return q
 	case problem.HasCode(refusal, string(chat.BadCode), string(chat.CodeUsed), string(chat.CodesLocked)):
 		p := problem.From(refusal)
@@ -132,7 +132,7 @@ func (s *Session) showApproval(ctx context.Context) {
 	}
 	fmt.Fprintf(s.Stderr, "In a browser, open %s\n", address)
 	fmt.Fprintf(s.Stderr, "Sign in there, and type this code: %v\n", chat.ApprovalOf(s.Profile.Device.Token()))
-	fmt.Fprintln(s.Stderr, "Waiting for up to 10 minutes; Ctrl+C gives up.")
+	fmt.Fprintln(s.Stderr, "Waiting for up to 10 minutes; press Ctrl+C to cancel.")
 }
 
 // webAppURL returns the URL of the cluster's web app, or "" if no server reports one.
@@ -170,4 +170,4 @@ func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
 func OffersBrowser(p client.ServerPolicy) bool { return p.SignInPage != "" || p.Passkeys }
 
 // BrowserOffer is printed before the password prompt if OffersBrowser is true.
-const BrowserOffer = "with your company's account or a passkey, press Enter alone and go on in a browser"
+const BrowserOffer = "to use SSO or a passkey, press Enter and continue in a browser"

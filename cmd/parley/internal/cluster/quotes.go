@@ -44,7 +44,6 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 			e.Answers(&quoted)
 		}
 	}
-	s.dropUnsupportedMentions(ctx, events)
 }
 
 // addReminderSubjects adds to each reminder the author and date of the message that it refers to, if the output is

@@ -37,11 +37,18 @@ type Audit struct {
 }
 
 func (f Audit) String() string {
-	text := fmt.Sprintf("messages sent from this profile: %d there, %d missing", f.present, len(f.Missing))
-	if f.unchecked > 0 {
-		text += fmt.Sprintf(", %d cannot be checked", f.unchecked)
+	switch {
+	case f.unchecked > 0:
+		return fmt.Sprintf("Messages sent from this profile: %d on the servers, %d missing, %d could not be checked.",
+			f.present, len(f.Missing), f.unchecked)
+	case len(f.Missing) > 0:
+		return fmt.Sprintf("Messages sent from this profile: %d on the servers, %d missing.", f.present, len(f.Missing))
+	case f.present == 0:
+		return "No messages have been sent from this profile."
+	case f.present == 1:
+		return "The one message sent from this profile is on the servers."
 	}
-	return text
+	return fmt.Sprintf("All %d messages sent from this profile are on the servers.", f.present)
 }
 
 // CompareReceipts checks that the cluster has a message with each receipt's sequence number and chain hash. It first
@@ -91,7 +98,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 			f.Missing = append(f.Missing, r)
 		}
 	}
-	s.Warn("a receipt keeps an older text", s.Profile.FollowEdits(edited))
+	s.Warn("could not update a receipt with the edited text", s.Profile.FollowEdits(edited))
 	return f, nil
 }
 
@@ -113,8 +120,7 @@ func (pages auditPageCache) pageFor(ctx context.Context, link app.Link, r profil
 	q.After = r.Seq - 1
 	q.Limit = HistoryPage
 	reply, err := queryLinearizable(ctx, link, q)
-	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) &&
-		reply.Code != string(replica.OlderServer) {
+	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) {
 		return nil, err
 	}
 	pages[conv] = cmp.Or(reply.Thread, &replica.Thread{})
@@ -140,11 +146,11 @@ func (s *Session) WentBack() {
 	if now := time.Now().Unix(); now-s.lastRollbackWarning.Swap(now) < 60 {
 		return
 	}
-	s.Warn("the cluster went back in time",
-		errors.New("its servers were put back to an older copy, and recent messages may be gone"))
-	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
-	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
-	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // log positions will be reused
+	s.Warn("the cluster was rolled back",
+		errors.New("its servers were restored from an older copy, so recent messages may be missing"))
+	s.Note("Run parley audit to check your own messages, and tell the server operator.")
+	s.Warn("could not schedule the check for lost messages", s.Profile.SetAudited(profile.AuditIsDue))
+	s.Warn("could not reset the erasure marker, so local copies of erased messages may remain", s.Profile.SetErasedMark(profile.ErasedMark{})) // log positions will be reused
 }
 
 // SameHistory returns a check that fails once the client has seen a restore or rollback. After that, IDs and sequence
@@ -184,19 +190,19 @@ func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	if err != nil {
 		return nil
 	}
-	s.Warn("the receipts will be compared again", s.Profile.SetAudited(f.Epoch))
+	s.Warn("could not record the check for lost messages, so it will run again", s.Profile.SetAudited(f.Epoch))
 	if len(f.Missing) == 0 {
 		return nil
 	}
 	lines = []string{f.String()}
 	if audited != profile.AuditIsDue {
-		lines[0] = "the cluster was restored to an earlier time; " + lines[0]
+		lines[0] = "The cluster was restored from a backup. " + lines[0]
 	}
 	for _, r := range f.Missing[:min(len(f.Missing), maxLostShown)] {
 		lines = append(lines, r.String())
 	}
 	if len(f.Missing) > maxLostShown {
-		lines = append(lines, s.Complete("parley audit shows all"))
+		lines = append(lines, s.Complete("run parley audit to see them all"))
 	}
 	return append(lines, s.Complete(AuditHint))
 }

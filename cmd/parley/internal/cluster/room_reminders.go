@@ -26,13 +26,10 @@ func (s *Session) RoomReminders(ctx context.Context, room string) (all []chat.Sc
 	}
 }
 
-// RoomReminder fetches one room reminder and reports whether it exists. Below feature level 11, none exist.
+// RoomReminder fetches one room reminder and reports whether it exists.
 func (s *Session) RoomReminder(ctx context.Context, id chat.ScheduledID) (_ chat.Scheduled, found bool, _ error) {
 	page, err := s.roomReminderPage(ctx, replica.ListRoomReminders{After: id - 1, Limit: 1})
-	switch {
-	case problem.HasCode(err, string(replica.OlderServer)):
-		return chat.Scheduled{}, false, nil
-	case err != nil || len(page.List) == 0 || page.List[0].ID != id:
+	if err != nil || len(page.List) == 0 || page.List[0].ID != id {
 		return chat.Scheduled{}, false, err
 	}
 	return page.List[0], true, nil

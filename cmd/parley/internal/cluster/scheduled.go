@@ -52,7 +52,7 @@ func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.
 func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.Details) (*replica.ScheduledList, error) {
 	reply, err := s.Query(ctx, q, d)
 	if err == nil && reply.Scheduled == nil {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the response has no list"}
 	}
 	return reply.Scheduled, err
 }
@@ -94,7 +94,7 @@ func (s *Session) TellScheduled(n client.Note) (told bool) {
 	what := safe.Text(render.Describe(c))
 	switch err := problem.OfOutcome(client.Outcome{Reply: *n.Reply}, render.DetailsOf(c)); {
 	case err == nil:
-		s.Note("an earlier command was acknowledged: %s has the ID %d", what, n.Reply.Result.Seq)
+		s.Note("an earlier command has now been confirmed: %s has the ID %d", what, n.Reply.Result.Seq)
 	case problem.HasCode(err, string(session.Window), string(session.SeqReused)):
 		// The outcome is unknown, which the caller reports as for any other command.
 		return false

@@ -56,7 +56,6 @@ type Session struct {
 	warnedOfStaleData atomic.Bool
 
 	displayNames displayNameCache
-	mentionRules mentionLevelCache
 
 	initialOutbox []client.PendingLine // outbox entries left by earlier processes
 	stopNotes     chan struct{}        // closed to stop handleNotes; nil if it is not running
@@ -90,8 +89,8 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		return nil, err
 	}
 	if !s.Profile.Device.Known() {
-		return nil, &problem.Error{Exit: exit.Refused, Text: "not logged in",
-			Hint: "parley login NAME, or parley signup NAME"}
+		return nil, &problem.Error{Exit: exit.Refused, Code: problem.NotSignedIn, Text: "you are not signed in",
+			Hint: "run parley login NAME to sign in, or parley signup NAME to create an account"}
 	}
 	if err := s.Connect(); err != nil {
 		return nil, err
@@ -100,7 +99,7 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 		if line.Secret && !line.Void && !line.Withdrawn {
 			s.Close()
 			return nil, &problem.Error{Exit: exit.Unknown, Class: "unknown",
-				Text: fmt.Sprintf("an earlier command (%s) is not settled, and waits for its password",
+				Text: fmt.Sprintf("an earlier command (%s) is unconfirmed and needs your password",
 					render.Describe(line.Command)),
 				Hint: "run parley outbox retry to enter it, or parley outbox void to cancel the command"}
 		}
@@ -129,12 +128,12 @@ func (s *Session) reportLateReply(cmd chat.Command, r *replica.Reply) {
 	switch {
 	case i >= 0 && IsReadMark(s.initialOutbox[i]):
 	case r.Code == "" && isSend:
-		s.Note("an earlier message was acknowledged: number %d in %s",
+		s.Note("An earlier message has now been sent (message %d in %s).",
 			r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.TellUnreached(render.NameIn(send.To, r), r.Result)
-		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
+		s.Warn("the message was sent, but its receipt could not be saved", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.initialOutbox[i].Void && !s.initialOutbox[i].Withdrawn:
-		what := "an earlier command has no effect:"
+		what := "an earlier command failed:"
 		p := problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.initialOutbox[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 			what = "an earlier command:"
@@ -169,7 +168,7 @@ func (s *Session) handleNotes(events <-chan client.Note, news func(client.Note))
 		if n.Kind == client.Restored {
 			s.reportRestore()
 		}
-		if problem.IsOtherKey(n.Cause) {
+		if errors.As(n.Cause, new(*trust.TLSError)) {
 			s.OtherKey.Store(problem.Obstacle(n.Cause))
 		} else if n.Kind == client.ServerBack {
 			s.OtherKey.Store(nil)
@@ -180,9 +179,10 @@ func (s *Session) handleNotes(events <-chan client.Note, news func(client.Note))
 		case news != nil:
 			news(n)
 		case len(n.Unreachable) > 0:
-			s.Note("%s; trying for %v", safe.Text(problem.Reasons(n.Unreachable)), s.Settings.Timeout)
+			s.Note("cannot reach any server%s; retrying for up to %v",
+				safe.Text(problem.LastingReasons(n.Unreachable)), s.Settings.Timeout)
 		case errors.As(n.Cause, new(*trust.TLSError)):
-			s.Note("%s; trying for %v", safe.Text(problem.Obstacle(n.Cause).Text), s.Settings.Timeout)
+			s.Note("%s; retrying for up to %v", safe.Text(problem.Obstacle(n.Cause).Text), s.Settings.Timeout)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (s *Session) Connect() error {
 		return err
 	}
 	if aside != "" {
-		s.Note("the outbox was damaged: what could be read of it goes on, and the damaged file is kept as %s", aside)
+		s.Note("the outbox was corrupt; its readable commands were recovered, and the original file is kept as %s", aside)
 	}
 	if err := s.Profile.MigrateWithdrawals(box); err != nil {
 		box.Close()
@@ -232,7 +232,7 @@ func (s *Session) Close() {
 		}
 		s.Link.Close()
 		if s.authenticated.Load() {
-			s.Warn("the servers cannot be remembered", s.KeepServers(false, s.Link.Members()))
+			s.Warn("could not save the server addresses", s.KeepServers(false, s.Link.Members()))
 		}
 		if s.stopNotes != nil {
 			close(s.stopNotes)
@@ -329,9 +329,8 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 		return reply, err
 	}
 	s.authenticated.Store(true)
-	// The terminal wording omits the position, so it would only repeat itself.
-	if s.Settings.Stale && !(s.RewordsErrors() && s.warnedOfStaleData.Swap(true)) {
-		s.Note("as of position %d, which may be long ago", reply.Pos.Index)
+	if s.Settings.Stale && !s.warnedOfStaleData.Swap(true) {
+		s.Note("This may be out of date: it was read without a quorum.")
 	}
 	return reply, nil
 }

@@ -23,7 +23,7 @@ type Thread struct {
 
 // RootErased returns the note to show for a thread whose root is erased.
 func (t Thread) RootErased() string {
-	return fmt.Sprintf("message %d is erased, so its thread takes no more replies", t.Root)
+	return fmt.Sprintf("you cannot reply in this thread because message %d was erased", t.Root)
 }
 
 // Thread fetches the thread that contains message q.Root, as its root or as a reply. limit is the maximum number of
@@ -90,22 +90,18 @@ func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
 	return s.Profile.Device.Event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
 }
 
-// unreadThreads is the query for threads with unread replies. Servers up to version 0.6 return all followed threads.
+// unreadThreads is the query for threads with unread replies.
 var unreadThreads = replica.ListMessages{Kind: replica.FollowedThreads, Unread: true}
 
 // HasNews reports whether root starts a followed thread that has unread replies.
 func HasNews(root *event.Event) bool { return root.Activity != nil && root.Activity.Unread > 0 }
 
 // ThreadsWithNews returns the roots of followed threads with unread replies in one conversation, or in all if id is 0.
-// It returns nothing on older servers.
 func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) ([]event.Event, error) {
-	list, err := s.ListMessages(ctx, unreadThreads, 0, func(root *event.Event) bool {
+	return s.ListMessages(ctx, unreadThreads, 0, func(root *event.Event) bool {
 		return HasNews(root) && (id == 0 || root.Conversation == id)
 	})
-	if problem.HasCode(err, string(replica.OlderServer)) {
-		return nil, nil
-	}
-	return list, err
+
 }
 
 // MoveThreadMarks advances the read marks of threads. A thread that the account does not follow has no read mark to

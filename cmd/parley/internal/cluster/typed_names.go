@@ -93,17 +93,17 @@ func (s *Session) mentionWarnings(
 		group, isGroup := groups.Find(n.Account)
 		switch isAccountName := n.Typed == "@"+n.Account; {
 		case isAccountName && isGroup && len(group.Members) == 0:
-			note = n.Typed + " reaches nobody: this user group has no members"
+			note = n.Typed + " notifies nobody because the user group is empty."
 		case isAccountName && isGroup: // the cluster reports the members that it did not notify
 		case n.Account == "" && n.UserGroup() != "":
 			note = fmt.Sprintf("%s counts as the user group @%s: write %s", n.Typed, n.UserGroup(), OneOf(n.Fits))
 		case isAccountName && (!hasDirectory || chat.ReachOf(n.Typed) != chat.ReachesNamed):
 		case len(n.Fits) == 0:
-			note = n.Typed + " reaches nobody: write @ and the name of an account"
+			note = n.Typed + " does not notify anyone. To mention someone, use their account name."
 		case !isAccountName:
 			note = fmt.Sprintf("%s %s: to mention somebody, write %s", n.Typed, describeMentionEffect(n), OneOf(n.Fits))
 		case !isMember(n.Account):
-			note = n.Typed + " is not in this conversation, and is not told"
+			note = n.Typed + " is not in this conversation and won't be notified."
 		}
 		if note != "" && len(notes) < maxListed && !slices.Contains(notes, safe.Text(note)) {
 			notes = append(notes, safe.Text(note))

@@ -36,7 +36,7 @@ func (s *Session) UnclaimedNotes(ctx context.Context, to string) (lines []string
 		return nil
 	}
 	for _, name := range s.Unclaimed(ctx, strings.Split(to, ",")) {
-		lines = append(lines, safe.Text(name)+" has not signed in yet. What you write waits for them")
+		lines = append(lines, safe.Text(name)+" has not signed in yet and will see your messages when they do.")
 	}
 	return lines
 }

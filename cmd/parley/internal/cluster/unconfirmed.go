@@ -17,15 +17,15 @@ import (
 // diagnosisTimeout limits the status request that explains an unconfirmed command.
 const diagnosisTimeout = time.Second
 
-// explainUnconfirmed adds the state of the servers to the terminal wording of a command that timed out. It returns
-// other errors unchanged.
+// explainUnconfirmed adds the state of the servers to the error of a command that timed out. It returns other
+// errors unchanged.
 func (s *Session) explainUnconfirmed(ctx context.Context, cmd chat.Command, err error) error {
 	unknown, ok := errors.AsType[*client.UnknownError](err)
-	if !ok || !s.RewordsErrors() {
+	if !ok {
 		return err
 	}
 	p := problem.From(err)
-	if p.Text != unknown.Error() || problem.Obstacle(unknown.Cause) != nil { // there is a more specific explanation
+	if p.Hint != problem.RetryHint || problem.Obstacle(unknown.Cause) != nil { // there is a more specific explanation
 		return err
 	}
 	outcome := "the command may or may not have taken effect"
@@ -34,14 +34,15 @@ func (s *Session) explainUnconfirmed(ctx context.Context, cmd chat.Command, err 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(diagnosisTimeout))
 	defer cancel()
-	return unconfirmedError{p.AtTerminal(outcome + ": " + describeUnconfirmedCause(s.Link.Status(ctx))), err}
+	p.Text = outcome + ": " + describeUnconfirmedCause(s.Link.Status(ctx))
+	return unconfirmedError{p, err}
 }
 
 // unconfirmedError pairs the error to show to the user with the client's original error, so that errors.As finds
 // either.
 type unconfirmedError struct{ shown, cause error }
 
-func (e unconfirmedError) Error() string   { return e.cause.Error() }
+func (e unconfirmedError) Error() string   { return e.shown.Error() }
 func (e unconfirmedError) Unwrap() []error { return []error{e.shown, e.cause} }
 
 // describeUnconfirmedCause uses the servers' status to explain why they did not confirm a command.

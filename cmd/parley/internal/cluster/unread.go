@@ -64,7 +64,6 @@ func (r *Reader) refreshOnce(ctx context.Context, events []event.Event) error {
 		r.applyEdit(ctx, e, quoted, &blocks)
 		blocks.dropMention(ctx, e)
 	}
-	r.session.dropUnsupportedMentions(ctx, events)
 	r.Inbox.Revise(events)
 	return blocks.err
 }
@@ -93,7 +92,7 @@ func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event,
 	if blocks.shouldHideEdit(ctx, &now) {
 		trial := *e
 		outdated := trial.Follow(&now)
-		if !outdated || blocks.err != nil || r.session.belowTeamsLevel(ctx) {
+		if !outdated || blocks.err != nil {
 			return
 		}
 		now.Body = chat.ReplacedBody
@@ -119,7 +118,7 @@ func (r *Reader) prepareEvents(ctx context.Context, events []event.Event) {
 			edited = append(edited, *e)
 		}
 	}
-	s.Warn("a receipt keeps an older text", s.Profile.FollowEdits(edited))
+	s.Warn("could not update a receipt with the edited text", s.Profile.FollowEdits(edited))
 }
 
 // blockList lazily fetches the accounts that the user has blocked. Most events don't need the list.

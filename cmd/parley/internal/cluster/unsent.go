@@ -24,7 +24,7 @@ func (s *Session) ForgetEnded() error {
 			switch line.Command.(type) {
 			case chat.Send, chat.Schedule:
 				if err := s.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, line.DSeq, line.Command)); err != nil {
-					return fmt.Errorf("keep the unsent messages: %w", err)
+					return fmt.Errorf("cannot save the unsent messages: %w", err)
 				}
 			}
 		}
@@ -42,12 +42,12 @@ func UnsentLine(u profile.Unsent, state string) JobLine {
 // TellUnsent reminds the signed-in user of unsent messages from an earlier session.
 func (s *Session) TellUnsent() {
 	list, err := s.Profile.Unsent(s.Profile.Device.UID)
-	s.Warn("messages of an earlier session cannot be shown", err)
+	s.Warn("cannot show the unsent messages from an earlier session", err)
 	for _, u := range list {
 		s.Note("%s", UnsentLine(u, "unsent").Text)
 	}
 	if len(list) > 0 {
-		s.Note("your last session ended before a server had acknowledged the above. If it has not arrived, parley outbox resend sends it; parley outbox void drops it")
+		s.Note("Your last session ended before the above was confirmed. Check the history. If it is missing, run parley outbox resend to send it, or parley outbox void to discard it.")
 	}
 }
 
@@ -56,7 +56,7 @@ func ResendUnsent(ctx context.Context, s *Session) (r JobResult, _ error) {
 	uid := s.Profile.Device.UID
 	list, err := s.Profile.Unsent(uid)
 	if len(list) == 0 {
-		r.Notes = []string{"no message of an earlier session waits"}
+		r.Notes = []string{"There are no unsent messages from an earlier session."}
 	}
 	for _, u := range list {
 		c := u.Message()

@@ -23,14 +23,13 @@ func (s *Session) UserGroups(ctx context.Context) (UserGroups, error) {
 	return readUserGroups(func(q replica.Query) (replica.Reply, error) { return s.Query(ctx, q, problem.Details{}) })
 }
 
-// LookUpUserGroups fetches the user groups for tab completion and warnings. It returns an empty list for an older
-// cluster. ok is false if no server responded.
+// LookUpUserGroups fetches the user groups for tab completion and warnings. ok is false if no server responded.
 func LookUpUserGroups(ctx context.Context, link app.Link) (_ UserGroups, ok bool) {
 	list, err := readUserGroups(func(q replica.Query) (replica.Reply, error) {
 		reply, err := link.Ask(ctx, q, true)
 		return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 	})
-	return list, err == nil || problem.HasCode(err, string(replica.OlderServer))
+	return list, err == nil
 }
 
 func readUserGroups(ask func(replica.Query) (replica.Reply, error)) (list UserGroups, _ error) {
@@ -99,10 +98,10 @@ func (list UserGroups) About(word string) string {
 	return about
 }
 
-// TellUnreached tells an interactive user which members of the mentioned user groups were not notified by a message or
-// edit. Scripts get this information in the JSON output.
+// TellUnreached tells the user which members of the mentioned user groups were not notified by a message or
+// edit. With --json, the receipt has this information.
 func (s *Session) TellUnreached(conversation string, r chat.Result) {
-	if r.UnreachedCount > 0 && s.StdoutIsTerminal() && !s.Settings.JSON {
+	if r.UnreachedCount > 0 && !s.Settings.JSON {
 		s.Note("%s", render.Unreached(conversation, r))
 	}
 }

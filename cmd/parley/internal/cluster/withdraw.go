@@ -22,7 +22,7 @@ func (s *Session) reportLateWithdrawals() {
 		}
 		s.Link.Start(client.Request{Void: line.DSeq, Done: func(o client.Outcome) {
 			if o.Reply.Code == string(session.SeqReused) && o.Reply.Decided().Code == "" {
-				s.Note("too late to withdraw: the message to %s has arrived", safe.Text(message.To))
+				s.Note("Too late to cancel: the message to %s was already delivered.", safe.Text(message.To))
 			}
 		}})
 	}

@@ -205,7 +205,7 @@ type Leader struct {
 
 // Leader waits until one server leads, in a term after the given one.
 func (c *Cluster) Leader(ctx context.Context, after uint64) (lead Leader, err error) {
-	err = c.until(ctx, "nobody leads", func(list []client.ServerStatus) bool {
+	err = c.until(ctx, "no leader", func(list []client.ServerStatus) bool {
 		for _, s := range list {
 			if s.Err == nil && s.Role == "leader" && s.Term > after {
 				n := c.nodes[s.Node-1]

@@ -146,7 +146,7 @@ type Quote struct {
 // AsQuote is the message as a reply quotes it.
 func (e *Event) AsQuote() *Quote { return &Quote{e.Author(), e.Body, e.RemovedBy, e.AuthorErased} }
 
-// HistoryQuery asks for the event's conversation. Older servers know a direct one only by its members.
+// HistoryQuery asks for the event's conversation. Old inboxes know a direct one only by its members.
 func (e *Event) HistoryQuery() replica.History {
 	if e.Members[0] == 0 {
 		return replica.History{Conversation: e.Conversation}

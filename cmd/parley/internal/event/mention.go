@@ -2,14 +2,13 @@ package event
 
 import "parley/core/chat"
 
-// The server reports whether a message mentions the user. If it doesn't, as below feature level 10, the client infers
-// this from the text.
+// The server reports whether a message mentions the user. For a message that was stored before servers recorded that,
+// the client infers it from the text.
 
-// GuessMention sets Mention from the message's text. If onlyNames is true, room-wide mentions such as @here are
-// ignored.
-func (e *Event) GuessMention(account string, onlyNames bool) {
+// GuessMention sets Mention from the message's text.
+func (e *Event) GuessMention(account string) {
 	text := chat.Message{Author: chat.UID(e.From), Body: e.Body, Notice: e.Notice}
-	e.Mention = text.MentionsReader(chat.UID(e.Me), account, e.InRoom() && !onlyNames)
+	e.Mention = text.MentionsReader(chat.UID(e.Me), account, e.InRoom())
 }
 
 // MentionsMe reports whether the message mentions this account, in any kind of conversation.

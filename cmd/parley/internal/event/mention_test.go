@@ -22,7 +22,7 @@ func TestTerminalReadsMentions(t *testing.T) {
 		if r.Own {
 			e.From = ada
 		}
-		e.GuessMention("ada", false)
+		e.GuessMention("ada")
 		if r.QuotesMe {
 			e.Answers(&Event{Kind: KindMessage, Me: ada, From: ada, Names: e.Names, Body: "earlier"})
 		}

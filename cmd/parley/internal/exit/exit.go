@@ -39,13 +39,13 @@ const Help = `  0  success
  74  a local file could not be written, or a file was corrupted in transit
  75  not known yet: run parley outbox retry to find out the result. Running
      send again creates a second message unless you used --id
- 76  the server's protocol version, cluster or key does not match, or a restore
-     interrupted the command
+ 76  the server's key is unknown, its version, cluster or key does not match, or
+     a restore interrupted the command
  77  not allowed: wrong password, not signed in, session taken over, or any
      other rejected request
  78  invalid configuration: a global flag, an environment variable, the config
-     file or the profile, for example
- 79  the account is logged in on another device
+     file or the profile, or the profile is in use by another parley
+ 79  the account is signed in on another device
 130  interrupted by Ctrl+C (129 for SIGHUP, 143 for SIGTERM)
 
 The exit code reflects what happened in the cluster. Once the cluster has

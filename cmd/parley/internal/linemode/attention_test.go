@@ -244,7 +244,7 @@ func TestFullScreenHintsHaveSlashes(t *testing.T) {
 	d.fullScreen = true
 	notes := cluster.JobResult{Notes: []string{`see \threads (\status too), not \nothing`}}
 	play(t, d, []exchange{
-		{typed{`\history`}, "with whom? /history NAME", ""},
+		{typed{`\history`}, "type /history NAME to choose a conversation", ""},
 		{jobDone{result: notes}, `-- see /threads (/status too), not \nothing`, ""},
 	})
 }

@@ -20,7 +20,7 @@ func (d *Dialogue) List(c Call) []Action {
 		return d.work(showNames{prefix})
 	}
 	d.mode = atQuery
-	return d.hint("the first letters of names; Enter alone lists all")
+	return d.hint("type the first letters of a name, or press Enter to list everyone")
 }
 
 // Outbox handles \outbox.
@@ -108,20 +108,20 @@ func (d *Dialogue) History(c Call) []Action {
 		if named {
 			return d.failure(&problem.Error{Exit: exit.Usage,
 				Text: strconv.Quote(word) + " is not a number of messages",
-				Hint: `\history ` + ask.with + " 50 shows the last 50"}, "")
+				Hint: `type \history ` + ask.with + " 50 to see the last 50 messages"}, "")
 		}
 		ask.with = d.whole(word)
 		named = true
 	}
 	if ask.with == "" {
-		return d.Invalid(c.Line, `with whom? \history NAME`)
+		return d.Invalid(c.Line, `type \history NAME to choose a conversation`)
 	}
 	return d.work(ask)
 }
 
 // Notify handles \notify [HOW]. It demonstrates the new setting with a test alert.
 func (d *Dialogue) Notify(c Call) []Action {
-	const choices = `\notify off, \notify bell or \notify desktop`
+	const choices = `type \notify off, \notify bell or \notify desktop`
 	how := strings.TrimSpace(c.Rest)
 	switch {
 	case !d.terminal:
@@ -132,5 +132,5 @@ func (d *Dialogue) Notify(c Call) []Action {
 		return d.Invalid(c.Line, choices)
 	}
 	return []Action{choose{how}, note{app.NotifyChoices[how]},
-		alert{"parley", "this is how you are told of new messages"}}
+		alert{"parley", "New messages will alert you like this."}}
 }

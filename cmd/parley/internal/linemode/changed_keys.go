@@ -11,8 +11,8 @@ import (
 // tell the user to restart line mode.
 
 const (
-	restartForKeys = "line mode reads the servers' keys only when it starts: leave with Ctrl+D, and start it again. You stay logged in"
-	joinForKeys    = "if the cluster was restored, get an invite, and run parley join in a shell. Then leave line mode with Ctrl+D, and start it again"
+	restartForKeys = "line mode reads the servers' keys only when it starts: quit with Ctrl+D and start it again. You stay signed in"
+	joinForKeys    = "if the cluster was restored, get an invite, and run parley join in a shell. Then quit line mode with Ctrl+D and start it again"
 )
 
 // noteKeys records the stored keys at the start of an outage. It returns a hint if a server presented an unexpected

@@ -46,7 +46,7 @@ func (d *Dialogue) atCode(line string) []Action {
 	d.wanted = nil
 	c.Proof = proof
 	if !goOn {
-		return []Action{note{"not logged in"}}
+		return []Action{note{"you are not signed in"}}
 	}
 	return d.work(enter{c})
 }

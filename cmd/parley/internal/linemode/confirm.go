@@ -34,6 +34,17 @@ func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) [
 	return d.Confirm(planner, cluster.Consent{}, yes)
 }
 
+// Prepare is like Warn, for a planner that also completes the command. It runs in a pipe too, but asks nothing there.
+func (d *Dialogue) Prepare(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
+	if d.terminal {
+		return d.Confirm(planner, cluster.Consent{}, yes)
+	}
+	return d.work(runJob{func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		_, err := planner(ctx, s)
+		return cluster.JobResult{}, err
+	}, yes})
+}
+
 // DeleteAndErase handles \delete --erase. The planner only supplies the warning, and the deletion follows the password
 // prompt.
 func (d *Dialogue) DeleteAndErase(planner cluster.Planner, given cluster.Consent) []Action {

@@ -50,7 +50,7 @@ func (c *terminalConsole) redo() bool {
 
 func (c *terminalConsole) fail(words string, p *problem.Error) error {
 	if words == "" {
-		words = "-- " + safe.Text(p.TerminalText())
+		words = "-- " + safe.Text(p.Text)
 	}
 	return c.editor.Say(words)
 }

@@ -89,7 +89,7 @@ func TestConsoleKeepsTheLineWhole(t *testing.T) {
 // What was typed just before the login ended is no answer to the first prompt: it is repeated, unless it is a
 // password, and the next question is asked once.
 func TestConsoleAnswerThatComesTooLate(t *testing.T) {
-	for mode, said := range map[mode]string{atWork: "-- too late, and not done: hunter2\r\n", atPresent: ""} {
+	for mode, said := range map[mode]string{atWork: "-- ignored, because the prompt had closed: hunter2\r\n", atPresent: ""} {
 		synctest.Test(t, func(t *testing.T) {
 			m := atDesk(t)
 			m.dialogue.mode = mode
@@ -210,6 +210,7 @@ func TestNewKeysNeedRestart(t *testing.T) {
 			synctest.Wait()
 			return strings.Contains(strings.Join(strings.Fields(m.screen.String()), " "), text)
 		}
+		m.noteConnected()
 		store("old")
 		m.heard(client.Note{Kind: client.ServerLost, Trying: []string{"n2"}})
 		m.heard(client.Note{Kind: client.NoMajority})

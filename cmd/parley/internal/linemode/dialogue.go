@@ -160,6 +160,7 @@ type (
 	feedOver struct {
 		why  string
 		name string // who may log in again; empty: a new device is needed
+		end  client.FeedEndedError
 	}
 )
 
@@ -375,11 +376,11 @@ func (d *Dialogue) over(in feedOver) []Action {
 		again = "; 2|" + safe.Text(in.name) + "! takes it back"
 	}
 	unsaid = append(unsaid, note{safe.Text(in.why) + again})
-	if in.name == "" && strings.HasPrefix(in.why, "logged out by ") {
-		return append(unsaid, d.hint("2|%s logs in again", safe.Text(was))...)
+	if in.name == "" && in.end.By != "" {
+		return append(unsaid, d.hint("type 2|%s to sign in again", safe.Text(was))...)
 	}
-	if in.why == client.WhyText(replica.DeviceClosed, "") {
-		return append(unsaid, d.hint("the account may be suspended, or have a new password; 2|%s tries to log in again", safe.Text(was))...)
+	if in.end.Why == replica.DeviceClosed {
+		return append(unsaid, d.hint("the account may have been suspended or its password changed; type 2|%s to sign in again", safe.Text(was))...)
 	}
 	return unsaid
 }

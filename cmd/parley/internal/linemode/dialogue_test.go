@@ -91,7 +91,7 @@ func TestDialogueAtTheDoor(t *testing.T) {
 		{enterDone{"bob", errors.New("no route")}, "-- no route", askDoor},
 		{typed{"2|bob!"}, `<enter bob signup=false password="" takeover=true>`, "busy"},
 		{enterDone{"bob", nil}, render.LoginDone + "\n" + commands, ""},
-		{feedOver{"device closed", ""}, "-- device closed", askDoor},
+		{feedOver{why: "device closed"}, "-- device closed", askDoor},
 		{ctrlC{}, "quit {130}>", askDoor},
 		{inputEnd{}, "quit {0}>", askDoor},
 	})
@@ -106,7 +106,7 @@ func TestDialoguePasswords(t *testing.T) {
 		{typed{"1|bob"}, "askPolicy {}>", "busy"},
 		{policyIs{open: false}, "", askSecret},
 		{typed{"one"}, "", askSecret},
-		{typed{"two"}, "-- the two passwords differ", askDoor},
+		{typed{"two"}, "-- the passwords do not match", askDoor},
 		{typed{"1|bob"}, "", askSecret},
 		{typed{"s"}, "", askSecret},
 		{typed{"s"}, `<enter bob signup=true password="s" takeover=false>`, "busy"},
@@ -165,7 +165,7 @@ func TestDialogueCommands(t *testing.T) {
 		{typed{`\list al`}, "showNames {al}>", "busy"},
 		{workDone{}, "", ""},
 		{typed{strings.Repeat("x", 70000)}, invalidCommand, ""},
-		{typed{"@bob " + strings.Repeat("x", 70000)}, "-- the message is larger than the cluster takes", "[@bob] "},
+		{typed{"@bob " + strings.Repeat("x", 70000)}, "-- the message is too large", "[@bob] "},
 		{typed{`\logout`}, "logout {}>", "busy"},
 		{leftDone{nil}, render.LogoutDone, askDoor},
 	})
@@ -204,12 +204,12 @@ func TestT8DialogueElsewhere(t *testing.T) {
 	err := no("E_LOGGED_IN_ELSEWHERE", problem.Details{Name: "bob", Label: "lap\ntop", Since: 1})
 	d := &Dialogue{open: &open}
 	d.step(typed{"2|bob"})
-	want := elsewhere + "\n-- in use on \"lap\\ntop\" since " + format.Clock(1) + "; 2|bob! takes over"
+	want := elsewhere + "\n-- signed in on \"lap\\ntop\" since " + format.Clock(1) + "; type 2|bob! to sign in here instead"
 	play(t, d, []exchange{
 		{enterDone{"bob", err}, want, askDoor},
 		{typed{"2|bob!"}, `<enter bob signup=false password="" takeover=true>`, "busy"},
 		{enterDone{"bob", nil}, render.LoginDone + "\n" + commands, ""},
-		{feedOver{`taken over by "phone"`, "bob"}, `-- taken over by "phone"; 2|bob! takes it back`, askDoor},
+		{feedOver{why: `taken over by "phone"`, name: "bob"}, `-- taken over by "phone"; 2|bob! takes it back`, askDoor},
 	})
 }
 
@@ -270,9 +270,9 @@ func TestDialogueRefusedMessage(t *testing.T) {
 		{typed{"two"}, `<send bob "two">`, "[@bob] "},
 		{sendSlow{2}, "S[bob] two" + pendingMark, "[@bob] "},
 		{sendDone{2, replica.Reply{}, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
-			"-- the queue of \"bob\" is full\n-- not sent to bob: two", "[@bob] "},
+			"-- \"bob\" has too many undelivered messages\n-- not sent to bob: two", "[@bob] "},
 		{typed{"three"}, `<send bob "three">`, "[@bob] "},
-		{sendDone{3, replica.Reply{}, client.ErrClosed}, "-- no answer any more for bob: three", "[@bob] "},
+		{sendDone{3, replica.Reply{}, client.ErrClosed}, "-- this message to bob may not have been sent: three", "[@bob] "},
 	})
 }
 
@@ -285,7 +285,7 @@ func TestDialogueEvents(t *testing.T) {
 	lost.Kind, lost.To, lost.Names[1] = event.KindUndeliverable, 7, "bob (deleted)"
 	play(t, &Dialogue{mode: atWork, me: "ada"}, []exchange{
 		{came{self}, "R[ada] note", ""},
-		{came{fresh}, "-- bob is a new account: an earlier one of that name was deleted on " + format.Day(1) + "\nR[bob] hi", ""},
+		{came{fresh}, "-- bob is a new account: an earlier account with that name was deleted on " + format.Day(1) + "\nR[bob] hi", ""},
 		{came{lost}, "-- not delivered to bob (deleted): messages 5 to 7; the account was deleted", ""},
 	})
 }

@@ -24,13 +24,13 @@ func TestFirstScreen(t *testing.T) {
 		{typed{"3|anna"}, invalidInput + "\n-- type 1|NAME to sign up or 2|NAME to sign in", askDoor},
 		{typed{"1|anna"}, "askPolicy {}>", "busy"},
 		{policyIs{open: false},
-			"-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
-		{typed{""}, "-- a password has at least one character", askSecret},
+			"-- choose a password for anna (we recommend at least eight characters)", askSecret},
+		{typed{""}, "-- the password cannot be empty", askSecret},
 		{typed{"s"}, "", askSecret},
 		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
-		{enterDone{"anna", no("E_NAME_TAKEN", problem.Details{})}, nameTaken + "\n-- if it is yours: 2|anna", askDoor},
+		{enterDone{"anna", no("E_NAME_TAKEN", problem.Details{})}, nameTaken + "\n-- if this is your account, type 2|anna to sign in", askDoor},
 		{typed{"1|anna"},
-			"-- choose a password for anna, eight characters or more are better; you type it twice, unseen", askSecret},
+			"-- choose a password for anna (we recommend at least eight characters)", askSecret},
 		{typed{"s"}, "", askSecret},
 		{typed{"s"}, `<enter anna signup=true password="s" takeover=false>`, "busy"},
 		{enterDone{"anna", nil}, render.SignupDone + "\n" + commands + "\n" + told(d.hint(firstSteps)), ""},
@@ -48,8 +48,8 @@ func TestRefusedLoginNamesThePolicy(t *testing.T) {
 	d.step(typed{"2|bob"})
 	err := no("E_LOGGED_IN_ELSEWHERE", problem.Details{Name: "bob", Label: "vm", Since: 1})
 	play(t, d, []exchange{
-		{enterDone{"bob", err}, elsewhere + "\n-- in use on \"vm\" since " + format.Clock(1) +
-			"; 2|bob! takes over\n-- " + OneDevice, askDoor},
+		{enterDone{"bob", err}, elsewhere + "\n-- signed in on \"vm\" since " + format.Clock(1) +
+			"; type 2|bob! to sign in here instead\n-- " + OneDevice, askDoor},
 	})
 }
 
@@ -70,12 +70,12 @@ func TestHintsAfterMistakes(t *testing.T) {
 		{typed{`/whisper @ivan hi`}, invalidCommand + "\n-- there is no /whisper: \\help shows all commands", ""},
 		{typed{`/usr/bin`},
 			invalidCommand + "\n-- there is no /usr/bin: \\help shows all commands, // begins a text with /", ""},
-		{typed{`\history`}, invalidCommand + "\n-- with whom? \\history NAME", ""},
+		{typed{`\history`}, invalidCommand + "\n-- type \\history NAME to choose a conversation", ""},
 		{typed{`\history ivan abc`},
-			"-- \"abc\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
-		{typed{`\history ivan 0`}, "-- \"0\" is not a number of messages\n-- \\history ivan 50 shows the last 50", ""},
-		{typed{`\notify loud`}, invalidCommand + "\n-- \\notify off, \\notify bell or \\notify desktop", ""},
-		{typed{`\notify bell`}, "choose {bell}>\n-- new messages ring the bell\n<alert parley>", ""},
+			"-- \"abc\" is not a number of messages\n-- type \\history ivan 50 to see the last 50 messages", ""},
+		{typed{`\history ivan 0`}, "-- \"0\" is not a number of messages\n-- type \\history ivan 50 to see the last 50 messages", ""},
+		{typed{`\notify loud`}, invalidCommand + "\n-- type \\notify off, \\notify bell or \\notify desktop", ""},
+		{typed{`\notify bell`}, "choose {bell}>\n-- New messages will ring the terminal bell.\n<alert parley>", ""},
 		{typed{`\history ivan`}, "showPast {ivan 20}>", "busy"},
 		{workDone{past: &past{with: "ivan"}}, "-- no messages with ivan yet", ""},
 	})
@@ -136,10 +136,10 @@ func TestChangePassword(t *testing.T) {
 	}
 	for _, turns := range [][]exchange{
 		{{typed{"old"}, "", "New password: "},
-			{typed{""}, "-- a password has at least one character; yours stays as it is", ""}},
+			{typed{""}, "-- the password cannot be empty; your password is unchanged", ""}},
 		{{typed{"old"}, "", "New password: "}, {typed{"new"}, "", "New password again: "},
-			{typed{"nwe"}, "-- the two passwords differ; yours stays as it is", ""}},
-		{{ctrlC{}, "-- interrupted; yours stays as it is", ""}},
+			{typed{"nwe"}, "-- the passwords do not match; your password is unchanged", ""}},
+		{{ctrlC{}, "-- interrupted; your password is unchanged", ""}},
 	} {
 		start()
 		play(t, d, turns)
@@ -152,7 +152,7 @@ func TestChangePassword(t *testing.T) {
 		t.Errorf("the job was created with %q", got)
 	}
 	play(t, &Dialogue{mode: atWork, me: "ada", open: new(true)},
-		[]exchange{{typed{`\passwd`}, "-- this cluster has no passwords", ""}})
+		[]exchange{{typed{`\passwd`}, "-- this cluster does not use passwords", ""}})
 }
 
 // Ctrl+C at a question about what to keep cancels the command, whereas Enter continues it with no.

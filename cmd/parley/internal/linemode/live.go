@@ -64,9 +64,9 @@ func (m *shell) showChange(ctx context.Context, c *replica.ActivityChange) {
 	switch e, found := m.reader.Changed(ctx, c); {
 	case !found || e.Unsent():
 	case known:
-		m.tellVerbatim(d.paint.ActivityNews(&e, before)...)
+		m.tell(d.paint.ActivityNews(&e, before)...)
 	default:
-		m.tellVerbatim(d.paint.ActivityNow(&e))
+		m.tell(d.paint.ActivityNow(&e))
 	}
 }
 

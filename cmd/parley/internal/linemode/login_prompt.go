@@ -28,7 +28,7 @@ func (d *Dialogue) atDoor(line string) []Action {
 		return d.withPassword(atPassword)
 	case c.Signup && d.terminal && format.IsPersonalName(personal):
 		d.entering = cluster.Login{Signup: true, DisplayName: personal}
-		return append(d.hint("Others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII.", safe.Text(personal)),
+		return append(d.hint("Others will see you as %s. You also need a short ASCII account name for signing in and @mentions.", safe.Text(personal)),
 			d.propose(accountname.Propose(personal))...)
 	case !format.ValidName(c.Name) || what != "1" && what != "2":
 		return d.lost(strings.TrimSpace(line))
@@ -78,7 +78,7 @@ func (d *Dialogue) policyIs(in policyIs) []Action {
 	switch {
 	case !in.open && d.secretAt == atPassword && d.entering.Signup:
 		d.mode = atPassword
-		return d.hint("choose a password for %s, eight characters or more are better; you type it twice, unseen", d.entering.Name)
+		return d.hint("choose a password for %s (we recommend at least eight characters)", d.entering.Name)
 	case in.browser && d.secretAt != atPresent:
 		d.mode = d.secretAt
 		return []Action{note{cluster.BrowserOffer}}
@@ -91,7 +91,7 @@ func (d *Dialogue) policyIs(in policyIs) []Action {
 		return d.work(remove{})
 	}
 	d.mode = atWork
-	return d.failure(&problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}, "")
+	return d.failure(&problem.Error{Exit: exit.Refused, Text: "this cluster does not use passwords"}, "")
 }
 
 // atPassword takes the password of a login, or that of a signup, twice.
@@ -99,12 +99,12 @@ func (d *Dialogue) atPassword(line string) []Action {
 	switch {
 	case d.mode == atRepeat && line != d.entering.Password:
 		d.mode = atDoor
-		return append([]Action{note{"the two passwords differ"}}, d.hint("begin again with 1|%s", d.entering.Name)...)
+		return append([]Action{note{"the passwords do not match"}}, d.hint("start again with 1|%s", d.entering.Name)...)
 	case !d.terminal && d.mode == atRepeat && line == "":
 		d.mode = atDoor
-		return d.failure(&problem.Error{Exit: exit.Data, Text: "a password has at least one character"}, "")
+		return d.failure(&problem.Error{Exit: exit.Data, Text: "the password cannot be empty"}, "")
 	case d.terminal && d.entering.Signup && line == "":
-		return d.hint("a password has at least one character")
+		return d.hint("the password cannot be empty")
 	case d.mode == atPassword && d.entering.Signup:
 		d.mode, d.entering.Password = atRepeat, line
 		return nil
@@ -122,12 +122,12 @@ func (d *Dialogue) changing(line string) []Action {
 		d.mode, d.old = atNew, line
 		return nil
 	case line == "":
-		return d.unchanged("a password has at least one character")
+		return d.unchanged("the password cannot be empty")
 	case d.mode == atNew:
 		d.mode, d.new = atNewAgain, line
 		return nil
 	case line != d.new:
-		return d.unchanged("the two passwords differ")
+		return d.unchanged("the passwords do not match")
 	}
 	old, job := d.old, d.changer(d.old, d.new)
 	d.old, d.new = "", ""
@@ -136,7 +136,7 @@ func (d *Dialogue) changing(line string) []Action {
 
 func (d *Dialogue) unchanged(why string) []Action {
 	d.mode, d.old, d.new = atWork, "", ""
-	return d.failure(&problem.Error{Exit: exit.Data, Text: why + "; yours stays as it is"}, "")
+	return d.failure(&problem.Error{Exit: exit.Data, Text: why + "; your password is unchanged"}, "")
 }
 
 func (d *Dialogue) entered(in enterDone) []Action {
@@ -165,21 +165,21 @@ func (d *Dialogue) refused(err error) []Action {
 	name := safe.Text(d.entering.Name)
 	switch p.Code {
 	case "E_NAME_TAKEN":
-		acts := append(d.failure(err, nameTaken), d.hint("if it is yours: 2|%s", name)...)
+		acts := append(d.failure(err, nameTaken), d.hint("if this is your account, type 2|%s to sign in", name)...)
 		if d.entering.DisplayName != "" {
 			acts = append(acts, d.propose(accountname.Next(d.entering.Name))...)
 		}
 		return acts
 	case "E_NO_SUCH_USER":
-		return append(d.failure(err, noSuchUser), d.hint("1|%s signs up", name)...)
+		return append(d.failure(err, noSuchUser), d.hint("type 1|%s to sign up", name)...)
 	case "E_BAD_NAME":
 		return d.failure(err, invalidInput)
 	case "E_TOO_MANY_DEVICES":
 		if !d.entering.Takeover {
-			return append(d.failure(err, ""), note{"2|" + name + "! ends the device that was idle longest"})
+			return append(d.failure(err, ""), note{"2|" + name + "! signs out the least recently used device"})
 		}
 	case "E_LOGGED_IN_ELSEWHERE":
-		acts := append(d.failure(err, elsewhere), note{fmt.Sprintf("in use on %s; 2|%s! takes over", safe.Text(p.Where), name)})
+		acts := append(d.failure(err, elsewhere), note{fmt.Sprintf("signed in on %s; type 2|%s! to sign in here instead", safe.Text(p.Where), name)})
 		return append(acts, d.hint(OneDevice)...)
 	}
 	return d.failure(err, "")

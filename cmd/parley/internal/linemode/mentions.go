@@ -6,7 +6,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// At a terminal, typed names in a message are resolved to account names, and the user must confirm a mention that
+// Typed names in a message are resolved to account names. At a terminal, the user must also confirm a mention that
 // notifies many members of a large room.
 
 type (
@@ -23,9 +23,9 @@ type (
 func (countMembers) isAct()     {}
 func (membersCounted) isInput() {}
 
-// submit sends a typed message, first checking its mentions at a terminal.
+// submit sends a typed message, first checking its mentions.
 func (d *Dialogue) submit(l pendingSend) []Action {
-	if d.terminal && cluster.MayMention(l.body) {
+	if cluster.MayMention(l.body) {
 		return d.work(countMembers{l})
 	}
 	return []Action{send{d.sent.add(l)}}
@@ -53,7 +53,7 @@ func (d *Dialogue) membersCounted(in membersCounted) []Action {
 		return acts
 	}
 	d.mode = atWork
-	if in.question == "" {
+	if in.question == "" || !d.terminal {
 		return yes(d)
 	}
 	no := func(d *Dialogue) []Action { return append(d.unsaid(l.to, l.body), d.dropFiles(l.files)...) }

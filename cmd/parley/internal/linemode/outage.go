@@ -69,7 +69,16 @@ func (m *shell) confirmReconnection() {
 // 127.0.0.1:2056.
 func (m *shell) learnNames() {
 	m.news = m.Link.Events()
+	m.reconnections.SetConnected(false)
 	m.askNames(m.Link)
+}
+
+// noteConnected records that the feed is attached. It first handles the connection events from before that moment.
+func (m *shell) noteConnected() {
+	for len(m.news) > 0 {
+		m.heard(<-m.news)
+	}
+	m.reconnections.SetConnected(true)
 }
 
 func (m *shell) askNames(link app.Link) {
@@ -94,7 +103,7 @@ func (m *shell) serverName(server string) string {
 
 // heard handles a connection event from the client, such as a lost server or a restore, and tells the user about it.
 func (m *shell) heard(n client.Note) {
-	if m.TellScheduled(n) || m.TellOutdated(n) {
+	if m.reconnections.IsFirstAttempt(n) || m.TellScheduled(n) || m.TellOutdated(n) {
 		return
 	}
 	if n.Kind == client.WentBack {
@@ -117,9 +126,6 @@ func (m *shell) heard(n client.Note) {
 		n.Kept = 0
 	}
 	text := render.ConnectionLine(n)
-	if m.dialogue.terminal {
-		text = m.Reword(text)
-	}
 	if hint := m.noteKeys(n); hint != "" && m.dialogue.terminal {
 		text = strings.TrimSuffix(text, ".") + "; " + hint
 	}

@@ -58,6 +58,7 @@ func TestResumedFeedEndsTheOutage(t *testing.T) {
 		m := atDesk(t)
 		link := &queryCounter{}
 		m.Link = link
+		m.noteConnected()
 		m.Getenv = func(string) string { return "" }
 		receive := func(want int) {
 			t.Helper()
@@ -74,4 +75,22 @@ func TestResumedFeedEndsTheOutage(t *testing.T) {
 		m.heard(client.Note{Kind: client.ServerBack})
 		receive(1)
 	})
+}
+
+// A server that is down when the client starts was never connected, so it isn't reported as lost.
+func TestFirstAttemptIsNoLostConnection(t *testing.T) {
+	m := atDesk(t)
+	news := make(chan client.Note, 2)
+	m.news = news
+	lost := client.Note{Kind: client.ServerLost, Server: "n1", Trying: []string{"n2"}}
+	news <- lost
+	m.noteConnected()
+	if m.outage.told {
+		t.Error("the first attempt is reported as a lost connection")
+	}
+	m.heard(client.Note{Kind: client.ServerBack})
+	m.heard(lost)
+	if !m.outage.told {
+		t.Error("a lost connection is not reported")
+	}
 }

@@ -192,9 +192,9 @@ func (d *Dialogue) confirmPendingSent() []Action {
 	}
 	d.sent.late = 0
 	if n == 1 {
-		return []Action{note{"the pending message is sent"}}
+		return []Action{note{"Your pending message was sent."}}
 	}
-	return []Action{note{fmt.Sprintf("%d pending messages are sent", n)}}
+	return []Action{note{fmt.Sprintf("Your %d pending messages were sent.", n)}}
 }
 
 // notSent explains why a message failed. It repeats the text if that may no longer be visible, which is always the case
@@ -206,9 +206,9 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	var acts []Action
 	switch {
 	case errors.Is(err, client.ErrClosed): // the session ended before the response
-		return []Action{note{"no answer any more for " + d.paint.Conversation(l.to) + ": " + safe.Text(l.body)}}
+		return []Action{note{"this message to " + d.paint.Conversation(l.to) + " may not have been sent: " + safe.Text(l.body)}}
 	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has restored the text as a draft
-		return []Action{note{"the message to " + d.paint.Conversation(l.to) + " is withdrawn"}}
+		return []Action{note{"Cancelled the message to " + d.paint.Conversation(l.to) + "."}}
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
 		d.clearRecipient(l.to)
 		acts = d.failure(err, noRecipient)

@@ -64,7 +64,7 @@ func (d *Dialogue) answerQuestion(line string) []Action {
 	case "n", "no", "":
 		return q.no(d)
 	}
-	return append(q.no(d), note{"taken as no: " + safe.Text(line)})
+	return append(q.no(d), note{"treated as no: " + safe.Text(line)})
 }
 
 // RunAndOffer runs a job. For as long as hasMore reports true afterwards, it offers to run the job again.
@@ -80,12 +80,12 @@ func (d *Dialogue) RunAndOffer(do cluster.Job, hasMore func() bool, ask string) 
 }
 
 // RunFor is like Run, for a job that grants access or permissions to a named account. In a pipe, it skips the lookup
-// and the confirmation.
+// and the confirmation. then runs after the job has succeeded, and may be nil.
 func (d *Dialogue) RunFor(
-	name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job,
+	name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job, then Step,
 ) []Action {
 	if !d.terminal {
-		return d.Run(job(cluster.Person{}))
+		return d.work(runJob{job(cluster.Person{}), then})
 	}
 	var meant cluster.Person
 	return d.work(runJob{
@@ -95,7 +95,7 @@ func (d *Dialogue) RunFor(
 		},
 		func(d *Dialogue) []Action {
 			no := func(*Dialogue) []Action { return []Action{note{"nothing was changed"}} }
-			run := func(d *Dialogue) []Action { return d.Run(job(meant)) }
+			run := func(d *Dialogue) []Action { return d.work(runJob{job(meant), then}) }
 			yes := func(d *Dialogue) []Action { return d.Warn(warning, run) }
 			return d.confirmPerson(meant, question{text: ask, yes: yes, no: no})
 		},

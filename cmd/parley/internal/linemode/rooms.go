@@ -84,7 +84,7 @@ func (d *Dialogue) roomNotOpened(in roomFound) []Action {
 	room, text := CutWord(in.line)
 	previous := d.to
 	d.Deselect(room)
-	isUnknown := in.err == nil || problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER", "E_BAD_NAME")
+	isUnknown := in.err == nil || problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_BAD_NAME")
 	if isUnknown && previous == "" && !d.terminal {
 		return d.toWhom(in.line)
 	}
@@ -156,7 +156,7 @@ func (d *Dialogue) jobDone(in jobDone) []Action {
 		acts = append(acts, note{d.withSlashes(text)})
 	}
 	acts = append(acts, d.failure(in.result.Failed, "")...)
-	if from := in.result.UnreadFrom; from.Seq != 0 && d.terminal {
+	if from := in.result.UnreadFrom; from.Seq != 0 {
 		d.reading.KeepUnread(from)
 		d.unreadFrom = from
 	}

@@ -47,7 +47,7 @@ func TestRoomAtTerminal(t *testing.T) {
 	sent := replica.Reply{Result: chat.Result{Conversation: opsRoom.ID, Seq: 1, Date: monday.UnixMilli(), Sent: true}}
 	play(t, d, []exchange{
 		{roomFound{line: "#ops hi", room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
-		{typed{`\unsend .`}, "-- your last message is still on its way\n-- try again when it is sent", "[#ops] "},
+		{typed{`\unsend .`}, "-- your last message is still being sent\n-- try again when it is sent", "[#ops] "},
 		{sendDone{1, sent, nil}, "09:00 S[#ops] hi", "[#ops] "},
 		{came{inOps(1, 1, "hi")}, "", "[#ops] "},
 		{came{inOps(2, 2, "hi @adam")}, "09:00 R[#ops bob] hi @adam", "[#ops] "},

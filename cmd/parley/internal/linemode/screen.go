@@ -159,7 +159,6 @@ func (s *Screen) Run(view View) error {
 	s.tell = view.Tell
 	m.console = console
 	m.App.Stderr = console
-	m.StderrIsTerminal = true
 	view.Open()
 	return m.finish(m.atConsole())
 }
@@ -331,7 +330,7 @@ func (s *Screen) show(events []event.Event) {
 			m.tell(warning)
 		}
 		if e.Kind == event.KindUndeliverable || e.Change == chat.RemovedEvent {
-			m.tellVerbatim(strings.TrimPrefix(d.paint.Line(e), "-- "))
+			m.tell(strings.TrimPrefix(d.paint.Line(e), "-- "))
 		}
 		if acts := d.alertFor(e); len(acts) > 0 && e.N > s.backlog {
 			m.alert(acts[0].(alert))

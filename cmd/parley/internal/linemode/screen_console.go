@@ -46,7 +46,7 @@ func (c *screenConsole) say(text string) error {
 
 func (c *screenConsole) fail(words string, p *problem.Error) error {
 	c.screen.printed.Failed = true
-	return c.say(cmp.Or(words, safe.Text(p.TerminalText())))
+	return c.say(cmp.Or(words, safe.Text(p.Text)))
 }
 
 // close closes the view and prints any output that it didn't get to show.

@@ -14,7 +14,7 @@ import (
 // Withdraw cancels a message that is still in the outbox. later is the number of identical messages that were sent
 // after it. The view receives the outcome as Answered.
 func (s *Screen) Withdraw(c chat.Send, later int) {
-	s.Session.Warn("if you leave before the servers are back, the message is sent after all",
+	s.Session.Warn("if you quit before the servers are back, the message will still be sent",
 		s.Session.Withdraw(c, later))
 }
 

@@ -45,7 +45,7 @@ func (m *shell) takeUpSends(outbox []client.PendingLine) {
 			l := m.dialogue.sent.takeUp(c)
 			m.post(l, client.Request{Retry: line.DSeq})
 		case line.Secret:
-			m.tell(render.Describe(line.Command) + " has no answer, and waits for its password: " + m.Complete("parley outbox retry"))
+			m.tell(render.Describe(line.Command) + " is unconfirmed and needs your password; run " + m.Complete("parley outbox retry"))
 		}
 	}
 }
@@ -53,7 +53,7 @@ func (m *shell) takeUpSends(outbox []client.PendingLine) {
 // keepIfEnded keeps a message that a person has typed after the session's end. The outbox drops it, because it was refused.
 func (m *shell) keepIfEnded(d *profile.Device, l pendingSend, o client.Outcome) {
 	if none, ok := errors.AsType[*client.NotAppliedError](o.Err); ok && none.Code == "E_NO_SESSION" && m.hasPerson() && !o.Withdrawn {
-		m.Warn("the message is not kept", m.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, o.DSeq, l.command())))
+		m.Warn("could not save the unsent message", m.Profile.KeepUnsent(d.UID, profile.NewUnsent(d, o.DSeq, l.command())))
 	}
 }
 
@@ -119,6 +119,9 @@ func (m *shell) attach() {
 			read, roots = m.howFarRead(ctx, end > g.Attached().After)
 		}
 		m.tasks.post(func() {
+			if err == nil && ctx.Err() == nil {
+				m.noteConnected()
+			}
 			if err == nil && ctx.Err() == nil {
 				err = m.reader.Begin(ctx, g)
 			}
@@ -203,7 +206,7 @@ func (m *shell) comeBack(late bool) error {
 	if m.ending {
 		return m.result
 	}
-	m.Warn("messages are not marked as read, and will be shown again", m.reader.Inbox.MarkShown(events...))
+	m.Warn("could not mark the messages as read, so they will be shown again", m.reader.Inbox.MarkShown(events...))
 	return nil
 }
 
@@ -246,7 +249,7 @@ func (m *shell) show(events []event.Event) error {
 			return m.result
 		}
 	}
-	m.Warn("messages are not marked as read, and will be shown again", m.reader.Inbox.MarkShown(events...))
+	m.Warn("could not mark the messages as read, so they will be shown again", m.reader.Inbox.MarkShown(events...))
 	return nil
 }
 
@@ -352,7 +355,7 @@ func (m *shell) restored() {
 
 // sessionOver ends what was going on for this device: the feed said so.
 func (m *shell) sessionOver(ended *client.FeedEndedError) error {
-	over := feedOver{why: client.WhyText(ended.Why, ended.By)}
+	over := feedOver{why: client.WhyText(ended.Why, ended.By), end: *ended}
 	switch ended.Why {
 	case replica.OtherHistory:
 		return problem.Refusal(0, "E_OTHER_HISTORY", problem.Details{})

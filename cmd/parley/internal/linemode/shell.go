@@ -57,6 +57,8 @@ type shell struct {
 	typists     typists
 	userGroups  *userGroups
 
+	reconnections cluster.Reconnections
+
 	keysAtOutage []byte // what the profile had stored when the last server was lost; nil while one serves
 
 	cancelTransfer context.CancelFunc // nil unless an upload or a download runs, or a browser is to approve
@@ -123,7 +125,7 @@ func (m *shell) verdict(err error) error {
 		return m.Stopped(m.ctx)
 	case left > 0:
 		if m.screen != nil {
-			m.App.Note("the outbox keeps %s for the next start; nothing is sent twice", format.Count(left, "message"))
+			m.App.Note("The outbox still has %s. Sending resumes the next time you start parley.", format.Count(left, "message"))
 		} else {
 			m.App.Note("%s", render.KeptLine(left))
 		}
@@ -151,7 +153,6 @@ func (m *shell) openConsole() error {
 	}
 	m.console = &terminalConsole{e}
 	m.App.Stderr = &aside{e, m.App.Stderr}
-	m.StderrIsTerminal = true
 	m.dialogue.terminal, m.reader.MaxCatchUp, m.reader.Live = true, catchUpAtTerminal, true
 	return nil
 }
@@ -247,7 +248,7 @@ func (m *shell) typed(line editor.Answer) {
 	}
 	switch {
 	case late && line.Err == nil && !m.secret:
-		m.tell("too late, and not done: " + safe.Text(line.Text))
+		m.tell("ignored, because the prompt had closed: " + safe.Text(line.Text))
 	case late:
 	case line.Err == nil:
 		if m.dialogue.terminal && m.dialogue.mode == atWork {
@@ -322,7 +323,7 @@ func (m *shell) act(a Action) error {
 			m.failed = a.problem.Exit
 		}
 		if a.words == "" && m.columns() > 0 {
-			m.tell(safe.Text(a.problem.TerminalText()))
+			m.tell(safe.Text(a.problem.Text))
 			return nil
 		}
 		return m.console.fail(a.words, a.problem)
@@ -378,16 +379,6 @@ func (m *shell) act(a Action) error {
 
 // tell prints what is not data.
 func (m *shell) tell(list ...string) {
-	for _, text := range list {
-		if m.dialogue.terminal {
-			text = m.Reword(text)
-		}
-		m.tellVerbatim(text)
-	}
-}
-
-// tellVerbatim is like tell, for notes that start with a name or quote a message, which must not be reworded.
-func (m *shell) tellVerbatim(list ...string) {
 	for _, text := range list {
 		if width := m.columns(); width > 0 {
 			text = editor.Wrap("-- "+text, width, len("-- "))[len("-- "):]

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"parley/cmd/parley/internal/cluster"
@@ -47,14 +46,14 @@ func (m *shell) post(l pendingSend, r client.Request) {
 func (m *shell) answered(l pendingSend, o client.Outcome) {
 	err := problem.OfOutcome(o, problem.Details{Name: l.to})
 	if err == nil {
-		m.Warn("the message was sent, but its receipt is not kept", m.Profile.KeepReceipt(l.command(), o.Reply))
+		m.Warn("the message was sent, but its receipt could not be saved", m.Profile.KeepReceipt(l.command(), o.Reply))
 	}
 	wasRefused := (o.Err == nil && err != nil) || problem.HasCode(err, "E_VOIDED")
 	for i := 0; wasRefused && m.Link != nil && i < len(l.files); i++ {
 		m.Link.Start(client.Request{Command: chat.DropFile{File: l.files[i].ID}})
 	}
 	m.step(sendDone{l.id, o.Reply, err})
-	if o.Reply.Result.UnreachedCount > 0 && m.hasPerson() {
+	if o.Reply.Result.UnreachedCount > 0 && !m.Settings.JSON {
 		m.tell(render.Unreached(render.NameIn(l.to, &o.Reply), o.Reply.Result))
 	}
 	var p *problem.Error
@@ -81,11 +80,14 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 			add(safe.Text(name), render.AccountJSON{V: 1, T: "account", Name: name})
 			return nil
 		})
+		if err == nil && len(acts) == 0 && m.dialogue.terminal {
+			acts = append(acts, note{render.NoNames(a.prefix)})
+		}
 	case showPast:
 		var list []event.Event
 		var begins string
 		if list, begins, err = m.History(
-			ctx, replica.History{With: a.with, Latest: true, WithoutReplies: m.Painter().People}, a.limit,
+			ctx, replica.History{With: a.with, Latest: true}, a.limit,
 		); begins != "" {
 			acts = append(acts, note{begins})
 		}
@@ -94,7 +96,7 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 		}
 	case showOutbox:
 		for _, line := range m.Link.Pending() {
-			add(m.Painter().OutboxLine(line), render.PendingObject(line, "pending"))
+			add(render.OutboxLine(line), render.PendingObject(line, "pending"))
 		}
 		var unsent []profile.Unsent
 		unsent, err = m.Profile.Unsent(m.Profile.Device.UID)
@@ -102,9 +104,12 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 			line := cluster.UnsentLine(u, "unsent")
 			add(line.Text, line.Object)
 		}
+		if err == nil && len(acts) == 0 && m.dialogue.terminal {
+			acts = append(acts, note{"The outbox is empty."})
+		}
 	case showStatus:
 		for _, s := range m.Link.Status(ctx) {
-			add(render.StatusLine(&s, m.Reword), render.StatusObject(&s))
+			add(render.StatusLine(&s), render.StatusObject(&s))
 		}
 	}
 	return workDone{acts, told, err}
@@ -115,16 +120,8 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(slowAfter))
 	defer cancel()
-	q := replica.History{With: name, Latest: true, Limit: 5}
+	q := replica.History{With: name, Latest: true, WithoutReplies: true, Limit: 5}
 	reply, err := m.Ask(ctx, q)
-	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool {
-		return m.Placement == chat.InThread
-	}) {
-		// Query again without thread replies. The first query doesn't ask for that, because an older server would
-		// reject it.
-		q.WithoutReplies = true
-		reply, err = m.Ask(ctx, q)
-	}
 	out := met{name: name, err: m.ExplainClosed(ctx, name, err)}
 	switch {
 	case err != nil:

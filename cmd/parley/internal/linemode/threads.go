@@ -179,5 +179,5 @@ func (d *Dialogue) threadLost() []Action {
 	d.toUID = 0
 	d.gone = d.to
 	d.to = ""
-	return []Action{note{"the thread is left, because messages may have other numbers now"}}
+	return []Action{note{"left the thread, because message numbers may have changed"}}
 }

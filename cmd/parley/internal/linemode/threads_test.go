@@ -53,7 +53,7 @@ func TestLargeRoomAsks(t *testing.T) {
 		{membersCounted{l, "", nil}, `<send #ops "hi @channel">`, "[#ops] "},
 	})
 	play(t, &Dialogue{mode: atWork, me: "ada", to: "#ops"},
-		[]exchange{{typed{"hi @channel"}, `<send #ops "hi @channel">`, "[#ops] "}})
+		[]exchange{{membersCounted{l, ask, nil}, `<send #ops "hi @channel">`, "[#ops] "}})
 }
 
 // People see a group without their own name, and each of its messages rings. The prompt follows a room that is renamed.
@@ -145,7 +145,7 @@ func TestHistoryMarksOnlyWhatItShows(t *testing.T) {
 
 // While a message is on its way, it is not known which thread . means.
 func TestLastThreadWaitsForAnswer(t *testing.T) {
-	const wait = "-- your last message is still on its way\n-- try again when it is sent"
+	const wait = "-- your last message is still being sent\n-- try again when it is sent"
 	play(t, atTerminal(), []exchange{
 		{roomFound{line: "#ops hi", room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
 		{typed{`\thread . more`}, wait, "[#ops] "},
@@ -166,7 +166,7 @@ func TestLineBeginsWithHere(t *testing.T) {
 		{"ada,bob,cy", "@everyone, lunch?",
 			"countMembers {{0 ada,bob,cy 0 @everyone, lunch? false 0 0 <nil> []}}>", true},
 		{"bob", "@here lunch?", "countMembers {{0 bob 0 @here lunch? false 0 0 <nil> []}}>", true},
-		{"#ops", "@here lunch?", `<send #ops "@here lunch?">`, false},
+		{"#ops", "@here lunch?", "countMembers {{0 #ops 0 @here lunch? false 0 0 <nil> []}}>", false},
 	} {
 		d := atTerminal()
 		d.to = c.to

@@ -168,7 +168,7 @@ func (d *Dialogue) recall(events []event.Event) []Action {
 	if _, ok := d.talks[first.Members]; ok {
 		return nil
 	}
-	acts := d.hint(`the last messages with %s; \history shows more`, safe.Text(format.WithoutMe(first.Peer(), d.me)))
+	acts := d.hint(`Latest messages in %s. Type \history to see more.`, safe.Text(format.WithoutMe(first.Peer(), d.me)))
 	acts = append(acts, d.conversationLines(events)...)
 	d.noteConversationShown(first.Members)
 	d.talks[first.Members] = recalled{first.Seq, events[len(events)-1].Seq}
@@ -194,7 +194,7 @@ func (d *Dialogue) pastWith(p *past) []Action {
 	case 1:
 		acts = d.hint("the last message with %s", with)
 	default:
-		acts = d.hint("the last %d messages with %s", len(p.events), with)
+		acts = d.hint("Last %d messages with %s:", len(p.events), with)
 	}
 	// Allow the "stays unread" hint to be printed again, because these messages may not reach back to the first unread
 	// one.

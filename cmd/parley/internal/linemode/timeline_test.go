@@ -11,6 +11,8 @@ import (
 
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
+	"parley/core/replica"
+	"parley/realnet/client"
 )
 
 // monday is nine in the morning, five hours west of Greenwich.
@@ -41,7 +43,7 @@ func TestTimesAndDays(t *testing.T) {
 		{workDone{
 			past: &past{"bob", []event.Event{from("bob", 1, 365*24*time.Hour, "a year ago"), from("bob", 3, 0, "now")}},
 		},
-			"-- the last 2 messages with bob\n-- Sunday, 21 December 2025\n09:00 R[bob] a year ago\n" +
+			"-- Last 2 messages with bob:\n-- Sunday, 21 December 2025\n09:00 R[bob] a year ago\n" +
 				"-- Monday, 21 December 2026\n09:00 R[bob] now", ""},
 	})
 }
@@ -90,10 +92,10 @@ func TestOwnMessagesStandOnce(t *testing.T) {
 		{typed{"three"}, `<send bob "three">`, "[@bob] "},
 		{sendSlow{3}, "09:00 S[bob] two" + pendingMark + "\n09:00 S[bob] three" + pendingMark, "[@bob] "},
 		{sendDone{2, sent, nil}, "", "[@bob] "},
-		{sendDone{3, sent, nil}, "-- 2 pending messages are sent", "[@bob] "},
+		{sendDone{3, sent, nil}, "-- Your 2 pending messages were sent.", "[@bob] "},
 		{typed{"four"}, `<send bob "four">`, "[@bob] "},
 		{sendDone{4, sent, no("E_QUEUE_FULL", problem.Details{Name: "bob"})},
-			"-- the queue of \"bob\" is full\n-- try again after they have read some; the max-queue setting controls the limit\n-- not sent to bob: four",
+			"-- \"bob\" has too many undelivered messages\n-- try again after they have read some; the max-queue setting controls the limit\n-- not sent to bob: four",
 			"[@bob] "},
 		{typed{"five"}, `<send bob "five">`, "[@bob] "},
 		{sendDone{5, queued, nil}, "09:00 S[bob] five\n-- bob is offline and will receive it later", "[@bob] "},
@@ -118,7 +120,7 @@ func TestConversationTakenUp(t *testing.T) {
 	last := []event.Event{from("bob", 4, time.Hour, "see you"), from("bob", 5, time.Minute, "are you there?")}
 	play(t, atTerminal(), []exchange{
 		{typed{"@BOB"}, "meet {BOB}>", "busy"},
-		{met{name: "bob", uid: 2, past: last}, "-- the last messages with bob; \\history shows more\n" +
+		{met{name: "bob", uid: 2, past: last}, "-- Latest messages in bob. Type \\history to see more.\n" +
 			"08:00 R[bob] see you\n08:59 R[bob] are you there?", "[@bob] "},
 		{came{last[1]}, "", "[@bob] "}, // the feed was slower
 		{typed{"@carl hi"}, "meet {carl}>", "busy"},
@@ -145,7 +147,7 @@ func TestCompletions(t *testing.T) {
 // Each verb is taken as the help shows it, and the verbs of released versions stay.
 func TestHelpNamesAllCommands(t *testing.T) {
 	optional := regexp.MustCompile(` \[[^]]*]+`)
-	samples := strings.NewReplacer(" on|off", " on", "#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell",
+	samples := strings.NewReplacer("…", "", " on|off", " on", "#ROOM", "#ops", " NAME", " bob", "ROLE", "owner", "HOW", "bell",
 		"WHAT", "list", " N", " 1")
 	for _, v := range AllVerbs {
 		d := atTerminal()
@@ -169,7 +171,7 @@ func TestHelpNamesAllCommands(t *testing.T) {
 
 // A device that is closed without a reason, as by a suspension, is told what to try.
 func TestClosedDeviceGetsAHint(t *testing.T) {
-	if got := told(atTerminal().step(feedOver{why: "device closed"})); !strings.Contains(got, "may be suspended") {
+	if got := told(atTerminal().step(feedOver{end: client.FeedEndedError{Why: replica.DeviceClosed}})); !strings.Contains(got, "may have been suspended") {
 		t.Errorf("it is told %q", got)
 	}
 }

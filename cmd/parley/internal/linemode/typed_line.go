@@ -26,8 +26,10 @@ func (d *Dialogue) command(line string) []Action {
 	case strings.HasPrefix(line, `\`), strings.HasPrefix(line, `/`):
 		word, rest := CutWord(line[1:])
 		return d.backslash(Call{word, rest, line})
-	case strings.HasPrefix(line, "@") && !d.callsMembers(line):
-		return d.toNames(line)
+	case strings.HasPrefix(line, "@") && d.mustFetchUserGroups(line):
+		return d.work(runJob{d.userGroups.fetch, func(d *Dialogue) []Action { return d.atOrMention(line) }})
+	case strings.HasPrefix(line, "@"):
+		return d.atOrMention(line)
 	case strings.HasPrefix(line, "#"):
 		return d.hash(line)
 	}
@@ -47,7 +49,7 @@ func withASCIIPrefix(line string) string {
 }
 
 // callsMembers reports whether a line starts with a mention of many members, and is therefore text for the current
-// conversation. User groups are known only at a terminal.
+// conversation.
 func (d *Dialogue) callsMembers(line string) bool {
 	word, _ := CutWord(line)
 	if format.IsMassMention(word) {
@@ -56,7 +58,7 @@ func (d *Dialogue) callsMembers(line string) bool {
 	word, at := strings.CutPrefix(strings.ToLower(strings.TrimRight(word, ",:;!?")), "@")
 	bare := strings.TrimRight(word, ",:;.!?") // a name may end in a full stop, and so may a sentence
 	isUserGroup := d.userGroups.has(bare) || d.userGroups.has(word)
-	return at && d.terminal && format.HasMembers(d.to) && isUserGroup
+	return at && format.HasMembers(d.to) && isUserGroup
 }
 
 // CutWord splits off the first word. What follows the space after it is kept byte for byte.
@@ -126,7 +128,7 @@ func (d *Dialogue) met(in met) []Action {
 	switch errors.As(in.err, &p); {
 	case d.me == "": // logged out meanwhile
 		return nil
-	case chat.IsGroup(in.name) && problem.HasCode(in.err, "E_NO_SUCH_USER", "E_BAD_GROUP", "E_OLDER_SERVER"):
+	case chat.IsGroup(in.name) && problem.HasCode(in.err, "E_NO_SUCH_USER", "E_BAD_GROUP"):
 		d.mode = atWork
 		return append(d.failure(in.err, ""), d.unsaid(in.name, text)...)
 	case p != nil && p.Code == "E_NO_SUCH_USER":

@@ -1,6 +1,7 @@
 package linemode
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,7 +16,7 @@ import (
 // @oncall don't wait for a server.
 
 // userGroups is the cache, which the shell shares with all copies of its dialogue. Only the shell's goroutine modifies
-// it.
+// it, except for list.
 type userGroups struct {
 	list         atomic.Pointer[cluster.UserGroups]
 	fetching     bool // a fetch is in progress
@@ -104,4 +105,30 @@ func (d Dialogue) userGroupArguments(verb Verb, line, word string, names func(pr
 		return d.userGroups.known().Names(word)
 	}
 	return names(word)
+}
+
+// mustFetchUserGroups reports whether the cache must be refreshed before a line that starts with @ is handled. A pipe
+// has no background refresh, because its next line could arrive first.
+func (d *Dialogue) mustFetchUserGroups(line string) bool {
+	word, _ := CutWord(line)
+	mayBeUserGroup := format.HasMembers(d.to) && !format.IsMassMention(word)
+	return !d.terminal && d.userGroups != nil && mayBeUserGroup
+}
+
+// fetch is a job that refreshes the cache.
+func (u *userGroups) fetch(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	if list, ok := cluster.LookUpUserGroups(ctx, s.Link); ok {
+		u.list.Store(&list)
+	}
+	return cluster.JobResult{}, nil
+}
+
+// atOrMention handles a line that starts with @, which either names a recipient or mentions many members.
+func (d *Dialogue) atOrMention(line string) []Action {
+	if d.callsMembers(line) {
+		return d.plain(line)
+	}
+	return d.toNames(line)
 }

@@ -21,21 +21,21 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 	case limit == "guest":
 		return sentence{exit.Refused, "guests cannot add emoji", "ask a member to add it"}
 	case limit == "add-emoji":
-		return sentence{exit.Refused, "only administrators may add emoji here",
+		return sentence{exit.Refused, "only administrators can add emoji",
 			"ask one to add it, or to let members do so: parley settings add-emoji members"}
 	case limit == "emoji-file":
-		return sentence{exit.Data, "{file} is too large: an emoji may have " + value,
+		return sentence{exit.Data, "{file} is too large: the limit for an emoji is " + value,
 			"make the picture smaller: 128×128 pixels are enough"}
 	case limit == "cluster-emoji":
-		return sentence{exit.Refused, "the team has " + value + " custom emoji, and can have no more",
+		return sentence{exit.Refused, "the team has reached its limit of " + value + " custom emoji",
 			"remove one first: parley emoji remove NAME"}
 	case code == string(chat.NotAllowed):
-		return sentence{exit.Refused, "only the member who added {emoji} and administrators may remove it",
+		return sentence{exit.Refused, "only the member who added {emoji} and administrators can remove it",
 			"run parley emoji list to see who added it"}
 	case code == string(chat.BadEmojiName) && d.Why != nil:
-		return sentence{exit.Data, s.text + ": {why}", "choose another name; to add several files, give their folder"}
+		return sentence{exit.Data, s.text + ": {why}", "choose another name; to add several files, pass their folder"}
 	case code == string(chat.BadFile) && d.Why != nil:
-		return sentence{exit.Data, "{file} cannot be an emoji: {why}", emojiLimits}
+		return sentence{exit.Data, "cannot use {file} as an emoji: {why}", emojiLimits}
 	}
 	return s
 }

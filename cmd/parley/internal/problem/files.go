@@ -13,33 +13,33 @@ import (
 // fileSentences overrides sentences for errors from an upload or download.
 var fileSentences = map[string]sentence{
 	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
-	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "compress or split it; the max-file setting controls the limit"},
-	"E_NO_SPACE": {exit.NotApplied, "the servers have no space left for {file}",
+	"E_TOO_LARGE": {exit.Data, "{file} is too large", "compress or split it; the max-file setting controls the limit"},
+	"E_NO_SPACE": {exit.NotApplied, "the servers don't have enough disk space for {file}",
 		diskRemedy + ". Messages without files may still work"},
-	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} is gone, or is not for you", "its message may have been deleted"},
-	"E_FILE_LOST": {exit.NoSuch, "{file} is lost: no server has it",
+	"E_NO_SUCH_FILE": {exit.NoSuch, "{file} no longer exists, or you do not have access to it", "its message may have been deleted"},
+	"E_FILE_LOST": {exit.NoSuch, "{file} is missing from all servers",
 		"ask the sender to upload it again, or the server operator to restore it from a backup"},
-	"E_STALLED": {exit.NotApplied, "{file} moved too slowly, and the servers gave up",
+	"E_STALLED": {exit.NotApplied, "the transfer of {file} timed out",
 		"run the command again on a faster connection"},
-	"E_DISK": {exit.NotApplied, "the servers' disks failed for {file}",
+	"E_DISK": {exit.NotApplied, "could not transfer {file} because of a disk error on the servers",
 		"try again later, or contact the server operator"},
-	"E_BAD_FILE": {exit.Data, "{file} did not arrive as it was announced", "run the command again"},
+	"E_BAD_FILE": {exit.Data, "{file} was corrupted during the upload", "run the command again"},
 }
 
 // fileLimits holds the messages for file limits, keyed by the limit's name in the error's label. {n} is the limit's
 // value.
 var fileLimits = map[string]struct{ text, hint string }{
-	"max-file": {"{file} is too large: a file may have {n} (limit max-file)",
+	"max-file": {"{file} is too large: the limit is {n} (max-file)",
 		"compress or split it, or ask an administrator to raise the limit: parley settings max-file SIZE"},
-	"file-quota": {"no room for {file}: your files may have {n} in all (limit file-quota)",
+	"file-quota": {"{file} would exceed your storage quota of {n} (file-quota)",
 		"delete messages with attachments to free space, or ask an administrator to raise the limit: parley settings file-quota SIZE"},
-	"file-quota-cluster": {"no room for {file}: the cluster's files may have {n} in all (limit file-quota-cluster)",
+	"file-quota-cluster": {"{file} would exceed the team's storage quota of {n} (file-quota-cluster)",
 		"ask an administrator to raise the limit: parley settings file-quota-cluster SIZE"},
-	"guest-daily-files": {"no room for {file}: a guest may upload {n} in a day (limit guest-daily-files)",
+	"guest-daily-files": {"{file} would exceed the daily upload limit of {n} for guests (guest-daily-files)",
 		"try again in 24 hours, or ask an administrator to raise the limit: parley settings guest-daily-files SIZE"},
-	"cluster-files": {"no room for {file}: the cluster has {n} files, and can have no more",
+	"cluster-files": {"cannot upload {file}: the cluster has reached its limit of {n} files",
 		"delete messages with attachments to make room"},
-	"waiting-files": {"no room for {file}: you have {n} uploads that no message names",
+	"waiting-files": {"cannot upload {file}: you have {n} uploads that were never sent",
 		"try again later; unsent uploads expire after a day"},
 }
 
@@ -75,20 +75,20 @@ func ofTransfer(err error, d Details) error {
 	}
 	switch {
 	case errors.Is(err, client.ErrFileChanged):
-		return &Error{Exit: exit.NoInput, Text: fmt.Sprintf("%q changed while it was read", name),
+		return &Error{Exit: exit.NoInput, Text: fmt.Sprintf("%q changed while it was being read", name),
 			Hint: "send it when it is complete, or send a copy"}
 	case errors.Is(err, client.ErrWrongBytes):
-		return &Error{Exit: exit.IO, Text: fmt.Sprintf("%q arrived damaged: its SHA-256 is not the one that was sent",
+		return &Error{Exit: exit.IO, Text: fmt.Sprintf("%q was corrupted during the download (checksum mismatch)",
 			name), Hint: "run the command again"}
 	}
 	problem := OfOutcome(client.Outcome{Err: err}, d)
 	// Replace the generic "no majority" text, because a majority may be up while the only server with the file is down.
 	if none, ok := errors.AsType[*client.NotAppliedError](err); ok && none.Code == "E_UNAVAILABLE" &&
 		none.Cause != nil && Obstacle(none.Cause) == nil {
-		From(problem).Text = fmt.Sprintf("no server can transfer %q: %s", name, Reason(none.Cause))
+		From(problem).Text = fmt.Sprintf("could not transfer %q: %s", name, Reason(none.Cause))
 	}
 	return problem
 }
 
 const diskRemedy = "a server's disk is full. An operator must free space there, or an administrator must erase a room or old messages; " +
-	"parleyd status says how"
+	"see parleyd status"

@@ -14,13 +14,13 @@ func TestTransferProblems(t *testing.T) {
 		err  error
 		exit int
 	}{
-		`no server can transfer "a": no other server has it`: {&client.NotAppliedError{Code: "E_UNAVAILABLE",
+		`could not transfer "a": no other server has it`: {&client.NotAppliedError{Code: "E_UNAVAILABLE",
 			Cause: errors.New("no other server has it")}, exit.NotApplied},
-		`the servers have no space left for "a"`: {&client.FileError{Code: "E_NO_SPACE"},
+		`the servers don't have enough disk space for "a"`: {&client.FileError{Code: "E_NO_SPACE"},
 			exit.NotApplied},
-		`the bucket that holds the files cannot be used: refused`: {&client.FileError{Code: "E_BUCKET", Why: "refused"},
+		`the file storage bucket is unavailable: refused`: {&client.FileError{Code: "E_BUCKET", Why: "refused"},
 			exit.NotApplied},
-		`"a" changed while it was read`: {client.ErrFileChanged, exit.NoInput},
+		`"a" changed while it was being read`: {client.ErrFileChanged, exit.NoInput},
 	} {
 		if p := From(OfTransfer(row.err, "a")); p.Text != want || p.Exit != row.exit {
 			t.Errorf("exit %d: %s; want %d: %s", p.Exit, p.Text, row.exit, want)

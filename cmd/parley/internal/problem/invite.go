@@ -27,7 +27,7 @@ func BadLink(err error, hint string) *Error {
 // servers responded.
 func InviteUnreachable(err error, servers []string) error {
 	p, ok := errors.AsType[*Error](err)
-	if !ok || !strings.HasPrefix(p.Text, noServerText("")) {
+	if !ok || !p.noServer {
 		return err
 	}
 	isPublic := func(server string) bool {

@@ -11,7 +11,6 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/wording"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/client"
@@ -31,28 +30,10 @@ type Error struct {
 	Where string          // for E_LOGGED_IN_ELSEWHERE: which device, and since when
 	TLS   *trust.TLSError // set if the cause is a TLS failure
 
-	// terminal is the terminal wording of the text rewordedText. It is ignored once Text has changed.
-	terminal     string
-	rewordedText string
+	noServer bool // no server responded
 }
 
 func (p *Error) Error() string { return p.Text }
-
-// AtTerminal sets the terminal wording of p's current text and returns p. Use it only for a wording that needs facts
-// which are missing from the released text, and package wording otherwise.
-func (p *Error) AtTerminal(text string) *Error {
-	p.terminal = text
-	p.rewordedText = p.Text
-	return p
-}
-
-// TerminalText returns the message to show at a terminal.
-func (p *Error) TerminalText() string {
-	if p.terminal != "" && p.rewordedText == p.Text {
-		return p.terminal
-	}
-	return wording.ForTerminal(p.Text)
-}
 
 // HintedCommand returns the parley command that the hint starts by suggesting, such as "room", or "" if there is none.
 func (p *Error) HintedCommand() string {
@@ -71,7 +52,7 @@ func HasCode(err error, codes ...string) bool {
 
 // Usage returns an error for incorrect command-line usage.
 func Usage(format string, args ...any) *Error {
-	return &Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley help"}
+	return &Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "for usage, run parley help"}
 }
 
 // BadConfig returns an error about local settings or files.
@@ -96,15 +77,17 @@ func From(err error) *Error {
 		return Refusal(session.Unknown, unknown.Code, Details{})
 	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
 		return &Error{Exit: exit.Unknown, Class: "unknown",
-			Text: "this device is not logged in any more, and " + unknown.Error(),
+			Text: "this device was signed out, and " + unconfirmed,
 			Hint: "run parley login NAME to sign in and see your unconfirmed messages"}
 	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD":
 		// This happens if a busy server took so long that the client retried.
 		return &Error{Exit: exit.Unknown, Class: "unknown",
-			Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
+			Text: "the password was rejected, but an earlier attempt timed out, so " + unconfirmed,
 			Hint: "run parley outbox retry to enter the password again and find out"}
+	case errors.As(err, &unknown) && unknown.Cause != nil:
+		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unconfirmed + ": " + Reason(unknown.Cause), Hint: RetryHint}
 	case errors.As(err, &unknown):
-		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(), Hint: RetryHint}
+		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unconfirmed, Hint: RetryHint}
 	case errors.As(err, &none):
 		return Refusal(session.NotApplied, none.Code, Details{retryAfterMs: none.AfterMs, Why: none.Cause})
 	case errors.As(err, &gap):
@@ -114,7 +97,7 @@ func From(err error) *Error {
 	case errors.As(err, &ended):
 		return &Error{Exit: exit.Refused, Class: "rejected", Text: ended.Error(), Hint: "run parley login NAME to sign in again"}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &Error{Exit: exit.NotApplied, Class: "not applied", Text: "no answer in time",
+		return &Error{Exit: exit.NotApplied, Class: "not applied", Text: "timed out waiting for the servers",
 			Hint: "run parley status to check the servers"}
 	case errors.Is(err, context.Canceled):
 		return &Error{Exit: exit.Interrupted, Text: "interrupted", Quiet: true}
@@ -143,6 +126,8 @@ func (p *Error) Local() *Error {
 	p.Class = ""
 	return p
 }
+
+const unconfirmed = "the command may or may not have taken effect"
 
 // RetryHint is the hint for a command that is in the outbox and may or may not have taken effect.
 const RetryHint = "run parley outbox retry instead of repeating the command, which could apply it twice"

@@ -94,35 +94,23 @@ func TestReport(t *testing.T) {
 // Who is behind is named, if a server said it.
 func TestAnOlderServerIsNamed(t *testing.T) {
 	for _, cause := range []error{errors.New("n2 runs an older version: upgrade it first"), nil} {
-		want := "parleyd status names it"
+		want := "no reason was given"
 		if cause != nil {
 			want = cause.Error()
 		}
 		err := error(&client.NotAppliedError{Code: "E_OLDER_SERVER", Cause: cause})
 		for _, p := range []*Error{From(err), From(OfOutcome(client.Outcome{Err: err}, Details{}))} {
-			if p.Exit != exit.NotApplied || p.Text != "a server of this cluster is too old for this: "+want {
+			if p.Exit != exit.Protocol || p.Text != "the cluster does not support this yet: "+want {
 				t.Errorf("exit %d: %s", p.Exit, p.Text)
 			}
 		}
 	}
 }
 
-// No server is called too old if only parleyd upgrade is missing, or a server has not started.
-func TestMissingUpgradeIsNotAnOldServer(t *testing.T) {
-	for why, hint := range map[string]string{
-		"this needs feature level 7, which waits for parleyd upgrade on one of the servers": "parleyd upgrade --data DIR",
-		"n3 did not say yet which version runs there: start it first":                       "to do that",
-	} {
-		p := From(&client.NotAppliedError{Code: "E_OLDER_SERVER", Cause: errors.New(why)})
-		if p.Exit != exit.NotApplied || p.Text != why || !strings.HasSuffix(p.Hint, hint) {
-			t.Errorf("exit %d: %s; %s", p.Exit, p.Text, p.Hint)
-		}
-	}
-}
 
 // A wrong password is named as the cause, also if a slow server has left the first attempt without an answer.
 func TestWrongPasswordAfterAnUnansweredAttempt(t *testing.T) {
-	if p := From(&client.UnknownError{DSeq: 1, Code: "E_BAD_PASSWORD"}); p.Exit != exit.Unknown || !strings.Contains(p.Text, "the password was refused") {
+	if p := From(&client.UnknownError{DSeq: 1, Code: "E_BAD_PASSWORD"}); p.Exit != exit.Unknown || !strings.Contains(p.Text, "the password was rejected") {
 		t.Errorf("%+v", p)
 	}
 }

@@ -25,7 +25,7 @@ func OfMention(recipient string) error {
 func OfRecipients(line, me string) error {
 	if group, _ := format.CutSeveralNames(line, me); group != "" {
 		first, _, _ := strings.Cut(group, ",")
-		return &Error{Exit: exit.Usage, Text: "several names follow each other, so the recipient is unclear: nothing was sent",
+		return &Error{Exit: exit.Usage, Text: "the recipient is unclear because the text starts with several names; nothing was sent",
 			Hint: fmt.Sprintf("write @%s for a group DM. To write only to %s, send to the name without its @", group, first)}
 	}
 	first, _, _ := strings.Cut(strings.ReplaceAll(line, "\n", " "), " ")

@@ -6,7 +6,7 @@ import "strings"
 func (s sentence) aboutTime(label string) sentence {
 	switch name, value, _ := strings.Cut(label, "="); name {
 	case "past":
-		s.text = "that time has passed, by the servers' clock"
+		s.text = "that time is in the past, according to the servers' clock"
 		s.hint = "choose a later time, or check this machine's clock"
 	case "max-ahead":
 		s.text = "that time is too far ahead: the limit is " + strings.TrimSuffix(value, "d") + " days"
@@ -15,7 +15,7 @@ func (s sentence) aboutTime(label string) sentence {
 		s.text = "only a reminder can repeat"
 		s.hint = "use a single date and time"
 	case "zone":
-		s.text = "the servers do not know the time zone of this repeat"
+		s.text = "the servers do not recognise this reminder's time zone"
 		s.hint = "use another time zone, or ask the operator to upgrade the servers"
 	}
 	return s

@@ -13,32 +13,43 @@ import (
 )
 
 // NoAnswer is the Reason for a server that is slow or hung.
-const NoAnswer = "no answer"
+const NoAnswer = "timed out"
 
-// Reason returns a plain-language explanation of why a server cannot be reached.
-func Reason(err error) string {
-	if wrong := new(trust.TLSError); errors.As(err, &wrong) {
-		return wrong.Reason()
-	}
-	text := Cause(err)
-	for _, known := range []struct{ part, plain string }{
-		{"connection refused", "nobody listens there"},
-		{"no route to host", "there is no route to it"},
-		{"no such host", "there is no such host"},
-		{"use of closed network connection", NoAnswer}, // gRPC timed out and closed the connection
-		{"server preface", "something other than Parley answers there"},
-		{"HTTP/1.1 header", "something other than Parley answers there"},
-		{"i/o timeout", NoAnswer},
-		{"deadline exceeded", NoAnswer},
-	} {
-		if strings.Contains(text, known.part) {
-			return known.plain
-		}
-	}
-	return text
+// networkCauses maps parts of the errors from gRPC, which flattens them into text, to a short cause. isOutage is false
+// if waiting is unlikely to help.
+var networkCauses = []struct {
+	parts    []string
+	cause    string
+	isOutage bool
+}{
+	{[]string{"connection refused"}, "connection refused", true},
+	{[]string{"no route to", "network is unreachable"}, "network unreachable", true},
+	{[]string{"no such host", "produced zero addresses"}, "unknown host", false},
+	{[]string{"closed network connection"}, NoAnswer, true}, // gRPC timed out and closed the connection
+	{[]string{"server preface", "HTTP/1.1 header"}, "not a Parley server", false},
+	{[]string{"i/o timeout", "deadline exceeded"}, NoAnswer, true},
+	{[]string{"connection reset", "broken pipe", "EOF"}, "connection lost", true},
+	{[]string{"rpc error", "transport:", "dial tcp"}, "connection failed", true},
 }
 
-func noServerText(reasons string) string { return "no server can be reached; " + reasons }
+// Reason returns a short explanation of why a server cannot be reached.
+func Reason(err error) string {
+	reason, _ := classify(err)
+	return reason
+}
+
+func classify(err error) (reason string, isOutage bool) {
+	if wrong, ok := errors.AsType[*trust.TLSError](err); ok {
+		return wrong.Reason(), false
+	}
+	text := Cause(err)
+	for _, known := range networkCauses {
+		if slices.ContainsFunc(known.parts, func(part string) bool { return strings.Contains(text, part) }) {
+			return known.cause, known.isOutage
+		}
+	}
+	return text, false
+}
 
 // Reasons lists the unreachable servers, grouped by reason.
 func Reasons(list []client.Unreachable) string {
@@ -52,9 +63,21 @@ func Reasons(list []client.Unreachable) string {
 		servers[why] = append(servers[why], u.Server)
 	}
 	for i, why := range reasons {
-		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
+		reasons[i] = strings.Join(servers[why], ", ") + " (" + why + ")"
 	}
-	return noServerText(strings.Join(reasons, "; "))
+	return strings.Join(reasons, "; ")
+}
+
+// LastingReasons is like Reasons, but omits ordinary outages, and starts with a colon unless it is empty.
+func LastingReasons(list []client.Unreachable) string {
+	lasting := slices.DeleteFunc(slices.Clone(list), func(u client.Unreachable) bool {
+		_, isOutage := classify(u.Err)
+		return isOutage
+	})
+	if len(lasting) == 0 {
+		return ""
+	}
+	return ": " + Reasons(lasting)
 }
 
 // NoServer returns the error to report when no server responds.
@@ -65,7 +88,8 @@ func NoServer(list []client.Unreachable) *Error {
 		}
 	}
 	p := Refusal(session.NotApplied, "E_UNAVAILABLE", Details{})
-	p.Text = Reasons(list)
+	p.Text = "cannot reach any server: " + Reasons(list)
+	p.noServer = true
 	return p
 }
 
@@ -100,28 +124,27 @@ func Obstacle(err error) *Error {
 		p.Hint = "run parley status to check the servers"
 		return p
 	case errors.As(err, &leader):
-		p.Text = fmt.Sprintf("the servers name %s as their leader, and it cannot be reached from here: %s",
+		p.Text = fmt.Sprintf("cannot reach the leader at %s: %s",
 			leader.Server, Reason(leader.Err))
 		p.Hint = "every server must be reachable at its advertised address; run parley status to check"
 		return p
 	default:
 		return nil
 	}
+	p.Exit = exit.Protocol // retrying can't make a key trusted
 	p.Text = p.TLS.Error()
 	accept := fmt.Sprintf("parley join '%v'", InvitationTo(p.TLS))
 	switch p.TLS.Problem {
 	case trust.NoTLS:
-		p.Hint = "this is not a Parley server, or it needs an upgrade. On a trusted network and without an invite, --insecure allows an unencrypted connection"
+		p.Hint = "this is not a Parley server, or it runs with --insecure. On a trusted network and without an invite, --insecure allows an unencrypted connection"
 		if p.TLS.Want != (trust.Key{}) {
 			p.Hint = "the server was downgraded, or someone is impersonating it. Contact the server operator"
 		}
 	case trust.UnknownKey:
 		p.Hint = "if parleyd status shows this key on that server, run  " + accept
 	case trust.OtherCluster:
-		p.Exit = exit.Protocol
 		p.Hint = "the address is wrong, the cluster was recreated or restored, or someone is impersonating it. Ask the operator for an invite, then run parley join"
 	case trust.ChangedKey:
-		p.Exit = exit.Protocol
 		p.Hint = "the server was reinstalled, or someone is impersonating it. Only if parleyd status shows the new key on that server, run  " + accept
 	}
 	return p

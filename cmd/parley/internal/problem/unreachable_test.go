@@ -20,9 +20,9 @@ func TestTroubles(t *testing.T) {
 	defer web.Close()
 	far := strings.Replace(web.Listener.Addr().String(), "127.0.0.1", "LOCALHOST", 1) // taken for another machine
 	for address, want := range map[string]string{
-		web.Listener.Addr().String():       "something other than Parley answers there",
-		realnettest.FreeAddresses(t, 1)[0]: "nobody listens there",
-		"no..host:2056":                    "there is no such host",
+		web.Listener.Addr().String():       "not a Parley server",
+		realnettest.FreeAddresses(t, 1)[0]: "connection refused",
+		"no..host:2056":                    "unknown host",
 		far:                                "it doesn't use TLS",
 	} {
 		cfg := client.Config{Servers: []string{address}, Timeout: 10 * time.Second}
@@ -33,7 +33,7 @@ func TestTroubles(t *testing.T) {
 		c.Start(client.Request{Query: replica.Whoami{}})
 		for n := range c.Events() {
 			if n.Kind == client.NoMajority {
-				if got := Reasons(n.Unreachable); got != "no server can be reached; "+address+": "+want {
+				if got := Reasons(n.Unreachable); got != address+" ("+want+")" {
 					t.Errorf("%s, want %s", got, want)
 				}
 				break
@@ -44,7 +44,7 @@ func TestTroubles(t *testing.T) {
 	silent := errors.New(
 		"error reading server preface: raw-read tcp 127.0.0.1:50610->127.0.0.1:2056: use of closed network connection",
 	)
-	if got := Reason(silent); got != "no answer" {
+	if got := Reason(silent); got != "timed out" {
 		t.Errorf("a server that hangs: %s", got)
 	}
 	if got := Reason(errors.Join(io.ErrUnexpectedEOF)); got == "" {

@@ -12,9 +12,9 @@ import (
 // userGroupSentences overrides sentences for commands that change a user group. {group} is the group's name.
 var userGroupSentences = map[string]sentence{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
-	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
+	"E_NAME_TAKEN":         {exit.Taken, "the name {name} is already used by an account or a user group", "choose another one"},
 	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "run parley list to see all users"},
-	"E_NOT_ALLOWED": {exit.Refused, "you may not change the members of @{group}",
+	"E_NOT_ALLOWED": {exit.Refused, "you don't have permission to change the members of @{group}",
 		"run parley usergroup show {group} to see who can"},
 }
 
@@ -23,10 +23,10 @@ func (s sentence) aboutUserGroup(code string, d Details) sentence {
 	s = cmp.Or(userGroupSentences[code], s)
 	switch {
 	case code == "E_NOT_ALLOWED" && d.Label != "":
-		s.text = strconv.Quote(d.Label) + " is a guest, and cannot manage a user group"
+		s.text = strconv.Quote(d.Label) + " is a guest, and guests cannot manage user groups"
 		s.hint = "choose a member of the team or a bot"
 	case code == "E_BAD_NAME":
-		s.text = "{name} cannot be the name of a user group"
+		s.text = "{name} is not a valid user group name"
 		s.hint = sentences[code].hint + "; here, channel, everyone, parley and system are reserved"
 	}
 	s.text = strings.ReplaceAll(s.text, "{group}", d.UserGroup)

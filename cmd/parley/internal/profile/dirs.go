@@ -34,7 +34,7 @@ func FindDirs(getenv func(string) string) (Dirs, error) {
 	}
 	p := Dirs{config: base("XDG_CONFIG_HOME", ".config"), State: base("XDG_STATE_HOME", ".local/state")}
 	if p.State == "" {
-		return Dirs{}, problem.BadConfig("set PARLEY_HOME to a directory of your own", "neither HOME nor XDG_STATE_HOME names a directory")
+		return Dirs{}, problem.BadConfig("set PARLEY_HOME to a directory that you own", "cannot find a directory for the profile: HOME and XDG_STATE_HOME are not set")
 	}
 	return p, nil
 }
@@ -84,7 +84,7 @@ func privateDir(dir string) error {
 		return problem.BadConfig("", "look at %s: %v", dir, err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return problem.BadConfig("chmod 700 "+shell.Path(dir), "%s is open to others: mode %#o", dir, info.Mode().Perm())
+		return problem.BadConfig("chmod 700 "+shell.Path(dir), "%s is accessible to other users (mode %#o)", dir, info.Mode().Perm())
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func privateFile(path string) error {
 		return err
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return problem.BadConfig("chmod 600 "+shell.Path(path), "%s is open to others: mode %#o", path, info.Mode().Perm())
+		return problem.BadConfig("chmod 600 "+shell.Path(path), "%s is accessible to other users (mode %#o)", path, info.Mode().Perm())
 	}
 	return nil
 }

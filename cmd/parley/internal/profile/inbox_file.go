@@ -219,7 +219,7 @@ func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool,
 }
 
 func (f *inboxFile) corruptError(err error) error {
-	return problem.BadConfig("move it away: everything is still in the history", "%s: %v", f.path, err)
+	return problem.BadConfig("move the file away; the messages are still on the servers", "%s: %v", f.path, err)
 }
 
 // load reads a conversation's section into memory.

@@ -100,7 +100,7 @@ func (p *Profile) load() error {
 	}
 	d, err := decodeDevice(data)
 	if err != nil {
-		return problem.BadConfig("move the file away, and log in again: parley login NAME", "%s: %v", p.Path("device"), err)
+		return problem.BadConfig("move the file away, then run parley login NAME", "%s: %v", p.Path("device"), err)
 	}
 	p.Device = d
 	return nil
@@ -115,7 +115,7 @@ func decodeDevice(data []byte) (*Device, error) {
 	id, err1 := hex.DecodeString(f.Device)
 	secret, err2 := hex.DecodeString(f.Secret)
 	if f.V != 1 || err1 != nil || err2 != nil || len(id) != len(d.ID) || len(secret) != len(d.Secret) {
-		return nil, errors.New("not a device of this version")
+		return nil, errors.New("this version cannot read the device file")
 	}
 	copy(d.ID[:], id)
 	copy(d.Secret[:], secret)
@@ -194,7 +194,7 @@ func (p *Profile) OpenOutbox() (box *client.OutboxFile, aside string, err error)
 	}
 	if err := p.load(); err != nil || p.Device == nil || p.Device.ID != device { // the outbox is in order, and another device's
 		return nil, "", errors.Join(err, &problem.Error{Exit: exit.NotApplied, Class: "not applied",
-			Text: fmt.Sprintf("profile %q was logged out or in at this moment", p.name), Hint: "run the command again"})
+			Text: fmt.Sprintf("profile %q was signed in or out by another process", p.name), Hint: "run the command again"})
 	}
 	if lock, err = p.dirs.lock(p.name, "outbox"); err != nil { // the first is closed
 		return nil, "", err
@@ -232,6 +232,6 @@ func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m 
 		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
 		MentionTold: m.Mention, MentionedAs: m.MentionedAs,
 	}
-	e.GuessMention(d.Account, false)
+	e.GuessMention(d.Account)
 	return e
 }

@@ -197,7 +197,7 @@ func (r Receipt) typed() string {
 
 func (r Receipt) String() string {
 	if r.Body == "" {
-		return fmt.Sprintf("lost: message %d to %s, whose text was not kept", r.Seq, safe.Text(cmp.Or(r.To, "an account that is gone")))
+		return fmt.Sprintf("lost: message %d to %s, whose text was not saved", r.Seq, safe.Text(cmp.Or(r.To, "a deleted account")))
 	}
 	to := safe.Text(r.To)
 	if r.Thread != 0 {

@@ -30,6 +30,8 @@ type UploadRecord struct {
 
 	// TypedAt is when a scheduled message was first typed. A relative time such as "in 1 hour" is measured from it.
 	TypedAt int64 `json:"typed_at,omitempty"`
+	// LastSeq is the message that "last" referred to when the command was first typed.
+	LastSeq uint64 `json:"last_seq,omitempty"`
 
 	path string
 	lock *client.FileLock
@@ -96,7 +98,7 @@ func (r *UploadRecord) Holds(files []event.File) bool {
 // Save writes the record to disk. It writes in place, because the file is also the lock. A crash can tear the write, so
 // call Save only while no message is using the key.
 func (r *UploadRecord) Save() error {
-	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys, TypedAt: r.TypedAt}
+	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys, TypedAt: r.TypedAt, LastSeq: r.LastSeq}
 	for i, f := range stored.Files {
 		stored.Files[i].Name = hashName(f.Name)
 	}

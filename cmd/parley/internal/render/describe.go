@@ -26,7 +26,7 @@ func DetailsOf(cmd chat.Command) problem.Details {
 func describeCommand(cmd chat.Command) (string, problem.Details) {
 	switch c := cmd.(type) {
 	case nil:
-		return "a command of another version", problem.Details{}
+		return "a command from another version", problem.Details{}
 	case chat.Signup:
 		return "signup " + c.Name, problem.Details{Name: c.Name}
 	case chat.Login:

@@ -31,7 +31,7 @@ func TestDescribe(t *testing.T) {
 		{chat.Passwd{}, "passwd"},
 		{chat.Void{}, "void"},
 		{chat.Raise{}, "raise"},
-		{nil, "a command of another version"},
+		{nil, "a command from another version"},
 	} {
 		if got := Describe(c.cmd); got != c.want {
 			t.Errorf("%#v is %q, want %q", c.cmd, got, c.want)

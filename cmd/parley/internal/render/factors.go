@@ -6,7 +6,7 @@ import "strings"
 const AskCode = "Code: "
 
 // RecoveryNote is printed above newly generated recovery codes.
-const RecoveryNote = "Keep these recovery codes away from your phone. Each replaces the app's code once, and they are shown only now:"
+const RecoveryNote = "Keep these recovery codes away from your phone. Each works once in place of the app's code, and they won't be shown again:"
 
 // QR renders a QR code with two rows per line, for light text on a dark background. It omits half of the quiet zone so
 // that the code fits a small terminal.

@@ -247,7 +247,7 @@ func EventObject(e *event.Event) any {
 
 // ProblemObject is a problem as JSON.
 func ProblemObject(p *problem.Error) any {
-	return jsonError{V: 1, T: "err", Code: p.Code, Class: p.Class, Msg: p.Text, Hint: p.Hint, Line: p.Line}
+	return jsonError{V: 1, T: "err", Code: p.JSONCode(), Class: p.Class, Msg: p.Text, Hint: p.Hint, Line: p.Line}
 }
 
 // PrintJSON writes one object and a newline. What a terminal would obey is escaped; a reader of JSON

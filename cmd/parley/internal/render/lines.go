@@ -39,12 +39,10 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Kind == event.KindMembership:
 		return "-- " + membershipChanges[e.Change].text + " " + p.Conversation(e.Peer())
 	case e.Kind == event.KindSkipped:
-		return fmt.Sprintf("-- messages %d to %d are left out: parley read '%s' --since %d%s",
+		return fmt.Sprintf("-- messages %d to %d were skipped; to see them, run parley read '%s' --since %d%s",
 			e.Seq, e.To, safe.Text(e.Peer()), e.Seq-1, p.Flags)
-	case e.Kind == event.KindEdit && e.Unsent() && p.People:
-		return fmt.Sprintf("-- %s: %s deleted message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
 	case e.Kind == event.KindEdit && e.Unsent():
-		return fmt.Sprintf("-- %s: %s took back message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
+		return fmt.Sprintf("-- %s: %s deleted message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
 	case e.Kind == event.KindEdit:
 		return fmt.Sprintf("-- %s: %s edited message %d: %s",
 			p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
@@ -63,7 +61,7 @@ func (p Painter) Line(e *event.Event) string {
 // body formats a message's text, with its reply prefix and any marker for an edit or deletion.
 func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
-		return "(" + p.Fate(e.AsQuote()) + ")"
+		return "(" + Fate(e.AsQuote()) + ")"
 	}
 	body := e.Body
 	if p.People && e.FromServers() {
@@ -87,15 +85,7 @@ func Fate(q *event.Quote) string {
 	case q.RemovedBy != "":
 		return "removed by " + safe.Text(q.RemovedBy)
 	}
-	return "taken back"
-}
-
-// Fate is like the function Fate, but uses the manual's term at a terminal.
-func (p Painter) Fate(q *event.Quote) string {
-	if p.People && !q.AuthorErased && q.RemovedBy == "" {
-		return "deleted"
-	}
-	return Fate(q)
+	return "deleted"
 }
 
 // OneLine is like Line, for scripts that read one event per line. Markup is not rendered, and newlines appear as \n.
@@ -118,7 +108,7 @@ func (p Painter) Recreated(name string, date int64) string {
 	if date == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s is a new account: an earlier one of that name was deleted on %s",
+	return fmt.Sprintf("%s is a new account: an earlier account with that name was deleted on %s",
 		p.Name(name), format.Day(date))
 }
 
@@ -127,37 +117,37 @@ func ConnectionLine(n client.Note) string {
 	switch n.Kind {
 	case client.ServerLost:
 		if len(n.Trying) == 0 {
-			return safe.Text(n.Server) + " lost; trying again"
+			return "Lost the connection to " + safe.Text(n.Server) + ". Reconnecting…"
 		}
-		return fmt.Sprintf("%s lost; trying %s", safe.Text(n.Server), safe.Text(strings.Join(n.Trying, ", ")))
+		return fmt.Sprintf("Lost the connection to %s. Trying %s…", safe.Text(n.Server), safe.Text(strings.Join(n.Trying, ", ")))
 	case client.ServerBack:
-		return fmt.Sprintf("%s, nothing missed", safe.Text(n.Server))
+		return fmt.Sprintf("Reconnected to %s. No messages were missed.", safe.Text(n.Server))
 	case client.NoMajority:
-		return OutageLine(n) + "; " + KeptLine(n.Kept)
+		return OutageLine(n) + " " + KeptLine(n.Kept)
 	}
 	return ""
 }
 
-// OutageLine returns the cause of a client.NoMajority note.
+// OutageLine returns a sentence with the cause of a client.NoMajority note.
 func OutageLine(n client.Note) string {
 	if len(n.Unreachable) > 0 {
-		return safe.Text(problem.Reasons(n.Unreachable))
+		return "Cannot reach any server" + safe.Text(problem.LastingReasons(n.Unreachable)) + "."
 	}
 	if p := problem.Obstacle(n.Cause); p != nil {
-		return safe.Text(p.Text)
+		return "Cannot use the cluster: " + safe.Text(p.Text) + "."
 	}
-	return "no majority"
+	return "The cluster has lost its quorum."
 }
 
 // KeptLine tells the user that n unacknowledged messages will be sent later.
 func KeptLine(n int) string {
 	switch n {
 	case 0:
-		return "waiting for one"
+		return "Your messages will be sent when the cluster is back."
 	case 1:
-		return "1 message kept, will be sent once"
+		return "1 message is waiting in the outbox and will be sent later."
 	}
-	return fmt.Sprintf("%d messages kept, each will be sent once", n)
+	return fmt.Sprintf("%d messages are waiting in the outbox and will be sent later.", n)
 }
 
 // HistoryLine is like Line, but adds the message's sequence number, time and ActivityRow.
@@ -188,7 +178,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 
 func (p Painter) quote(q *event.Quote) string {
 	if q.Body == "" {
-		return safe.Text(q.From) + ", " + p.Fate(q)
+		return safe.Text(q.From) + ", " + Fate(q)
 	}
 	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), maxQuoteRunes))
 }
@@ -211,8 +201,8 @@ func RoomLine(c chat.Summary) string {
 	for _, fact := range []struct {
 		holds bool
 		word  string
-	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.OwnersOnly, "only owners begin messages"},
-		{c.AutoJoin, "newcomers join"},
+	}{{c.Private, "private"}, {c.SharedHistory, "shared history"}, {c.OwnersOnly, "only owners can post"},
+		{c.AutoJoin, "auto-join"},
 		{c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
 		if fact.holds {
 			text += ", " + fact.word
@@ -228,19 +218,19 @@ func RoomLine(c chat.Summary) string {
 }
 
 // StatusLine formats a server's status, or the reason why it is unavailable.
-func StatusLine(s *client.ServerStatus, reword func(string) string) string {
+func StatusLine(s *client.ServerStatus) string {
 	if problem.Obstacle(s.Err) != nil {
 		return fmt.Sprintf("%-21s  not used: %s", s.Address, problem.Reason(s.Err))
 	}
 	if s.Err != nil {
-		return fmt.Sprintf("%-21s  %s", s.Address, reword("down: "+safe.Text(problem.Cause(s.Err))))
+		return fmt.Sprintf("%-21s  down (%s)", s.Address, safe.Text(problem.Reason(s.Err)))
 	}
-	leader := "nobody leads"
+	leader := "no leader"
 	if s.Leader != 0 {
-		leader = format.Node(s.Leader) + " leads"
+		leader = "leader " + format.Node(s.Leader)
 	}
 	return fmt.Sprintf("%-21s  %s  %-9s  %s, term %d, applied %d",
-		s.Address, format.Node(s.Node), safe.Text(s.Role), reword(leader), s.Term, s.Applied)
+		s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
 }
 
 // PendingLine formats an outbox entry.
@@ -250,25 +240,25 @@ func PendingLine(line client.PendingLine) string {
 		text += "  " + safe.Text(body)
 	}
 	if line.Secret {
-		text += "  (waits for its password)"
+		text += "  (needs your password)"
 	}
 	return text
 }
 
-// OutboxLine is PendingLine, with a marker on withdrawn messages at a terminal. Scripts use the JSON field instead.
-func (p Painter) OutboxLine(line client.PendingLine) string {
-	if p.People && line.Withdrawn {
+// OutboxLine is PendingLine, with a marker on withdrawn messages.
+func OutboxLine(line client.PendingLine) string {
+	if line.Withdrawn {
 		return PendingLine(line) + "  (withdrawn, awaiting confirmation)"
 	}
 	return PendingLine(line)
 }
 
-// Line mode and the one-shot commands share these strings. Scripts compare them byte for byte.
+// Line mode and the one-shot commands share these strings.
 const (
 	AskDelete      = "Are you sure you want to delete your account? [y]: "
 	SignupDone     = "Signup successful!"
 	LoginDone      = "Login successful!"
-	ResetDone      = "The password is set. You are logged in here, and nowhere else."
+	ResetDone      = "Your password is set. You are signed in here and signed out everywhere else."
 	LogoutDone     = "Logout successful!"
 	AccountDeleted = "Account deleted."
 	AccountErased  = "Account deleted, and its messages erased."
@@ -288,7 +278,15 @@ var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
 // send's result.
 func Suspended(names string) string {
 	if strings.Contains(names, ",") {
-		return safe.Text(strings.ReplaceAll(names, ",", ", ")) + " are suspended, and cannot read this"
+		return safe.Text(strings.ReplaceAll(names, ",", ", ")) + " are suspended and cannot read this."
 	}
-	return safe.Text(names) + " is suspended, and cannot read this"
+	return safe.Text(names) + " is suspended and cannot read this."
+}
+
+// NoNames returns the note for a list of account names that has no matches for prefix.
+func NoNames(prefix string) string {
+	if strings.ContainsAny(prefix, "*?[") {
+		return "No matching users. Wildcards are not supported: type only the first letters of a name."
+	}
+	return "No matching users."
 }

@@ -73,7 +73,7 @@ func TestActivityNews(t *testing.T) {
 
 func TestOnlyServerIsLost(t *testing.T) {
 	if got, want := ConnectionLine(client.Note{Kind: client.ServerLost, Server: "a:1"}),
-		"a:1 lost; trying again"; got != want {
+		"Lost the connection to a:1. Reconnecting…"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

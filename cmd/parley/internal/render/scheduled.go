@@ -126,9 +126,9 @@ func (s Scheduled) Why() string {
 	case s.Author != "":
 		return "it has stopped, so take it over or cancel it"
 	case s.Cause == "E_SUSPENDED":
-		return "your account could not write at that time"
+		return "your account could not post at that time"
 	case s.Cause == chat.NoSuchFile:
-		return "one of its files is gone"
+		return "one of its attachments is missing"
 	}
 	d := problem.Details{Name: s.To, Label: s.Label, Seq: s.ReplyTo}
 	return safe.Text(problem.Refusal(session.Rejected, string(s.Cause), d).Text)

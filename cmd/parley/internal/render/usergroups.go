@@ -52,7 +52,7 @@ func Unreached(conversation string, r chat.Result) string {
 		place = "the conversation with " + place
 	}
 	names := SomeNames(commaList(r.Unreached), int(r.UnreachedCount))
-	return fmt.Sprintf("the user group's mention does not reach %s: not in %s, or suspended", names, place)
+	return fmt.Sprintf("the user group mention did not notify %s (not in %s, or suspended)", names, place)
 }
 
 func commaList(text string) []string {

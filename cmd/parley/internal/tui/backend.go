@@ -92,8 +92,6 @@ type listUpdate struct {
 	rules     cluster.NotifyRules
 	choices   attention.Choices // stars, closed conversations and saved messages
 	scheduled []chat.Scheduled  // scheduled messages and reminders
-	// scheduledErr is set if the servers are too old to support scheduled messages.
-	scheduledErr error
 	// unreadThreadRoots holds the root messages of threads with unread replies. It is set only if the threads were
 	// stale.
 	unreadThreadRoots []event.Event
@@ -115,14 +113,11 @@ func (b clusterBackend) overview(due staleParts) (o listUpdate, _ error) {
 			return err
 		})
 		add(func() (err error) {
-			o.choices, err = s.ChoicesIfKept(b.ctx)
+			o.choices, err = s.ChoicesInBackground(b.ctx)
 			return err
 		})
 		add(func() (err error) {
-			if o.scheduled, err = s.Scheduled(b.ctx); problem.HasCode(err, string(replica.OlderServer)) {
-				o.scheduledErr = err
-				return nil
-			}
+			o.scheduled, err = s.Scheduled(b.ctx)
 			return err
 		})
 	}

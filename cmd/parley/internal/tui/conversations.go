@@ -119,7 +119,7 @@ func (m *model) applyOverview(due staleParts, o listUpdate) {
 		l.rules = o.rules
 		l.facts.Choices = o.choices
 		l.changed = true
-		m.applyScheduled(o.scheduled, o.scheduledErr)
+		m.applyScheduled(o.scheduled)
 	}
 	m.applySummaries(o.conversations, due.all)
 	if l.loaded {

@@ -220,7 +220,7 @@ func (m *model) loadMessageList(d *dialog, h *resultList, empty string, request 
 			d.note += " " + capitalized(h.advice) + "."
 		}
 		if err != nil {
-			d.note = safe.Text(problem.From(err).TerminalText())
+			d.note = safe.Text(problem.From(err).Text)
 			if h.stoppedAt != 0 { // the note is hidden while there are rows
 				m.flash(d.note)
 			}

@@ -12,9 +12,7 @@ import (
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
 	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
@@ -25,9 +23,8 @@ import (
 
 // scheduledState holds the account's scheduled messages and reminders, and the state of their dialogs.
 type scheduledState struct {
-	items   []chat.Scheduled
-	failure error // set if the servers are too old to support scheduling
-	list    *dialog
+	items []chat.Scheduled
+	list  *dialog
 	// roomReminders holds other users' recurring reminders in the rooms that this account manages.
 	roomReminders []chat.Scheduled
 
@@ -48,11 +45,10 @@ func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
 
 // applyScheduled stores the fetched scheduled messages and reminders. If their list is open, the selection stays on the
 // same entry, because the user may be about to press Enter.
-func (m *model) applyScheduled(items []chat.Scheduled, failure error) {
+func (m *model) applyScheduled(items []chat.Scheduled) {
 	l := &m.scheduling
 	before := l.listed()
 	l.items = items
-	l.failure = failure
 	l.displayZone, _ = l.zone()
 	d := l.list
 	if !slices.Contains(m.dialogs, d) {
@@ -253,7 +249,6 @@ func (m *model) scheduledSidebarEntry() []item {
 }
 
 func (m *model) showLater() {
-	m.list.stale.preferences = m.list.stale.preferences || m.scheduling.failure != nil // retry, since an upgrade sends no event
 	m.scheduling.list = &dialog{kind: listDialog, title: "Later"}
 	m.loadRoomReminders(m.scheduling.list)
 	m.fillScheduledList(m.scheduling.list)
@@ -265,10 +260,7 @@ func (m *model) fillScheduledList(d *dialog) {
 	d.height = min(len(m.scheduling.listed()), longListRows)
 	d.note = "Nothing is scheduled. " + m.keys.keyName("send-later") +
 		" sends a draft later, and /remind sets a reminder."
-	switch {
-	case m.scheduling.failure != nil:
-		d.note = safe.Text(problem.From(m.scheduling.failure).TerminalText())
-	case m.scheduling.displayZone == nil:
+	if m.scheduling.displayZone == nil {
 		d.note = faint("Loading…")
 	}
 	for _, one := range m.scheduling.listed() {

@@ -1,7 +1,6 @@
 package tui
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -134,17 +133,6 @@ func TestRemindOfMessage(t *testing.T) {
 	w.sees("#ops bob: line 1.", 1)
 	w.press("enter")
 	w.sees("Message #ops", 1)
-}
-
-// The list says that the servers are too old, and asks again each time that it opens.
-func TestLaterWithOlderServers(t *testing.T) {
-	w := newTeam(t).start(100, 24)
-	w.tell(asyncResult(func() { w.m.applyScheduled(nil, errors.New("too old")) }))
-	w.update(keyOf("alt+a"))
-	w.sees("too old", 1)
-	w.scheduled = []chat.Scheduled{{ID: 7, Kind: chat.Reminder, State: chat.Held, LastDue: 1, Body: "tea"}}
-	w.press("left enter")
-	w.sees("restored from a backup", 1)
 }
 
 // The list ends with other people's reminders in the rooms that one manages, which can be taken, skipped or cancelled.

@@ -227,7 +227,7 @@ func (m *model) openLink(l link) {
 	m.runAsync(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
 		if err != nil {
 			m.cmds = append(m.cmds, tea.SetClipboard(l.target))
-			m.print("Could not open the link: "+oneLine(problem.From(err).TerminalText()),
+			m.print("Could not open the link: "+oneLine(problem.From(err).Text),
 				"It is copied, if the terminal allows that.")
 		}
 	})
@@ -251,7 +251,7 @@ func (m *model) openFile(f event.File) {
 		return m.backend.openFile(f)
 	}, func(err error) {
 		if err != nil {
-			m.print("Could not open "+name+": "+oneLine(problem.From(err).TerminalText()),
+			m.print("Could not open "+name+": "+oneLine(problem.From(err).Text),
 				m.keys.keyName("save-files")+" saves it.")
 		}
 	})

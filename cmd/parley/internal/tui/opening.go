@@ -74,9 +74,9 @@ func (m *model) openNamed(name, text string, open func(*conversation)) {
 			m.addToDraft(waiting.unsent())
 		case waiting.unsent() == "":
 			m.closeDialog(waiting)
-			m.offerDestinations("Go to: "+oneLine(problem.From(err).TerminalText()), format.WithoutMe(name, m.paint.Me), "")
+			m.offerDestinations("Go to: "+oneLine(problem.From(err).Text), format.WithoutMe(name, m.paint.Me), "")
 		default:
-			m.failOpening(waiting, name, oneLine(problem.From(err).TerminalText()))
+			m.failOpening(waiting, name, oneLine(problem.From(err).Text))
 		}
 	})
 }

@@ -50,7 +50,7 @@ func (m *model) flash(line string) {
 func (m *model) showError(err error) {
 	if err != nil {
 		p := problem.From(err)
-		m.print(strings.TrimSpace(safe.Text(p.TerminalText()) + "\n" + safe.Text(p.Hint)))
+		m.print(strings.TrimSpace(safe.Text(p.Text) + "\n" + safe.Text(p.Hint)))
 	}
 }
 

@@ -4,19 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
-	"parley/core/replica"
 )
 
 // The Later list ends with other users' recurring reminders in the rooms that the account manages.
 
 func (b clusterBackend) roomReminders() ([]chat.Scheduled, error) {
-	list, err := b.Session.RoomReminders(b.ctx, "")
-	if problem.HasCode(err, string(replica.OlderServer)) {
-		return nil, nil
-	}
-	return list, err
+	return b.Session.RoomReminders(b.ctx, "")
 }
 
 // loadRoomReminders fetches the rooms' reminders each time the list is opened, because changes produce no events.

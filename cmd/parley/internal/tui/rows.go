@@ -82,7 +82,7 @@ func (m *model) layOutRows(p *pane) {
 func (m *model) historyHeader(p *pane) string {
 	switch {
 	case p.failure != nil:
-		return safe.Text(problem.From(p.failure).TerminalText())
+		return safe.Text(problem.From(p.failure).Text)
 	case p.in.Name == "" && m.list.loaded:
 		return m.keys.keyName("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():
@@ -205,7 +205,7 @@ func (m *model) quote(q *event.Quote) string {
 	case q == nil:
 		return "an earlier message"
 	case q.Body == "":
-		return oneLine(q.From) + ": (" + render.Painter{People: true}.Fate(q) + ")"
+		return oneLine(q.From) + ": (" + render.Fate(q) + ")"
 	}
 	return oneLine(q.From) + ": " + oneLine(m.paint.Excerpt(q.Body))
 }
@@ -213,7 +213,7 @@ func (m *model) quote(q *event.Quote) string {
 func (m *model) body(e *event.Event) string {
 	switch {
 	case e.Unsent():
-		return faint("(" + render.Painter{People: true}.Fate(e.AsQuote()) + ")")
+		return faint("(" + render.Fate(e.AsQuote()) + ")")
 	case e.Notice:
 		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+e.Body)))
 	}

@@ -39,7 +39,7 @@ func init() { hideterm.Restore() }
 func Check(a *app.App, first string) error {
 	switch _, _, ok := a.Terminal(); {
 	case !ok || a.Settings.JSON || a.Settings.Plain:
-		return &problem.Error{Exit: exit.Usage, Text: "tui needs a terminal, and has no plain or JSON output",
+		return &problem.Error{Exit: exit.Usage, Text: "tui needs an interactive terminal and does not support --plain or --json",
 			Hint: "run parley watch to print messages as they arrive"}
 	case !newPainter(a.Getenv).Formats():
 		return &problem.Error{Exit: exit.Usage, Text: "tui needs UTF-8, and the locale has another encoding",

@@ -59,7 +59,7 @@ SSO or passkeys, this is the default when you omit NAME.`,
 				c.Browser = cluster.OffersBrowser(server.Policy)
 			}
 			if len(list) == 0 && !c.Browser {
-				return &problem.Error{Exit: exit.Usage, Text: "something is missing: it is parley login NAME", Hint: "parley login --help"}
+				return &problem.Error{Exit: exit.Usage, Text: "missing argument NAME\nusage: parley login NAME", Hint: helpHint(cmd)}
 			}
 			c.Name = strings.Join(list, "")
 			return logIn(cmd.Context(), a, c, pw)
@@ -107,7 +107,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	if p := (*problem.Error)(nil); errors.As(err, &p) && p.Code == "E_LOGGED_IN_ELSEWHERE" {
 		p.Hint = strings.Replace(p.Hint, " --takeover", " --takeover"+pw.flag(), 1) + ". " + linemode.OneDevice
 	} else if p != nil && p.Code == "E_TOO_MANY_DEVICES" && !c.Takeover {
-		p.Hint = "parley login " + c.Name + " --takeover" + pw.flag() + " ends the one that was idle longest; or " + p.Hint
+		p.Hint = "run parley login " + c.Name + " --takeover" + pw.flag() + " to sign out the least recently used device, or " + p.Hint
 	}
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	if c.Signup {
 		state, text = "signed up", "Signup successful!"
 	} else if c.Claims {
-		text = "Welcome, " + safe.Text(c.Name) + ". Your password is set, and you are logged in."
+		text = "Welcome, " + safe.Text(c.Name) + ". Your password is set and you are signed in."
 	} else if c.Reset {
 		text = render.ResetDone
 	}
@@ -127,12 +127,12 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 			queued = n
 		}
 	}
-	a.ShowDone(s.AccountObject(state, queued), a.Reword(text))
+	a.ShowDone(s.AccountObject(state, queued), text)
 	if c.Enrolment != nil {
 		fmt.Fprintf(a.Stderr, "%s\n%s\n", render.RecoveryNote, strings.Join(c.Enrolment.Recovery, "\n"))
 	}
 	if c.Name == "" {
-		a.Note("logged in as %s", safe.Text(s.Profile.Device.Account))
+		a.Note("signed in as %s", safe.Text(s.Profile.Device.Account))
 	}
 	s.TellUnsent()
 	if c.Signup && c.Invite != nil && !a.Settings.JSON { // only an invite makes a new account a guest
@@ -199,20 +199,14 @@ func whoamiCommand(a *app.App) *cobra.Command {
 			}
 			out := s.AccountObject("", waiting)
 			out.Name, out.UID, out.Label = me.Name, uint64(me.UID), me.Label
-			text := fmt.Sprintf("%s on %q, %s%d not received yet", safe.Text(me.Name), safe.Text(me.Label), more, waiting)
 			if me.Admin {
-				out.Role, text = "admin", text+", administrator"
+				out.Role = "admin"
 			} else if me.Guest {
-				out.Role, text = "guest", text+", guest"
+				out.Role = "guest"
 			}
-			if me.Bot {
-				out.Bot, text = true, text+", bot"
-			}
-			if a.RewordsResults() {
-				text = describeIdentity(me, waiting, more)
-			}
+			out.Bot = me.Bot
 			remind(s, me)
-			return a.Show(out, text)
+			return a.Show(out, describeIdentity(me, waiting, more))
 		},
 	}
 }
@@ -272,7 +266,7 @@ in a script. SSO accounts have no password, so you confirm the deletion in a
 browser. If your account uses 2FA, you may also need a code.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if name != "" && !erase {
-				return problem.Usage("--confirm goes with --erase")
+				return problem.Usage("--confirm requires --erase")
 			}
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -329,7 +323,7 @@ func deleteOwnAccount(ctx context.Context, s *cluster.Session, pw *passwords, er
 
 func confirmDelete(s *cluster.Session) error {
 	if !s.StdinIsTerminal() {
-		return &problem.Error{Exit: exit.Usage, Text: "cannot ask for confirmation without a terminal", Hint: "parley delete-account --yes"}
+		return &problem.Error{Exit: exit.Usage, Text: "cannot ask for confirmation without a terminal", Hint: "run parley delete-account --yes to skip the confirmation"}
 	}
 	fmt.Fprint(s.Stderr, render.AskDelete)
 	if answer, _ := s.ReadLine(); answer != "y" {

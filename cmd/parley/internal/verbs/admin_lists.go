@@ -172,23 +172,22 @@ func settingsJob(words []string) cluster.Job {
 		}
 		if len(words) == 0 {
 			for _, v := range list.Settings {
-				meaning := v.Meaning
-				if s.RewordsResults() {
-					meaning = settingtext.Meaning(v.Name, v.Meaning)
-				}
+				v.Meaning = settingtext.Meaning(v.Name, v.Meaning)
 				r.Add(settingJSON{1, "setting", v},
-					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, meaning, v.Allowed)))
+					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
 			}
 			return r, nil
 		}
 		i := slices.IndexFunc(list.Settings, func(v chat.Setting) bool { return v.Name == words[0] })
 		switch {
 		case i < 0:
-			return r, badSetting(fmt.Errorf("there is no setting %.40q", words[0]))
+			return r, badSetting(fmt.Errorf("unknown setting %.40q", words[0]))
 		case len(words) == 2:
 			return changeSetting(ctx, s, list.Settings[i], words[1])
 		}
-		r.Add(settingJSON{1, "setting", list.Settings[i]}, safe.Text(list.Settings[i].Value))
+		v := list.Settings[i]
+		v.Meaning = settingtext.Meaning(v.Name, v.Meaning)
+		r.Add(settingJSON{1, "setting", v}, safe.Text(v.Value))
 		return r, nil
 	}
 }
@@ -209,7 +208,7 @@ func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, valu
 	v.Value = value
 	r := cluster.Decided(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+cmp.Or(value, "empty")))
 	if v.Name == "login-policy" && value == "exclusive" && was != value {
-		r.Notes = []string{"people who were logged in on several devices log in again on one"}
+		r.Notes = []string{"Users who were signed in on several devices must sign in again."}
 	}
 	return r, err
 }

@@ -11,7 +11,6 @@ import (
 
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/wording"
 )
 
 // takesText is the annotation key for commands whose last arguments are free text. Its value is the usage of the
@@ -27,7 +26,7 @@ var flagLike = regexp.MustCompile(`^--?[A-Za-z][A-Za-z0-9-]*(=\S*)?$`)
 
 // separate reorders the arguments of a free-text command: first the flags, then "--", then the text, so that no part of
 // the text is parsed as a flag.
-func separate(root *cobra.Command, args []string, atTerminal bool) []string {
+func separate(root *cobra.Command, args []string) []string {
 	cmd, rest, err := root.Find(args)
 	if err != nil || cmd.Annotations[takesText] == "" {
 		return args
@@ -36,7 +35,7 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 	cmd.InheritedFlags() // merges the inherited flags into cmd.Flags()
 	flags := strings.Fields(cmd.CommandPath())[1:]
 	text := []string{"--"}
-	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && usesForgivingSearch(args, atTerminal)
+	mayExclude := cmd.Flags().Lookup(forgivingFlag) != nil && !slices.Contains(args, "--"+forgivingFlag+"=false")
 	for len(rest) > 0 {
 		arg := rest[0]
 		rest = rest[1:]
@@ -56,7 +55,6 @@ func separate(root *cobra.Command, args []string, atTerminal bool) []string {
 			return append(flags, arg)
 		case mayExclude && !known && flagLike.MatchString(arg) && arg[1] != '-':
 			// This is an excluded search term, as in "parley search invoice -draft".
-			flags = append(flags, "--"+forgivingFlag)
 			text = append(text, arg)
 		case known || flagLike.MatchString(arg):
 			flags = append(flags, arg)
@@ -104,9 +102,9 @@ func args(check cobra.PositionalArgs) cobra.PositionalArgs {
 		text := "too many arguments"
 		switch {
 		case strings.Contains(cmd.Use, " ") && hasTooFewArgs(check, cmd, len(list)):
-			return wrongArguments(cmd, "something is missing").AtTerminal(withUsage(cmd, missingArgument(cmd, len(list))))
+			return wrongArguments(cmd, missingArgument(cmd, len(list)))
 		case len(list) == 1:
-			text = fmt.Sprintf("%q is one argument too many", list[0])
+			text = fmt.Sprintf("unexpected argument %q", list[0])
 		}
 		return wrongArguments(cmd, text)
 	}
@@ -123,10 +121,6 @@ func missingArgument(cmd *cobra.Command, n int) string {
 	return "missing argument " + strings.TrimSuffix(required[n], "…")
 }
 
-func withUsage(cmd *cobra.Command, text string) string {
-	return fmt.Sprintf("%s\nusage: %s %s", text, cmd.Parent().CommandPath(), cmd.Use)
-}
-
 // rejectEmptyArgs is a validator for commands in which an omitted argument selects a default or a wider scope. An empty
 // argument is probably an unset shell variable, so it must not count as omitted.
 func rejectEmptyArgs(cmd *cobra.Command, list []string) error {
@@ -137,10 +131,13 @@ func rejectEmptyArgs(cmd *cobra.Command, list []string) error {
 }
 
 func wrongArguments(cmd *cobra.Command, text string) *problem.Error {
-	p := &problem.Error{Exit: exit.Usage,
-		Text: fmt.Sprintf("%s: it is %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
-		Hint: cmd.CommandPath() + " --help"}
-	return p.AtTerminal(withUsage(cmd, wording.ForTerminal(text)))
+	return &problem.Error{Exit: exit.Usage,
+		Text: fmt.Sprintf("%s\nusage: %s %s", text, cmd.Parent().CommandPath(), cmd.Use),
+		Hint: helpHint(cmd)}
+}
+
+func helpHint(cmd *cobra.Command) string {
+	return "for usage, run " + cmd.CommandPath() + " --help"
 }
 
 // hasTooFewArgs reports whether a command that rejects n arguments would accept up to three more.
@@ -151,27 +148,7 @@ func hasTooFewArgs(check cobra.PositionalArgs, cmd *cobra.Command, n int) bool {
 // noArgs is the validator for commands that can be followed only by a subcommand.
 func noArgs(_ *cobra.Command, list []string) error {
 	if len(list) > 0 {
-		return problem.Usage("there is no command %q", list[0]) // Run adds suggestions
+		return problem.Usage("unknown command %q", list[0]) // Run adds suggestions
 	}
 	return nil
-}
-
-// badFlag converts a pflag error into a usage error, with a hint about what the user may have meant.
-func badFlag(cmd *cobra.Command, err error) error {
-	p := problem.Usage("%s", err)
-	p.Hint = cmd.CommandPath() + " --help"
-	if strings.HasSuffix(p.Text, "argument: --in") || strings.HasSuffix(p.Text, "argument: --room") {
-		p.Hint = shellCommentHint
-	}
-	name, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
-	if !unknown && !strings.HasPrefix(err.Error(), "unknown shorthand flag") {
-		return p
-	}
-	if cmd.Annotations[takesText] != "" {
-		p.Hint = "to pass text that starts with a dash, put -- before it: " + cmd.CommandPath() + " " + cmd.Annotations[takesText] + " -- TEXT"
-	}
-	if unknown {
-		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)
-	}
-	return p
 }

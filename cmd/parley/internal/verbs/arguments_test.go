@@ -19,7 +19,7 @@ func TestUnsetVariableIsWrongUsage(t *testing.T) {
 		{[]string{"retention", "", "7", "--yes"}, "an argument is empty"},
 		{[]string{"retention", "", "off"}, "an argument is empty"},
 		{[]string{"retention", "7", "", "--yes"}, "an argument is empty"},
-		{[]string{"retention", "ops", "--yes"}, "--yes needs a retention to set"},
+		{[]string{"retention", "ops", "--yes"}, "--yes requires a retention period"},
 		{[]string{"hook", "revoke", "ops", ""}, "an argument is empty"},
 		{[]string{"hook", "create", "--room", "ops", ""}, "an argument is empty"},
 		{[]string{"download", "bob", "1", "--output", ""}, "--output is empty"},

@@ -48,7 +48,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 	f, err := s.CompareReceipts(ctx, s.Link)
 	if err != nil {
 		// After a restore, the old servers may be gone permanently or have new keys.
-		if p := *problem.From(err); p.Exit == exit.NotApplied {
+		if p := *problem.From(err); p.Exit == exit.NotApplied || p.TLS != nil {
 			p.Hint = "if the cluster was restored, first run parley join with a new invite. Otherwise: " + p.Hint
 			return &p
 		}
@@ -75,7 +75,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 		failed = cmp.Or(failed, err)
 	}
 	if len(f.Missing) > 0 && !resend && !dismiss {
-		return &problem.Error{Exit: exit.No, Text: "acknowledged messages are missing", Hint: cluster.AuditHint}
+		return &problem.Error{Exit: exit.No, Text: "some sent messages are missing from the servers", Hint: cluster.AuditHint}
 	}
 	return failed
 }
@@ -83,12 +83,12 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 // resendMessage resends a lost message. An idempotency key prevents a duplicate, even after a crash.
 func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.Resent) error {
 	if r.Body == "" {
-		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the version that sent it kept no text",
+		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the message was sent by an older version that did not save its text",
 			Hint: "run parley audit --dismiss to ignore it"}
 	}
 	if r.Files > 0 {
-		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the profile keeps no files",
-			Hint: "send them again with parley send TO --file FILE; parley audit --dismiss then forgets the message"}
+		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "attachments cannot be resent automatically",
+			Hint: "send them again with parley send TO --file FILE; then run parley audit --dismiss"}
 	}
 	cmd, err := s.Again(ctx, r, resent)
 	if err != nil {

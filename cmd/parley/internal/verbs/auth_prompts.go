@@ -79,7 +79,7 @@ func askCode(ctx context.Context, s *cluster.Session, q *cluster.CodeQuestion) (
 	line, err := s.Prompt(ctx, render.AskCode)
 	proof, goOn := q.Answer(line)
 	if err == nil && !goOn {
-		err = &problem.Error{Exit: exit.Refused, Text: "no code was given: nothing was changed"}
+		err = &problem.Error{Exit: exit.Refused, Text: "no code entered; nothing was changed"}
 	}
 	return proof, err
 }
@@ -117,7 +117,7 @@ func (p *reauthenticator) retryWithReauth(ctx context.Context, s *cluster.Sessio
 		return err
 	}
 	if p.flag() == "" { // explain the prompt that follows
-		s.Note("first confirm that it is you, %s", s.Profile.Device.Account)
+		s.Note("Confirm your identity to continue, %s.", s.Profile.Device.Account)
 	}
 	c := cluster.Login{Proof: p.proof}
 	password, err := p.orBrowser(ctx, s, &c.Proof)
@@ -148,8 +148,8 @@ func withSecondFactor(ctx context.Context, s *cluster.Session, password string, 
 func remind(s *cluster.Session, me chat.Identity) {
 	switch {
 	case me.MustLink:
-		s.Note("this team requires its company sign-in. Link your account in the page, or you cannot log in again")
+		s.Note("This team requires SSO. Link your account in the web app, or you won't be able to sign in again.")
 	case me.MustEnrol:
-		s.Note("this team requires a second factor, and you have none yet: parley factor add")
+		s.Note("This team requires 2FA. Run parley factor add to set it up.")
 	}
 }

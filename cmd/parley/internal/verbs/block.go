@@ -14,7 +14,6 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/core/session"
 )
 
 func blockCommand(a *app.App) *cobra.Command {
@@ -63,9 +62,6 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 	if !format.ValidName(name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}
-	if err := requireBlockSupport(ctx, s); err != nil {
-		return err
-	}
 	reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
 	if err != nil {
 		return err
@@ -76,9 +72,6 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 
 // listBlocked prints the users that the account has blocked.
 func listBlocked(ctx context.Context, s *cluster.Session) error {
-	if err := requireBlockSupport(ctx, s); err != nil {
-		return err
-	}
 	reply, err := s.Ask(ctx, replica.ListBlocked{})
 	if err != nil || reply.Page == nil {
 		return err
@@ -92,19 +85,3 @@ func listBlocked(ctx context.Context, s *cluster.Session) error {
 	}
 	return nil
 }
-
-// requireBlockSupport returns an error if any reachable server is too old to support blocking users. Such a server
-// can't decode the request and would just close the connection.
-func requireBlockSupport(ctx context.Context, s *cluster.Session) error {
-	for _, server := range s.Link.Status(ctx) {
-		if server.Err == nil && server.Level == 0 {
-			return problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
-				problem.Details{Why: errOlder(format.Node(server.Node))})
-		}
-	}
-	return nil
-}
-
-type errOlder string
-
-func (e errOlder) Error() string { return string(e) + " runs an older version: upgrade it first" }

@@ -142,7 +142,7 @@ func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 	r, err := listAccounts(ctx, s, func(a chat.Account) bool { return a.Bot })
 	if len(r.Lines) == 0 {
-		r.Notes = []string{"no bots"}
+		r.Notes = []string{"There are no bots."}
 	}
 	return r, err
 }
@@ -179,7 +179,7 @@ func issueToken(name, state string, command func(chat.InviteHash) chat.Command) 
 			made.State = "pending"
 			made.Pos = 0
 			r.Failed = err
-			r.Notes = []string{"keep this token: it works once the command is settled"}
+			r.Notes = []string{"Save this token. It will work once the command is confirmed."}
 		case err != nil:
 			return r, err
 		default:
@@ -198,7 +198,7 @@ func revokeToken(name string) revoker {
 			reply, err := administer(ctx, s, chat.SetBotToken{Name: name, Keep: keep}, problem.Details{Name: name, Bot: true})
 			revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
 				Pos: uint64(reply.Pos.Index)}
-			return cluster.Decided(reply, revoked, s.Reword("The token of "+name+" is revoked, and it is logged out everywhere.")),
+			return cluster.Decided(reply, revoked, "Revoked "+name+"'s token and signed the bot out everywhere."),
 				err
 		}
 	}

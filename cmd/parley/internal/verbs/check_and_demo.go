@@ -39,7 +39,7 @@ The exit code reflects the worst result among the files:
      or contains too little
  65  a file is not a history (if no result is worse than unknown)
  66  a file could not be read (if no result is worse than unknown)`,
-		Annotations: map[string]string{offline: "it reads what others recorded"},
+		Annotations: map[string]string{offline: "it only reads histories that are already recorded"},
 		RunE:        func(cmd *cobra.Command, files []string) error { return c.Run(cmd.Context(), files) },
 	}
 	c.Flags(cmd.Flags())

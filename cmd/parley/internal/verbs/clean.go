@@ -36,21 +36,20 @@ Members who were invited by NAME and never posted are removed from those rooms.
 No messages are deleted. To undo this, you must unarchive each room and invite
 its members again.
 
-At feature level 8 and later, group DMs stay open and private rooms keep their
-members unless you pass --spam. For a departing colleague, use
-parley user offboard instead.`,
+Group DMs stay open and private rooms keep their members unless you pass --spam.
+For a departing colleague, use parley user offboard instead.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name, err := nameOrFlag(cmd, list, abandoned, "--abandoned")
 			if err != nil {
 				return err
 			}
 			if !yes {
-				return &problem.Error{Exit: exit.Usage, Text: "cleaning up rooms can be undone only room by room",
+				return &problem.Error{Exit: exit.Usage, Text: "this needs confirmation, because each room would have to be restored separately",
 					Hint: "add --yes to confirm"}
 			}
 			return runSingle(cmd.Context(), a, repeatUntilUnchanged(chat.CleanRooms{Name: name, Deleted: deleted,
 				Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
-				return fmt.Sprintf("Archived %s, and ended %s.",
+				return fmt.Sprintf("Archived %s and removed %s.",
 					format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
 			}))
 		},
@@ -92,7 +91,7 @@ access to its history. Use parley block NAME to prevent further invitations.`,
 
 func stayedNote(groups uint64) string {
 	return "you stay in " + format.Count(groups, "group") +
-		", because a group would close for everybody. You can mute it instead"
+		", because leaving would close a group DM for everyone. You can mute it instead"
 }
 
 // nameOrFlag returns the account name argument, or "" if the flag is set instead. Exactly one of the two is required.
@@ -100,8 +99,8 @@ func nameOrFlag(cmd *cobra.Command, list []string, set bool, flag string) (strin
 	name := strings.TrimPrefix(strings.Join(list, ""), "@")
 	switch {
 	case set == (len(list) > 0):
-		return "", &problem.Error{Exit: exit.Usage, Text: "give either a NAME or " + flag,
-			Hint: cmd.CommandPath() + " --help"}
+		return "", &problem.Error{Exit: exit.Usage, Text: "pass either a NAME or " + flag,
+			Hint: helpHint(cmd)}
 	case !set && !format.ValidName(name):
 		return "", problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}

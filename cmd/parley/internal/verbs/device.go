@@ -137,7 +137,7 @@ func queryDevices(ctx context.Context, s *cluster.Session, name string) (*replic
 // requireList returns a protocol error if a successful response is missing its list.
 func requireList[T any](list *T, err error) (*T, error) {
 	if err == nil && list == nil {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the response has no list"}
 	}
 	return list, err
 }
@@ -152,7 +152,7 @@ func listDevices(name string) cluster.Job {
 			r.Add(deviceJSON{1, "device", list.Name, d}, d.String())
 		}
 		if len(list.Devices) == 0 {
-			r.Notes = []string{safe.Text(list.Name) + " is logged in nowhere"}
+			r.Notes = []string{safe.Text(list.Name) + " is not signed in on any device."}
 		}
 		return r, nil
 	}
@@ -178,13 +178,13 @@ func endDevicesKeeping(name, id string, keep chat.Keep) cluster.Job {
 				return r, &problem.Error{Exit: exit.NoSuch, Text: err.Error(),
 					Hint: "run parley user devices " + name + " to see device IDs"}
 			case d.Current:
-				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is this device",
+				return r, &problem.Error{Exit: exit.Refused, Code: string(chat.Yourself), Text: "that is the device you are using",
 					Hint: "run parley logout to sign out here"}
 			}
 			cmd.Device = d.ID
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
 		return cluster.Decided(reply, devicesEndedJSON{1, "devices", list.Name, reply.Result.Discarded},
-			s.Reword(overview.Ended(reply.Result.Discarded))), err
+			overview.Ended(reply.Result.Discarded)), err
 	}
 }

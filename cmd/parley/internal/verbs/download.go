@@ -60,9 +60,9 @@ is complete.`,
 			case output == "":
 				return problem.Usage("--output is empty")
 			case output == "-" && a.Settings.JSON:
-				return problem.Usage("--output - and --json both need standard output: give one")
+				return problem.Usage("--output - cannot be combined with --json")
 			case output == "-" && a.StdoutIsTerminal():
-				return &problem.Error{Exit: exit.Usage, Text: "a file could take control of this terminal",
+				return &problem.Error{Exit: exit.Usage, Text: "refusing to write a file to the terminal",
 					Hint: "redirect the output, or add | less"}
 			}
 			return runSingle(withProgress(cmd.Context(), a), a, download(m, list[2:], output))
@@ -120,8 +120,8 @@ func download(m messageRef, choices []string, output string) cluster.Job {
 		}
 		dir, name, err := parseOutputPath(output)
 		if err == nil && len(files) > 1 && name != "" {
-			err = &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--output %s takes one file, and these are %d",
-				output, len(files)), Hint: choiceHint(&e)}
+			err = &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("cannot save %d files to the single path %s",
+				len(files), output), Hint: choiceHint(&e)}
 		}
 		if err != nil {
 			return r, err
@@ -161,7 +161,7 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 	if e, err = s.MessageToAnswer(ctx, m.name, m.seq); err != nil || len(e.Files) > 0 {
 		return e, err
 	}
-	none.Text = fmt.Sprintf("message %d has no files", m.seq)
+	none.Text = fmt.Sprintf("message %d has no attachments", m.seq)
 	if e.Unsent() {
 		none.Text = fmt.Sprintf("message %d was %s", m.seq, render.Fate(e.AsQuote()))
 	}
@@ -180,7 +180,7 @@ func chooseFiles(e *event.Event, choices []string) (files []event.File, _ error)
 		}
 		if len(named) == 0 {
 			return nil, &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchFile),
-				Text: fmt.Sprintf("message %d has no file %q", e.Seq, choice), Hint: choiceHint(e)}
+				Text: fmt.Sprintf("message %d has no attachment %q", e.Seq, choice), Hint: choiceHint(e)}
 		}
 		files = append(files, named...)
 	}
@@ -245,7 +245,7 @@ func fetchAttachment(ctx context.Context, s *cluster.Session, f event.File, to i
 
 func writeError(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", path),
+		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q already exists", path),
 			Hint: "remove it, or choose another path with --output"}
 	}
 	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("write %q: %s", path, problem.Cause(err))}
@@ -298,9 +298,9 @@ func listFiles(name string, limit int) cluster.Job {
 		}
 		switch len(list) {
 		case 0:
-			r.Notes = []string{"there are no files"}
+			r.Notes = []string{"This conversation has no attachments."}
 		case limit:
-			r.Notes = []string{"there may be older ones: " + s.Complete("parley files "+shell.Word(name)+" --limit 0")}
+			r.Notes = []string{"to look for older files, run " + s.Complete("parley files "+shell.Word(name)+" --limit 0")}
 		}
 		return r, err
 	}

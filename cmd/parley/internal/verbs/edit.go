@@ -80,9 +80,8 @@ func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		how = `\unsend N deletes message N, and \unsend . deletes your latest message`
 	}
 	first, text := linemode.CutWord(rest)
-	seq, err := strconv.ParseUint(first, 10, 63)
-	if first != "." && (err != nil || seq == 0) {
-		seq = cluster.LastMessage
+	seq, err := parseSeq(first)
+	if first != "." && err != nil {
 		text = rest
 	}
 	switch bad := textinput.CheckBody(text); {
@@ -99,7 +98,7 @@ func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		return d.Refuse(bad)
 	case c.Verb == "reply" && d.Thread() != 0:
 		return d.Invalid(c.Line,
-			`a reply in a thread has no quote: type the text alone, or leave the thread with \thread`)
+			`you cannot quote in a thread: type only the text, or leave the thread with \thread`)
 	case c.Verb == "reply":
 		return d.Reply(seq, text)
 	case seq == cluster.LastMessage && d.Unanswered():
@@ -124,7 +123,7 @@ func startsWithAddress(rest string) bool {
 }
 
 // errLastMessagePending rejects a command on the user's last message while a send is still unconfirmed.
-var errLastMessagePending = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still on its way",
+var errLastMessagePending = &problem.Error{Exit: exit.NotApplied, Text: "your last message is still being sent",
 	Hint: "try again when it is sent"}
 
 // listNumberedMessages returns a job that lists the latest messages of the current conversation or thread with their
@@ -145,7 +144,7 @@ func parseSeq(word string) (uint64, error) {
 	}
 	seq, err := strconv.ParseUint(word, 10, 63)
 	if err != nil || seq == 0 {
-		return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the number of a message", word),
+		return 0, &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a message number", word),
 			Hint: "run parley history CONV to see message numbers, or pass last for the latest message"}
 	}
 	return seq, nil
@@ -193,20 +192,18 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 			seq = e.Seq
 			in.ID = e.Conversation
 		}
-		var notes []string
-		if s.CanAsk() {
-			body, notes = s.WithAccountNames(ctx, name, body, e.Body)
-		}
+		body, notes := s.WithAccountNames(ctx, name, body, e.Body)
 		if _, named := event.CutFiles(body, e.Files); !named && body != "" {
 			body = event.WithFiles(body, e.Files)
 		}
 		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
 		state := "edited"
-		text := "is now: " + s.Painter().Body(body, e.Files)
+		where := s.Painter().WithoutNameColours().Conversation(name)
+		text := fmt.Sprintf("Message %d to %s is now: %s", seq, where, s.Painter().Body(body, e.Files))
 		if body == "" {
 			cmd = chat.Unsend{In: in, Seq: seq}
 			state = "unsent"
-			text = "is taken back."
+			text = fmt.Sprintf("Deleted message %d in %s.", seq, where)
 		}
 		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
 		if err == nil {
@@ -218,11 +215,6 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 			Conv: format.Address(name), Seq: seq}
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
 		s.TellUnreached(name, reply.Result)
-		text = fmt.Sprintf("Message %d to %s %s", seq, s.Painter().WithoutNameColours().Conversation(name), text)
-		// Reword only a deletion's confirmation, because an edit's confirmation ends with the user's own text.
-		if body == "" {
-			text = s.Reword(text)
-		}
 		r := cluster.Decided(reply, receipt, text)
 		r.Notes = notes
 		return r, err
@@ -234,12 +226,12 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 func explainTooLate(ctx context.Context, s *cluster.Session, p *problem.Error, m messageRef, unsend bool) {
 	const always = "; an operator can lift this limit with the take-back setting"
 	if unsend {
-		p.Text = "a message can be taken back only for a day"
+		p.Text = "messages can only be deleted within 24 hours"
 	}
 	switch rules, err := erasureRules(ctx, s); {
-	case err != nil: // older cluster: keep the default hint
+	case err != nil: // keep the default hint
 	case !unsend && rules.UnsendAlways:
-		p.Text = "a message can be changed only for a day"
+		p.Text = "messages can only be edited within 24 hours"
 		p.Hint = fmt.Sprintf("send a correction as a reply, or delete it: parley unsend %s %d",
 			shell.Word(m.name), m.seq)
 	case !unsend:

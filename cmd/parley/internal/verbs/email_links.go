@@ -100,11 +100,13 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 		return err
 	}
 	defer visitor.Close()
+	failure := &problem.Error{Exit: exit.Refused, Hint: "try the web app, or " + otherwise}
 	why := "no server has a web address that this machine can reach"
 	for _, server := range append(visitor.Status(ctx), server) {
 		if !hasReachableWebApp(server) {
 			continue
 		}
+		failure.Exit = exit.NotApplied // this server may recover
 		status, err := postResetRequest(ctx, server.Page, who, a.Settings.Timeout)
 		switch {
 		case ctx.Err() != nil:
@@ -122,8 +124,8 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 			return nil
 		}
 	}
-	return &problem.Error{Exit: exit.NotApplied, Text: "request a reset link: " + why,
-		Hint: "try the web app, or " + otherwise}
+	failure.Text = "cannot request a reset link: " + why
+	return failure
 }
 
 // hasReachableWebApp reports whether this machine can expect to reach the server's web app, judging by its URL. Plain

@@ -152,7 +152,7 @@ func listEmoji(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ 
 		r.Add(emojiObject(all.List[i], "active"), line)
 	}
 	if len(rows) == 0 {
-		r.Notes = []string{"no custom emoji; to add one: parley emoji add NAME FILE"}
+		r.Notes = []string{s.Complete("There are no custom emoji. To add one, run parley emoji add NAME FILE.")}
 	}
 	return r, err
 }
@@ -166,7 +166,7 @@ func removeEmoji(word string) cluster.Job {
 		}
 		reply, err := s.Decide(ctx, chat.RemoveEmoji{Name: name}, d)
 		object := emojiJSON{V: 1, T: "emoji", State: "removed", Name: name, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, object, s.Reword(emojiCode(name)+" is removed.")), err
+		return cluster.Decided(reply, object, "Removed "+emojiCode(name)+"."), err
 	}
 }
 
@@ -179,7 +179,7 @@ func addEmoji(words []string) cluster.Job {
 		name := emojiname.OfFile(filepath.Base(path))
 		switch {
 		case len(words) == 2 && isFolder:
-			return cluster.JobResult{}, problem.Usage("a folder takes no NAME: its files name the emoji")
+			return cluster.JobResult{}, problem.Usage("omit NAME when adding a folder: each emoji is named after its file")
 		case len(words) == 2:
 			name = emojiname.Typed(words[0])
 		case path == "-":
@@ -277,14 +277,14 @@ func listImageFiles(folder string) (paths, notes []string, _ error) {
 			// Include a broken symlink so that it is reported like any other unreadable file.
 			paths = append(paths, path)
 		case info.IsDir():
-			notes = append(notes, fmt.Sprintf("the subfolder %q is left out", e.Name()))
+			notes = append(notes, fmt.Sprintf("skipped the subfolder %q", e.Name()))
 		default:
-			notes = append(notes, fmt.Sprintf("%q is no regular file, and is left out", e.Name()))
+			notes = append(notes, fmt.Sprintf("skipped %q, which is not a regular file", e.Name()))
 		}
 	}
 	if len(paths) == 0 {
 		return nil, nil, &problem.Error{Exit: exit.NoInput, Text: fmt.Sprintf("the folder %q has no files", folder),
-			Hint: "hidden files and subfolders are left out; name the folder that holds the pictures"}
+			Hint: "hidden files and subfolders are skipped; pass the folder that contains the images"}
 	}
 	return paths, notes, nil
 }
@@ -301,21 +301,21 @@ func (a *emojiAdder) add(ctx context.Context, name, path string) error {
 	}
 	e, isKnown := a.known[name]
 	object := emojiObject(e, "unchanged")
-	text := emojiCode(name) + " is there already."
+	text := emojiCode(name) + " already exists."
 	switch {
 	case !isKnown:
 		if object, err = a.upload(ctx, picture, d); err != nil {
 			return err
 		}
 		a.added++
-		text = emojiCode(name) + " is added."
+		text = "Added " + emojiCode(name) + "."
 	case e.File.Sum != sha256.Sum256(picture):
 		return problem.Refusal(0, string(chat.EmojiTaken), d).Local()
 	default:
 		a.unchanged++
 	}
 	object.Path = path
-	a.result.Add(object, a.session.Reword(text))
+	a.result.Add(object, text)
 	return nil
 }
 

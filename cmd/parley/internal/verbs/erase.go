@@ -77,7 +77,7 @@ func confirmed(
 	isForPerson := !p.Scripted && !s.Settings.JSON
 	if ask || (isForPerson && (refusal != nil || !s.Settings.Quiet)) {
 		for _, line := range p.Warning {
-			fmt.Fprintln(s.Stderr, s.RewordNote(line))
+			fmt.Fprintln(s.Stderr, line)
 		}
 	}
 	if !ask {
@@ -186,7 +186,7 @@ func planRoomDeletion(room string) cluster.Planner {
 		p, object, err := previewErasure(ctx, s, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: room})
 		if problem.HasCode(err, string(chat.NotAllowed)) {
 			refusal := problem.From(err)
-			refusal.Text = chat.General + " cannot be deleted: new accounts begin there"
+			refusal.Text = chat.General + " cannot be deleted because new users join it automatically"
 			refusal.Hint = "to erase its old messages, set a retention period: parley retention --help"
 		}
 		return cluster.Plan{Warning: warningLines(overview.RoomWarning(p)), Object: object, Name: p.Name,
@@ -210,7 +210,7 @@ func deleteRoom(p chat.Preview) cluster.Job {
 		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted",
 			Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
 		return cluster.Decided(reply, out,
-			s.Reword(fmt.Sprintf("%s is deleted, with %s.", safe.Text(p.Name), overview.Count(out.Messages, "message")))), nil
+			fmt.Sprintf("Deleted %s and its %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
 	}
 }
 
@@ -258,7 +258,7 @@ func planErasure(name string, deleted bool) cluster.Planner {
 			case chat.Yourself:
 				refusal.Hint = "to erase your own account, run parley delete-account --erase"
 			case chat.NoSuchUser:
-				refusal.Text += ", or it is erased already"
+				refusal.Text += ", or it has already been erased"
 			}
 			return cluster.Plan{}, err
 		}
@@ -269,7 +269,7 @@ func planErasure(name string, deleted bool) cluster.Planner {
 		}
 		if isAmbiguous {
 			warning = append(warning,
-				"An earlier account of that name is deleted, and not erased. If you mean that one, add --deleted.")
+				"An earlier account with that name was deleted but not erased. If you mean that account, add --deleted.")
 		}
 		if !deleted {
 			warning = append(warning, consequences(ctx, s, name, departure.Erasure)...)
@@ -308,7 +308,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 		}
 		s.DropErased(ctx)
 		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
-			State: "erased"}, s.Reword(safe.Text(p.Name)+" is erased."))
+			State: "erased"}, "Erased "+safe.Text(p.Name)+".")
 		if p.Deleted { // its access had already ended
 			return r, nil
 		}
@@ -339,12 +339,12 @@ func handleDeleteAccountLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 // planOwnErasure returns the plan for erasing the user's own account. The plan has no job, because the caller prompts
 // for the password next.
 func planOwnErasure(ctx context.Context, s *cluster.Session) (cluster.Plan, error) {
-	_, err := erasureRules(ctx, s) // fail on an older server before prompting
+	_, err := erasureRules(ctx, s) // fail before prompting if the cluster is unavailable
 	if err != nil {
 		return cluster.Plan{}, err
 	}
 	name := s.Profile.Device.Account
 	return cluster.Plan{Name: name, Warning: append(consequences(ctx, s, name, departure.Erasure), fmt.Sprintf(
-		"This deletes your account %s, and erases its profile and all its messages, reactions and files for everybody. It cannot be undone.",
+		"This deletes your account %s and erases your profile, messages, reactions and files for everyone. It cannot be undone.",
 		safe.Text(name)))}, nil
 }

@@ -25,7 +25,7 @@ func parseExample(path, line string) error {
 		}
 	}
 	root := newRoot(&app.App{})
-	cmd, rest, err := root.Find(separate(root, words, false))
+	cmd, rest, err := root.Find(separate(root, words))
 	if err != nil {
 		return err
 	}

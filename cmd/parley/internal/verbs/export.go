@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/localfile"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
@@ -44,9 +45,9 @@ without it and the exit code is 1.`,
 			case file == "":
 				return problem.Usage("FILE is empty")
 			case file == "-" && a.Settings.JSON:
-				return problem.Usage("FILE - and --json both need standard output: give one")
+				return problem.Usage("exporting to standard output cannot be combined with --json")
 			case file == "-" && a.StdoutIsTerminal():
-				return &problem.Error{Exit: exit.Usage, Text: "a zip could take control of this terminal",
+				return &problem.Error{Exit: exit.Usage, Text: "refusing to write a zip file to the terminal",
 					Hint: "name a file, or redirect the output"}
 			}
 			return runSingle(withProgress(cmd.Context(), a), a, exportTo(list[0]))
@@ -70,11 +71,11 @@ func exportTo(file string) cluster.Job {
 			r.Notes = []string{fmt.Sprint("exported ", sum)}
 		} else {
 			sum, err = saveExport(ctx, s, file)
-			r.Add(exportJSON{1, "export", file, sum}, s.Reword(fmt.Sprintf("exported to %s: %v", safe.Text(file), sum)))
+			r.Add(exportJSON{1, "export", file, sum}, fmt.Sprintf("Exported %v to %s.", sum, safe.Text(file)))
 		}
 		switch {
 		case errors.Is(err, fs.ErrExist):
-			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q exists, and is not replaced", file),
+			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q already exists", file),
 				Hint: "remove it, or choose another name"}
 		case errors.As(err, new(*problem.Error)):
 			return r, err
@@ -88,7 +89,7 @@ func exportTo(file string) cluster.Job {
 		}
 		if n := sum.Unexpected(); n > 0 {
 			r.Failed = &problem.Error{Exit: exit.No,
-				Text: fmt.Sprintf("the export was saved, but it lacks %d of its files", n),
+				Text: fmt.Sprintf("the export was saved, but is missing %s", format.Count(n, "attachment")),
 				Hint: "everything else was exported; try again later for a complete export"}
 		}
 		return r, nil

@@ -7,16 +7,15 @@ import (
 	"parley/core/replica"
 )
 
-// readExtras reads user groups, custom emoji, scheduled messages, sidebar sections and the email address. It skips any
-// that an older cluster doesn't support.
+// readExtras reads user groups, custom emoji, scheduled messages, sidebar sections and the email address.
 func (r *exportReader) readExtras(from *slackexport.Source) error {
 	from.Owner = r.me
-	for _, read := range []func(*slackexport.Source) (replica.Reply, bool, error){
+	for _, read := range []func(*slackexport.Source) (bool, error){
 		r.readUserGroupPage, r.readEmojiPage, r.readScheduledPage, r.readSections, r.readEmail,
 	} {
 		for more := true; more; {
-			reply, hasMore, err := read(from)
-			if err != nil && reply.Code != string(replica.OlderServer) {
+			hasMore, err := read(from)
+			if err != nil {
 				return err
 			}
 			more = hasMore
@@ -25,14 +24,14 @@ func (r *exportReader) readExtras(from *slackexport.Source) error {
 	return nil
 }
 
-func (r *exportReader) readUserGroupPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readUserGroupPage(from *slackexport.Source) (more bool, _ error) {
 	var q replica.ListUserGroups
 	if n := len(from.UserGroups); n > 0 {
 		q.After = from.UserGroups[n-1].Name
 	}
 	reply, err := r.s.Ask(r.ctx, q)
 	if err != nil || reply.UserGroups == nil {
-		return reply, false, err
+		return false, err
 	}
 	for _, g := range reply.UserGroups.List {
 		for _, who := range slices.Concat(g.Members, g.Managers) {
@@ -40,48 +39,48 @@ func (r *exportReader) readUserGroupPage(from *slackexport.Source) (_ replica.Re
 		}
 		from.UserGroups = append(from.UserGroups, g)
 	}
-	return reply, reply.UserGroups.More, nil
+	return reply.UserGroups.More, nil
 }
 
-func (r *exportReader) readEmojiPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readEmojiPage(from *slackexport.Source) (more bool, _ error) {
 	var q replica.ListEmoji
 	if n := len(from.Emoji); n > 0 {
 		q.After = from.Emoji[n-1].Name
 	}
 	reply, err := r.s.Ask(r.ctx, q)
 	if err != nil || reply.Emoji == nil {
-		return reply, false, err
+		return false, err
 	}
 	from.Emoji = append(from.Emoji, reply.Emoji.List...)
-	return reply, reply.Emoji.More, nil
+	return reply.Emoji.More, nil
 }
 
-func (r *exportReader) readScheduledPage(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readScheduledPage(from *slackexport.Source) (more bool, _ error) {
 	var q replica.ListScheduled
 	if n := len(from.Scheduled); n > 0 {
 		q.After = from.Scheduled[n-1].ID
 	}
 	reply, err := r.s.Ask(r.ctx, q)
 	if err != nil || reply.Scheduled == nil {
-		return reply, false, err
+		return false, err
 	}
 	from.Scheduled = append(from.Scheduled, reply.Scheduled.List...)
-	return reply, reply.Scheduled.More, nil
+	return reply.Scheduled.More, nil
 }
 
-func (r *exportReader) readSections(from *slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readSections(from *slackexport.Source) (more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ListChoices{})
 	if reply.Choices != nil {
 		from.Sections = reply.Choices.Sections
 	}
-	return reply, false, err
+	return false, err
 }
 
-func (r *exportReader) readEmail(*slackexport.Source) (_ replica.Reply, more bool, _ error) {
+func (r *exportReader) readEmail(*slackexport.Source) (more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ShowEmail{})
 	if me, known := r.accounts[r.me]; known && reply.Email != nil {
 		me.Email = reply.Email.Address
 		r.accounts[r.me] = me
 	}
-	return reply, false, err
+	return false, err
 }

@@ -84,17 +84,14 @@ func (r *exportReader) clusterID() (string, error) {
 			return server.ClusterID, nil
 		}
 	}
-	return "", &problem.Error{Exit: exit.NotApplied, Text: "no server tells the cluster's id in time",
+	return "", &problem.Error{Exit: exit.NotApplied, Text: "timed out asking the servers for the cluster ID",
 		Hint: "run the command again"}
 }
 
 func (r *exportReader) readPeople() error {
 	for q := (replica.ListPeople{}); ; {
 		reply, err := r.s.Ask(r.ctx, q)
-		// An older cluster has no profiles. Members and authors are collected from the conversations instead.
-		if reply.Code == string(replica.OlderServer) {
-			return nil
-		} else if err != nil || reply.People == nil {
+		if err != nil || reply.People == nil {
 			return err
 		}
 		for _, p := range reply.People.List {

@@ -5,27 +5,30 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/problem"
 )
 
-// A terminal shows no internals of cobra, pflag or strconv, and a usage error names the missing argument.
-func TestFlagErrorsAtTerminal(t *testing.T) {
+// Errors show no internals of cobra, pflag or strconv, and a usage error names the missing argument.
+func TestFlagErrors(t *testing.T) {
 	for line, want := range map[string]string{
-		"history bob --limit x":                    `invalid value "x" for "--limit": expected a whole number`,
-		"history bob --limit 99999999999999999999": `invalid value "99999999999999999999" for "--limit": the number is too large`,
-		"invite --admin=maybe":                     `invalid value "maybe" for "--admin": expected true or false`,
-		"invite --expires soon":                    `invalid value "soon" for "--expires": expected a duration such as 12h or 7d, up to 365d`,
-		"status --timeout 5":                       `invalid value "5" for "--timeout": expected a duration such as 10s or 2m`,
+		"history bob --limit x":                    `invalid value "x" for --limit: expected a whole number`,
+		"history bob --limit 99999999999999999999": `invalid value "99999999999999999999" for --limit: the number is too large`,
+		"invite --admin=maybe":                     `invalid value "maybe" for --admin: expected true or false`,
+		"invite --expires soon":                    `invalid value "soon" for --expires: expected a duration such as 12h or 7d, up to 365d`,
+		"status --timeout 5":                       `invalid value "5" for --timeout: expected a duration such as 10s or 2m`,
 		"audit --resend --dismiss":                 "--dismiss cannot be combined with --resend",
+		"send bob --reply x hi":                    `invalid value "x" for --reply: expected a message number or last`,
 		"history bob -x":                           "unknown flag -x",
 		"history":                                  "missing argument CONV\nusage: parley history CONV",
-		"room invite ops":                          "missing argument NAME\nusage: parley room invite ROOM NAME",
+		"room invite ops":                          "missing argument NAME\nusage: parley room invite ROOM NAME…",
 	} {
 		root := newRoot(&app.App{Stdout: io.Discard, Stderr: io.Discard})
-		root.PersistentPreRunE = nil
+		root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return checkExclusiveFlags(cmd) }
 		root.SetArgs(strings.Fields(line))
-		if got := problem.From(root.Execute()).TerminalText(); got != want {
+		if got := problem.From(root.Execute()).Text; got != want {
 			t.Errorf("parley %s: got %q, want %q", line, got, want)
 		}
 	}

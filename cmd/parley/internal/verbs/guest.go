@@ -9,7 +9,7 @@ import (
 // These messages explain a guest's restricted access.
 
 const (
-	guestAccessNote     = "you are a guest: you see only the rooms that you were added to, and the people in them"
+	guestAccessNote     = "As a guest, you see only the rooms that you were added to and their members."
 	guestPermissionHint = "ask a member to do it, or ask an administrator to make you a member"
 )
 
@@ -27,5 +27,5 @@ func guestNotes(ctx context.Context, s *cluster.Session) []string {
 	if !isGuest(ctx, s) {
 		return nil
 	}
-	return []string{guestAccessNote + ". Ask a member to add " + s.Profile.Device.Account + " to a room"}
+	return []string{guestAccessNote + " Ask a member to add " + s.Profile.Device.Account + " to a room."}
 }

@@ -15,7 +15,8 @@ import (
 )
 
 func historyCommand(a *app.App) *cobra.Command {
-	var before uint64
+	var thread messageFlag
+	before := messageFlag{allowsZero: true}
 	var limit int
 	var with, without bool
 	cmd := &cobra.Command{
@@ -23,33 +24,33 @@ func historyCommand(a *app.App) *cobra.Command {
 		Long: `Show the latest messages in a conversation. CONV is a user (alice), a room
 ('#ops') or a group DM (ada,bob).
 
-At a terminal, thread replies are hidden, and a line below each message
-summarises its thread, pin and reactions. Piped and --json output includes all
-replies.`,
+Thread replies are included unless you pass --no-replies. At a terminal, a line
+below each message summarises its thread, pin and reactions.`,
 	}
-	thread := threadFlag(cmd, "show message `NUMBER` and its thread replies")
+	cmd.Flags().Var(&thread, "thread", "show message `NUMBER` (or last) and its thread replies")
 	cmd.RunE = func(cmd *cobra.Command, list []string) error {
-		root, err := thread()
-		if err != nil {
-			return err
-		}
-		if with && without || root != 0 && without {
-			return problem.Usage("--no-replies goes with neither --replies nor --thread")
+		if with && without || thread.isSet() && without {
+			return problem.Usage("--no-replies cannot be combined with --replies or --thread")
 		}
 		s, err := cluster.OpenLoggedIn(a, nil)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		q := replica.History{With: format.Bare(list[0]), Before: before, Latest: before == 0, Root: root}
-		q.WithoutReplies = without || root == 0 && !with && s.Painter().People
+		q := replica.History{With: format.Bare(list[0]), Latest: !before.isSet(), WithoutReplies: without}
+		if q.Root, err = thread.resolve(cmd.Context(), s, q.With, ""); err != nil {
+			return err
+		}
+		if q.Before, err = before.resolve(cmd.Context(), s, q.With, ""); err != nil {
+			return err
+		}
 		_, err = printHistory(cmd.Context(), s, q, limit)
 		return err
 	}
-	cmd.Flags().Uint64Var(&before, "before", 0, "show messages before message number `SEQ`")
+	cmd.Flags().Var(&before, "before", "show messages before message `NUMBER` (or last)")
 	cmd.Flags().IntVar(&limit, "limit", 50, "show at most `N` messages (0 for no limit)")
-	cmd.Flags().BoolVar(&with, "replies", false, "include thread replies, even at a terminal")
-	cmd.Flags().BoolVar(&without, "no-replies", false, "omit thread replies, even when piped or with --json")
+	cmd.Flags().BoolVar(&with, "replies", false, "include thread replies (the default)")
+	cmd.Flags().BoolVar(&without, "no-replies", false, "omit thread replies")
 	return cmd
 }
 

@@ -176,7 +176,7 @@ func handleHookLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func createHook(room chat.Where, name string) cluster.Job {
 	return withUserName(cmp.Or(name, defaultHookName), func(name string) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			// Query first, so that an older cluster or a missing permission is reported before a missing web address.
+			// Query first, so that a missing permission is reported before a missing web address.
 			if _, err := queryHooks(ctx, s, room); err != nil {
 				return r, err
 			}
@@ -207,16 +207,16 @@ func hookURLResult(made hookJSON, err error) (r cluster.JobResult, _ error) {
 		made.State = "pending"
 		made.Pos = 0
 		r.Failed = err
-		r.Notes = []string{"keep this URL: it works once the command is settled"}
+		r.Notes = []string{"Save this URL. It will work once the command is confirmed."}
 	case err != nil:
 		return r, err
 	default:
-		r.Notes = []string{fmt.Sprintf("whoever has this URL can write to %s as %s. It is shown only now",
+		r.Notes = []string{fmt.Sprintf("This URL is shown only once. Keep it secret: anyone who has it can post to %s as %s.",
 			safe.Text(made.Conv), safe.Text(made.Name))}
 	}
 	if isLoopbackURL(made.URL) {
 		r.Notes = append(r.Notes,
-			"the URL works only on the server's own machine; for others, the cluster needs a domain or a proxy")
+			"This URL works only on the server's machine. To use it elsewhere, set up a domain or a proxy.")
 	}
 	// The result's log position stays zero, because --quiet suppresses results that have one and the URL must be
 	// printed.
@@ -245,9 +245,9 @@ func hookBaseURL(ctx context.Context, s *cluster.Session) (string, error) {
 		}
 	}
 	if page == "" {
-		return "", &problem.Error{Exit: exit.NotApplied, Class: "not applied",
-			Text: "no server serves the page, so none takes webhooks",
-			Hint: "ask the server operator to turn it on: parleyd serve --help"}
+		return "", &problem.Error{Exit: exit.Refused, Class: "not applied",
+			Text: "webhooks need the web app, which is not running on any server",
+			Hint: "ask the server operator to turn it on; see parleyd serve --help"}
 	}
 	return strings.TrimSuffix(page, "/"), nil
 }
@@ -266,7 +266,7 @@ func queryHooks(ctx context.Context, s *cluster.Session, room chat.Where) ([]cha
 	list, err := requireList(reply.Hooks, err)
 	if err != nil {
 		if p := problem.From(err); p.Code == string(chat.NotAdmin) {
-			p.Text = "only an administrator may list all webhooks"
+			p.Text = "only administrators can list all webhooks"
 			p.Hint = "name a room that you own: parley hook list ROOM"
 			return nil, p
 		}
@@ -300,7 +300,9 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 			}
 			r.Add(listed, line)
 		}
-		r.Notes = hookListNotes(hooks)
+		for _, note := range hookListNotes(hooks) {
+			r.Notes = append(r.Notes, s.Complete(note))
+		}
 		return r, err
 	}
 }
@@ -308,11 +310,11 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 func hookListNotes(hooks []chat.Hook) []string {
 	switch {
 	case len(hooks) == 0:
-		return []string{"no webhooks"}
+		return []string{"There are no webhooks."}
 	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.Paused != 0 }):
 		return []string{"to give a paused webhook a new URL: parley hook take ROOM ID. To keep its old URL: parley hook resume ROOM ID"}
 	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }):
-		return []string{"to take a webhook over from a suspended maker: parley hook take ROOM ID"}
+		return []string{"To take over a suspended user's webhook, run parley hook take ROOM ID."}
 	}
 	return nil
 }
@@ -369,7 +371,7 @@ func takeHook(newURL bool) hookJob {
 				return hookURLResult(taken, err)
 			}
 			return cluster.Decided(reply, taken,
-				s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is yours, with the same URL.", h.Name, h.RoomName)))), err
+				safe.Text(fmt.Sprintf("You now own the webhook %s in %s. Its URL is unchanged.", h.Name, h.RoomName))), err
 		}
 	}
 }
@@ -384,7 +386,7 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 		revoked := hookObject(h, "revoked")
 		revoked.Pos = uint64(reply.Pos.Index)
 		return cluster.Decided(reply, revoked,
-			s.Reword(safe.Text(fmt.Sprintf("The webhook %s of %s is revoked.", h.Name, h.RoomName)))), err
+			safe.Text(fmt.Sprintf("Revoked the webhook %s in %s.", h.Name, h.RoomName))), err
 	}
 }
 
@@ -413,7 +415,7 @@ func findHook(hooks []chat.Hook, room chat.Where, which string) (chat.Hook, erro
 		return named[0], nil
 	}
 	return chat.Hook{}, &problem.Error{Exit: exit.Usage,
-		Text: fmt.Sprintf("that fits %d webhooks of %s, so nothing was changed: give the id of one",
+		Text: fmt.Sprintf("%d webhooks in %s match; pass the ID of the one you mean",
 			len(named), room.Name),
 		Hint: d.Fill("run parley hook list {conv} to see their IDs")}
 }

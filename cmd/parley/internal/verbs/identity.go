@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// describeIdentity returns the output of whoami at a terminal. waiting is the number of new messages, and upTo is a
+// describeIdentity returns the output of whoami. waiting is the number of new messages, and upTo is a
 // prefix for that number if it is only an upper bound.
 func describeIdentity(me chat.Identity, waiting uint64, upTo string) string {
 	role := ""

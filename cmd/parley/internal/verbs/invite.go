@@ -10,17 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/invites"
+	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/core/session"
 	"parley/realnet/trust"
 )
 
@@ -43,8 +42,8 @@ Anyone can use --no-code to print just the connection details. This is useful
 for setting up another device, or when sign-up is open to everyone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if guest && (admin || noCode) {
-				return &problem.Error{Exit: exit.Usage, Text: "--guest goes with neither --admin nor --no-code",
-					Hint: "parley invite --help"}
+				return &problem.Error{Exit: exit.Usage, Text: "--guest cannot be combined with --admin or --no-code",
+					Hint: helpHint(cmd)}
 			}
 			if cmd.Flags().Changed("email") {
 				if noCode || cmd.Flags().Changed("uses") {
@@ -53,7 +52,8 @@ for setting up another device, or when sign-up is open to everyone.`,
 				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest}
 				list := invites.SplitAddresses(addresses...)
 				if len(list) == 0 {
-					return problem.Usage("--email requires at least one address")
+					return &problem.Error{Exit: exit.Data, Code: string(chat.BadEmail),
+						Text: "--email requires at least one address"}
 				}
 				return runSingle(cmd.Context(), a, emailInvites(invite, list...))
 			}
@@ -75,9 +75,9 @@ for setting up another device, or when sign-up is open to everyone.`,
 				return err
 			}
 			in.Code = code
-			s.Note("uses: %d, within %v. Pass it on in private; parley join asks for it", uses, life)
+			s.Note("%s", overview.InviteNote(uses, life))
 			if guest {
-				s.Note("a guest begins in no room; after the signup, parley room invite ROOM NAME adds them to one")
+				s.Note("Guests start with no rooms. Once they have signed up, add them with parley room invite ROOM NAME.")
 			}
 			made := render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses,
 				ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}
@@ -156,7 +156,7 @@ func fetchInviteList(ctx context.Context, s *cluster.Session) (list replica.Invi
 		return list, err
 	}
 	if reply.Invites == nil {
-		return list, &problem.Error{Exit: exit.Protocol, Text: "the server's answer has no list of invites"}
+		return list, &problem.Error{Exit: exit.Protocol, Text: "the response has no list of invites"}
 	}
 	return *reply.Invites, nil
 }
@@ -164,18 +164,16 @@ func fetchInviteList(ctx context.Context, s *cluster.Session) (list replica.Invi
 func listInvites(emailed bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := fetchInviteList(ctx, s)
-		open := list.Open
+		open := invites.All(list)
 		if emailed {
 			open = invites.Emailed(list)
-		} else if s.RewordsResults() {
-			open = invites.All(list)
 		}
 		switch {
 		case len(open) == 0 && emailed:
 			r.Notes = []string{"There are no active emailed invites."}
 		case len(open) == 0:
-			r.Notes = []string{"no open invites"}
-		case !s.Settings.JSON && (emailed || s.RewordsResults()):
+			r.Notes = []string{"There are no open invites."}
+		case !s.Settings.JSON && (emailed || s.Painter().People):
 			for _, line := range invites.Table(open) {
 				r.Add(nil, safe.Text(line))
 			}
@@ -210,12 +208,8 @@ func revokeInvite(name string) cluster.Job {
 				return r, err
 			}
 			listed := invites.Describe(v)
-			text := "revoked: " + listed.String()
-			if s.RewordsResults() {
-				text = invites.Revoked(v)
-			}
 			r.Pos = uint64(reply.Pos.Index)
-			r.Add(openInviteJSON{1, "invite", "revoked", listed}, safe.Text(text))
+			r.Add(openInviteJSON{1, "invite", "revoked", listed}, safe.Text(invites.Revoked(v)))
 		}
 		return r, nil
 	}
@@ -246,19 +240,12 @@ func resendInvite(name string) cluster.Job {
 
 // fetchInvitation asks a server for the cluster's addresses and keys, and for the web app's URL.
 func fetchInvitation(ctx context.Context, s *cluster.Session) (in trust.Invitation, page string, err error) {
-	// A server that is too old to support blocking users also has no TLS, which an invite requires.
-	if err := requireBlockSupport(ctx, s); err != nil {
-		return in, "", err
-	}
 	server, err := s.AnyServerOf(ctx, s.Link)
 	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}}
 	for _, m := range server.Members {
 		keys.Servers[m.Address] = m.Key
 	}
-	if in = keys.Invitation(nil); err == nil && len(in.Keys) == 0 {
-		err = problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
-			problem.Details{Why: errOlder(format.Node(server.Node))})
-	}
+	in = keys.Invitation(nil)
 	return in, server.Page, err
 }
 
@@ -302,7 +289,7 @@ addresses and keys without signing you out.`,
 			if strings.Contains(text, "/reset#") { // personal invites are reset links
 				c.Claims = true
 				if c.Browser {
-					return problem.Usage("--browser does not go with a personal invite: open that in the browser")
+					return problem.Usage("--browser cannot be used with a personal invite; open the invite in a browser instead")
 				}
 				return useResetLink(cmd.Context(), a, text, c, pw)
 			}
@@ -364,17 +351,17 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 		return !a.Keyring.Keys().Has(k)
 	}):
 		fmt.Fprintf(a.Stderr,
-			"This profile is logged in as %q, and does not know all of these servers. They will be shown that login.\n"+
+			"This profile is signed in as %q, and some of these servers are new to it. They will receive its credentials.\n"+
 				"For another cluster, use another --profile. ", d.Account)
 		if err := a.Confirm(ctx, "Has your cluster moved there?"); err != nil {
 			return err
 		}
 	case !loggedIn && c.Name == "" && !c.Browser && !a.StdinIsTerminal():
-		return &problem.Error{Exit: exit.Usage, Text: "a name is needed, and there is no terminal to ask for it",
+		return &problem.Error{Exit: exit.Usage, Text: "cannot ask for a name without a terminal",
 			Hint: "add --name NAME"}
 	}
 	if given := a.Settings.ServersFrom; given != "" && given != app.FromLastLogin && given != "--server" {
-		a.Note("%s names servers, too: other commands take those, and not the ones of the invite", given)
+		a.Note("Other commands will use the servers in %s instead of those in the invite.", given)
 	}
 	a.Settings.Servers = in.Servers
 	a.Settings.ServersFrom = "the invite"

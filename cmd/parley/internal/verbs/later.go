@@ -158,7 +158,7 @@ func (action laterAction) command(a *app.App) *cobra.Command {
 	} else if action.argUsage != "" {
 		cmd.Long = action.short + ".\n\n" + timeHelp
 		if action.word == "move" {
-			cmd.Long += "\n\nAt a terminal, a recurring reminder keeps its time zone unless you name another."
+			cmd.Long += "\n\nA recurring reminder keeps its time zone unless you name another."
 		}
 		at.zoneFlag(cmd)
 	}
@@ -191,7 +191,7 @@ func handleLaterLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Invalid(c.Line, `usage: \later alone, or with edit, move, send, cancel, put-off or done, and an ID`)
 	case id == "" || !laterActions[i].acceptsArgs(strings.TrimSpace(rest) != ""):
 		return d.Invalid(c.Line,
-			`usage: \later `+word+" ID"+laterActions[i].argUsage+"; last is the reminder that came last")
+			`usage: \later `+word+" ID"+laterActions[i].argUsage+"; last means the most recently delivered reminder")
 	}
 	at := typedTime{text: rest}
 	job := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
@@ -226,7 +226,7 @@ func listScheduled(at typedTime) cluster.Job {
 			r.Add(item.Object(item.StateWord()), s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 		if len(list) == 0 {
-			r.Notes = []string{"nothing is scheduled"}
+			r.Notes = []string{"You have no scheduled messages or reminders."}
 		}
 		return r, nil
 	}
@@ -279,7 +279,7 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 		id, err := strconv.ParseUint(word, 10, 63)
 		if err != nil || id == 0 {
 			return found, &problem.Error{Exit: exit.Usage,
-				Text: fmt.Sprintf("%.40q is not the ID of something scheduled", word), Hint: hint}
+				Text: fmt.Sprintf("%.40q is not a scheduled item's ID", word), Hint: hint}
 		}
 		return s.ScheduledItem(ctx, chat.ScheduledID(id))
 	}
@@ -291,7 +291,7 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 	}
 	if err == nil && found.ID == 0 {
 		err = &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone),
-			Text: "no reminder has come that is not done or put off", Hint: hint}
+			Text: "you have no due reminders", Hint: hint}
 	}
 	return found, err
 }
@@ -299,7 +299,7 @@ func findScheduled(ctx context.Context, s *cluster.Session, word string) (found 
 // errReminderOver rejects an action on a reminder that has already been delivered. The cluster would only report an
 // unknown ID.
 func errReminderOver(id chat.ScheduledID) error {
-	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has come already",
+	return &problem.Error{Exit: exit.NoSuch, Code: string(chat.Gone), Text: "that reminder has already been delivered",
 		Hint: fmt.Sprintf("run parley later put-off %d TIME to snooze it", id)}
 }
 
@@ -311,9 +311,7 @@ func moveScheduled(
 	}
 	at.mayRepeat = item.Kind == chat.Reminder
 	at.previousRepeat = item.Repeat
-	if s.CanAsk() { // scripts rely on the local zone
-		at.zone = cmp.Or(at.zone, item.Repeat.Zone)
-	}
+	at.zone = cmp.Or(at.zone, item.Repeat.Zone)
 	if item.Kind == chat.StatusEnd {
 		at.text = when.OfStatusEnd(at.text)
 	}
@@ -322,8 +320,8 @@ func moveScheduled(
 		return nil, "", err
 	}
 	if item.Repeats() && !due.Repeats() {
-		return nil, "", badTime("this reminder repeats, and a single time would end that",
-			fmt.Sprintf("write a repeat, such as %q", when.Every(item.Repeat)))
+		return nil, "", badTime("this reminder is recurring, so it needs a recurring schedule",
+			fmt.Sprintf("use a recurring schedule, such as %q", when.Every(item.Repeat)))
 	}
 	setDue(item, due)
 	item.Repeat = due.Every
@@ -342,7 +340,7 @@ func snoozeReminder(
 		return nil, "", err
 	}
 	if due.Repeats() {
-		return nil, "", badTime("a reminder is put off to a single time", "for one that repeats, set a new reminder")
+		return nil, "", badTime("a reminder can only be snoozed until a single time", "for a recurring schedule, create a new reminder")
 	}
 	setDue(item, due)
 	return chat.ManageScheduled{ID: item.ID, Op: chat.PutOffReminder, Due: item.Due}, item.StateWord(), nil

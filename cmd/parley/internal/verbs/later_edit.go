@@ -146,9 +146,9 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 			return r, err
 		case item.Kind != chat.ScheduledMessage:
 			return r, &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule),
-				Text: "only a scheduled message can have files"}
+				Text: "only scheduled messages can have attachments"}
 		case n > chat.MaxFiles:
-			return r, problem.Usage("a message has at most %d files, and these would be %d", chat.MaxFiles, n)
+			return r, problem.Usage("too many attachments: %d, and the limit is %d", n, chat.MaxFiles)
 		}
 		list, err := outgoingFiles(e.paths, "", e.keepLocation)
 		if err == nil {
@@ -164,7 +164,7 @@ func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
 	for _, name := range e.remove {
 		i := slices.IndexFunc(files, func(f event.File) bool { return f.Name == name })
 		if i < 0 {
-			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("it has no file %.100q", name),
+			return nil, &problem.Error{Exit: exit.NoSuch, Text: fmt.Sprintf("this item has no attachment %.100q", name),
 				Hint: "run parley later to see its attachments"}
 		}
 		files = slices.Delete(files, i, i+1)
@@ -198,7 +198,7 @@ func (e *scheduledEdit) change(
 			return nil, "", err
 		}
 	}
-	if e.hasText && item.To != "" && s.CanAsk() {
+	if e.hasText && item.To != "" {
 		var notes []string
 		text, notes = s.WithAccountNames(ctx, item.To, text, item.Body)
 		noteAll(s, notes)

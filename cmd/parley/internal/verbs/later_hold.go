@@ -34,8 +34,7 @@ func laterHoldCommand(a *app.App) *cobra.Command {
 		Long: `Hold all your scheduled messages and reminders, so that none is sent until you
 resume, move or send it. Administrators can pass another user or a bot as NAME.
 
-Commands that revoke access, such as parley passwd, do this automatically. It
-requires feature level 11.`,
+Commands that revoke access, such as parley passwd, do this automatically.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, holdScheduledFor(list))
 		},

@@ -54,12 +54,7 @@ func remindCommand(a *app.App) *cobra.Command {
 			if err := checkRecipientArguments(list); err != nil {
 				return err
 			}
-			var words []string
-			if a.CanAsk() {
-				words = o.parseArguments(list, cmd.Flags().Changed("at"))
-			} else {
-				words = o.parseScriptArguments(cmd, list)
-			}
+			words := o.parseArguments(list, cmd.Flags().Changed("at"))
 			if err := o.checkArguments(cmd, words); err != nil {
 				return err
 			}
@@ -110,11 +105,11 @@ func (o *scheduleRequest) parseArguments(list []string, hasTime bool) (words []s
 	var at typedTime
 	if len(list) == 1 { // the whole reminder is one quoted argument
 		var text string
-		if at, text = o.at.grammar.splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
+		if at, text = splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
 			words = []string{text}
 		}
 	} else {
-		at, words = o.at.grammar.splitArguments(list)
+		at, words = splitArguments(list)
 	}
 	o.at.text = at.text
 	o.at.separator = at.separator
@@ -123,17 +118,17 @@ func (o *scheduleRequest) parseArguments(list []string, hasTime bool) (words []s
 }
 
 // splitArguments finds the TIME at the start or end of an argument list. A quoted argument is never split.
-func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
+func splitArguments(list []string) (at typedTime, words []string) {
 	unquoted := unquotedPrefix(list)
-	first, _ := g.cut(strings.Join(unquoted, " "))
+	first, _ := when.Cut(strings.Join(unquoted, " "))
 	n := max(1, len(strings.Fields(first)))
 	at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
 		at.separator = sepInferred
-		at.splitErr = g.checkEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
+		at.splitErr = when.CheckEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
 	}
 	hasQuotes := len(unquoted) < len(list)
-	isFirst := g == legacyGrammar || (hasQuotes && (at.isTime(at.text) || at.amPmVariants() != nil))
+	isFirst := hasQuotes && (at.isTime(at.text) || at.amPmVariants() != nil)
 	if at.text == "" || isFirst {
 		return at, list[n:]
 	}
@@ -146,7 +141,7 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	if len(strings.Fields(rest[0])) > 1 {
 		line = `"` + rest[0] + `" ` + strings.Join(rest[1:], " ")
 	}
-	found, text := g.splitReminder(line)
+	found, text := splitReminder(line)
 	if found.text == first {
 		at.splitErr = found.splitErr
 		return at, list[n:]
@@ -166,13 +161,13 @@ func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 func (o *scheduleRequest) checkArguments(cmd *cobra.Command, words []string) error {
 	switch isAbout := cmd.Flags().Changed("about"); {
 	case isAbout != cmd.Flags().Changed("message"):
-		return problem.Usage("--about CONV and --message NUMBER go together")
+		return problem.Usage("--about and --message must be used together")
 	case isAbout && o.To != "":
-		return problem.Usage("a reminder about a message is only for yourself")
+		return problem.Usage("you can only set a reminder about a message for yourself")
 	case len(o.key) > 200:
-		return problem.Usage("--id: a key has at most 200 bytes")
+		return problem.Usage("--id can be at most 200 bytes long")
 	case o.at.text == "list" && len(words) == 0:
-		return &problem.Error{Exit: exit.Usage, Text: "remind has no list of its own",
+		return &problem.Error{Exit: exit.Usage, Text: "remind cannot list reminders",
 			Hint: "run parley later to see your reminders"}
 	case o.at.text == "", !isAbout && len(words) == 0:
 		return wrongArguments(cmd, "a reminder needs a time and a text")
@@ -191,22 +186,22 @@ func (t typedTime) isNameBeforeTime(rest []string) bool {
 	return format.ValidName(t.text) && !t.isTime(t.text) && !t.isTime(t.text+" "+next) && t.isTime(next)
 }
 
-// remind returns the job that creates a reminder, optionally about a message. If mayAsk is set, the job prompts for any
-// confirmation at a terminal.
-func (o *scheduleRequest) remind(about messageRef, mayAsk bool) cluster.Job {
+// remind returns the job that creates a reminder, optionally about a message. If isTyped is set, the job resolves
+// names in the text and prompts for any confirmation at a terminal.
+func (o *scheduleRequest) remind(about messageRef, isTyped bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		if o.To != "" {
 			o.To = s.WholeName(o.To)
 		}
 		if about.name != "" {
-			if o.About, o.AboutSeq, err = about.find(ctx, s); err != nil {
+			if o.About, o.AboutSeq, err = about.findOnce(ctx, s, o.key); err != nil {
 				return r, err
 			}
 		}
 		// With an idempotency key, every run must submit the same command, so names are not resolved.
-		if mayAsk && s.CanAsk() && o.key == "" {
+		if isTyped && o.key == "" {
 			p, err := o.resolveAndWarn(ctx, s)
-			if err == nil && p.Question != "" {
+			if err == nil && p.Question != "" && s.CanAsk() {
 				err = s.Confirm(ctx, p.Question)
 			}
 			if err != nil {
@@ -230,7 +225,7 @@ func handleRemindLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	} else {
 		rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "me ")
 	}
-	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, true)
+	o.at, o.Body = splitReminder(rest)
 	if o.at.text == "" || o.Body == "" {
 		return d.Invalid(c.Line,
 			`usage: \remind [#ROOM] TIME TEXT, for example \remind in 20 minutes call Bob`)
@@ -251,7 +246,7 @@ func handleRemindAboutLine(d *linemode.Dialogue, c linemode.Call) []linemode.Act
 		m = messageRef{name: name, seq: m.seq}
 	}
 	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
-	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, false)
+	o.at, o.Body = splitReminder(rest)
 	switch err := o.check(false); {
 	case m.name == "":
 		return d.Invalid(c.Line, noConversationHint)

@@ -25,7 +25,7 @@ const roomsHelp = `
 A recurring reminder belongs to its room once it has posted there. With --rooms,
 list those of all the rooms you manage, or only those of ROOM. You see the text
 that was last posted, and can use later skip, later cancel and later take. The
-author is notified. This requires feature level 11.`
+author is notified.`
 
 const takeHelp = `Take over a recurring reminder from parley later --rooms. It keeps its schedule,
 gets a new ID and posts in your name. Without TEXT, it keeps the text that was
@@ -48,7 +48,7 @@ func listRoomReminders(words []string, at typedTime) cluster.Job {
 			r.Add(item.Object(item.StateWord()), s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 		if len(list) == 0 && err == nil {
-			r.Notes = []string{"no recurring reminder has posted in a room that you manage"}
+			r.Notes = []string{"No recurring reminders have been posted in the rooms that you manage."}
 		}
 		return r, err
 	}
@@ -84,7 +84,7 @@ func requireAuthor(item chat.Scheduled, c chat.Command) error {
 func nextOccurrence(item *render.Scheduled) (when.Time, error) {
 	zone, known := cluster.LoadZone(item.Repeat.Zone)
 	if !known {
-		return when.Time{}, badTime(fmt.Sprintf("this program does not know the time zone %.60q", item.Repeat.Zone),
+		return when.Time{}, badTime(fmt.Sprintf("unknown time zone %.60q", item.Repeat.Zone),
 			"upgrade parley")
 	}
 	next := item.Repeat.Next(max(item.Due, time.Now().UnixMilli()), func(date int64) int {
@@ -120,7 +120,7 @@ func takeOver(
 		return nil, "", &problem.Error{Exit: exit.Usage,
 			Text: "the last message of this reminder was deleted, or you cannot read it",
 			Hint: fmt.Sprintf("pass a text: parley later take %d TEXT", item.ID)}
-	case text != "" && s.CanAsk():
+	case text != "":
 		var notes []string
 		text, notes = s.WithAccountNames(ctx, item.To, text, item.Body)
 		noteAll(s, notes)

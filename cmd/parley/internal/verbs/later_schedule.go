@@ -43,16 +43,7 @@ func withTime(c chat.Schedule, due when.Time) chat.Schedule {
 	return c
 }
 
-func (o *scheduleRequest) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return withLegacyFallback(timedText{o.at, o.Body}, func(split timedText) cluster.Job {
-		attempt := *o
-		attempt.at = split.at
-		attempt.Body = split.text
-		return attempt.submit
-	})(ctx, s)
-}
-
-func (o *scheduleRequest) submit(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+func (o *scheduleRequest) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	due, done, err := o.at.readOnce(ctx, s, o.key)
 	defer done()
 	if err != nil {
@@ -76,7 +67,7 @@ func (o *scheduleRequest) submit(ctx context.Context, s *cluster.Session) (r clu
 	return r, explainKey(o.key, "parley later", err)
 }
 
-// resolveAndWarn runs the interactive checks that precede any message. It resolves typed names to account names, and
+// resolveAndWarn runs the checks that precede any message. It resolves typed names to account names, and
 // returns a plan with a question if the recipient's name was reused or a mention would notify many people.
 func (o *scheduleRequest) resolveAndWarn(ctx context.Context, s *cluster.Session) (p cluster.Plan, _ error) {
 	due, err := o.at.read(ctx, s, time.Now())
@@ -102,7 +93,7 @@ func (o *scheduleRequest) resolveAndWarn(ctx context.Context, s *cluster.Session
 
 // confirm asks the line-mode user to confirm the time and the recipients if necessary, and then calls yes.
 func (o *scheduleRequest) confirm(d *linemode.Dialogue, yes func(*linemode.Dialogue) []linemode.Action) []linemode.Action {
-	return o.at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Warn(o.resolveAndWarn, yes) })
+	return o.at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action { return d.Prepare(o.resolveAndWarn, yes) })
 }
 
 // check validates the recipient and the text. needsText is false only for a reminder about a message or a message with
@@ -130,7 +121,7 @@ func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	if to != "" {
 		o.Schedule = scheduledSend(chat.Send{To: d.Whole(to)})
 	}
-	o.at, o.Body = splitInLineMode(d, rest, grammar.cutTime, true)
+	o.at, o.Body = cutTime(rest)
 	var paths []string
 	whole := true
 	if at, files, found := strings.Cut(rest, " --file "); found && !strings.Contains(at+" ", " -- ") &&

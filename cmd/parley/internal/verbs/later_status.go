@@ -19,9 +19,7 @@ import (
 // statusUntil returns a job that sets a status with an expiry time. If text is empty, it keeps the current status.
 func statusUntil(at typedTime, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		if at.grammar == currentGrammar {
-			at.text = when.OfStatusEnd(at.text)
-		}
+		at.text = when.OfStatusEnd(at.text)
 		o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
 		if o.Body == "" {
 			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
@@ -29,7 +27,7 @@ func statusUntil(at typedTime, text string) cluster.Job {
 				return r, err
 			}
 			if len(page.List) == 0 || page.List[0].Status == "" {
-				return r, &problem.Error{Exit: exit.Usage, Text: "you have no status that could end",
+				return r, &problem.Error{Exit: exit.Usage, Text: "you have not set a status",
 					Hint: "add the status text"}
 			}
 			o.Body = page.List[0].Status
@@ -37,19 +35,18 @@ func statusUntil(at typedTime, text string) cluster.Job {
 		if err := statusField.check(o.Body); err != nil {
 			return r, err
 		}
-		return o.submit(ctx, s)
+		return o.job(ctx, s)
 	}
 }
 
 // handleStatusUntilLine handles \status-until TIME [TEXT], which sets a status that expires.
 func handleStatusUntilLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
+	at, text := cutTime(c.Rest)
 	if at.text == "" {
 		return d.Invalid(c.Line, `usage: \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
 	return at.confirmAmPm(d, func(d *linemode.Dialogue) []linemode.Action {
-		jobFor := func(split timedText) cluster.Job { return statusUntil(split.at, split.text) }
-		return d.Run(withLegacyFallback(timedText{at, text}, jobFor))
+		return d.Run(statusUntil(at, text))
 	})
 }
 
@@ -59,7 +56,7 @@ func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		status, given := texts[statusField.word]
 		if given && strings.TrimSpace(status) == "" {
-			return cluster.JobResult{}, problem.Usage("--until needs a status that is not empty")
+			return cluster.JobResult{}, problem.Usage("--until requires a status text")
 		}
 		ends, err := statusUntil(at, status)(ctx, s)
 		delete(texts, statusField.word)
@@ -73,10 +70,9 @@ func profileUntil(at typedTime, texts map[string]string) cluster.Job {
 	}
 }
 
-// statusExpiryNotes returns a note saying when the status expires. It does so only at a terminal, and only if a server
-// responds quickly.
+// statusExpiryNotes returns a note saying when the status expires. It does so only if a server responds quickly.
 func statusExpiryNotes(ctx context.Context, s *cluster.Session, status string) (notes []string) {
-	if status == "" || !s.Painter().People {
+	if status == "" {
 		return nil
 	}
 	ctx, cancel := s.Briefly(ctx)
@@ -85,7 +81,7 @@ func statusExpiryNotes(ctx context.Context, s *cluster.Session, status string) (
 	zone, _ := localZone(s.Getenv)
 	for _, item := range list {
 		if item.Kind == chat.StatusEnd {
-			notes = append(notes, "the status ends on "+render.Scheduled{Scheduled: item, Zone: zone}.When())
+			notes = append(notes, "the status expires on "+render.Scheduled{Scheduled: item, Zone: zone}.When())
 		}
 	}
 	return notes

@@ -18,11 +18,11 @@ func TestZoneOfTypedTimes(t *testing.T) {
 		{":/usr/share/zoneinfo/Asia/Tokyo", "", "every day", "next on Thu 7 Jan 2027 09:00 (Asia/Tokyo)"},
 		{"Asia/Tokyo", "America/Lima", "noon", "Wed 6 Jan 2027 12:00 (America/Lima)"},
 		{"CET-1CEST", "UTC", "tomorrow", "09:00 (UTC)"},
-		{"CET-1CEST", "", "tomorrow", `TZ="CET-1CEST" is not the name of a time zone`},
-		{"CET-1CEST", "", "every day", "is not the name of a time zone"},
+		{"CET-1CEST", "", "tomorrow", `unknown time zone "CET-1CEST" in TZ`},
+		{"CET-1CEST", "", "every day", "unknown time zone"},
 		{"CET-1CEST", "", "in 1h", "13:00 (UTC)"},
 		{"CET-1CEST", "", "2027-01-07T09:00:00+01:00", "08:00 (UTC)"},
-		{"UTC", "Local", "in 1h", "there is no time zone"},
+		{"UTC", "Local", "in 1h", "unknown time zone"},
 	} {
 		s := &cluster.Session{App: &app.App{Getenv: func(string) string { return c.tz }}}
 		due, err := typedTime{text: c.typed, zone: c.flag, mayRepeat: true}.read(t.Context(), s, now)

@@ -41,9 +41,6 @@ type typedTime struct {
 	splitErr error
 	// previousRepeat is the existing recurrence of the reminder being changed.
 	previousRepeat chat.Repeat
-	grammar        grammar
-	// fallback is the legacy interpretation of a script's line, which is tried if this TIME is rejected.
-	fallback *timedText
 }
 
 // separator records how the end of a TIME was distinguished from the text that follows it.
@@ -56,26 +53,23 @@ const (
 )
 
 // cutTime splits a line into its TIME and its text.
-func (g grammar) cutTime(line string) (t typedTime, text string) {
-	t.grammar = g
-	t.text, text = g.cut(line)
+func cutTime(line string) (t typedTime, text string) {
+	t.text, text = when.Cut(line)
 	first, _, _ := strings.Cut(line, "\n")
 	switch {
 	case slices.Contains(strings.Split(first, " "), "--"):
 		t.separator = sepDashes
 	case text != "":
 		t.separator = sepInferred
-		t.splitErr = g.checkEnd(t.text, text)
+		t.splitErr = when.CheckEnd(t.text, text)
 	}
 	return t, text
 }
 
 // splitReminder is like cutTime, but for a reminder, whose TIME may also follow the text.
-func (g grammar) splitReminder(line string) (t typedTime, text string) {
-	t, text = g.cutTime(line)
-	if g == currentGrammar {
-		t.text, text, t.splitErr = when.Split(line, format.Now())
-	}
+func splitReminder(line string) (t typedTime, text string) {
+	t, _ = cutTime(line)
+	t.text, text, t.splitErr = when.Split(line, format.Now())
 	t.mayRepeat = true
 	return t, text
 }
@@ -104,7 +98,7 @@ func (t *typedTime) askHalf(ctx context.Context, a *app.App, key string) error {
 	case answer == "pm", answer == "p":
 		t.text = readings[1]
 	default:
-		return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was changed", Hint: "answer am or pm"}
+		return &problem.Error{Exit: exit.No, Text: "cancelled; nothing was changed", Hint: "answer am or pm"}
 	}
 	return nil
 }
@@ -139,7 +133,7 @@ func localZone(getenv func(string) string) (*time.Location, error) {
 	case tz != "" && noFile != nil:
 		// Package time would silently fall back to UTC.
 		return time.UTC, problem.BadConfig(zoneHint,
-			"TZ=%.60q is not the name of a time zone, so it is not known which time you mean", tz)
+			"unknown time zone %.60q in TZ", tz)
 	case abbreviation == "UTC":
 		return time.UTC, nil
 	}
@@ -167,10 +161,14 @@ func (t typedTime) location(s *cluster.Session) (*time.Location, error) {
 	zone, known := cluster.LoadZone(t.zone)
 	if !known {
 		return time.UTC, &problem.Error{Exit: exit.Usage,
-			Text: fmt.Sprintf("--zone: there is no time zone %.60q", t.zone),
+			Text: fmt.Sprintf("--zone: unknown time zone %.60q", t.zone),
 			Hint: "use a name such as Europe/Berlin, America/New_York or UTC"}
 	}
 	return zone, nil
+}
+
+func (t typedTime) parse(text string, now time.Time) (when.Time, error) {
+	return when.ParseChange(text, now, t.previousRepeat)
 }
 
 // read parses the TIME relative to now.
@@ -187,7 +185,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	case !due.Repeats():
 		return due, nil
 	case !t.mayRepeat:
-		return due, badTime("only a reminder can repeat, and this needs a single time",
+		return due, badTime("only reminders can repeat; use a single date and time",
 			`write a time such as "tomorrow 9:00"`)
 	case isNamed:
 		return due, nil
@@ -198,7 +196,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 		return t.parse(t.text, now.In(named))
 	}
 	return due, problem.BadConfig(zoneHint,
-		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
+		"recurring reminders need a time zone, and this machine's zone could not be detected")
 }
 
 // needsZone reports whether the instant that text denotes depends on the time zone. "in 20 minutes" does not.
@@ -217,12 +215,11 @@ func (t typedTime) explainError(refusal *when.Error) error {
 	case t.separator == sepDashes:
 		hint = "everything before the first -- is read as the time; " + hint
 	}
-	err := badTime(refusal.Msg, hint)
 	if refusal.Cause == when.Unknown && t.separator == sepInferred && !strings.ContainsAny(t.text, " 0123456789") {
 		// The parser only tried the first word of the text.
-		_ = problem.From(err).AtTerminal(`no time found; add one, such as "in 20 minutes"`)
+		return badTime(`no time found; add one, such as "in 20 minutes"`, hint)
 	}
-	return err
+	return badTime(refusal.Msg, hint)
 }
 
 func badTime(text, hint string) error {
@@ -236,13 +233,13 @@ func (t typedTime) checkQuoted(words []string) error {
 		return nil
 	}
 	more := unquotedPrefix(words[:len(words)-1])
-	whole, _ := t.grammar.cut(t.text + " " + strings.Join(more, " "))
+	whole, _ := when.Cut(t.text + " " + strings.Join(more, " "))
 	// The last word can show that the one before it is text, as in --at 9:00 Central station.
-	withLast, _ := t.grammar.cut(t.text + " " + strings.Join(unquotedPrefix(words), " "))
+	withLast, _ := when.Cut(t.text + " " + strings.Join(unquotedPrefix(words), " "))
 	if min(len(whole), len(withLast)) <= len(t.text) || !t.isTime(whole) {
 		return nil
 	}
-	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),
+	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at received only %q; put a time with spaces in quotes", t.text),
 		Hint: fmt.Sprintf("write --at %s, or quote the text if it starts after %q", shell.Text(whole), t.text)}
 }
 

@@ -26,9 +26,15 @@ supported: *, ? and [ are treated literally and match no username.`,
 				return err
 			}
 			defer s.Close()
-			return s.Names(cmd.Context(), q, limit, func(name string) error {
+			isEmpty := true
+			err = s.Names(cmd.Context(), q, limit, func(name string) error {
+				isEmpty = false
 				return s.Show(render.AccountJSON{V: 1, T: "account", Name: name}, safe.Text(name))
 			})
+			if err == nil && isEmpty && s.StderrIsTerminal() {
+				s.Note("%s", render.NoNames(q.Prefix))
+			}
+			return err
 		},
 	}
 	cmd.Flags().StringVar(&q.After, "after", "", "start listing after `NAME`")

@@ -47,7 +47,7 @@ func listMentions(limit int) cluster.Job {
 		}
 		r.AddMessages(s.Painter(), list)
 		if len(list)+len(r.Notes) == 0 {
-			r.Notes = []string{"nobody has mentioned you"}
+			r.Notes = []string{"Nobody has mentioned you yet."}
 		}
 		return r, err
 	}
@@ -65,7 +65,7 @@ func unlistedMentions(s *cluster.Session, rooms []chat.Summary, list []event.Eve
 		}
 		if missing > 0 {
 			notes = append(notes,
-				fmt.Sprintf("%s has %s that this list lacks; the list begins with the servers' upgrade to feature level 7. See %s",
+				fmt.Sprintf("%s has %s from before the cluster kept this list; run %s",
 					safe.Text(room.Name), format.Count(missing, "unread mention"), s.Complete("parley unread --show")))
 		}
 	}
@@ -84,13 +84,14 @@ func confirmReach(ctx context.Context, s *cluster.Session, to, body string) erro
 	return nil
 }
 
-// checkNames replaces typed names in body with account names, and warns about mentions that notify no one. With --id,
-// body is unchanged, because every run must submit the same command.
-func checkNames(ctx context.Context, s *cluster.Session, o sending, body string) string {
+// checkNames replaces typed names in body with account names, and warns about mentions that notify no one. Text from
+// standard input is unchanged, because it is data. So is the text with --id, because every run must submit the same
+// command.
+func checkNames(ctx context.Context, s *cluster.Session, o sending, body string, isInput bool) string {
 	var notes []string
-	if s.CanAsk() && o.id == "" {
+	if !isInput && o.id == "" {
 		body, notes = s.WithAccountNames(ctx, o.to, body, "")
-	} else if s.Painter().People && !s.Settings.Quiet {
+	} else if !s.Settings.Quiet {
 		notes = s.MentionNotes(ctx, o.to, body)
 	}
 	for _, line := range notes {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
@@ -58,6 +59,36 @@ func (m messageRef) find(ctx context.Context, s *cluster.Session) (chat.Where, u
 	e, err := s.LastOf(ctx, name, 0, "with a text", func(e *event.Event) bool { return !e.Unsent() })
 	in.ID = e.Conversation
 	return in, e.Seq, err
+}
+
+// findOnce is like find, for a command with an optional idempotency key. Every run with the same key must submit the
+// same command, so "last" stays the message that the first run found.
+func (m messageRef) findOnce(ctx context.Context, s *cluster.Session, key string) (chat.Where, uint64, error) {
+	if key == "" || m.seq != cluster.LastMessage {
+		return m.find(ctx, s)
+	}
+	record, err := s.Profile.OpenUploadRecord(ctx, "\x00\x00"+key) // separate from the key's other records
+	if err != nil {
+		return chat.Where{}, 0, err
+	}
+	defer func() { _ = record.Close() }() // the record is already saved or not needed
+	taken, err := s.HasKey(key)
+	if err != nil {
+		return chat.Where{}, 0, err
+	}
+	// A concurrent run may have saved the record without having submitted its command yet.
+	isConcurrent := time.Since(time.UnixMilli(record.TypedAt)) < s.Settings.Timeout
+	if record.LastSeq == 0 || (!taken && !isConcurrent) {
+		if _, record.LastSeq, err = m.find(ctx, s); err != nil {
+			return chat.Where{}, 0, err
+		}
+		record.TypedAt = time.Now().UnixMilli()
+		if err := saveRecord(record); err != nil {
+			return chat.Where{}, 0, err
+		}
+	}
+	m.seq = record.LastSeq
+	return m.find(ctx, s)
 }
 
 // parseTypedMessage parses [#ROOM|@NAME] [N] from the arguments of a line-mode command. more is the number of arguments

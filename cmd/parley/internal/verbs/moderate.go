@@ -99,7 +99,7 @@ func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.P
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {
 		p := problem.Refusal(session.Rejected, string(chat.Unsent), d)
-		p.Text = fmt.Sprintf("message %d was %s already", e.Seq, s.Painter().Fate(e.AsQuote()))
+		p.Text = fmt.Sprintf("message %d has already been %s", e.Seq, render.Fate(e.AsQuote()))
 		p.Hint = ""
 		return cluster.Plan{}, p
 	}
@@ -108,20 +108,21 @@ func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.P
 		if err == nil {
 			s.DropReplaced(ctx, reply, *e, "", s.Profile.Device.Account)
 		}
-		return messageResult(s, reply, "removed", name, e.Seq, "is removed"), err
+		return messageResult(s, reply, "removed", name, e.Seq, "Removed message %d in %s."), err
 	}
 	return cluster.Plan{Question: "Remove it?", Scripted: true, Do: do, Warning: []string{
 		fmt.Sprintf(`Message %d of %s in %s: "%s"`,
 			e.Seq, safe.Text(e.Author()), s.Painter().Address(name), safe.Line(e.Body, 200)),
-		"Removing it erases its text, files and reactions for everybody. It cannot be undone.",
+		"Removing it erases its text, attachments and reactions for everyone. It cannot be undone.",
 	}}, nil
 }
 
-// messageResult builds the result of a command that acted on a message.
-func messageResult(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, words string) cluster.JobResult {
+// messageResult builds the result of a command that acted on a message. text is a format string for its number and
+// conversation.
+func messageResult(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, text string) cluster.JobResult {
 	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(name), Seq: seq}
-	return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf("Message %d in %s %s.", seq, s.Painter().Address(name), words)))
+	return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(name)))
 }
 
 func reportCommand(a *app.App) *cobra.Command {
@@ -187,14 +188,15 @@ func reportMessage(m messageRef, reason string) cluster.Job {
 		if err != nil {
 			switch p := problem.From(err); chat.Code(p.Code) {
 			case chat.Yourself:
-				p.Text = fmt.Sprintf("message %d is your own", cmd.Seq)
+				p.Text = "you cannot report your own message"
 				p.Hint = "to delete it, see parley unsend --help"
 			case chat.TooLarge, chat.BadText:
-				p.Text = fmt.Sprintf("a reason is one line of up to %d bytes", chat.MaxReason)
+				p.Text = fmt.Sprintf("the reason must be a single line of at most %d bytes", chat.MaxReason)
 				p.Hint = "shorten it, or leave it out"
 			}
 		}
-		return messageResult(s, reply, "reported", name, cmd.Seq, "is reported: the administrators can now read it"), err
+		return messageResult(s, reply, "reported", name, cmd.Seq,
+			"Reported message %d in %s. The administrators can now read it."), err
 	}
 }
 
@@ -224,7 +226,7 @@ Reports about your own messages are visible only to other administrators, and to
 operators with parleyd reports.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runSingle(cmd.Context(), a,
-				listReports(a.Complete("parley reports remove ID removes a message, parley reports dismiss ID leaves it")))
+				listReports(a.Complete("Run parley reports remove ID to remove a reported message, or parley reports dismiss ID to keep it.")))
 		},
 	}
 }
@@ -237,7 +239,7 @@ func resolveReportCommand(remove bool) func(*app.App) *cobra.Command {
 			RunE: func(cmd *cobra.Command, list []string) error {
 				id, err := strconv.ParseUint(list[0], 10, 63)
 				if err != nil {
-					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not the id of a report", list[0]),
+					return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a report ID", list[0]),
 						Hint: "to see report IDs, run parley reports"}
 				}
 				return runPlan(cmd.Context(), a, planResolveReport(id, remove), given)
@@ -251,7 +253,7 @@ func resolveReportCommand(remove bool) func(*app.App) *cobra.Command {
 }
 
 func handleReportsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	const how = `\reports remove ID removes a message, \reports dismiss ID leaves it`
+	const how = `type \reports remove ID to remove a reported message, or \reports dismiss ID to keep it`
 	words, given := cutConsent(c.Rest)
 	if len(words) == 0 {
 		return d.Run(listReports(how))
@@ -279,7 +281,7 @@ func listReports(how string) cluster.Job {
 				addReport(&r, s, one)
 			}
 			if len(r.Lines) == 0 {
-				return cluster.JobResult{Notes: []string{"no reports are open"}}, nil
+				return cluster.JobResult{Notes: []string{"There are no open reports."}}, nil
 			}
 		}
 		if !s.Settings.JSON {
@@ -302,13 +304,7 @@ func isEditedSinceReport(r replica.Report) bool {
 func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	e := s.HitEvent(one.Hit, replica.Pos{})
 	e.DropMention()
-	heading := "report %d by %s, %s"
-	message := "\n  message %d of %s in %s, %s: %s"
-	if s.RewordsResults() {
-		heading = "Report %d from %s at %s"
-		message = "\n  %[2]s wrote in %[3]s at %[4]s (message %[1]d): %[5]s"
-	}
-	text := fmt.Sprintf(heading, one.ID, safe.Text(one.By), format.Clock(one.Date))
+	text := fmt.Sprintf("Report %d from %s at %s", one.ID, safe.Text(one.By), format.Clock(one.Date))
 	if one.Reason != "" {
 		text += ": " + safe.Line(one.Reason, chat.MaxReason)
 	}
@@ -316,14 +312,13 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	if e.Unsent() {
 		body = "(" + render.Fate(e.AsQuote()) + ")"
 	}
-	text += fmt.Sprintf(message, e.Seq, safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), body)
+	text += fmt.Sprintf("\n  %s wrote in %s at %s (message %d): %s",
+		safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), e.Seq, body)
 	switch {
 	case one.ReportedText != "":
 		text += "\n  " + reportedText(one)
 	case isEditedSinceReport(one):
 		text += "\n  " + editedSinceReport
-	case !s.StdoutIsTerminal():
-		// The text is still the reported text, so keep the two-line format that scripts expect.
 	case one.Message.Edited != 0 && !e.Unsent():
 		text += "\n  It was last edited before this report."
 	}
@@ -358,7 +353,7 @@ func planResolveReport(id uint64, remove bool) cluster.Planner {
 		return cluster.Plan{Do: func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq},
 				problem.Details{})
-			return messageResult(s, reply, "dismissed", name, e.Seq, "stays, and the reports on it are closed"), err
+			return messageResult(s, reply, "dismissed", name, e.Seq, "Dismissed the reports on message %d in %s."), err
 		}}, nil
 	}
 }
@@ -412,7 +407,7 @@ func listActions(limit int, all string) cluster.Job {
 		for _, a := range actions {
 			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
 			by := cmp.Or(safe.Text(a.By), "an operator") // unambiguous: account names have no spaces
-			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(s.Reword(a.Text))})
+			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})
 		}
 		if err != nil {
 			return r, err
@@ -422,9 +417,9 @@ func listActions(limit int, all string) cluster.Job {
 		}
 		switch {
 		case len(actions) == 0:
-			r.Notes = []string{"the record is empty"}
+			r.Notes = []string{"The audit log is empty."}
 		case more:
-			r.Notes = []string{"there are older ones: " + all}
+			r.Notes = []string{"to see older entries, run " + all}
 		}
 		return r, nil
 	}

@@ -155,12 +155,12 @@ func notificationsJob(words []string) (cluster.Job, error) {
 	switch {
 	case len(words) == 1 && isLevel:
 		return nil, verbUsageError("notifications",
-			"the conversation is missing before %q; an account of that name is @%[1]s", last)
+			"name a conversation before %q; if you meant the user, write @%[1]s", last)
 	case len(words) == 1:
 		return chooseLevel(words[0], nil), nil
 	case !isLevel:
 		return nil, verbUsageError("notifications",
-			"%.40q is no level: choose everything, mentions, nothing or default", last)
+			"%.40q is not a notification level: choose everything, mentions, nothing or default", last)
 	}
 	return chooseLevel(words[0], func(chat.NotifyLevel) chat.NotifyLevel { return level }), nil
 }
@@ -168,7 +168,7 @@ func notificationsJob(words []string) (cluster.Job, error) {
 // verbUsageError returns a usage error for a verb's arguments. Line mode doesn't show the --help hint, so the text
 // itself must say what is valid.
 func verbUsageError(verb, format string, args ...any) error {
-	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley " + verb + " --help"}
+	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "for usage, run parley " + verb + " --help"}
 }
 
 // levelChoice computes a conversation's new notification level from its current level.
@@ -278,8 +278,8 @@ func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 		{"paused:", cmp.Or(describePause(state.Settings, now), "no")},
 		{"quiet hours:", cmp.Or(describeQuietHours(state.Settings), "off")},
 		{"previews:", onOff(object.Previews)},
-		{"line mode:", s.Reword(object.LineMode + ` (on this device; \notify there changes it)`)},
-		{"default:", s.Reword("everything in direct conversations and groups, mentions in rooms")},
+		{"line mode:", object.LineMode + ` (for this device; change it with \notify in line mode)`},
+		{"default:", "all messages in DMs and group DMs, and mentions in rooms"},
 	}), "\n"))
 	var rows [][]string
 	for _, c := range chosen {
@@ -289,7 +289,7 @@ func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 		r.Add(levelObject(chosen[i], rules.Level(chosen[i].ID)), line)
 	}
 	if object.Push != "on" && !s.Settings.JSON {
-		r.Notes = []string{"this cluster sends no pushes at present: only an open page and line mode notify you"}
+		r.Notes = []string{"Push notifications are turned off for this cluster. You are notified only while Parley is open."}
 	}
 	return r, nil
 }

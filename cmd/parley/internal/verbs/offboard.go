@@ -97,10 +97,8 @@ func (f *offboarding) object() belongingsJSON {
 }
 
 // lines returns the plan's lines followed by the related notes.
-func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
-	if s.Painter().People {
-		plan = slices.Concat(plan, departure.HoldNotes(f.belongings, f.cmd), departure.SuccessorNotes(f.belongings, f.cmd))
-	}
+func (f *offboarding) lines(plan []string) []string {
+	plan = slices.Concat(plan, departure.HoldNotes(f.belongings, f.cmd), departure.SuccessorNotes(f.belongings, f.cmd))
 	return append(safeLines(append(plan, f.botHooks.Notes(f.cmd.Name, parleyCommandLine)...)), f.nameWarning...)
 }
 
@@ -110,11 +108,8 @@ func showOffboarding(name string, o *departure.Options) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		plan := departure.PlanForPipe(f.belongings, f.cmd)
-		if s.Painter().People {
-			plan = departure.Plan(f.belongings, f.cmd, s.Reword)
-		}
-		r.Add(f.object(), strings.Join(f.lines(s, plan), "\n"))
+		plan := departure.Plan(f.belongings, f.cmd)
+		r.Add(f.object(), strings.Join(f.lines(plan), "\n"))
 		r.Notes = safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
 		return r, nil
 	}
@@ -133,8 +128,8 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 			}
 		}
 		back := safeLines(f.reentry.Notes(f.cmd.Name, o.EndInvites, parleyCommandLine))
-		plan := departure.Plan(f.belongings, f.cmd, s.RewordNote)
-		return cluster.Plan{Warning: append(f.lines(s, plan), back...), Object: f.object(),
+		plan := departure.Plan(f.belongings, f.cmd)
+		return cluster.Plan{Warning: append(f.lines(plan), back...), Object: f.object(),
 			Question: "Offboard " + safe.Text(f.cmd.Name) + "?", Do: f.job(o.EndInvites)}, nil
 	}
 }
@@ -172,12 +167,12 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			failed = revokeInvites(ctx, s, f.reentry.Invites)
 		}
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
-		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, s.Reword(safe.Text(cmd.Name)+" is offboarded."))
-		notes := dismissFromWarningRoom(ctx, s, cmd.Name)
+		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, "Offboarded "+safe.Text(cmd.Name)+".")
+		var notes []string
 		if cmd.KeepTokens {
 			notes = append(notes, f.botHooks.Notes(cmd.Name, parleyCommandLine)...)
 		}
-		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
+		if held := reply.Result.Discarded; held > 0 {
 			notes = append(notes, departure.HeldNote(held))
 		}
 		r.Notes = safeLines(append(departure.ToDo(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
@@ -204,29 +199,6 @@ func findReentryRoutes(ctx context.Context, s *cluster.Session, b *chat.Belongin
 		return departure.WaysBack{Unknown: true}
 	}
 	return departure.FindWaysBack(b, invites.Invites.Open, settings.Settings.Settings)
-}
-
-// dismissFromWarningRoom removes a demoted administrator from the room in which the servers post their warnings. From
-// feature level chat.Continuity on, the servers do this themselves.
-func dismissFromWarningRoom(ctx context.Context, s *cluster.Session, name string) (notes []string) {
-	// A recorded history with an operation in that room can't be checked for linearizability.
-	if s.Settings.Record != "" {
-		return nil
-	}
-	room := chat.Where{Name: chat.WarningRoom}
-	brief, cancel := s.Briefly(ctx)
-	defer cancel()
-	reply, _ := s.Link.Ask(brief, replica.ListMembers{Room: room}, false)
-	isDemoted := func(m chat.RoomMember) bool { return format.SameName(m.Name, name) }
-	if reply.Listing == nil || !slices.ContainsFunc(reply.Listing.Members, isDemoted) {
-		return nil
-	}
-	if _, err := s.Decide(
-		ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: room, User: name}, problem.Details{},
-	); err != nil {
-		return []string{departure.InWarningRoom(name)}
-	}
-	return nil
 }
 
 // consequences describes what a change to an account, such as demoting or deleting it, will do to what it owns. Call it

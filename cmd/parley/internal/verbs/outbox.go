@@ -26,7 +26,7 @@ func outboxCommand(a *app.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withOutbox(a, func(s *cluster.Session) error {
 				for _, line := range s.Link.Pending() {
-					if err := s.Show(render.PendingObject(line, "pending"), s.Painter().OutboxLine(line)); err != nil {
+					if err := s.Show(render.PendingObject(line, "pending"), render.OutboxLine(line)); err != nil {
 						return err
 					}
 				}
@@ -127,13 +127,13 @@ func retryAll(ctx context.Context, s *cluster.Session, pw *passwords) error {
 	return summarizeFailures(s, failed, failures)
 }
 
-// summarizeFailures gives the error of retryAll a summary as its terminal wording, because the notes have already
-// explained each failure.
+// summarizeFailures replaces the error of retryAll with a summary, because the notes have already explained
+// each failure.
 func summarizeFailures(s *cluster.Session, failed error, count int) error {
-	if failed == nil || !s.RewordsErrors() || s.Settings.Quiet {
+	if failed == nil || s.Settings.Quiet {
 		return failed
 	}
-	p := problem.From(failed)
+	p := *problem.From(failed)
 	if p.Hint == problem.RetryHint {
 		p.Hint = "check the servers with parley status, then run parley outbox retry again"
 	}
@@ -141,7 +141,8 @@ func summarizeFailures(s *cluster.Session, failed error, count int) error {
 	if p.Exit == exit.Unknown {
 		outcome = "could not be confirmed"
 	}
-	return errors.Join(p.AtTerminal(format.Count(count, "command")+" in the outbox "+outcome), failed)
+	p.Text = format.Count(count, "command") + " in the outbox " + outcome
+	return errors.Join(&p, failed)
 }
 
 func promptForPasswords(ctx context.Context, s *cluster.Session, line client.PendingLine, pw *passwords) ([]string, error) {
@@ -184,13 +185,13 @@ func voidPendingCommand(ctx context.Context, s *cluster.Session, line client.Pen
 		return false, s.Stopped(ctx)
 	case errors.Is(err, context.Canceled):
 		return false, &problem.Error{Exit: exit.Unknown, Class: "unknown",
-			Text: fmt.Sprintf("no answer in time: %s is not given up yet", render.Describe(line.Command)),
+			Text: fmt.Sprintf("timed out: %s has not been cancelled yet", render.Describe(line.Command)),
 			Hint: "run parley status to check the servers, then run parley outbox void again"}
 	}
 	var none *client.NotAppliedError
 	var p *problem.Error
 	if errors.As(err, &none) && none.Code == "E_NO_SESSION" {
-		s.Note("this device is closed: its pending commands will never be applied")
+		s.Note("This device is signed out, so its pending commands were cancelled.")
 		s.ForgetClosed()
 		return true, nil
 	}

@@ -13,7 +13,6 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
-	"parley/core/replica"
 )
 
 // passwordChange holds the options of "parley passwd" and \passwd.
@@ -84,11 +83,11 @@ func readPasswordChange(ctx context.Context, s *cluster.Session, pw *passwords) 
 		return "", "", err
 	}
 	if policy.OpenAuth {
-		return "", "", &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
+		return "", "", &problem.Error{Exit: exit.Refused, Text: "this cluster does not use passwords"}
 	}
 	if isLinked(ctx, s, policy) {
 		return "", "", &problem.Error{Exit: exit.Refused, Code: string(chat.CompanySignIn),
-			Text: "this account uses your company's sign-in, and has no password here"}
+			Text: "this account uses SSO and has no password"}
 	}
 	if current, err = pw.next(ctx, "Present password: ", false); err != nil {
 		return "", "", err
@@ -133,9 +132,8 @@ func (o passwordChange) submit(current, next string) revoker {
 // removeEmailAfterTheft removes even an address that this device added, because --hold-scheduled says that the password
 // was stolen.
 func removeEmailAfterTheft(ctx context.Context, s *cluster.Session) {
-	if _, err := removeEmail("")(ctx, s); !problem.HasCode(err, string(replica.OlderServer)) {
-		s.Warn("your email address may remain; check it with parley email", err)
-	}
+	_, err := removeEmail("")(ctx, s)
+	s.Warn(s.Complete("your email address may remain; check it with parley email"), err)
 }
 
 // countOtherDevices returns the number of the account's other devices, or 0 if the lookup fails.

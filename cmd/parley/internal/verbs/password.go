@@ -64,20 +64,20 @@ func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string
 		return password, err
 	}
 	if !p.app.StdinIsTerminal() {
-		return "", &problem.Error{Exit: exit.Usage, Text: "a password is needed, and there is no terminal to ask for it",
-			Hint: "--password-stdin or --password-file FILE"}
+		return "", &problem.Error{Exit: exit.Usage, Text: "cannot ask for a password without a terminal",
+			Hint: "pass --password-stdin or --password-file FILE"}
 	}
 	in := p.app.Stdin.(*os.File)
 	first, err := p.typed(ctx, in, prompt)
 	if err != nil || !twice {
 		return first, err
 	}
-	if p.app.StderrIsTerminal { // the prompt itself stays the same, because scripts may wait for it
+	if p.app.StderrIsTerminal() { // the prompt itself stays the same, because scripts may wait for it
 		prompt = "Once more to confirm. " + prompt
 	}
 	second, err := p.typed(ctx, in, prompt)
 	if err == nil && first != second {
-		err = &problem.Error{Exit: exit.Usage, Text: "the two passwords differ",
+		err = &problem.Error{Exit: exit.Usage, Text: "the passwords do not match",
 			Hint: "run the command again and type the same password twice"}
 	}
 	return first, err
@@ -95,7 +95,7 @@ func (p *passwords) fromFile() (string, error) {
 	if p.text == nil {
 		data, err := os.ReadFile(p.file)
 		if err != nil {
-			return "", problem.BadConfig("", "read the password: %v", err)
+			return "", problem.BadConfig("", "cannot read the password: %v", err)
 		}
 		text := textfile.Decode(data)
 		p.lines = strings.Split(text, "\n")
@@ -104,7 +104,7 @@ func (p *passwords) fromFile() (string, error) {
 		}
 		p.text = textinput.NewReader(strings.NewReader(text))
 	}
-	return p.read(p.text, p.file, problem.BadConfig("one password per line", "%s holds no further password", p.file))
+	return p.read(p.text, p.file, problem.BadConfig("write one password per line", "%s does not contain enough passwords", p.file))
 }
 
 // read gives the next line that is not empty. Spaces belong to a password, but are seldom meant at its end.
@@ -117,7 +117,7 @@ func (p *passwords) read(in *textinput.Reader, name string, none *problem.Error)
 		return "", bad
 	}
 	if strings.TrimSpace(line) != line {
-		p.app.Note("the password from %s begins or ends with a space, which is taken as part of it", safe.Text(name))
+		p.app.Note("the password from %s begins or ends with a space, which counts as part of it", safe.Text(name))
 	}
 	return line, nil
 }
@@ -148,12 +148,12 @@ const advised = 8
 func (p *passwords) new(ctx context.Context, prompt string, policy client.ServerPolicy) (string, error) {
 	least := max(policy.MinPassword, 1)
 	if !p.stdin && p.file == "" && p.app.StdinIsTerminal() {
-		p.app.Note("a password should have %d characters or more", max(least, advised))
+		p.app.Note("Choose a password of at least %d characters.", max(least, advised))
 	}
 	password, err := p.next(ctx, prompt, true)
 	if err == nil && utf8.RuneCountInString(password) < least {
 		err = &problem.Error{Exit: exit.Refused, Class: "not applied", Code: "E_SHORT_PASSWORD",
-			Text: fmt.Sprintf("a password here has at least %s", characters(least)), Hint: "choose a longer one"}
+			Text: fmt.Sprintf("the password must have at least %s", characters(least)), Hint: "choose a longer one"}
 	}
 	return password, err
 }

@@ -194,7 +194,7 @@ func parsePause(words []string) (settingChange, error) {
 		return parseResume(nil)
 	case length.Set(text) != nil:
 		return settingChange{}, verbUsageError("pause",
-			"cannot pause for %.40q: give a time such as 30m, 2h or 7d, at most %v",
+			"cannot pause for %.40q: use a duration such as 30m, 2h or 7d, up to %v",
 			text, trust.Lifetime(chat.MaxInviteLifeNs))
 	}
 	return pauseUntil(func(now time.Time) int64 { return now.Add(time.Duration(length)).UnixMilli() }), nil
@@ -203,7 +203,7 @@ func parsePause(words []string) (settingChange, error) {
 func parseResume(words []string) (settingChange, error) {
 	if len(words) > 0 {
 		return settingChange{},
-			verbUsageError("resume", "resume ends the pause of all notifications, and takes no argument")
+			verbUsageError("resume", "resume takes no arguments; it resumes all notifications")
 	}
 	return pauseUntil(func(time.Time) int64 { return 0 }), nil
 }
@@ -218,7 +218,7 @@ func parsePreviews(words []string) (settingChange, error) {
 			return nil
 		}
 	default:
-		return c, verbUsageError("previews", "previews can be on or off, not %.40q", text)
+		return c, verbUsageError("previews", "previews must be on or off, not %.40q", text)
 	}
 	return c, nil
 }
@@ -263,20 +263,20 @@ func parseQuiet(words []string) (settingChange, error) {
 	m := quietHoursPattern.FindStringSubmatch(text + " ")
 	if m == nil || m[1]+m[5] == "" {
 		return c, verbUsageError("quiet",
-			"%.60q are no quiet hours: write them as 22:00-07:00 or sat,sun or both, perhaps with a time zone behind, or off", text)
+			"invalid quiet hours %.60q: use hours (22:00-07:00), days (sat,sun) or both, optionally followed by a time zone, or off", text)
 	}
 	from, fromExists := minuteOfDay(m[1], m[2])
 	to, toExists := minuteOfDay(m[3], m[4])
 	_, zoneExists := cluster.LoadZone(m[6])
 	switch {
 	case !fromExists || !toExists:
-		return c, verbUsageError("quiet", "%.60q are no quiet hours: a time of day is 00:00 to 24:00", text)
+		return c, verbUsageError("quiet", "invalid quiet hours %.60q: times must be between 00:00 and 24:00", text)
 	case m[1] != "" && from == to:
 		return c, verbUsageError("quiet",
-			"quiet hours must end at another time than they begin; for whole days, name them, as in sat,sun")
+			"quiet hours cannot start and end at the same time; for whole days, use day names such as sat,sun")
 	case m[6] != "" && !zoneExists:
 		return c, verbUsageError("quiet",
-			"there is no time zone or day %.60q: give a name such as Europe/Berlin, America/New_York or UTC", m[6])
+			"unknown time zone or day %.60q: use a name such as Europe/Berlin, America/New_York or UTC", m[6])
 	}
 	c.set = func(n *chat.NotifySettings, now time.Time, getenv func(string) string) error {
 		name := m[6]
@@ -290,7 +290,7 @@ func parseQuiet(words []string) (settingChange, error) {
 		zone, known := cluster.LoadZone(name)
 		if !known {
 			return verbUsageError("quiet",
-				"the name of this machine's time zone is not known: put one such as Europe/Berlin behind the hours")
+				"this machine's time zone could not be detected: add a zone such as Europe/Berlin after the hours")
 		}
 		n.QuietDays = cmp.Or(parseDays(m[5]), n.QuietDays)
 		n.Zone = name

@@ -44,30 +44,30 @@ func TestNotificationArguments(t *testing.T) {
 		"quiet fri-mon wed": chat.NotifySettings{PausedUntil: 1, Zone: "Europe/Berlin", OffsetMin: 120,
 			QuietDays: 0b1101011},
 
-		"pause 30":             "give a time such as 30m",
-		"pause 0s":             "give a time such as 30m",
-		"pause -1h":            "give a time such as 30m",
-		"pause 366d":           "at most 365d",
-		"pause 1h bob":         "give a time such as 30m",
+		"pause 30":             "use a duration such as 30m",
+		"pause 0s":             "use a duration such as 30m",
+		"pause -1h":            "use a duration such as 30m",
+		"pause 366d":           "up to 365d",
+		"pause 1h bob":         "use a duration such as 30m",
 		"resume bob":           "takes no argument",
 		"previews maybe":       "on or off",
-		"quiet 22:00":          "write them as 22:00-07:00",
-		"quiet 10pm-7am":       "write them as 22:00-07:00",
-		"quiet 22-7 UTC more":  "write them as 22:00-07:00",
-		"quiet 24:01-7":        "a time of day is",
-		"quiet 22-7:60":        "a time of day is",
-		"quiet 0-24":           "must end at another time",
-		"quiet sat,son":        "no time zone or day",
-		"quiet UTC":            "write them as",
-		"quiet 22-7 Berlin":    "there is no time zone",
-		"quiet 22-7 Local":     "there is no time zone",
-		"quiet 22-7 localtime": "there is no time zone",
+		"quiet 22:00":          "use hours (22:00-07:00)",
+		"quiet 10pm-7am":       "use hours (22:00-07:00)",
+		"quiet 22-7 UTC more":  "use hours (22:00-07:00)",
+		"quiet 24:01-7":        "times must be between",
+		"quiet 22-7:60":        "times must be between",
+		"quiet 0-24":           "cannot start and end at the same time",
+		"quiet sat,son":        "unknown time zone or day",
+		"quiet UTC":            "use hours",
+		"quiet 22-7 Berlin":    "unknown time zone",
+		"quiet 22-7 Local":     "unknown time zone",
+		"quiet 22-7 localtime": "unknown time zone",
 	} {
 		if got := outcome(line, "Europe/Berlin"); !strings.Contains(got, fmt.Sprint(want)) {
 			t.Errorf("%s: %s, want %v", line, got, want)
 		}
 	}
-	if got := outcome("quiet 22-7", "CET-1CEST"); !strings.Contains(got, "this machine's time zone is not known") {
+	if got := outcome("quiet 22-7", "CET-1CEST"); !strings.Contains(got, "this machine's time zone could not be detected") {
 		t.Errorf("with a rule in TZ: %s", got)
 	}
 }

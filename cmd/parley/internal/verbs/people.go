@@ -233,7 +233,7 @@ func ownProfileJob(texts map[string]string) cluster.Job {
 			return r, err
 		}
 		if len(page.List) != 1 {
-			return r, &problem.Error{Exit: exit.Protocol, Text: "the server's answer does not have your profile"}
+			return r, &problem.Error{Exit: exit.Protocol, Text: "the response does not contain your profile"}
 		}
 		me := personObject(page.List[0])
 		if err := changeProfile(ctx, s, &me, texts); err != nil {
@@ -349,7 +349,7 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 			r.Add(found[i], line)
 		}
 		if len(found) == 0 {
-			r.Notes = []string{"nobody found"}
+			r.Notes = []string{"No matching people."}
 		}
 		if len(all) == 1 && all[0].Guest {
 			r.Notes = append(r.Notes, guestAccessNote)

@@ -52,11 +52,12 @@ func setPin(m messageRef, remove bool) cluster.Job {
 			problem.Details{Name: in.Name, Seq: seq})
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "pinned", Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Seq: seq}
+		text := "Pinned message %d in %s."
 		if remove {
 			receipt.State = "unpinned"
+			text = "Unpinned message %d in %s."
 		}
-		return cluster.Decided(reply, receipt,
-			s.Reword(fmt.Sprintf("Message %d in %s is %s.", seq, s.Painter().Address(in.Name), receipt.State))), err
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(in.Name))), err
 	}
 }
 
@@ -85,7 +86,7 @@ func listPins(name string, limit int) cluster.Job {
 			limit, nil)
 		r.AddMessages(s.Painter(), list)
 		if len(list) == 0 {
-			r.Notes = []string{"nothing is pinned"}
+			r.Notes = []string{"There are no pinned messages."}
 		}
 		return r, err
 	}
@@ -98,7 +99,7 @@ func withLimit(
 	limit := cmd.Flags().Int("limit", usual, "show at most `N` messages (0 for no limit)")
 	cmd.RunE = func(cmd *cobra.Command, list []string) error {
 		if *limit < 0 {
-			return problem.Usage("--limit %d: it must be 0 or more", *limit)
+			return problem.Usage("--limit must be 0 or more")
 		}
 		return run(cmd, list, *limit)
 	}

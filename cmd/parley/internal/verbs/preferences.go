@@ -99,13 +99,13 @@ func listVerb(job cluster.Job, v verb) verb {
 }
 
 func star(name string) cluster.Job {
-	return setPreference(name, "starred", "%s has a star.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "starred", "Starred %s.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Star(c, true)
 	})
 }
 
 func unstar(name string) cluster.Job {
-	return setPreference(name, "unstarred", "%s has no star.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "unstarred", "Unstarred %s.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Star(c, false)
 	})
 }
@@ -114,15 +114,15 @@ func closeConversation(name string) cluster.Job {
 	if chat.IsRoom(name) {
 		return func(context.Context, *cluster.Session) (cluster.JobResult, error) {
 			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Hint: "parley mute CONV",
-				Text: "only a person or a group can be closed; mute a room, or leave it"}
+				Text: "only DMs and group DMs can be closed; mute or leave a room instead"}
 		}
 	}
-	const text = "%s is closed until it has a new message."
+	const text = "Closed %s. It will reappear when there is a new message."
 	return setPreference(name, "closed", text, func(c *chat.Summary) chat.SetChoice { return attention.Close(c, true) })
 }
 
 func reopen(name string) cluster.Job {
-	return setPreference(name, "reopened", "%s is on your list.", func(c *chat.Summary) chat.SetChoice {
+	return setPreference(name, "reopened", "%s is back in your sidebar.", func(c *chat.Summary) chat.SetChoice {
 		return attention.Close(c, false)
 	})
 }
@@ -141,14 +141,14 @@ func setPreference(name, state, text string, choice func(*chat.Summary) chat.Set
 		c := &list[0]
 		address := format.Address(c.FullName())
 		if c.ID == 0 {
-			return r, &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Hint: "parley send TO TEXT",
-				Text: address + " is not on your list before its first message"}
+			return r, &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Hint: "run parley send TO TEXT to start one",
+				Text: "you have no conversation with " + address + " yet"}
 		}
 		reply, err := s.Choose(ctx, choice(c))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address}
-		r = cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, s.Painter().Address(c.FullName()))))
-		if state == "closed" && s.Painter().People && unreadFor(s, *c) > 0 {
-			r.Notes = []string{"it stays on the list while something in it is unread"}
+		r = cluster.Decided(reply, receipt, fmt.Sprintf(text, s.Painter().Address(c.FullName())))
+		if state == "closed" && unreadFor(*c) > 0 {
+			r.Notes = []string{"It stays in the sidebar until you have read it."}
 		}
 		return r, err
 	}
@@ -164,11 +164,11 @@ type conversationPrefsJSON struct {
 }
 
 func listStars(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return listByPreference(ctx, s, "no conversation has a star", func(c conversationPrefsJSON) bool { return c.Starred })
+	return listByPreference(ctx, s, "You have no starred conversations.", func(c conversationPrefsJSON) bool { return c.Starred })
 }
 
 func listClosed(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return listByPreference(ctx, s, "no conversation is closed", func(c conversationPrefsJSON) bool { return c.Closed })
+	return listByPreference(ctx, s, "You have no closed conversations.", func(c conversationPrefsJSON) bool { return c.Closed })
 }
 
 func listByPreference(
@@ -226,7 +226,7 @@ func handleOnlyUnreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Acti
 
 func onlyUnread(word string) (cluster.Job, error) {
 	if word != "" && word != "on" && word != "off" {
-		return nil, verbUsageError("only-unread", "only-unread can be on or off, not %.40q", word)
+		return nil, verbUsageError("only-unread", "only-unread must be on or off, not %.40q", word)
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 		choices := attention.Choices{OnlyUnread: word == "on"}
@@ -236,11 +236,11 @@ func onlyUnread(word string) (cluster.Job, error) {
 		} else {
 			reply, err = s.Choose(ctx, attention.OnlyUnread(choices.OnlyUnread))
 		}
-		text := "Your list also has the conversations that are read."
+		text := "Your sidebar shows all conversations."
 		if choices.OnlyUnread {
-			text = "Your list has only what is unread."
+			text = "Your sidebar shows only unread conversations."
 		}
-		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, s.Reword(text)),
+		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
 			err
 	}, nil
 }
@@ -282,12 +282,12 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 		reply, err := s.Choose(ctx, attention.Save(id, saved))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "saved", Pos: uint64(reply.Pos.Index), Seq: seq}
 		receipt.Conv = format.Address(c.FullName())
-		text := "Message %d in %s is saved for later."
+		text := "Saved message %d in %s for later."
 		if !saved {
 			receipt.State = "unsaved"
-			text = "Message %d in %s is not saved."
+			text = "Removed message %d in %s from your saved messages."
 		}
-		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, seq, s.Painter().Address(c.FullName())))), err
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(c.FullName()))), err
 	}
 }
 
@@ -315,7 +315,7 @@ func listSaved(limit int) cluster.Job {
 		list, err := s.SavedMessages(ctx, limit)
 		r.AddMessages(s.Painter(), list)
 		if len(list) == 0 {
-			r.Notes = []string{"nothing is saved"}
+			r.Notes = []string{"You have no saved messages."}
 		}
 		return r, err
 	}

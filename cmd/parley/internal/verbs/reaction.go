@@ -76,14 +76,14 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 			return r, unknownEmoji(word)
 		}
 		state := "reacted"
-		text := "You reacted %s to message %d in %s."
+		text := "You reacted with %s to message %d in %s."
 		if remove {
 			state = "reaction removed"
-			text = "Your %s is removed from message %d in %s."
+			text = "Removed your %s reaction from message %d in %s."
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
-		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name)))),
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))),
 			err
 	}
 }
@@ -91,6 +91,6 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 func unknownEmoji(word string) error {
 	similar := problem.Similar(strings.Trim(word, ":"), render.EmojiNames(""))
 	return &problem.Error{Exit: exit.Data, Code: string(chat.BadEmoji), Class: problem.ClassName(session.Rejected),
-		Text: "no emoji is called " + strconv.Quote(word),
+		Text: "unknown emoji " + strconv.Quote(word),
 		Hint: problem.DidYouMean("", similar, "pass the emoji itself or its name, such as :tada:")}
 }

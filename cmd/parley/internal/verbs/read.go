@@ -17,13 +17,13 @@ import (
 // reading is what the flags of read say.
 type reading struct {
 	with  string
-	since uint64
+	since messageFlag
 	limit int
 	peek  bool
 }
 
 func readCommand(a *app.App) *cobra.Command {
-	var o reading
+	o := reading{since: messageFlag{allowsZero: true}}
 	var unread bool
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
@@ -39,7 +39,7 @@ even if they were printed before.`,
 			}
 			since := cmd.Flags().Changed("since")
 			if since && (o.with == "" || unread) {
-				return problem.Usage("--since needs a conversation, and goes without --unread")
+				return problem.Usage("--since requires a conversation and cannot be combined with --unread")
 			}
 			s, err := cluster.OpenLoggedIn(a, nil)
 			if err != nil {
@@ -47,14 +47,17 @@ even if they were printed before.`,
 			}
 			defer s.Close()
 			if since {
-				_, err := printHistory(cmd.Context(), s, replica.History{With: o.with, After: o.since}, o.limit)
+				after, err := o.since.resolve(cmd.Context(), s, o.with, "")
+				if err == nil {
+					_, err = printHistory(cmd.Context(), s, replica.History{With: o.with, After: after}, o.limit)
+				}
 				return err
 			}
 			return readNew(cmd.Context(), s, o)
 		},
 	}
 	cmd.Flags().BoolVar(&unread, "unread", false, "show messages that have not been printed yet (the default)")
-	cmd.Flags().Uint64Var(&o.since, "since", 0, "show messages after message number `SEQ`")
+	cmd.Flags().Var(&o.since, "since", "show messages after message `NUMBER` (or last)")
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "show at most `N` messages (0 for no limit)")
 	cmd.Flags().BoolVar(&o.peek, "peek", false, "do not mark the messages as read")
 	return cmd
@@ -62,7 +65,7 @@ even if they were printed before.`,
 
 // readNew brings the inbox up to the end that the feed has now, and shows what is unread.
 func readNew(ctx context.Context, s *cluster.Session, o reading) error {
-	r, err := s.OpenReader()
+	r, err := s.OpenReaderSoon(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,7 +90,7 @@ func readNew(ctx context.Context, s *cluster.Session, o reading) error {
 	if o.peek {
 		return nil
 	}
-	s.Warn("these messages are not marked as read, and will be printed again", r.Inbox.MarkShown(list...))
+	s.Warn("could not mark these messages as read, so they will be printed again", r.Inbox.MarkShown(list...))
 	s.Warn(notMarked, cluster.MoveMarks(ctx, s.Link, event.ReadMarks{}.With(list...)))
 	s.Warn(notMarked, cluster.MoveThreadMarks(ctx, s.Link, event.ThreadMarks{}.With(list...)))
 	return nil
@@ -96,8 +99,8 @@ func readNew(ctx context.Context, s *cluster.Session, o reading) error {
 // nothingNew says why read has nothing of a room, if that may surprise.
 func nothingNew(ctx context.Context, s *cluster.Session, room string) error {
 	list, err := listUnread(ctx, s, room)
-	if err == nil && unreadFor(s, list[0]) > 0 {
-		s.Note("nothing new for this device; parley unread --show '%s' prints the %d unread", room, unreadFor(s, list[0]))
+	if err == nil && unreadFor(list[0]) > 0 {
+		s.Note("No new messages on this device. To see %s, run parley unread --show '%s'.", format.Count(unreadFor(list[0]), "unread message"), room)
 	}
 	return err
 }

@@ -92,7 +92,7 @@ func explainResetRefusal(err error, name string) error {
 		p.Hint = "ask another administrator for a reset link, or run parley passwd if you know your password"
 		return p
 	case chat.CompanySignIn:
-		p.Text = name + " uses the company's sign-in, and has no password here"
+		p.Text = name + " uses SSO and has no password"
 		p.Hint = "run parley user unlink " + name + " first"
 		return p
 	case chat.Suspended:

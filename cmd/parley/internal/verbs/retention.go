@@ -88,8 +88,8 @@ func planRetention(words []string, given cluster.Consent, allRooms bool) (cluste
 	// Reject --yes without a value. A script's variable was probably empty, and the script would mistake exit code 0
 	// for a successful change.
 	if len(words) == 0 && given.Yes {
-		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes needs a retention to set",
-			Hint: "parley retention --help"}
+		return nil, &problem.Error{Exit: exit.Usage, Text: "--yes requires a retention period",
+			Hint: "for usage, run parley retention --help"}
 	}
 	if len(words) == 0 {
 		return func(context.Context, *cluster.Session) (cluster.Plan, error) {
@@ -99,7 +99,7 @@ func planRetention(words []string, given cluster.Consent, allRooms bool) (cluste
 	seconds, err := overview.ParseRetention(strings.Join(words, " "), room != "")
 	if err != nil {
 		return nil, &problem.Error{Exit: exit.Data, Code: string(chat.BadRetention), Text: err.Error(),
-			Hint: "parley retention --help"}
+			Hint: "for usage, run parley retention --help"}
 	}
 	if err := checkRetentionScope(room, strings.Join(words, " "), given, allRooms); err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func showRetention(room string) cluster.Job {
 				own = chat.KeepForever
 			}
 			r.Add(retentionJSON{V: 1, T: "retention", Conv: name, Seconds: seconds},
-				s.Reword(safe.Text(overview.RetentionIs(name, own))))
+				safe.Text(overview.RetentionIs(name, own)))
 		}
 		if room != "" {
 			c, err := s.Summary(ctx, room)
@@ -196,8 +196,8 @@ func setRetention(p chat.Preview, seconds, clusterSec int64) cluster.Job {
 		text := safe.Text(overview.RetentionIs(p.Name, seconds))
 		if p.Room != 0 && seconds == 0 {
 			out.Seconds = clusterSec
-			text = text + ", which is " + overview.Retention(clusterSec)
+			text += ", which is " + overview.Retention(clusterSec) + "."
 		}
-		return cluster.Decided(reply, out, "From now on "+text+"."), err
+		return cluster.Decided(reply, out, text), err
 	}
 }

@@ -79,7 +79,7 @@ func (g accessGrant) decide(
 		if present, err := s.Person(ctx, g.name); present.UID != g.confirmedUser.UID {
 			return replica.Reply{}, 0,
 				cmp.Or[error](err, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
-					Text: g.name + " was deleted meanwhile, and the name taken again: nothing was changed"})
+					Text: g.name + " was just deleted and a new account has that name; nothing was changed"})
 		}
 	}
 	reply, err := decide()
@@ -91,7 +91,7 @@ func (g accessGrant) decide(
 	case reply.Result.UID != g.confirmedUser.UID:
 		return reply, 0, &problem.Error{Exit: exit.NoSuch, Code: string(chat.Recreated),
 			Hint: g.undo + " takes it back",
-			Text: fmt.Sprintf("it is done, but for a new account: %s was deleted just now, and the name taken again",
+			Text: fmt.Sprintf("the change was applied to a new account: %s was just deleted and someone else took the name",
 				g.name)}
 	}
 	return reply, 0, nil

@@ -86,7 +86,7 @@ func signOutCommand(name string) string {
 func unconfirmedNotes(c departure.Cluster, b *chat.Belongings, name string, keep chat.Keep) []string {
 	created := departure.Created(b)
 	switch {
-	case keep&chat.KeepCreated != 0, c.Level < chat.Safeguards:
+	case keep&chat.KeepCreated != 0:
 		return nil
 	case c.Level < chat.SafeDefaults:
 		return []string{"nothing is held yet. Once this change is confirmed, run: parley later hold " + safe.Text(name)}

@@ -32,7 +32,7 @@ func (v *revocation) questions(ctx context.Context, s *cluster.Session) (list []
 		return nil, nil
 	}
 	c, err := s.Access(ctx)
-	if err != nil || c.Level < chat.Safeguards {
+	if err != nil {
 		return nil, err
 	}
 	b := c.Belongings(ctx, s.Profile.Device.Account)
@@ -162,7 +162,7 @@ func reviewAfterReset(ctx context.Context, s *cluster.Session) error {
 		return nil // the reset has succeeded
 	}
 	lines := describeCreated(ctx, s, c, b, false)
-	if len(lines) == 0 || c.Level < chat.Safeguards {
+	if len(lines) == 0 {
 		return nil
 	}
 	if !s.CanAsk() {

@@ -21,7 +21,6 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/core/session"
 )
 
 // roomVerb implements a verb that acts on one room, such as "parley room join" and \join.
@@ -43,6 +42,10 @@ func roomTableEntry(op chat.RoomOp, state, done string, row verb) verb {
 	}
 	row.command = v.command
 	row.typed = v.typed
+	if op == chat.InviteMember {
+		row.command = v.inviteCommand
+		row.typed = v.handleInviteLine
+	}
 	return row
 }
 
@@ -102,12 +105,6 @@ func (v roomVerb) command(a *app.App) *cobra.Command {
 	if v.maxArgs > v.minArgs {
 		cmd.Annotations = map[string]string{takesText: "ROOM"}
 	}
-	// The output must be the same whether or not the user has blocked the caller, so only the help mentions blocks.
-	if v.op == chat.InviteMember {
-		cmd.Long = `Add a user to a room you belong to. A user who has blocked you is not added, and
-the command does not tell you so. Run parley room members ROOM to see who is in
-the room.`
-	}
 	return cmd
 }
 
@@ -164,7 +161,10 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	room := d.Conversation()
 	enters := v.op == chat.CreateRoom || v.op == chat.JoinRoom
 	switch {
-	case len(words) > 0 && (chat.IsRoom(words[0]) || enters || len(words) > v.maxArgs):
+	case len(words) > 0 && (chat.IsRoom(words[0]) || enters):
+		room = format.Room(words[0])
+		words = words[1:]
+	case len(words) > v.maxArgs && !strings.HasPrefix(words[0], "@"):
 		room = format.Room(words[0])
 		words = words[1:]
 	case enters, v.op == chat.ArchiveRoom:
@@ -187,7 +187,7 @@ func (v roomVerb) typed(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	}
 	switch name, question := v.grantee(words); {
 	case name != "":
-		return d.RunFor(name, question, v.warning(room, name), do)
+		return d.RunFor(name, question, v.warning(room, name), do, nil)
 	case enters:
 		return d.RunAndEnter(do(cluster.Person{}), room)
 	case v.op == chat.ArchiveRoom:
@@ -250,7 +250,7 @@ func (v roomVerb) job(room string, words []string, private bool) (func(meant clu
 func checkTopic(topic string) error {
 	if len(topic) > chat.MaxTopic {
 		return &problem.Error{Exit: exit.Data, Code: "E_TOO_LARGE",
-			Text: fmt.Sprintf("the topic has %d bytes", len(topic)),
+			Text: fmt.Sprintf("the topic is too long (%d bytes)", len(topic)),
 			Hint: fmt.Sprintf("shorten it to %d", chat.MaxTopic)}
 	}
 	if p := textinput.Check("the topic", topic); p != nil {
@@ -274,16 +274,16 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		switch {
 		case c.Op == chat.SetMemberRole:
 			out.Role = format.Role(c.Owner)
-			text += out.Role + "."
+			if c.Owner {
+				text = d.Fill("{bare} is now an owner of {room}.")
+			}
 		case c.Op == chat.ArchiveRoom:
-			text += fmt.Sprintf(" Its history is that of %s:%d.", d.Room, out.ID)
+			text += fmt.Sprintf(" Its history is available as %s:%d.", d.Room, out.ID)
 		case c.Private:
-			text += " It is private."
-		case c.Op == chat.CreateRoom:
-			text += " Everybody can read it."
+			text = d.Fill("Created the private room {room}.")
 		}
 		warning, notes := reusedNameWarning(s, c.User, namesake)
-		result := cluster.Decided(reply, roomChangeJSON{out, warning}, s.Reword(text))
+		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
@@ -323,13 +323,13 @@ func explainRoomRefusal(ctx context.Context, s *cluster.Session, c chat.ChangeRo
 		p.Text = "a guest cannot join rooms"
 		p.Hint = "ask a member of the room to add you"
 	case p.Code == "E_NOT_ALLOWED" && c.Op == chat.CreateRoom:
-		p.Text = "only an administrator may create " + chat.General
+		p.Text = "only administrators can create " + chat.General
 		p.Hint = "choose another name"
 	case p.Code == "E_NOT_MEMBER" && c.User != "" && c.Op != chat.InviteMember:
 		if room, err := s.Summary(ctx, c.Room.Name); err == nil && room.Member {
 			p.Text = fmt.Sprintf("%s is not a member of %s", c.User, room.Name)
 		} else { // an administrator need not be a member
-			p.Text = fmt.Sprintf("you or %s are not a member of %s", c.User, c.Room.Name)
+			p.Text = fmt.Sprintf("either you or %s is not a member of %s", c.User, c.Room.Name)
 		}
 		p.Hint = fmt.Sprintf("run parley room members '%s' to see its members", c.Room.Name)
 	}
@@ -357,17 +357,12 @@ func listRooms(mine, archived bool) cluster.Job {
 				return replica.ListRooms{After: last.FullName(), Archived: archived}
 			})
 		}
-		// A 0.3 server ignores the Archived field and lists the active rooms.
-		if archived && len(rooms) > 0 && !rooms[0].Archived {
-			return r, problem.Refusal(session.NotApplied, "E_OLDER_SERVER",
-				problem.Details{Why: errOlder("the one that answered")})
-		}
 		width := nameColumns(rooms)
 		for _, c := range rooms {
 			r.Add(render.RoomObject(c), overview.Pad(safe.Text(c.FullName()), width)+"  "+roomLine(s, c))
 		}
 		if len(rooms) == 0 && err == nil {
-			r.Notes = append([]string{"no rooms"}, guestNotes(ctx, s)...)
+			r.Notes = append([]string{"There are no rooms."}, guestNotes(ctx, s)...)
 		}
 		return r, err
 	}

@@ -147,7 +147,7 @@ func describeRoom(where chat.Where) cluster.Job {
 		}
 		list := func(names []string) string { return safe.Text(cmp.Or(strings.Join(names, ", "), "none")) }
 		r.Add(info, fmt.Sprintf("%s: %s\nowners:    %s\nold names: %s\nhistory:   %s\nretention: %s",
-			safe.Text(room.FullName()), roomLine(s, room), list(owners), list(info.OldNames), s.Reword(sentence),
+			safe.Text(room.FullName()), roomLine(s, room), list(owners), list(info.OldNames), sentence,
 			overview.Retention(room.RetentionSec)))
 		return r, nil
 	}
@@ -157,11 +157,11 @@ func describeRoom(where chat.Where) cluster.Job {
 func historyRule(room chat.Summary) (rule, sentence string) {
 	switch {
 	case !room.Private:
-		return "public", "everybody reads all of it; guests only if they are members"
+		return "public", "visible to everyone, except guests who are not members"
 	case room.SharedHistory:
-		return "shared", "members read all of it, also what was said before they joined"
+		return "shared", "visible to members, including messages from before they joined"
 	}
-	return "since joining", "members read only what was said since they joined"
+	return "since joining", "visible to members from the time they joined"
 }
 
 // roomConfiguredJSON is the JSON output for an applied ConfigureRoom command.
@@ -186,7 +186,7 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 		if c.Op == chat.FreeRoomName && !slices.ContainsFunc(l.OldNames, func(old string) bool {
 			return format.SameName(old, c.Name)
 		}) {
-			return r, &problem.Error{Exit: exit.NoSuch, Text: c.Name + " is not an old name",
+			return r, &problem.Error{Exit: exit.NoSuch, Text: c.Name + " is not a former name of a room",
 				Hint: "run parley room info " + shell.Word(room.FullName()) + " to see its former names"}
 		}
 		// Pin the ID, because the name may refer to another room by the time the command is applied.
@@ -197,7 +197,7 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 		}
 		out, text := describeConfigured(c, room)
 		out.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, out, s.Reword(safe.Text(text))), nil
+		return cluster.Decided(reply, out, safe.Text(text)), nil
 	}
 }
 
@@ -209,18 +209,18 @@ func describeConfigured(c chat.ConfigureRoom, room chat.Summary) (out roomConfig
 	case chat.RenameRoom:
 		out.State = "renamed"
 		out.Conv = c.Name
-		text = "The room is now " + c.Name + "."
+		text = "Renamed the room to " + c.Name + "."
 		if !format.SameName(room.Name, c.Name) {
 			out.OldName = room.Name
-			text = text + " " + room.Name + " still leads there."
+			text = "Renamed " + room.Name + " to " + c.Name + ". The old name still works."
 		}
 	case chat.FreeRoomName:
 		out.State = "name freed"
 		out.OldName = c.Name
-		text = fmt.Sprintf("%s is free, and leads to %s no longer.", c.Name, room.Name)
+		text = fmt.Sprintf("Released %s, the former name of %s.", c.Name, room.Name)
 	case chat.UnarchiveRoom:
 		out.State = "unarchived"
-		text = room.Name + " is open again."
+		text = "Unarchived " + room.Name + "."
 		if !room.Archived {
 			text = room.Name + " is not archived."
 		}
@@ -301,10 +301,10 @@ func explainConfigureRefusal(
 	case code == chat.BadName:
 		return problem.Refusal(session.Rejected, p.Code, problem.Details{Name: c.Name})
 	case code == chat.NameTaken && renames:
-		p.Text = "another room has the name " + c.Name + ", or has it as an old name"
+		p.Text = c.Name + " is the current or former name of another room"
 		p.Hint = "choose another name"
 	case code == chat.NameTaken:
-		p.Text = "another room has the name " + room.Name + " now, or has it as an old name"
+		p.Text = room.Name + " is now the current or former name of another room"
 		p.Hint = "its owner must archive that room, or rename it and free the name"
 	case code == chat.NoSuchRoom && room.Archived:
 		p.Text = room.FullName() + " is archived"
@@ -317,10 +317,10 @@ func explainConfigureRefusal(
 		p.Text = "nobody can change " + room.Name + " in this way"
 		p.Hint = ""
 	case renames && (format.SameName(room.Name, chat.General) || format.SameName(c.Name, chat.General)):
-		p.Text = chat.General + " keeps its name, and no other room can take it"
+		p.Text = chat.General + " cannot be renamed, and its name is reserved"
 		p.Hint = "new users join it automatically"
 	case shares && !room.Private:
-		p.Text = room.Name + " is public, so its history is open already"
+		p.Text = room.Name + " is public, so everyone can already read its history"
 		p.Hint = "only a private room can share or hide its history"
 	case shares && !room.Member:
 		p.Text = "only a member of " + room.Name + " can share or hide its history"

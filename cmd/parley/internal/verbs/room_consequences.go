@@ -37,10 +37,10 @@ func hidesHistory(room chat.Summary) bool { return room.Private && !room.SharedH
 
 func guestHistoryWarning(name string, room chat.Summary) string {
 	if hidesHistory(room) {
-		return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that is said in %s from now on",
+		return safe.Text(fmt.Sprintf("%s is a guest and will be able to read all new messages in %s.",
 			name, room.Name))
 	}
-	return safe.Text(fmt.Sprintf("%s is a guest, and as a member reads all that was ever said in %s", name, room.Name))
+	return safe.Text(fmt.Sprintf("%s is a guest and will be able to read the full history of %s.", name, room.Name))
 }
 
 // warning returns the planner for the prompt that precedes inviting a guest. The plan only asks and runs nothing.
@@ -73,21 +73,21 @@ func roomNotes(ctx context.Context, s *cluster.Session, c chat.ChangeRoom, id ch
 	case chat.InviteMember:
 		room, member := roomWithMember(ctx, s, in, c.User)
 		if member.Guest {
-			undo := "you can"
+			undo := "To undo that, run"
 			if !member.OwnGuest && !room.Owner {
-				undo = "whoever manages the room can"
+				undo = "To undo that, a room owner can run"
 			}
-			notes = append(notes, fmt.Sprintf("%s; %s undo that: %s",
+			notes = append(notes, fmt.Sprintf("%s %s %s",
 				guestHistoryWarning(c.User, room), undo, s.Complete("parley room remove "+word+" "+c.User)))
 		} else if hidesHistory(room) && room.Last > 1 {
 			notes = append(notes,
-				"new members do not see earlier messages, until an owner runs "+s.Complete("parley room share "+word))
+				"new members cannot see earlier messages unless an owner runs "+s.Complete("parley room share "+word))
 		}
 	case chat.ArchiveRoom:
 		hooks, _ := queryHooks(ctx, s, in)
 		for _, h := range hooks {
 			notes = append(notes,
-				fmt.Sprintf("the webhook %s is refused from now on: give its sender a webhook of another room, or run %s",
+				fmt.Sprintf("the webhook %s no longer works: replace it with a webhook in another room, or run %s",
 					safe.Text(h.Name), s.Complete("parley room unarchive "+word)))
 		}
 	}

@@ -59,9 +59,6 @@ func hasActivePerson(ctx context.Context, s *cluster.Session, members []chat.Roo
 			continue
 		}
 		page, err := directoryPage(ctx, s, replica.ListPeople{Only: m.Name})
-		if problem.HasCode(err, string(replica.OlderServer)) { // such a cluster has no bots
-			return true, nil
-		}
 		if err != nil {
 			return false, err
 		}

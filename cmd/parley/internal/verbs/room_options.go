@@ -25,7 +25,7 @@ func optionTableEntry(option chat.RoomOption, row verb) verb {
 func checkOnOff(word string) error {
 	if word != "on" && word != "off" {
 		return &problem.Error{Exit: exit.Usage,
-			Text: fmt.Sprintf("an option of a room can be on or off, not %.40q", word)}
+			Text: fmt.Sprintf("expected on or off, got %.40q", word)}
 	}
 	return nil
 }
@@ -49,32 +49,32 @@ func setRoomOption(c chat.SetRoomOption) cluster.Job {
 		state, text := optionWords(c)
 		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state,
 			Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, out, s.Reword(safe.Text(fmt.Sprintf(text, room.Name)))), nil
+		return cluster.Decided(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
 	}
 }
 
 func optionWords(c chat.SetRoomOption) (state, text string) {
 	switch {
 	case c.Option == chat.OwnersOnly && c.On:
-		return "owners-only on", "Only owners begin messages in %s. Other members reply in threads."
+		return "owners-only on", "Only owners can now post in %s. Other members can reply in threads."
 	case c.Option == chat.OwnersOnly:
-		return "owners-only off", "All members begin messages in %s."
+		return "owners-only off", "All members can now post in %s."
 	case c.On:
-		return "auto-join on", "New accounts join %s. Existing ones are not added."
+		return "auto-join on", "New users will join %s automatically. Existing users are not added."
 	}
-	return "auto-join off", "New accounts do not join %s."
+	return "auto-join off", "New users will no longer join %s automatically."
 }
 
 func explainAutoJoin(p *problem.Error, room chat.Summary, on bool) {
 	switch {
 	case room.Private:
-		p.Text = room.Name + " is private, and newcomers join only public rooms"
+		p.Text = room.Name + " is private, and auto-join works only for public rooms"
 		p.Hint = "a member can invite them"
 	case format.SameName(room.Name, chat.General) && !on:
-		p.Text = "newcomers always join " + chat.General
+		p.Text = "auto-join cannot be turned off for " + chat.General
 		p.Hint = "they can leave it"
 	default:
-		p.Text = "only an administrator chooses the rooms that newcomers join"
+		p.Text = "only administrators can change auto-join"
 		p.Hint = "run parley people to find an administrator"
 	}
 }

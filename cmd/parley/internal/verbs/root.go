@@ -18,7 +18,7 @@ import (
 func Run(ctx context.Context, a *app.App, args []string) int {
 	return a.Run(ctx, func(ctx context.Context) error {
 		root := newRoot(a)
-		root.SetArgs(separate(root, args, a.StdoutIsTerminal()))
+		root.SetArgs(separate(root, args))
 		cmd, err := root.ExecuteContextC(ctx)
 		if p, ok := errors.AsType[*problem.Error](err); ok {
 			p.Hint = cmp.Or(serverCommandHint(args), synonyms.Hint(cmd, "parley help --all"), p.Hint)
@@ -42,7 +42,10 @@ individual tasks and in scripts.`,
 		SilenceErrors: true,
 		Args:          noArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return begin(a, cmd)
+			if err := begin(a, cmd); err != nil {
+				return err
+			}
+			return checkExclusiveFlags(cmd)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return linemode.Run(cmd.Context(), a, LineMode()) },
 	}

@@ -2,8 +2,6 @@ package verbs
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,57 +29,42 @@ are listed newest first. Matching ignores case and accents. Use '"two words"'
 for a phrase and 'dep*' for a prefix. A search with no results is not an error.
 At a terminal, a slow search shows its results so far and offers to continue.
 
+A word also matches its other forms: policy finds policies, but '"policy"' does
+not. -draft excludes messages that contain that word.
+
 You can use these filters with or without search words:
   from:@ada  from:me     by author
   in:#ops  in:@bob       by conversation
+  -from:@ada  -in:#ops   excludes an author or a room
   before:DAY  after:DAY  by date in your time zone, excluding DAY itself
+  on:DAY  during:DAY     matches that day, month or year
+  has:link  has:file  is:thread
 
 DAY can be 2026-03-14, 2026-03, 2026, today, yesterday, friday or march. To
-search for text that looks like a filter, quote it: '"from:ada"'.
-
-The following features are enabled at a terminal. To use them in a pipe or with
---json or --plain, pass --forgiving:
-  policy                 also matches policies; '"policy"' does not
-  -draft                 excludes messages that contain this word
-  -from:@ada  -in:#ops   excludes an author or a room
-  on:DAY  during:DAY     matches that day, month or year
-  has:link  has:file  is:thread`,
+search for text that looks like a filter, quote it: '"from:ada"'.`,
 		Annotations: map[string]string{takesText: "[--in CONV]"},
 		RunE: func(cmd *cobra.Command, list []string) error {
 			switch flags := cmd.Flags(); {
 			case limit < 0:
-				return problem.Usage("--limit %d: it must be 0 or more", limit)
+				return problem.Usage("--limit must be 0 or more")
 			case flags.Changed("room") && flags.Changed("in"):
-				return problem.Usage("--in and --room both name a conversation: give one")
+				return problem.Usage("use either --in or --room, not both")
 			case flags.Changed("room"):
 				in = format.Room(room)
 			}
-			r := searchRequest{text: strings.Join(list, " "), in: format.Bare(in), limit: limit}
-			if forgives {
-				r.mode = forgiving
-			} else if cmd.Flags().Changed(forgivingFlag) {
-				r.mode = exact
-			}
+			r := searchRequest{text: strings.Join(list, " "), in: format.Bare(in), limit: limit, isExact: !forgives}
 			return r.runCommand(cmd.Context(), a)
 		},
 	}
 	cmd.Flags().StringVar(&in, "in", "", "search only in `CONV`: alice, '#ops' or ada,bob")
 	cmd.Flags().StringVar(&room, "room", "", "search only in room `NAME`")
 	cmd.Flags().IntVar(&limit, "limit", defaultSearchLimit, "show at most `N` messages (0 for no limit)")
-	cmd.Flags().BoolVar(&forgives, forgivingFlag, false,
-		"match other word forms, and enable -word and extra filters (default at a terminal)")
+	cmd.Flags().BoolVar(&forgives, forgivingFlag, true,
+		"with =false, match only whole words and the from:, in:, before: and after: filters")
 	return cmd
 }
 
 const forgivingFlag = "forgiving"
-
-// usesForgivingSearch reports whether the search will be in forgiving mode. It inspects the unparsed arguments, because
-// the result determines whether -draft is a flag or an excluded word.
-func usesForgivingSearch(args []string, atTerminal bool) bool {
-	has := func(flag string) bool { return slices.Contains(args, "--"+flag) }
-	isTurnedOff := has(forgivingFlag+"=false") || has("json") || has("plain")
-	return has(forgivingFlag) || has(forgivingFlag+"=true") || (atTerminal && !isTurnedOff)
-}
 
 func handleSearchLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	in, words := cutConversation(strings.Fields(c.Rest))
@@ -131,21 +114,20 @@ func (r *searchRequest) notesOn(found searchResult, s *cluster.Session) (notes [
 		notes = []string{"this search is slow, and has not reached the oldest messages yet"}
 	case end.More:
 		notes = []string{
-			"there may be older ones: add a word, or use " + s.Complete("parley search WORDS --limit NUMBER"),
+			"there may be older results: narrow your search, or run " + s.Complete("parley search WORDS --limit NUMBER"),
 		}
 	case end.Hits > 0:
 	case r.hasStopped():
-		notes = []string{"nothing found in older messages"}
-	case s.Painter().People && !found.building:
-		notes = []string{"nothing found; " + r.advice()}
+		notes = []string{"no results in older messages"}
+	case !found.building:
+		notes = []string{"no results; " + r.advice()}
 	default:
-		notes = []string{"nothing found"}
+		notes = []string{"no results"}
 	}
 	if found.building {
-		notes = append(notes, "the server is building its search index: older messages may be missing")
+		notes = append(notes, "The search index is still being built, so older messages may be missing.")
 	} else if end.Indexed < end.Pos {
-		notes = append(notes, fmt.Sprintf("the index is at position %d of %d: newer messages may be missing",
-			end.Indexed, end.Pos))
+		notes = append(notes, "The search index is catching up, so recent messages may be missing.")
 	}
 	return notes
 }

@@ -83,7 +83,7 @@ func resolveDisplayName(people markup.Directory, name string) (string, error) {
 	case len(fits) == 0, slices.ContainsFunc(fits, func(p markup.Person) bool { return format.SameName(p.Name, name) }):
 		return name, nil
 	case len(fits) > 1:
-		return "", badSearch(fmt.Errorf("%s fits several people: write %s", name, cluster.OneOf(fits)))
+		return "", badSearch(fmt.Errorf("%s matches several people: use %s", name, cluster.OneOf(fits)))
 	}
 	return fits[0].Name, nil
 }

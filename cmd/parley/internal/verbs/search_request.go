@@ -23,37 +23,21 @@ type searchRequest struct {
 	text  string
 	in    string // conversation given separately from the search text
 	limit int
-	mode  searchMode
+
+	isExact bool // match whole words, and treat a leading minus as text
 
 	partial bool   // the user can continue a slow search, so it may stop early
 	before  uint64 // position to continue from, or 0 for the newest message
 }
-
-type searchMode int
-
-const (
-	// autoSearchMode matches other word forms for human readers if the server supports that, and exact words for
-	// scripts.
-	autoSearchMode searchMode = iota
-	exact
-	forgiving
-	forgivingIfSupported // falls back to whole words on an older server
-)
 
 var (
 	quotedPart   = regexp.MustCompile(`["“”„«»＂][^"“”„«»＂]*["“”„«»＂]?`)
 	excludedWord = regexp.MustCompile(`(?:^|[\s\pZ])[-−－][^\s>-]`)
 )
 
-// hasExcludedWord reports whether a search contains a -word outside quotes. An older server would ignore the minus.
+// hasExcludedWord reports whether a search contains a -word outside quotes.
 func hasExcludedWord(words string) bool {
 	return excludedWord.MatchString(quotedPart.ReplaceAllString(words, `""`))
-}
-
-func hasExclusions(q replica.Search) bool { return q.NotFrom+q.NotIn != "" || hasExcludedWord(q.Words) }
-
-func (r searchRequest) isForgiving() bool {
-	return r.mode == forgiving || r.mode == forgivingIfSupported
 }
 
 // searchResult holds a search's results and the last query sent.
@@ -68,11 +52,8 @@ type searchResult struct {
 }
 
 func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResult, error) {
-	if r.mode == autoSearchMode && s.Painter().People {
-		r.mode = forgivingIfSupported
-	}
 	var people markup.Directory
-	if r.isForgiving() {
+	if !r.isExact {
 		people, _ = s.Directory(ctx) // on error, only account names are recognised
 	}
 	q, err := r.query(ctx, s, people)
@@ -87,12 +68,6 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 			found, err = collectHits(ctx, s, q, r.limit)
 		}
 	}
-	mayBeExact := r.mode == forgivingIfSupported && q.With|q.Without == 0 && !hasExclusions(q)
-	if mayBeExact && problem.HasCode(err, string(replica.OlderServer)) {
-		s.Note("the server runs an older version, and finds only whole words")
-		q.Forgiving = false
-		found, err = collectHits(ctx, s, q, r.limit)
-	}
 	return found, err
 }
 
@@ -102,7 +77,7 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	}
 	parse := client.ParseSearch
 	text := r.text
-	if r.isForgiving() {
+	if !r.isExact {
 		parse = client.ParseForgivingSearch
 		text = withoutDisplayNames(people, text)
 	}
@@ -111,14 +86,13 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 	case err != nil:
 		return q, badSearch(err)
 	case r.in != "" && q.In != "":
-		return q, problem.Usage("both %s and in: name a conversation: give one", r.in)
+		return q, problem.Usage("use either %s or in:, not both", r.in)
 	}
 	q.In = cmp.Or(r.in, format.Bare(q.In))
 	q.Partial = r.partial
 	q.Before = r.before
 	q.Aliases = aliasesOf(people, q.Words)
-	// For compatibility, scripts exclude by prefix instead of by word form.
-	q.ExcludeForms = r.mode == forgivingIfSupported || (q.Forgiving && s.Painter().People)
+	q.ExcludeForms = q.Forgiving
 	if q.In != "" && q.Forgiving && cluster.CheckConversation(q.In) != nil {
 		q.In, err = resolveDisplayName(people, q.In)
 	}
@@ -136,11 +110,11 @@ func badSearch(why error) error {
 func (r searchRequest) advice() string {
 	switch {
 	case hasExcludedWord(r.text):
-		return "a minus leaves out: to find a word that has one, put it in quotes"
+		return "a leading minus excludes a word, so put the word in quotes to search for it"
 	case quotedPart.MatchString(r.text):
-		return "quotes keep words exact: try without them"
+		return "quotes require an exact match, so try without them"
 	case r.in != "" || len(strings.Fields(r.text)) > 1:
-		return "a message must fit all words and filters: try fewer"
+		return "try fewer words or filters"
 	}
 	return "check the spelling, or try only the beginning of the word"
 }

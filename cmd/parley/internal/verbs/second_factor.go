@@ -52,7 +52,7 @@ func listFactors(ctx context.Context, s *cluster.Session) (r cluster.JobResult, 
 	l, err := queryFactors(ctx, s)
 	if err != nil || !l.IsOn() {
 		return cluster.JobResult{Notes: []string{s.Complete(
-			"this account has no second factor; parley factor add adds an authenticator app",
+			s.Complete("2FA is not set up. Run parley factor add to add an authenticator app."),
 		)}}, err
 	}
 	for _, f := range l.List {
@@ -106,7 +106,7 @@ func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthentic
 	r = recoveryResult(s, proof.Enrolment.Recovery)
 	if before.IsOn() {
 		r.Notes = []string{
-			s.Complete("the app is added. Your other devices stay logged in; parley device end others logs them out"),
+			s.Complete("Authenticator app added. Your other devices are still signed in; run parley device end others to sign them out."),
 		}
 		return r, nil
 	}
@@ -139,7 +139,7 @@ func renewRecovery(ctx context.Context, s *cluster.Session, p *reauthenticator, 
 		return r, err
 	} else if len(l.List) == 0 {
 		return r, &problem.Error{Exit: exit.Refused,
-			Text: "this account has no second factor, and so no recovery codes", Hint: "parley factor add"}
+			Text: "you have no recovery codes because 2FA is not set up", Hint: "parley factor add"}
 	}
 	e := &onetime.Enrolment{Recovery: onetime.NewRecovery()}
 	if err := addFactor(ctx, s, p, cluster.Proof{Enrolment: e}); err != nil {
@@ -171,7 +171,7 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *reauthenticator, l
 	})
 	if problem.HasCode(err, string(chat.FactorNeeded)) {
 		refusal := problem.From(err)
-		refusal.Text = "this team requires a second factor, and that is your last one"
+		refusal.Text = "you cannot remove your last 2FA method because this team requires 2FA"
 		refusal.Hint = "parley factor add replaces an app"
 	}
 	return r, err
@@ -197,7 +197,7 @@ func (p *reauthenticator) administer(
 		return err
 	})
 	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID),
-		State: state}, s.Reword(name+" "+text+".")), err
+		State: state}, text), err
 }
 
 func resetFactorsCommand(a *app.App) *cobra.Command {
@@ -209,7 +209,8 @@ func resetFactorsCommand(a *app.App) *cobra.Command {
 
 func resetFactors(p *reauthenticator, name string, keep chat.Keep) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		r, err := p.administer(ctx, s, chat.ResetFactors{Name: name}, name, "factors reset", overview.FactorsReset)
+		r, err := p.administer(ctx, s, chat.ResetFactors{Name: name}, name, "factors reset",
+			"Reset "+name+"'s 2FA and signed them out everywhere.")
 		if problem.HasCode(err, string(chat.Yourself)) {
 			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
 		}
@@ -234,7 +235,7 @@ func unlink(p *reauthenticator, name string) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		watch := c.Watch(ctx, name)
-		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "is linked to no company account")
+		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "Unlinked "+name+" from SSO.")
 		if err != nil {
 			return r, err
 		}

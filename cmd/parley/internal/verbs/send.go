@@ -26,8 +26,7 @@ import (
 )
 
 func sendCommand(a *app.App) *cobra.Command {
-	var o sending
-	var thread func() (uint64, error)
+	o := sending{replyFlag: messageFlag{allowsZero: true}}
 	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(1)),
 		Long: `Send a message to a user (alice or @alice), a room ('#ops' in quotes, or --room
@@ -36,9 +35,9 @@ Flags can appear anywhere, but everything after -- is treated as text, including
 --json and -h.
 
 Mentions: in a room, @alice mentions a user, @oncall a user group, and @channel
-all members. At a terminal, you can also use a display name such as @João. You
-are warned there about mentions that reach no one, and asked to confirm @channel
-in a large room.
+all members. You can also use a display name such as @João, except with --id or
+in standard input, which is sent unchanged. You are warned about mentions that
+reach no one. At a terminal, you are asked to confirm @channel in a large room.
 
 Threads: --thread NUMBER replies in a thread. NUMBER can be the first message of
 the thread or any reply.
@@ -75,12 +74,6 @@ is missing the keys used since that backup.`,
 			}
 			o.to = format.Bare(list[0])
 			o.later = cmd.Flags().Changed("at")
-			if o.thread, err = thread(); err != nil {
-				return err
-			}
-			if !a.CanAsk() {
-				o.at.allowLegacyText(list[1:])
-			}
 			if err := o.check(list[1:]); err != nil {
 				return err
 			}
@@ -104,6 +97,12 @@ is missing the keys used since that backup.`,
 			if err := o.checkTime(cmd.Context(), s); err != nil {
 				return err
 			}
+			if o.thread, err = o.threadFlag.resolve(cmd.Context(), s, o.to, o.id); err != nil {
+				return err
+			}
+			if o.reply, err = o.replyFlag.resolve(cmd.Context(), s, o.to, o.id); err != nil {
+				return err
+			}
 			meant, err := confirmRecipient(cmd.Context(), s, o.to)
 			if err != nil {
 				return err
@@ -115,7 +114,7 @@ is missing the keys used since that backup.`,
 				return sendLines(cmd.Context(), s, o)
 			}
 			body, err := messageText(a, list[1:])
-			body = checkNames(cmd.Context(), s, o, body)
+			body = checkNames(cmd.Context(), s, o, body, isStdin(list[1:]))
 			if err == nil && !isStdin(list[1:]) { // else standard input has ended, and nobody could answer
 				err = confirmReach(cmd.Context(), s, o.to, body)
 			}
@@ -136,8 +135,8 @@ is missing the keys used since that backup.`,
 		}
 	})
 	cmd.Flags().BoolVar(&o.lines, "lines", false, "send each line of standard input as a separate message")
-	cmd.Flags().Uint64Var(&o.reply, "reply", 0, "quote and reply to message number `SEQ`")
-	thread = threadFlag(cmd, "reply in the thread of message `NUMBER`")
+	cmd.Flags().Var(&o.replyFlag, "reply", "quote and reply to message `NUMBER` (or last)")
+	cmd.Flags().Var(&o.threadFlag, "thread", "reply in the thread of message `NUMBER` (or last)")
 	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread, also show the reply in the conversation")
 	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "attach a `FILE`, or - for standard input")
 	cmd.Flags().StringVar(&o.name, "name", "", "file `NAME` to show for standard input or a single attachment")
@@ -151,14 +150,14 @@ is missing the keys used since that backup.`,
 
 // suggestRecipient changes the hint of err for a person who has left out the # of a room, or writes to a user group.
 func suggestRecipient(ctx context.Context, s *cluster.Session, name string, err error) {
-	if !s.Painter().People || !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
+	if !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return
 	}
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	refusal := problem.From(err)
 	if room, _ := s.Summary(ctx, format.Room(name)); room.Member {
-		refusal.Hint = fmt.Sprintf("parley send %s TEXT writes to the room of that name", shell.Word(room.Name))
+		refusal.Hint = fmt.Sprintf("to send to the room with that name, run parley send %s TEXT", shell.Word(room.Name))
 	} else if _, err := findUserGroup(ctx, s, name); err == nil {
 		refusal.Hint = fmt.Sprintf("it is a user group: write @%s in a message to a room", name)
 	}
@@ -176,6 +175,8 @@ type sending struct {
 	thread uint64
 	also   bool
 
+	threadFlag, replyFlag messageFlag // resolved to thread and reply
+
 	paths []string
 	name  string
 	files []event.File // once they are uploaded
@@ -190,31 +191,31 @@ func (o *sending) check(rest []string) error {
 	words := len(rest)
 	switch {
 	case o.wait != "applied":
-		return problem.Usage("--wait %s: the only choice is applied", o.wait)
-	case o.thread != 0 && o.reply != 0:
-		return problem.Usage("--reply quotes a message in the conversation, and --thread replies in a thread: give one")
-	case o.also && o.thread == 0:
-		return problem.Usage("--also goes with --thread")
+		return problem.Usage(`invalid value %s for --wait: only "applied" is supported`, o.wait)
+	case o.threadFlag.isSet() && o.replyFlag.isSet():
+		return problem.Usage("use either --reply to quote a message or --thread to reply in a thread, not both")
+	case o.also && !o.threadFlag.isSet():
+		return problem.Usage("--also requires --thread")
 	case o.keepLocation && len(o.paths) == 0:
 		return problem.Usage("--keep-location requires --file")
 	case o.at.zone != "" && !o.later:
-		return problem.Usage("--zone goes with --at")
+		return problem.Usage("--zone requires --at")
 	case o.lines && o.later:
-		return problem.Usage("--at schedules one message, and --lines sends many")
+		return problem.Usage("--at cannot be combined with --lines")
 	case o.lines && o.id != "":
-		return problem.Usage("--id is the key of one message, and --lines sends many")
+		return problem.Usage("--id cannot be combined with --lines")
 	case len(o.id) > 200:
-		return problem.Usage("--id: a key has at most 200 bytes")
+		return problem.Usage("--id can be at most 200 bytes long")
 	case o.lines && (words > 1 || words == 1 && rest[0] != "-"):
-		return problem.Usage("--lines takes its text from standard input")
+		return problem.Usage("--lines reads standard input, so don't pass any text as arguments")
 	case o.lines && len(o.paths) > 0:
-		return problem.Usage("--file goes with one message, and --lines sends many")
+		return problem.Usage("--file cannot be combined with --lines")
 	case isStdin(rest) && slices.Contains(o.paths, "-"):
 		return problem.Usage("standard input can be the text or a file, not both")
 	case !o.lines && words == 0 && len(o.paths) == 0:
-		return &problem.Error{Exit: exit.Usage, Text: "no text", Hint: "parley send TO TEXT, or - for standard input"}
+		return &problem.Error{Exit: exit.Usage, Text: "the message text is missing", Hint: "run parley send TO TEXT, or parley send TO - to read the text from standard input"}
 	case words > 1 && rest[words-1] == "-":
-		return &problem.Error{Exit: exit.Usage, Text: "- is standard input only if it stands alone",
+		return &problem.Error{Exit: exit.Usage, Text: "to read standard input, - must be the only text argument",
 			Hint: fmt.Sprintf("quote the text if the dash belongs to it: parley send %s %s", shell.Word(o.to), shell.Text(strings.Join(rest, " ")))}
 	}
 	return cmp.Or(o.at.checkQuoted(rest), cluster.CheckRecipient(o.to))
@@ -232,6 +233,8 @@ func (o *sending) checkTime(ctx context.Context, s *cluster.Session) error {
 
 func isStdin(rest []string) bool { return len(rest) == 1 && rest[0] == "-" }
 
+func joinWords(words []string) string { return textinput.UnixLines(strings.Join(words, " ")) }
+
 // messageText is the text that arguments stand for.
 func messageText(a *app.App, rest []string) (string, error) {
 	if !isStdin(rest) {
@@ -239,7 +242,7 @@ func messageText(a *app.App, rest []string) (string, error) {
 	}
 	text, err := a.Input().All()
 	if err != nil {
-		return "", &problem.Error{Exit: exit.NoInput, Text: "read standard input: " + problem.Cause(err)}
+		return "", &problem.Error{Exit: exit.NoInput, Text: "cannot read standard input: " + problem.Cause(err)}
 	}
 	return text, nil
 }
@@ -282,7 +285,7 @@ func sendOne(ctx context.Context, s *cluster.Session, o sending, body string) er
 		root, unread := rootOf(ctx, s, o)
 		if unread != nil {
 			return &problem.Error{Exit: exit.Unknown, Class: "unknown", Hint: "run the command again",
-				Text: fmt.Sprintf("--id %s: the key is in use, and its message cannot be compared with this one: %v", o.id, unread)}
+				Text: fmt.Sprintf("--id %s was used before, and its message could not be compared with this one: %v", o.id, unread)}
 		}
 		reply, err = await(root)
 	}
@@ -306,15 +309,15 @@ func explainKey(key, list string, err error) error {
 	}
 	if p := (*client.UnknownError)(nil); key != "" && errors.As(err, &p) && p.Code == string(session.Window) {
 		return &problem.Error{Exit: exit.Unknown, Class: "unknown", Hint: list + " shows whether it is there; if not, send it under a new key",
-			Text: fmt.Sprintf("--id %s: nobody can say whether this message was sent: "+
-				"its device was closed, or restored from a backup, before the answer came", key)}
+			Text: fmt.Sprintf("--id %s: the message may or may not have been sent, because its device was signed out or restored from a backup first", key)}
 	}
 	return err
 }
 
 func keyUsed(key string) error {
-	return &problem.Error{Exit: exit.Data, Text: fmt.Sprintf("--id %s: another message was sent under this key", key),
-		Hint: "a new message needs a new key; to send one again, repeat its recipient, text and files"}
+	return &problem.Error{Exit: exit.Data, Code: problem.KeyReused,
+		Text: fmt.Sprintf("--id %s was already used for a different message", key),
+		Hint: "use a new key for a new message; a retry must have the same recipient, text and files"}
 }
 
 // rootOf looks up the first message of the thread that --thread names. If there is no such message, the send says so.

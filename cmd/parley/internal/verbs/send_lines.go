@@ -66,7 +66,7 @@ func sendLines(ctx context.Context, s *cluster.Session, o sending) (err error) {
 	l := &lineSender{Session: s, sending: o, input: input, window: maxLinesInFlight}
 	err = l.run(ctx)
 	if l.emptyLines > 0 {
-		s.Note("empty lines left out: %d", l.emptyLines)
+		s.Note("empty lines skipped: %d", l.emptyLines)
 	}
 	return err
 }

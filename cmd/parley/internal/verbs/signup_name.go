@@ -63,7 +63,7 @@ func askAccountName(ctx context.Context, a *app.App, proposal string) (string, e
 
 // chooseAccountName explains why an account name is needed in addition to the display name, and prompts for it.
 func chooseAccountName(ctx context.Context, a *app.App, c cluster.Login) (string, error) {
-	a.Note("others will see you as %s. For logins and @mentions, your account also needs a short name in ASCII",
+	a.Note("Others will see you as %s. You also need a short ASCII account name for signing in and @mentions.",
 		safe.Text(c.DisplayName))
 	return askAccountName(ctx, a, c.Name)
 }

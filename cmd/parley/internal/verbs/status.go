@@ -35,7 +35,7 @@ func statusCommand(a *app.App) *cobra.Command {
 func printStatus(a *app.App, list []client.ServerStatus) error {
 	up := 0
 	for i := range list {
-		if err := a.Show(render.StatusObject(&list[i]), render.StatusLine(&list[i], a.Reword)); err != nil {
+		if err := a.Show(render.StatusObject(&list[i]), render.StatusLine(&list[i])); err != nil {
 			return err
 		}
 		if list[i].Err == nil {
@@ -50,7 +50,7 @@ func printStatus(a *app.App, list []client.ServerStatus) error {
 		}
 		return &problem.Error{Exit: exit.NotApplied, Code: "E_UNAVAILABLE",
 			Class: problem.ClassName(session.NotApplied),
-			Text:  "no server answers", Hint: a.NoServerHint()}
+			Text:  "none of the servers responded", Hint: a.NoServerHint()}
 	}
 	return nil
 }

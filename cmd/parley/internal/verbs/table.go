@@ -67,15 +67,15 @@ var mainVerbs = []verb{
 	{line: `#ROOM [TEXT]`, help: "like @NAME, for a room you belong to", section: linemode.Anywhere},
 	{use: "room list", short: "List public rooms and your private rooms", command: listRoomsCommand,
 		line: `\rooms`, help: "list rooms", section: linemode.Anywhere, typed: handleRoomsLine},
-	roomTableEntry(chat.JoinRoom, "joined", "You are a member of {room}.", verb{
+	roomTableEntry(chat.JoinRoom, "joined", "Joined {room}.", verb{
 		use: "room join ROOM", short: "Join a public room", arguments: []argument{argRoom},
 		line: `\join #ROOM`, help: "join a room", section: linemode.Anywhere}),
-	roomTableEntry(chat.CreateRoom, "created", "{room} is created.", verb{
+	roomTableEntry(chat.CreateRoom, "created", "Created the public room {room}.", verb{
 		use: "room create ROOM [TOPIC…]", short: "Create a room and become its owner",
 		arguments: []argument{argNewRoom, argText},
 		line:      `\create #ROOM`, help: "create a room; optionally add --private and a topic",
 		section: linemode.Anywhere}),
-	roomTableEntry(chat.ArchiveRoom, "archived", "{room} is archived.", verb{
+	roomTableEntry(chat.ArchiveRoom, "archived", "Archived {room}.", verb{
 		use: "room archive ROOM", short: "Archive a room and release its name (owner)", arguments: []argument{argRoom},
 		line: `\archive #ROOM`, help: "archive a room", section: linemode.Anywhere}),
 	{use: "unread [CONV]", short: "Count your unread messages", group: groupMessages,
@@ -143,19 +143,19 @@ var mainVerbs = []verb{
 	roomTableEntry(0, "", "", verb{
 		use: "room members ROOM", short: "List a room's members", arguments: []argument{argRoom},
 		line: `\members`, help: "list members", section: linemode.InRoom}),
-	roomTableEntry(chat.SetTopic, "topic set", "The topic of {room} is changed.", verb{
+	roomTableEntry(chat.SetTopic, "topic set", "Changed the topic of {room}.", verb{
 		use: "room topic ROOM [TEXT…]", short: "Show the topic; owners can set it, or clear it with ''",
 		arguments: []argument{argRoom, argText},
 		line:      `\topic [TEXT]`, help: "show or set the topic", section: linemode.InRoom}),
-	roomTableEntry(chat.InviteMember, "invited", "{bare} is invited to {room}.", verb{
-		use: "room invite ROOM NAME", short: "Add a user to a room you belong to",
-		arguments: []argument{argRoom, argPerson},
-		line:      `\invite NAME`, help: "add a member", section: linemode.InRoom}),
-	roomTableEntry(chat.RemoveMember, "removed", "{bare} is removed from {room}.", verb{
+	roomTableEntry(chat.InviteMember, "invited", "Invited {bare} to {room}.", verb{
+		use: "room invite ROOM NAME…", short: "Add users to a room you belong to",
+		arguments: []argument{argRoom, argPeople},
+		line:      `\invite NAME…`, help: "add members", section: linemode.InRoom}),
+	roomTableEntry(chat.RemoveMember, "removed", "Removed {bare} from {room}.", verb{
 		use: "room remove ROOM NAME", short: "Remove a member from a room (owner)",
 		arguments: []argument{argRoom, argPerson},
 		line:      `\remove NAME`, help: "remove a member", section: linemode.InRoom}),
-	roomTableEntry(chat.SetMemberRole, "role set", "In {room}, {bare} has the role ", verb{
+	roomTableEntry(chat.SetMemberRole, "role set", "{bare} is now a regular member of {room}.", verb{
 		use: "room role ROOM NAME owner|member", short: "Change a member's role in a room (owner)",
 		arguments: []argument{argRoom, argPerson, argRole},
 		line:      `\role NAME ROLE`, help: "set a member's role to owner or member", section: linemode.InRoom}),

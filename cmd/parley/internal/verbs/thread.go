@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +11,6 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
@@ -23,20 +21,6 @@ import (
 )
 
 // A command can identify a thread by the sequence number of its root message or of any reply.
-
-// threadFlag adds --thread to a command. The returned function parses its value, and returns 0 if the flag is not set.
-func threadFlag(cmd *cobra.Command, usage string) func() (uint64, error) {
-	word := cmd.Flags().String("thread", "", usage)
-	return func() (uint64, error) {
-		root, err := strconv.ParseUint(*word, 10, 63)
-		if cmd.Flags().Changed("thread") && (err != nil || root == 0) {
-			return 0, &problem.Error{Exit: exit.Usage,
-				Text: fmt.Sprintf("--thread: %q is not the number of a message", *word),
-				Hint: "run parley history CONV to see message numbers"}
-		}
-		return root, nil
-	}
-}
 
 // handleThreadLine handles \thread [#ROOM|@NAME] N [TEXT] and \also. Without arguments, both list recent messages with
 // their numbers, except that \thread leaves the current thread if there is one.
@@ -102,14 +86,14 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 			return s.Decide(ctx, chat.Follow{In: in, Seq: root, Stop: stop}, problem.Details{Name: in.Name, Seq: root})
 		})
 		state := "followed"
-		text := "You follow thread %d in %s."
+		text := "You are following thread %d in %s."
 		if stop {
 			state = "unfollowed"
-			text = "You do not follow thread %d in %s."
+			text = "You are no longer following thread %d in %s."
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Thread: root}
-		return cluster.Decided(reply, receipt, s.Reword(fmt.Sprintf(text, root, s.Painter().Address(in.Name)))), err
+		return cluster.Decided(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
 	}
 }
 
@@ -132,18 +116,15 @@ func markThread(name string, root, seq uint64) cluster.Job {
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "read", Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name),
 			Seq:  reply.Result.Seq, Thread: root}
-		return cluster.Decided(reply, receipt, fmt.Sprintf("Thread %d in %s is read up to message %d.",
+		return cluster.Decided(reply, receipt, fmt.Sprintf("Marked thread %d in %s as read up to message %d.",
 			root, s.Painter().Address(in.Name), receipt.Seq)), err
 	}
 }
 
 // markThreadUnread returns a job that marks a thread as unread from reply seq, or from the last message by another
-// user. In a script, or if the message is not a thread reply, it marks the conversation instead.
+// user. If the message is not a thread reply, it marks the conversation instead.
 func markThreadUnread(name string, root, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		if !s.Painter().People {
-			return markUnread(name, seq)(ctx, s)
-		}
 		var e event.Event
 		if seq == cluster.LastMessage {
 			e, err = s.LastOf(ctx, name, root, "from others", func(e *event.Event) bool {
@@ -162,8 +143,10 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 		}
 		back := chat.MarkThread{In: chat.Where{ID: e.Conversation}, Root: e.Root(), Seq: e.Seq - 1, Back: true}
 		reply, err := s.Decide(ctx, back, problem.Details{Name: name, Seq: e.Root()})
-		text := fmt.Sprintf("Thread %d in %s is unread from message %d.", e.Root(), s.Painter().Address(name), e.Seq)
-		both := cluster.Decided(reply, nil, text)
+		text := fmt.Sprintf("Marked thread %d in %s as unread from message %d.", e.Root(), s.Painter().Address(name), e.Seq)
+		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "unread", Pos: uint64(reply.Pos.Index),
+			Conv: format.Address(name), Seq: e.Seq, Thread: e.Root()}
+		both := cluster.Decided(reply, receipt, text)
 		both.UnreadFrom = r.UnreadFrom
 		return both, err
 	}
@@ -217,17 +200,17 @@ const defaultThreadLimit = 50
 func handleThreadsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word := strings.TrimSpace(c.Rest)
 	if word != "" && word != "all" {
-		return d.Invalid(c.Line, `\threads lists the threads with news, \threads all each one that you follow`)
+		return d.Invalid(c.Line, `\threads lists the threads with new replies, and \threads all lists every thread you follow`)
 	}
 	return d.Run(listThreads(word == "all", defaultThreadLimit))
 }
 
 func listThreads(all bool, limit int) cluster.Job {
 	fits := cluster.HasNews
-	none := "no thread that you follow has news"
+	none := "There are no new replies in the threads you follow."
 	if all {
 		fits = nil
-		none = "you follow no thread"
+		none = "You are not following any threads."
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		list, err := s.ListMessages(ctx, replica.ListMessages{Kind: replica.FollowedThreads, Unread: !all}, limit, fits)

@@ -10,9 +10,9 @@ import (
 	"parley/core/chat"
 )
 
-// explainTooLarge adds the size of body and the cluster's limit to the terminal wording of err, if body exceeds the limit.
+// explainTooLarge adds the size of body and the cluster's limit to err, if body exceeds the limit.
 func explainTooLarge(ctx context.Context, s *cluster.Session, body string, err error) error {
-	if !problem.HasCode(err, string(chat.TooLarge)) || !s.RewordsErrors() {
+	if !problem.HasCode(err, string(chat.TooLarge)) {
 		return err
 	}
 	policy, unknown := s.Policy(ctx)
@@ -25,5 +25,7 @@ func explainTooLarge(ctx context.Context, s *cluster.Session, body string, err e
 		size = format.Count(len(body), "byte")
 		limit = format.Count(policy.MaxBody, "byte")
 	}
-	return problem.From(err).AtTerminal(fmt.Sprintf("the message is too large: it is %s, and the limit is %s", size, limit))
+	p := problem.From(err)
+	p.Text = fmt.Sprintf("the message is too large: it is %s, and the limit is %s", size, limit)
+	return p
 }

@@ -58,7 +58,7 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	if d := s.Profile.Device; d.Known() && !d.Over {
 		return s, s.ConfirmKey(ctx, cluster.Login{Name: d.Account}, "")
 	}
-	a.Note("not logged in. If you have no account yet, use parley join or parley signup NAME")
+	a.Note("Sign in to Parley.\nNo account yet? Press Ctrl+C and run parley join or parley signup NAME.")
 	name, err := a.Prompt(ctx, "Name: ")
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 	login.SetContext(ctx)
 	err = login.RunE(login, []string{name})
 	for tries := 1; tries < passwordTries && problem.HasCode(err, "E_BAD_PASSWORD"); tries++ {
-		a.Note("%s; try again", safe.Text(a.RewordNote(problem.From(err).Text)))
+		a.Note("%s; try again", safe.Text(problem.From(err).Text))
 		err = login.RunE(login, []string{name})
 	}
 	if err != nil {
@@ -86,7 +86,7 @@ func tuiJobs() tui.Jobs {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
 		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.Found, error) {
-			request := searchRequest{text: text, limit: limit, mode: forgivingIfSupported, partial: true, before: before}
+			request := searchRequest{text: text, limit: limit, partial: true, before: before}
 			found, err := request.run(ctx, s)
 			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice(),
 				StoppedAt: found.stoppedAt, Building: found.building}, err

@@ -36,13 +36,10 @@ recently active conversation is listed first.
 Messages are marked as read by line mode and by the read and mark commands, but
 not by watch, history or search.
 
-At a terminal, the counts match the terminal UI and the web app. They exclude
-deleted messages and thread replies in rooms. If you have set a conversation's
-notifications to "mentions" or "nothing", only mentions are counted. A note
-shows how many followed threads have unread replies.
-
-Piped and --json output counts every message. The unread_replies field shows how
-many of those messages appear only in threads.`,
+The counts match the terminal UI and the web app. They exclude deleted messages
+and thread replies in rooms. If you have set a conversation's notifications to
+"mentions" or "nothing", only mentions are counted. A note shows how many
+followed threads have unread replies.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			name := format.Bare(strings.Join(list, ""))
 			if !show {
@@ -82,18 +79,20 @@ func markCommand(mark func(string, uint64) cluster.Job) func(*app.App) *cobra.Co
 
 // markReadCommand creates "parley mark read", which can also mark a thread.
 func markReadCommand(a *app.App) *cobra.Command {
-	var thread func() (uint64, error)
+	var thread messageFlag
 	cmd := markCommand(func(name string, seq uint64) cluster.Job {
-		if root, _ := thread(); root != 0 {
-			return markThread(name, root, seq)
+		if !thread.isSet() {
+			return markRead(name, seq)
 		}
-		return markRead(name, seq)
+		return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			root, err := thread.resolve(ctx, s, name, "")
+			if err != nil {
+				return cluster.JobResult{}, err
+			}
+			return markThread(name, root, seq)(ctx, s)
+		}
 	})(a)
-	thread = threadFlag(cmd, "mark the thread of message `NUMBER` instead of the conversation")
-	cmd.PreRunE = func(*cobra.Command, []string) error {
-		_, err := thread()
-		return err
-	}
+	cmd.Flags().Var(&thread, "thread", "mark the thread of message `NUMBER` (or last) instead of the conversation")
 	return cmd
 }
 
@@ -114,7 +113,7 @@ func markAll(ctx context.Context, s *cluster.Session) (cluster.JobResult, error)
 	}
 	n, err := markAllThreads(ctx, s)
 	if n > 0 {
-		r.Notes = []string{"marked as read: " + format.Count(n, "thread")}
+		r.Notes = []string{"Marked " + format.Count(n, "thread") + " as read."}
 	}
 	return r, err
 }
@@ -164,16 +163,10 @@ func listNamedOrAll(ctx context.Context, s *cluster.Session, name string) ([]cha
 	return list, err
 }
 
-const nothingUnread = "nothing is unread"
+const nothingUnread = "You have no unread messages."
 
-// unreadFor returns the unread count to print. Human-readable output excludes thread replies, which are counted in
-// their threads.
-func unreadFor(s *cluster.Session, c chat.Summary) uint64 {
-	if s.Painter().People {
-		return c.Unread - c.UnreadReplies
-	}
-	return c.Unread
-}
+// unreadFor returns a conversation's unread count without thread replies, which are counted in their threads.
+func unreadFor(c chat.Summary) uint64 { return c.Unread - c.UnreadReplies }
 
 // countUnread returns a job that counts the unread messages in one conversation, or in all if name is empty. threads is
 // the command to suggest for listing unread threads.
@@ -195,14 +188,14 @@ func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 		}
 		for i, c := range list {
 			if isListed(signs[i]) {
-				object := render.UnreadJSON{V: 1, T: "unread", Conv: format.Address(c.FullName()), Unread: c.Unread,
-					Mentions: c.Mentions,
-					Read:     c.Read, Last: c.Last, UnreadReplies: c.UnreadReplies}
+				object := render.UnreadJSON{V: 1, T: "unread", Conv: format.Address(c.FullName()),
+					Unread: uint64(signs[i].Unread), Mentions: uint64(signs[i].Mentions),
+					Read: c.Read, Last: c.Last, UnreadReplies: c.UnreadReplies}
 				r.Add(object, overview.Pad(p.Address(c.FullName()), width)+"  "+countsText(signs[i]))
 			}
 		}
 		if news > 0 {
-			r.Notes = []string{fmt.Sprintf("news in %s that you follow: %s",
+			r.Notes = []string{fmt.Sprintf("new replies in %s that you follow; run %s",
 				format.Count(news, "thread"), s.Complete(threads))}
 		} else if len(r.Lines) == 0 {
 			r.Notes = []string{nothingUnread}
@@ -228,8 +221,7 @@ func countsText(sign attention.Sign) string {
 	return text
 }
 
-// listWithBadges is like listNamedOrAll, but also returns each conversation's unread badge. Scripts get the servers'
-// unadjusted counts.
+// listWithBadges is like listNamedOrAll, but also returns each conversation's unread badge.
 func listWithBadges(
 	ctx context.Context, s *cluster.Session, name string, seen attention.Replies,
 ) ([]chat.Summary, []attention.Sign, error) {
@@ -237,15 +229,8 @@ func listWithBadges(
 	if err != nil {
 		return nil, nil, err
 	}
-	if s.Painter().People {
-		signs, err := s.Signs(ctx, list, seen)
-		return list, signs, err
-	}
-	signs := make([]attention.Sign, len(list))
-	for i, c := range list {
-		signs[i] = attention.Sign{Unread: int(c.Unread), Mentions: int(c.Mentions)}
-	}
-	return list, signs, nil
+	signs, err := s.Signs(ctx, list, seen)
+	return list, signs, err
 }
 
 // conversationFilter returns the ID of the named conversation in list, or 0 (all conversations) if name is empty.
@@ -262,12 +247,9 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	people := s.Painter().People
-	var roots []event.Event
-	if people {
-		if roots, err = s.ThreadsWithNews(ctx, conversationFilter(name, list)); err != nil {
-			return err
-		}
+	roots, err := s.ThreadsWithNews(ctx, conversationFilter(name, list))
+	if err != nil {
+		return err
 	}
 	threads := event.MarksOf(roots)
 	for i, c := range slices.Backward(list) {
@@ -275,21 +257,16 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 			continue
 		}
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read,
-			WithoutReplies: people && c.Mentions == 0}, int(c.Last-c.Read))
+			WithoutReplies: c.Mentions == 0}, int(c.Last-c.Read))
 		// Omit thread replies, except for mentions that showUnreadThreads won't print. Moving the conversation's read
 		// mark also clears those mentions.
-		if people {
-			shown = slices.DeleteFunc(shown, func(e event.Event) bool {
-				return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))
-			})
-		}
+		shown = slices.DeleteFunc(shown, func(e event.Event) bool {
+			return e.Placement == chat.InThread && (!e.IsMention() || threads.Unread(&e))
+		})
 		if err := cmp.Or(err, printMessages(s, s.Painter(), shown)); err != nil {
 			return err
 		}
 		s.Warn(notMarked, cluster.MoveMarks(ctx, s.Link, event.ReadMarks{c.ID: c.Last}.With(shown...)))
-		if !people {
-			s.Warn(notMarked, cluster.MoveThreadMarks(ctx, s.Link, event.ThreadMarks{}.With(shown...)))
-		}
 	}
 	return showUnreadThreads(ctx, s, roots)
 }
@@ -358,7 +335,7 @@ func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.
 	out := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(d.Name), Seq: reply.Result.Seq + behind}
 	return cluster.Decided(reply, out,
-		s.Reword(fmt.Sprintf("%s is %s message %d.", s.Painter().Address(d.Name), words, out.Seq))), err
+		fmt.Sprintf("Marked %s as %s message %d.", s.Painter().Address(d.Name), words, out.Seq)), err
 }
 
 const notMarked = "your other devices may still count these messages as unread"

@@ -74,13 +74,13 @@ func outgoingFiles(paths []string, name string, keepLocation bool) (list []outgo
 	stdin := slices.Index(paths, "-")
 	switch {
 	case len(paths) > chat.MaxFiles:
-		return nil, problem.Usage("a message has at most %d files, and these are %d", chat.MaxFiles, len(paths))
+		return nil, problem.Usage("too many attachments: %d, and the limit is %d", len(paths), chat.MaxFiles)
 	case stdin >= 0 && slices.Contains(paths[stdin+1:], "-"):
 		return nil, problem.Usage("standard input can be only one of the files")
 	case stdin >= 0 && name == "":
-		return nil, problem.Usage("--file - needs --name NAME: what the file is to be called")
+		return nil, problem.Usage("--file - requires --name NAME to name the attachment")
 	case stdin < 0 && name != "" && len(paths) != 1:
-		return nil, problem.Usage("--name names standard input, or the only --file")
+		return nil, problem.Usage("--name requires a single --file, or --file - for standard input")
 	}
 	for i, path := range paths {
 		f := outgoingFile{path: path, name: filepath.Base(path), keepLocation: keepLocation}
@@ -130,7 +130,7 @@ func (f outgoingFile) readError(err error) error {
 	if f.path == "-" {
 		what = "standard input"
 	}
-	p := &problem.Error{Exit: exit.NoInput, Text: "read " + what + ": " + problem.Cause(err)}
+	p := &problem.Error{Exit: exit.NoInput, Text: "cannot read " + what + ": " + problem.Cause(err)}
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
@@ -141,7 +141,7 @@ func (f outgoingFile) readError(err error) error {
 	case errors.As(err, new(*localfile.CopyError)):
 		p.Text = "keep a copy of " + what + ": " + problem.Cause(err)
 		p.Exit = exit.IO
-		p.Hint = "the copy is made in the profile's folder, so that another server can get it. Make room there, or send a file"
+		p.Hint = "standard input is copied to the profile's directory so that the upload can be retried. Free some space there, or send a file"
 	}
 	return p
 }
@@ -328,7 +328,7 @@ func uploadAndSend(
 func saveRecord(record *profile.UploadRecord) error {
 	if err := record.Save(); err != nil {
 		return &problem.Error{Exit: exit.IO,
-			Text: "nothing was sent: note the files of --id in the profile: " + problem.Cause(err)}
+			Text: "nothing was sent, because the --id key could not be saved in the profile: " + problem.Cause(err)}
 	}
 	return nil
 }
@@ -439,7 +439,7 @@ func reencodePhoto(f outgoingFile) (outgoingFile, error) {
 	drawn, name, err := photo.Draw(picture)
 	if err != nil {
 		p := problem.Refusal(0, string(chat.BadFile), problem.Details{File: f.name}).Local()
-		p.Text = fmt.Sprintf("%q cannot be a photo: %v", f.name, err)
+		p.Text = fmt.Sprintf("cannot use %q as a photo: %v", f.name, err)
 		p.Hint = "choose another picture, or save this one as a JPEG"
 		return f, p
 	}

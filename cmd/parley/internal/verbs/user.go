@@ -3,6 +3,7 @@ package verbs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -52,7 +53,7 @@ func suspendUser(name string) cluster.Job {
 		}
 		watch := c.Watch(ctx, name)
 		notes := consequencesFor(ctx, s, watch.Before, departure.Suspension)
-		r, err = changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "is suspended.")
+		r, err = changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "%s is suspended.")
 		if err != nil {
 			return r, err
 		}
@@ -71,7 +72,7 @@ work again.`,
 			return runForUser(cmd.Context(), a, list[0], func(name string) cluster.Job {
 				return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 					return changeUser(ctx, s, chat.Resume{Name: name}, render.AccountJSON{Name: name, State: "resumed"},
-						"may log in again.")
+						"%s can sign in again.")
 				}
 			})
 		},
@@ -93,7 +94,7 @@ private messages to it. This requires feature level 13.`,
 func releaseName(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		r, err := changeUser(ctx, s, chat.ReleaseName{Name: name}, render.AccountJSON{Name: name, State: "released"},
-			"can now be used as the name of a new account.")
+			"%s can now be used as the name of a new account.")
 		if problem.HasCode(err, string(chat.NameTaken)) {
 			p := problem.From(err)
 			p.Text = "the account " + name + " still exists"
@@ -134,7 +135,7 @@ func resetPassword(v *revocation, name string, pw *passwords) cluster.Job {
 			return r, err
 		}
 		if policy.OpenAuth {
-			return r, &problem.Error{Exit: exit.Refused, Text: "this cluster has no passwords"}
+			return r, &problem.Error{Exit: exit.Refused, Text: "this cluster does not use passwords"}
 		}
 		password, err := pw.forOther(ctx, name, policy)
 		if err != nil {
@@ -145,7 +146,7 @@ func resetPassword(v *revocation, name string, pw *passwords) cluster.Job {
 				inviteNotes := s.WatchInvites(ctx, name)
 				r, err := changeUser(ctx, s, chat.ResetPassword{Name: name, Keep: keep},
 					render.AccountJSON{Name: name, State: "password reset"},
-					"has the new password, and is logged out everywhere.", "", password)
+					"Changed %s's password and signed them out everywhere.", "", password)
 				if err == nil {
 					r.Notes = inviteNotes()
 				}
@@ -168,7 +169,7 @@ func runForUser(ctx context.Context, a *app.App, name string, job func(name stri
 }
 
 // changeUser submits an administrator's command on an account. Its result is the given object with --json, and
-// otherwise the account's name followed by text.
+// otherwise text, with the account's name in place of %s.
 func changeUser(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, out render.AccountJSON, text string, passwords ...string,
 ) (r cluster.JobResult, _ error) {
@@ -176,13 +177,12 @@ func changeUser(
 	out.V = 1
 	out.T = "account"
 	out.UID = uint64(reply.Result.UID)
-	r.Add(out, s.Reword(out.Name+" "+text))
+	r.Add(out, fmt.Sprintf(text, out.Name))
 	return r, err
 }
 
-// administer is Session.Decide for administrators' commands. It first checks that the account is an administrator,
-// using a query that every server version supports. Otherwise, an older server would fail to decode the command, and a
-// newer one would raise the feature level needlessly.
+// administer is Session.Decide for administrators' commands. It first checks that the account is an administrator, so
+// that a member's command is never queued in the outbox.
 func administer(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string,
 ) (replica.Reply, error) {

@@ -28,8 +28,8 @@ is removed from #parley, and their invites are revoked.
 ` + departure.GuestHelp,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if len(list) != 2 || !overview.IsRole(list[1]) {
-				return &problem.Error{Exit: exit.Usage, Text: "it is parley user " + cmd.Use,
-					Hint: cmd.CommandPath() + " --help"}
+				return &problem.Error{Exit: exit.Usage, Text: "missing or invalid arguments\nusage: parley user " + cmd.Use,
+					Hint: helpHint(cmd)}
 			}
 			hasRooms := cmd.Flags().Changed("rooms")
 			if hasRooms && list[1] != "guest" {
@@ -65,7 +65,7 @@ func promote(name string) cluster.Job {
 			render.AccountJSON
 			reusedNameJSON
 		}{render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID), State: "role set",
-			Role: "admin"}, warning}, s.Reword(name+" has the role admin."))
+			Role: "admin"}, warning}, name+" is now an administrator.")
 		r.Notes = notes
 		return r, nil
 	}
@@ -93,7 +93,7 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 	}
 	notes := consequencesFor(ctx, s, watch.Before, departure.Demotion)
 	r, err = changeUser(ctx, s, chat.SetRole{Name: o.name, Guest: o.role == "guest", Rooms: c.Rooms(o.rooms)},
-		render.AccountJSON{Name: o.name, State: "role set", Role: o.role}, "has the role "+o.role+".")
+		render.AccountJSON{Name: o.name, State: "role set", Role: o.role}, "%s is now a "+o.role+".")
 	if problem.HasCode(err, string(chat.NoSuchRoom)) {
 		p := problem.From(err)
 		p.Text = "one of these rooms does not exist, so nothing was changed: " + strings.Join(o.rooms, ", ")
@@ -102,7 +102,7 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 	if err != nil {
 		return r, err
 	}
-	r.Notes = append(notes, dismissFromWarningRoom(ctx, s, o.name)...)
+	r.Notes = notes
 	if !becomesGuest {
 		return withStopped(s, r, watch.Changed(ctx), nil), nil
 	}

@@ -277,9 +277,9 @@ func (c userGroupCall) parseMemberNames(words []string) (string, error) {
 	replaces := slices.Contains(userGroupActions[c.action].flags, "nobody")
 	switch {
 	case c.nobody && (len(names) > 0 || c.members):
-		return "", problem.Usage("--nobody stands in the place of all people: give one or the other")
+		return "", problem.Usage("pass either names or --nobody, not both")
 	case replaces && len(names) == 0 && !c.nobody && !c.members:
-		return "", problem.Usage("nobody is named: give at least one PERSON, or --nobody")
+		return "", problem.Usage("pass at least one PERSON, or --nobody")
 	case len(names) > chat.MaxUserGroupMembers:
 		limit := problem.Details{Label: fmt.Sprint("user-group-members=", chat.MaxUserGroupMembers)}
 		return "", problem.Refusal(0, string(chat.UserGroupFull), limit).Local()
@@ -328,7 +328,7 @@ func listUserGroups(ctx context.Context, s *cluster.Session) (r cluster.JobResul
 		r.Add(userGroupObject(list[i]), line)
 	}
 	if len(list) == 0 {
-		r.Notes = []string{"no user groups"}
+		r.Notes = []string{"There are no user groups."}
 	}
 	return r, err
 }
@@ -362,7 +362,7 @@ func showUserGroup(name string) cluster.Job {
 		lines := []string{
 			strings.TrimSpace("@" + g.Name + "  " + g.Description),
 			strings.TrimSuffix(format.Count(len(members), "member")+": "+strings.Join(members, ", "), ": "),
-			s.Reword("who may change them: " + describeManagers(render.UserGroupNames(g.Managers), g.MembersManage)),
+			"Managed by: " + describeManagers(render.UserGroupNames(g.Managers), g.MembersManage),
 		}
 		for i := range lines {
 			lines[i] = safe.Text(lines[i])
@@ -386,7 +386,7 @@ func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
 		byID := cmd
 		// Pin the ID, because another group could take the name while the prompt is open.
 		byID.ID = g.ID
-		warning := fmt.Sprintf("@%s has %s, and will mention nobody",
+		warning := fmt.Sprintf("@%s has %s, and won't notify anyone",
 			safe.Text(g.Name), format.Count(len(g.Members), "member"))
 		do := changeUserGroup(byID, userGroupActions["delete"].state)
 		return cluster.Plan{Warning: []string{warning}, Question: "Delete it?", Scripted: true, Do: do}, err
@@ -398,7 +398,7 @@ func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
 		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq),
 			Name: reply.Result.Label, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, done, s.Reword(safe.Text(describeUserGroupChange(cmd, "@"+done.Name)))), err
+		return cluster.Decided(reply, done, safe.Text(describeUserGroupChange(cmd, "@"+done.Name))), err
 	}
 }
 
@@ -408,19 +408,19 @@ func describeUserGroupChange(cmd chat.ChangeUserGroup, name string) string {
 	names := cmp.Or(render.SomeNames(people, len(people)), "nobody")
 	switch cmd.Op {
 	case chat.CreateUserGroup:
-		return fmt.Sprintf("%s is created. It mentions %s.", name, names)
+		return fmt.Sprintf("Created %s with %s.", name, names)
 	case chat.RenameUserGroup:
 		return fmt.Sprintf("@%s is now called %s.", cmd.Name, name)
 	case chat.DescribeUserGroup:
-		return fmt.Sprintf("The description of %s is changed.", name)
+		return fmt.Sprintf("Changed the description of %s.", name)
 	case chat.DeleteUserGroup:
-		return name + " is deleted."
+		return "Deleted " + name + "."
 	case chat.SetUserGroupManagers:
-		return fmt.Sprintf("Who may change the members of %s: %s.", name, describeManagers(people, cmd.MembersManage))
+		return fmt.Sprintf("%s is now managed by %s.", name, describeManagers(people, cmd.MembersManage))
 	case chat.AddToUserGroup:
-		return fmt.Sprintf("%s now also mentions %s.", name, names)
+		return fmt.Sprintf("Added %s to %s.", names, name)
 	case chat.RemoveFromUserGroup:
-		return fmt.Sprintf("%s no longer mentions %s.", name, names)
+		return fmt.Sprintf("Removed %s from %s.", names, name)
 	}
 	return fmt.Sprintf("%s now mentions %s.", name, names)
 }

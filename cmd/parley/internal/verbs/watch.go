@@ -22,6 +22,8 @@ import (
 
 // watching is what the flags of watch say.
 type watching struct {
+	reconnections *cluster.Reconnections
+
 	with   []string
 	from   string
 	text   bool
@@ -55,22 +57,26 @@ With --text, each message is one line: "R[alice] hello" was received from alice,
 and "S[alice] hello" was sent to her. Newlines are shown as \n.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			if o.from != "cursor" && o.from != "now" {
-				return problem.Usage("--from %s: cursor or now", o.from)
+				return problem.Usage("invalid value %s for --from: use cursor or now", o.from)
 			}
 			if o.live && o.text {
-				return problem.Usage("--live prints JSON, and goes without --text")
+				return problem.Usage("--live cannot be combined with --text")
 			}
 			for _, name := range list {
 				o.with = append(o.with, format.Bare(name))
 			}
 			a.Settings.JSON = !o.text
 			var isCutOff atomic.Bool
+			o.reconnections = &cluster.Reconnections{}
 			s, err := cluster.OpenLoggedIn(a, func(n client.Note) {
 				if n.Kind == client.NoMajority || n.Kind == client.ServerBack {
 					isCutOff.Store(n.Kind == client.NoMajority)
 				}
-				if n.Kind == client.NoMajority && o.text && a.RewordsErrors() {
-					a.Note("%s; %s", render.OutageLine(n), "waiting to reconnect") // watch has nothing to send
+				if o.reconnections.IsFirstAttempt(n) {
+					return
+				}
+				if n.Kind == client.NoMajority && o.text {
+					a.Note("%s Waiting to reconnect…", render.OutageLine(n)) // watch has nothing to send
 					return
 				}
 				shape, text := render.ConnectionObject(n), render.ConnectionLine(n)
@@ -103,7 +109,7 @@ func watch(ctx context.Context, s *cluster.Session, o watching) error {
 	var with []string
 	for _, name := range o.with {
 		names, err := spellings(ctx, s, name)
-		s.Warn("nothing may come from "+safe.Text(name), err) // no failure: one may be invited later
+		s.Warn("you may not receive messages from "+safe.Text(name), err) // no failure: one may be invited later
 		with = append(with, names...)
 	}
 	o.with = with
@@ -122,6 +128,7 @@ func watch(ctx context.Context, s *cluster.Session, o watching) error {
 	if err := r.Attach(ctx); err != nil {
 		return err
 	}
+	o.reconnections.SetConnected(true)
 	crossings := r.Crossings
 	wanted := func(e *event.Event) bool {
 		return (o.from != "now" || r.Crossings > crossings && !e.Former || e.N > skip) && o.takes(e)
@@ -193,7 +200,7 @@ func printWatched(s *cluster.Session, r *cluster.Reader, list []event.Event, wan
 				return err
 			}
 		}
-		s.Warn("a message is not marked as read, and will be printed again", r.Inbox.MarkShown(*e))
+		s.Warn("could not mark a message as read, so it will be printed again", r.Inbox.MarkShown(*e))
 	}
 	return nil
 }

@@ -117,7 +117,7 @@ func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 func read(text string, now time.Time, was chat.Repeat) (*parser, Time, error) {
 	p := newParser(text, now)
 	p.oldRepeat = was
-	t, err := p.read(text, p.parse)
+	t, err := p.read(text)
 	return p, t, err
 }
 
@@ -125,13 +125,13 @@ func newParser(text string, now time.Time) *parser {
 	return &parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock}
 }
 
-// read normalises the spacing of text, parses it with the current or the legacy grammar, and validates the result.
-func (p *parser) read(text string, parse func(string) (Time, error)) (Time, error) {
+// read normalises the spacing of text, parses it and validates the result.
+func (p *parser) read(text string) (Time, error) {
 	if len(text) > maxTextBytes {
-		return Time{}, &Error{Unknown, "that is too long for a time", examples}
+		return Time{}, &Error{Unknown, "the time is too long", examples}
 	}
 	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == ',' })
-	t, err := parse(strings.Join(words, " "))
+	t, err := p.parse(strings.Join(words, " "))
 	if err == nil {
 		err = p.checkZone(t)
 	}
@@ -213,7 +213,7 @@ func withoutFillers(text string) string {
 func (p *parser) parseDayPart(text string) (Time, error) {
 	p.hasDay = text != ""
 	if p.midnight && p.hasDay && text != "every day" {
-		return Time{}, p.ambiguousError("midnight may begin that day or end it", `"0:00" or "23:59"`)
+		return Time{}, p.ambiguousError("midnight could mean the start or the end of that day", `"0:00" or "23:59"`)
 	}
 	if days, repeats := strings.CutPrefix(text, "every "); repeats || (p.hasClock && rangePattern().MatchString(text)) {
 		return p.parseRepeat(days)
@@ -272,7 +272,7 @@ func (p *parser) resolveHour(m []string, part partOfDay) (int, error) {
 	case half == "p", part.first >= 12 && hour < 12:
 		hour = hour%12 + 12
 	case m[3] == "" && isEarly && !hasPart:
-		return 0, p.ambiguousError("that may be at night or in the afternoon", fmt.Sprintf(`"%dpm" or "%dam"`, hour, hour))
+		return 0, p.ambiguousError("it could be am or pm", fmt.Sprintf(`"%dpm" or "%dam"`, hour, hour))
 	}
 	if hasPart && (hour < part.first || hour > part.last) {
 		return 0, p.ambiguousError("that hour is not in that part of the day", `"tomorrow 1am" or "tomorrow 8pm"`)
@@ -356,7 +356,7 @@ func (p *parser) resolveWeekday(which string, weekday int, week string) (time.Ti
 	isLaterToday := which == "" && p.hasClock && p.atTimeOfDay(p.today).After(p.now)
 	switch {
 	case week != "" && (weekday == 0 || today == 0):
-		return time.Time{}, p.ambiguousError("a week may begin on Sunday or on Monday", `"sunday" or "1 March"`)
+		return time.Time{}, p.ambiguousError("a week can start on Sunday or Monday", `"sunday" or "1 March"`)
 	case week == "this":
 		ahead = weekday - today
 	case week == "next":
@@ -416,11 +416,11 @@ const (
 )
 
 func (p *parser) unknownError() error {
-	return &Error{Unknown, fmt.Sprintf("%q is not a time that Parley knows", p.typed), examples}
+	return &Error{Unknown, fmt.Sprintf("%q is not a recognised time", p.typed), examples}
 }
 
 func (p *parser) impossibleError(what string) error {
-	return &Error{Impossible, fmt.Sprintf("%q is impossible: there is no such %s", p.typed, what), examples}
+	return &Error{Impossible, fmt.Sprintf("%q is not a valid %s", p.typed, what), examples}
 }
 
 func (p *parser) ambiguousError(why, example string) error {

@@ -136,5 +136,5 @@ func daysNamed(text string) (days chat.Weekdays) {
 }
 
 func (p *parser) unknownRepeat() error {
-	return &Error{Unknown, fmt.Sprintf("%q is not a repeat that Parley knows", p.typed), repeatExamples}
+	return &Error{Unknown, fmt.Sprintf("%q is not a recognised recurring schedule", p.typed), repeatExamples}
 }

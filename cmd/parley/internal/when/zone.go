@@ -53,7 +53,7 @@ func (p *parser) extractZone(text string) (string, error) {
 	case zone == nil && m[3] != "":
 		return "", p.ambiguousError("several time zones are called "+m[3], zoneExamples)
 	case zone == nil:
-		return "", &Error{Unknown, fmt.Sprintf("%q is not a time that Parley knows", p.typed), zoneExamples}
+		return "", &Error{Unknown, fmt.Sprintf("%q is not a recognised time", p.typed), zoneExamples}
 	}
 	there := p.now.In(zone)
 	if !dayOf(there).Equal(p.today) && nearDayPattern().MatchString(strings.ToLower(text)) {

@@ -43,7 +43,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		text := strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n")
 		return f.printDeparture(listed, listed.Held, departure.Stopped{}, text)
 	}
-	plan := departure.Plan(before, cmd, func(outcome string) string { return outcome })
+	plan := departure.Plan(before, cmd)
 	_, _ = fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
 	for _, note := range departure.HoldNotes(before, cmd) {
 		fmt.Fprintln(f.io.Err, note)
@@ -97,20 +97,15 @@ func (f *userFlags) submitOffboarding(
 	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+"."))
 	f.printNotes(departure.ToDo(before, after, cmd, f.commandHint))
 	printStopped(f.io, stopped)
-
 	if did.Discarded > 0 {
 		fmt.Fprintln(f.io.Err, "parleyd:", departure.HeldNote(did.Discarded))
 	}
 	return err
 }
 
-// dryRunPlan returns the lines that --dry-run prints. Piped output keeps a stable format for scripts.
+// dryRunPlan returns the lines that --dry-run prints.
 func (f *userFlags) dryRunPlan(b *chat.Belongings, cmd chat.Offboard) []string {
-	if cli.OnScreen(f.io) {
-		plan := departure.Plan(b, cmd, func(outcome string) string { return outcome })
-		return append(plan, departure.HoldNotes(b, cmd)...)
-	}
-	return departure.PlanForPipe(b, cmd)
+	return append(departure.Plan(b, cmd), departure.HoldNotes(b, cmd)...)
 }
 
 func (f *userFlags) remainingAccess(ctx context.Context, b *chat.Belongings) departure.WaysBack {

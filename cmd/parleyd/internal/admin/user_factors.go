@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 )
@@ -19,5 +18,5 @@ func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
 		printStopped(f.io, stopped)
 		return err
 	}
-	return f.printChange(args[0], overview.FactorsReset, stopped)
+	return f.printChange(args[0], "no longer has 2FA and is signed out everywhere", stopped)
 }

@@ -31,9 +31,21 @@ func ReportJSON(err error, w io.Writer) int {
 	return exit.Code
 }
 
+const (
+	// noQuorum means that `parleyd` reached a server, but the cluster has no quorum.
+	// Not applied or unknown: start the stopped servers, and check `parleyd status`.
+	noQuorum = "E_NO_QUORUM"
+	// unreachable means that `parleyd` could not reach the server.
+	// Not applied: start the server, or check `--data`.
+	unreachable = "E_UNREACHABLE"
+	// tryAgain means that a temporary problem stopped `parleyd`.
+	// Not applied or unknown: follow the hint, then run the command again.
+	tryAgain = "E_TRY_AGAIN"
+)
+
 var codesByExit = map[int]string{
-	ExitNo: "E_FAILED", ExitNoQuorum: "E_NO_QUORUM", ExitUsage: "E_USAGE", ExitNobody: "E_UNREACHABLE",
-	ExitDisk: "E_DISK", ExitTryAgain: "E_TRY_AGAIN", ExitConfig: "E_CONFIG",
+	ExitNo: "E_FAILED", ExitNoQuorum: noQuorum, ExitUsage: "E_USAGE", ExitNobody: unreachable,
+	ExitDisk: "E_DISK", ExitTryAgain: tryAgain, ExitConfig: "E_CONFIG",
 }
 
 func errorCode(exit *Error) string {

@@ -1,0 +1,75 @@
+package verbs
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/problem"
+)
+
+// badFlag converts a pflag error into a usage error, with a hint about what the user may have meant.
+func badFlag(cmd *cobra.Command, err error) error {
+	p := problem.Usage("%s", err)
+	p.Hint = helpHint(cmd)
+	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		if name := missing.GetFlag().Name; name == "in" || name == "room" {
+			p.Hint = shellCommentHint
+		}
+	}
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		p.Text = fmt.Sprintf("invalid value %.100q for --%s: %s",
+			invalid.GetValue(), invalid.GetFlag().Name, expectedValue(invalid))
+	}
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return p
+	}
+	if before := cmd.Annotations[takesText]; before != "" {
+		p.Hint = "to pass text that starts with a dash, put -- before it: " + cmd.CommandPath() + " " + before + " -- TEXT"
+	}
+	if name := unknown.GetSpecifiedName(); unknown.GetSpecifiedShortnames() != "" {
+		p.Text = "unknown flag -" + name
+	} else {
+		p.Text = fmt.Sprintf("unknown flag --%.100s", name)
+		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)
+	}
+	return p
+}
+
+// expectedValue explains why a flag's value is invalid, without the internals of packages strconv and time.
+func expectedValue(err *pflag.InvalidValueError) string {
+	switch kind := err.GetFlag().Value.Type(); {
+	case errors.Is(err, strconv.ErrRange):
+		return "the number is too large"
+	case kind == "bool":
+		return "expected true or false"
+	case errors.Is(err, strconv.ErrSyntax):
+		return "expected a whole number"
+	case strings.HasPrefix(err.Unwrap().Error(), "time: "): // package time has no error type for durations
+		return "expected a duration such as 10s or 2m"
+	}
+	return err.Unwrap().Error()
+}
+
+// exclusiveGroups is the annotation in which cobra's MarkFlagsMutuallyExclusive lists a flag's groups.
+const exclusiveGroups = "cobra_annotation_mutually_exclusive"
+
+// checkExclusiveFlags returns a usage error if two flags exclude each other. It runs before cobra's own check, whose
+// error has no type and shows cobra's internals.
+func checkExclusiveFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		for _, other := range strings.Fields(strings.Join(f.Annotations[exclusiveGroups], " ")) {
+			if err == nil && other != f.Name && cmd.Flags().Changed(other) {
+				err = &problem.Error{Exit: exit.Usage, Hint: helpHint(cmd),
+					Text: fmt.Sprintf("--%s cannot be combined with --%s", f.Name, other)}
+			}
+		}
+	})
+	return err
+}
