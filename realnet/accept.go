@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/pages"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -88,9 +88,6 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 // hearPage takes what a peer says of its page.
 func (s *Server) hearPage(stream context.Context, id raft.ID, note *wire.PageNote) {
 	c := connOf(stream)
-	if !fingerprint.Known(c.shown()) {
-		return // in clear text anybody may have written it
-	}
 	if !isLocalLink(stream, c.LocalAddr(), c.RemoteAddr()) {
 		note = pages.FromAfar(note)
 	}
@@ -151,7 +148,7 @@ const mostHello = 16 << 10
 // acceptLink finds out who dials, and whether it is one of us.
 func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerFrame]) (*peer, *wire.PeerHello, error) {
 	challenge := nonce()
-	if err := stream.Send(&wire.PeerFrame{Challenge: &wire.PeerChallenge{Nonce: challenge, Level: s.tells()}}); err != nil {
+	if err := stream.Send(&wire.PeerFrame{Challenge: &wire.PeerChallenge{Nonce: challenge, Level: uint32(s.knows())}}); err != nil {
 		return nil, nil, err
 	}
 	f := &wire.PeerFrame{} // stays empty if it is too large for a hello
@@ -192,15 +189,13 @@ func (s *Server) acceptLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire
 		s.refused(originOf(stream.Context()), err)
 		return nil, nil, status.Error(codes.AlreadyExists, err.Error())
 	}
-	return p, h, s.roster.hear(p.id, shown, h.GetRoster())
+	return p, h, s.roster.hear(p.id, h.GetRoster())
 }
 
 func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
 	seen := s.witness.of(raft.ID(h.GetFrom()))
 	w := &wire.PeerWelcome{Boot: s.boot, Life: s.lives.life[:], Seen: wire.EncodeSeen(&seen), Roster: s.roster.tell()}
-	if h.GetLevel() != 0 {
-		w.Level = s.tells()
-	}
+	w.Level = uint32(s.knows())
 	w.Proof = wire.Prove(s.home.Secret, h.GetNonce(), h, w)
 	w.Key = s.ownKey(w.Proof)
 	return &wire.PeerFrame{Welcome: w}
@@ -227,6 +222,9 @@ func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key
 	}
 	if raft.ID(h.GetTo()) != s.home.ID {
 		return nil, fmt.Errorf("the server at this address is %s, not n%d: check the members' addresses", self, h.GetTo())
+	}
+	if err := requireLevel(raft.ID(h.GetFrom()), h.GetLevel(), chat.FloorLevel); err != nil {
+		return nil, err
 	}
 	if !hmac.Equal(h.GetProof(), wire.Prove(s.home.Secret, challenge, h, nil)) {
 		return nil, fmt.Errorf("n%d doesn't have the secret of cluster %s: create its data directory with this cluster's token",

@@ -4,14 +4,18 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"testing"
 
 	"google.golang.org/grpc"
+	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/socket"
+	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
@@ -19,10 +23,16 @@ import (
 type knocking struct {
 	grpc.ServerStream
 	server *Server
+	watchdog *socket.Watchdog
 	said   []*wire.PeerFrame
 }
 
-func (k *knocking) Context() context.Context { return context.Background() }
+var knockingKey = trust.Key{2}
+
+func (k *knocking) Context() context.Context {
+	conn := &guestConn{encrypted: true, key: knockingKey, watchdog: k.watchdog}
+	return grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{Addr: &net.TCPAddr{}, AuthInfo: conn})
+}
 
 func (k *knocking) Send(f *wire.PeerFrame) error {
 	if f.GetChallenge() == nil {
@@ -30,8 +40,9 @@ func (k *knocking) Send(f *wire.PeerFrame) error {
 	}
 	home := k.server.home
 	hello := &wire.PeerHello{Protocol: wire.Protocol, Cluster: home.Cluster[:], From: 2, To: 1, Boot: 1,
-		Life: make([]byte, 16), Nonce: nonce(), Seen: wire.EncodeSeen(&replica.Seen{})}
+		Life: make([]byte, 16), Nonce: nonce(), Level: uint32(chat.NewestLevel), Seen: wire.EncodeSeen(&replica.Seen{})}
 	hello.Proof = wire.Prove(home.Secret, f.GetChallenge().GetNonce(), hello, nil)
+	hello.Key = &wire.PeerKey{Key: knockingKey[:], Proof: wire.ProveKey(home.Secret, hello.Proof, knockingKey[:])}
 	last := replica.PeerMessage{From: 2, To: 1, Raft: &raft.Message{Kind: raft.Append, From: 2, To: 1, Term: 1}}
 	k.said = []*wire.PeerFrame{{Hello: hello}, {Messages: []*wire.PeerMessage{wire.EncodePeer(&last)}}}
 	return nil
@@ -69,12 +80,15 @@ func TestTheEndOfAPeerIsToldLast(t *testing.T) {
 	defer server.store.Close()
 	close(server.lineage.checked)
 	p := server.roster.peer(2)
+	conn, _ := net.Pipe()
+	watchdog := socket.NewWatchdog(conn, func() {})
+	defer watchdog.Stop()
 	link := func() (told []replica.Input) {
-		if err := server.readLink(&knocking{server: server}, func() {}, nil); err != io.EOF {
+		if err := server.readLink(&knocking{server: server, watchdog: watchdog}, func() {}, nil); err != io.EOF {
 			t.Fatalf("the link ended with %v", err)
 		}
 		for len(server.inbox) > 0 {
-			if in := (<-server.inbox).input; in != (replica.Knows{Member: 2, Level: chat.FirstLevel}) { // which version it is
+			if in := (<-server.inbox).input; in != (replica.Knows{Member: 2, Level: chat.NewestLevel}) { // which version it is
 				told = append(told, in)
 			}
 		}

@@ -45,7 +45,7 @@ type Outside struct {
 	PushInherited bool
 	// KeysInherited means that the restore is unconfirmed, whether or not the cluster has a domain. The cluster then
 	// doesn't revoke keys, which may be the ancestor's even under another domain name, and doesn't delete the
-	// ancestor's backups. It is false below feature level Teams.
+	// ancestor's backups.
 	KeysInherited bool
 
 	// ProviderInherited means that SSO sessions aren't renewed, because that would use up the ancestor's refresh
@@ -76,9 +76,7 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 
 // Outside implements wire.AdminServer.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
-	canConfirm := false
 	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
-		canConfirm = s.Level() >= chat.Teams
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
@@ -91,7 +89,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		}
 		return r
 	})
-	if err == nil && canConfirm {
+	if err == nil {
 		reply.KeysInherited, err = a.server.restoreIsUnconfirmed(ctx)
 	}
 	return reply, err

@@ -28,6 +28,7 @@ import (
 // place. Whether the code there is right is for the tests of that place.
 func wantPlaces(t *testing.T) {
 	ofClients := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromClients) })
+	ofClients = slices.DeleteFunc(ofClients, func(name string) bool { return name == "SetHookOption" }) // always rejected
 	ofOperators := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromOperators) })
 	signIns := commandsWith(func(i chat.Info) bool { return i.FirstContact })
 	var events, codes []string

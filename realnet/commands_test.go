@@ -181,9 +181,6 @@ func wantWire(t *testing.T, what any) {
 	if diff := cmp.Diff(sent.Command, got.Command) + cmp.Diff(sent.Query, got.Query); err != nil || diff != "" {
 		t.Errorf("its row in realnet/wire/calls.go leaves out a field (error: %v; -sent +read):\n%s", err, diff)
 	}
-	if level := wire.LevelOf(w); level <= chat.Rooms && !slices.Contains(released, typeName(what)) {
-		t.Errorf("its level is %d, so clients would send it to released servers, which end the stream", level)
-	}
 	value := reflect.New(reflect.TypeOf(what)).Elem()
 	value.Set(reflect.ValueOf(what))
 	eachText(value, "", func(name string, text reflect.Value) {

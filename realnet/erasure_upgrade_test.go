@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -25,8 +26,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Three servers of 0.2 were killed with a text that was edited away, and one that was taken back. The upgrade to level
-// 7 removes both from their files, and changes nothing that can be read.
+// Three servers of 0.2 were killed with a text that was edited away, and one that was taken back. The upgrade
+// removes both from their files, except for the copy of the old data, which the status reports.
 func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -40,7 +41,7 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	holders := func(text string) (paths []string) {
 		for _, dir := range dirs {
 			for path, data := range readTree(dir) {
-				if bytes.Contains(data, []byte(text)) {
+				if bytes.Contains(data, []byte(text)) && !strings.HasPrefix(path, "before-upgrade-") {
 					paths = append(paths, filepath.Base(dir)+"/"+path)
 				}
 			}
@@ -69,12 +70,11 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 		return all
 	}
 	before := readAll()
-	realnettest.Until(t, "level 7", func() bool {
-		level, _ := realnet.UpgradeCluster(patient(t), dirs[0]) // it is refused until all servers have been heard
-		return level >= uint32(chat.Teams)
-	})
 	realnettest.Until(t, "the purges", func() bool {
-		return !slices.ContainsFunc(bob.statuses(t), func(st *wire.StatusReply) bool { return !isPurged(st, 0) })
+		return !slices.ContainsFunc(bob.statuses(t), func(st *wire.StatusReply) bool {
+			return st.GetLevel() < uint32(chat.FloorLevel) || !isPurged(st, 0) ||
+				len(st.GetErasure().GetOldDirectories()) != 1
+		})
 	})
 	for _, text := range append(replaced, "tpyo") {
 		t.Logf("after, %q is in %v", text, holders(text))
@@ -84,7 +84,7 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	}
 	after := readAll()
 	if len(before) < 20 || fmt.Sprint(before) != fmt.Sprint(after) {
-		t.Errorf("before the upgrade bob read\n%v\nand now\n%v", before, after)
+		t.Errorf("before the purges bob read\n%v\nand now\n%v", before, after)
 	}
 	realnettest.Until(t, "the edited message in a search", func() bool {
 		r, _ := bob.Ask(patient(t), replica.Search{Words: "typo"}, false)

@@ -26,23 +26,20 @@ import (
 // knows returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// tells returns the feature level to send in a handshake. It is 0 if the server supports only the first
-// level, to match the first release, which has no such field.
-func (s *Server) tells() uint32 {
-	if s.knows() == chat.FirstLevel {
-		return 0
-	}
-	return uint32(s.knows())
-}
-
-// levelOf converts an advertised level to a feature level. 0 means the first level.
-func levelOf(told uint32) uint8 { return max(wire.Level(told), chat.FirstLevel) }
+// levelInForce returns the feature level that clients and peers are told. A server below chat.FloorLevel serves nobody
+// until it has reached that level, so it already reports it.
+func (s *Server) levelInForce() uint8 { return max(uint8(s.level.Load()), chat.FloorLevel) }
 
 // mayJoin returns an error if a peer doesn't support the active feature level, because that peer would halt at the next
 // entry.
 func (s *Server) mayJoin(id raft.ID, told uint32) error {
-	if level := uint8(s.level.Load()); levelOf(told) < level {
-		return &replica.OlderProgram{Level: level, Knows: levelOf(told), Where: NodeName(id)}
+	return requireLevel(id, told, s.levelInForce())
+}
+
+// requireLevel returns an error if a peer has announced a lower feature level than needed. Release 0.1 announces none.
+func requireLevel(id raft.ID, told uint32, needed uint8) error {
+	if knows := max(wire.Level(told), chat.FirstLevel); knows < needed {
+		return &replica.OlderProgram{Level: needed, Knows: knows, Where: NodeName(id)}
 	}
 	return nil
 }
@@ -50,8 +47,8 @@ func (s *Server) mayJoin(id raft.ID, told uint32) error {
 // hearLevel records a peer's advertised level. It must be called before witness.meet, so that both are saved in one
 // write and a downgrade of the peer isn't forgotten.
 func (s *Server) hearLevel(id raft.ID, told uint32) {
-	s.witness.knows(id, levelOf(told))
-	s.post(happening{input: replica.Knows{Member: id, Level: levelOf(told)}})
+	s.witness.knows(id, wire.Level(told))
+	s.post(happening{input: replica.Knows{Member: id, Level: wire.Level(told)}})
 }
 
 // recallLevels gives the replica the last known feature level of every member at startup.

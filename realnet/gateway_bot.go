@@ -25,11 +25,8 @@ func (g *Gateway) LookAsBot(
 	s := g.server
 	try := func(state *chat.State) string {
 		bot, code := state.BotOf(hash)
-		switch {
-		case code != chat.OK:
+		if code != chat.OK {
 			return string(code)
-		case state.Level() < chat.Upkeep:
-			return string(replica.OlderServer)
 		}
 		look(s.machine, bot)
 		return ""

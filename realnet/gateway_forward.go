@@ -201,9 +201,8 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	if _, err := await(ctx, s, s.opened); err != nil {
 		return nil, err
 	}
-	// Check the leader's feature level first. Version 0.2 closes the stream on an unknown call, which the web app would
-	// retry forever.
-	if level := uint32(wire.LevelOf(call)); level > uint32(chat.Rooms) {
+	// Check the leader's feature level first, because an older leader would ignore a new field.
+	if level := uint32(wire.LevelOf(call)); level > uint32(chat.FloorLevel) {
 		s.send(ctx)
 		if _, err := await(ctx, s, s.helloReceived); err != nil {
 			return nil, err

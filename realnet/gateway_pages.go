@@ -3,15 +3,11 @@ package realnet
 import (
 	"context"
 
-	grpcpeer "google.golang.org/grpc/peer"
-
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/certs"
-	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/pages"
-	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
 
@@ -48,12 +44,8 @@ func (s *Server) savePages(ctx context.Context) {
 	}
 }
 
-// tellPage sends this server's web app address to a peer, initially and on every change, until ctx is done. Older
-// versions ignore these frames. The note contains a key, so it is only sent over TLS.
+// tellPage sends this server's web app address to a peer, initially and on every change, until ctx is done.
 func (s *Server) tellPage(ctx context.Context, link *peerLink) {
-	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
-		return
-	}
 	var told *wire.PageNote
 	for view := range s.pages.Watch(ctx) {
 		if view.Own() != told {
@@ -97,7 +89,6 @@ func (s *Server) certSituation(ctx context.Context) (now certs.Situation, ok boo
 	case <-ctx.Done():
 		return now, false
 	}
-	now.Level = uint8(s.level.Load())
 	for _, m := range s.roster.now().Servers {
 		p := s.roster.peer(m.ID)
 		note := s.pages.View().Notes[uint64(m.ID)]

@@ -64,14 +64,6 @@ func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (s
 	return chat.Disarm(q.Body, literals, r.maxBody, r.mentions), nil
 }
 
-// OptionsOf returns the settings of the webhook or bot that owns a token. They are zero for an unknown token.
-func (g *Gateway) OptionsOf(ctx context.Context, token chat.InviteHash) (chat.BotOptions, error) {
-	return readChat(ctx, g.server, func(s *chat.State) chat.BotOptions {
-		owner, _ := s.Posted(token, chat.PostKey{})
-		return g.server.machine.BotOptions(owner.UID)
-	})
-}
-
 // MissedByPost explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
 // It reads this server's possibly stale state, and also returns "" on failure, because the post must still be reported
 // as stored.

@@ -14,6 +14,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/transport"
@@ -51,7 +52,7 @@ func (s *sender) shakeHands(stream peerStream) error {
 	if err := srv.witness.meet(s.peer.id, w.GetBoot(), w.GetLife()); err != nil {
 		return err
 	}
-	if err := srv.roster.hear(s.peer.id, shown, w.GetRoster()); err != nil {
+	if err := srv.roster.hear(s.peer.id, w.GetRoster()); err != nil {
 		return err
 	}
 	return srv.mayJoin(s.peer.id, w.GetLevel())
@@ -67,15 +68,14 @@ func (s *Server) exchangeHello(stream peerStream, to raft.ID, bulk bool) (*wire.
 	if f.GetChallenge() == nil {
 		return nil, trust.Key{}, errors.New("the peer sent no challenge; check that the address belongs to a Parley server")
 	}
+	if err := requireLevel(to, f.GetChallenge().GetLevel(), chat.FloorLevel); err != nil {
+		return nil, trust.Key{}, err
+	}
 	seen := s.witness.of(to)
 	hello := &wire.PeerHello{
 		Protocol: wire.Protocol, Cluster: s.home.Cluster[:], From: uint64(s.home.ID), To: uint64(to),
 		Boot: s.boot, Life: s.lives.life[:], Nonce: nonce(), Bulk: bulk, Seen: wire.EncodeSeen(&seen),
-		Roster: s.roster.tell(),
-	}
-	// An older version would leave the level out of the HMAC, and so reject the hello.
-	if f.GetChallenge().GetLevel() != 0 {
-		hello.Level = s.tells()
+		Roster: s.roster.tell(), Level: uint32(s.knows()),
 	}
 	hello.Proof = wire.Prove(s.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
 	hello.Key = s.ownKey(hello.Proof)
@@ -146,5 +146,5 @@ func (s *Server) fetchMembers(ctx context.Context) error {
 	if err := p.verifyAndPinKey(w.GetKey(), w.GetProof(), true, shown); err != nil {
 		return err
 	}
-	return s.roster.hear(id, shown, w.GetRoster())
+	return s.roster.hear(id, w.GetRoster())
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/gob"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -94,15 +93,13 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 
 // Read returns the imported messages with the given ordinals, of which there may be up to 4,096 in ascending order: see
 // chat.ReadImported. A Read of conversation 0 is a barrier: subsequent reads reflect every write that was acknowledged
-// before it. With a server of version 0.3, Read returns errors.ErrUnsupported.
+// before it.
 func (im *Import) Read(
 	ctx context.Context, id chat.ConversationID, ordinals []uint64,
 ) (list []chat.ImportedMessage, _ error) {
 	answer, err := im.admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals},
 		grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, errors.ErrUnsupported
 	case err != nil:
 		return nil, socketError(ctx, im.dir, err, ErrNoMajority)
 	case id != 0:

@@ -1,13 +1,9 @@
 package realnet_test
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
-	"log/slog"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -108,28 +104,11 @@ func TestInviteOnlyCluster(t *testing.T) {
 	}
 }
 
-// An older program would overlook InviteOnly. It can neither read the token of such a cluster nor open a
-// new store of it.
-func TestOlderProgramCannotServeInviteOnly(t *testing.T) {
-	t.Parallel()
-	address := realnettest.FreeAddresses(t, 1)[0]
-	birth, err := realnet.NewBirth("test", []realnet.Member{{ID: 1, Address: address}},
-		*byInvite(realnettest.Options{}).Settings)
-	if err != nil {
-		t.Fatal(err)
-	}
-	again, err := realnet.ParseToken(birth.Token())
-	if err != nil || !bytes.Equal(again.FirstInvite(), birth.FirstInvite()) ||
-		strings.HasPrefix(birth.Token(), "parley1-") {
-		t.Fatalf("token %.12s…: %v", birth.Token(), err)
-	}
-	dir := filepath.Join(t.TempDir(), "n1")
-	if err := realnet.CreateHome(dir, realnet.Home{Birth: birth, ID: 1, Listen: address}, nil); err != nil {
-		t.Fatal(err)
-	}
-	_, err = realnet.OpenServer(realnet.ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler),
-		Tuning: replica.Config{Older: chat.NewestLevel - chat.InboxIsKept}})
-	if old := new(replica.OlderProgram); !errors.As(err, &old) {
-		t.Errorf("the older program opens it: %v", err)
+// The first rows of an invite-only cluster name feature level 4, as they do for founders that run 0.8. Otherwise the
+// founders' digests would differ.
+func TestInviteOnlyGenesisHasItsLevel(t *testing.T) {
+	genesis := replica.Genesis(*byInvite(realnettest.Options{}).Settings)
+	if level := chat.StoredLevel(genesis); level != chat.Administrators {
+		t.Errorf("the first rows are at level %d", level)
 	}
 }

@@ -278,7 +278,7 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 	if s.joining.Add(1) > mostJoining {
 		return nil, status.Errorf(codes.ResourceExhausted, "%s is handling too many join requests", NodeName(s.home.ID))
 	}
-	roster, err := s.changeMembers(ctx, replica.Change{Kind: replica.Join, Level: levelOf(r.GetLevel()),
+	roster, err := s.changeMembers(ctx, replica.Change{Kind: replica.Join, Level: wire.Level(r.GetLevel()),
 		Ticket: raft.Ticket{Hash: sha256.Sum256(r.GetCode())},
 		Server: raft.Server{Address: r.GetAddress(), Key: raft.Key(conn.key)}})
 	if err != nil {

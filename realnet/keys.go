@@ -137,7 +137,7 @@ func (k *serverKeys) of(id raft.ID) trust.Key {
 	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.roster().Server(id).Key))
 }
 
-// hasAllKeys reports whether the keys of all members are known. From then on, peers must use TLS.
+// hasAllKeys reports whether the keys of all members are known. From then on, clients must use TLS.
 func (k *serverKeys) hasAllKeys() bool {
 	for _, m := range k.roster().Servers {
 		if !fingerprint.Known(k.of(m.ID)) {
@@ -155,9 +155,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	switch had := k.of(id); {
 	case had == key:
 		return nil
-	case !fingerprint.Known(key) && k.hasAllKeys():
-		return &trust.TLSError{Server: NodeName(id), Problem: trust.NoTLS, Want: had}
-	case fingerprint.Known(key) && fingerprint.Known(had):
+	case fingerprint.Known(had):
 		return &trust.TLSError{Server: NodeName(id), Problem: trust.ChangedKey, Got: key, Want: had}
 	}
 	members := map[string]trust.Key{}

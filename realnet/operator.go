@@ -27,8 +27,7 @@ type RefusedError struct{ Code chat.Code }
 func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 
 // Operate submits an operator command (see chat.OperatorMay) to the server running in dir, which need not be the
-// leader, and waits until that server has applied it. If the command needs a feature level up to chat.Rooms, that level
-// is activated first. Later levels require UpgradeCluster.
+// leader, and waits until that server has applied it.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
 	return operate(ctx, dir, cmd, "")
 }

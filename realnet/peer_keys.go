@@ -20,19 +20,18 @@ import (
 // other key is accepted for that member.
 //
 // Over TLS, the declared key must match the certificate, which prevents a man-in-the-middle attack on the first
-// connection between two founders. A plaintext link is closed after the handshake and redialled with TLS. Only a link
-// with an old version that has no key carries messages in plaintext.
+// connection between two founders. A plaintext link is closed after the handshake and redialled with TLS, so no
+// message is ever sent in plaintext.
 
 // errUseTLS closes a plaintext link once keys have been exchanged on it.
 var errUseTLS = errors.New("reconnecting with TLS, because both servers now have keys")
 
 // secure starts TLS on a new connection to the peer and verifies its key, if that is known. The connection stays in
-// plaintext if the key is unknown and either the cluster was founded without TLS or the peer has reported that it has
-// no key.
+// plaintext if the key is unknown and the cluster was founded without TLS.
 func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, error) {
 	s := p.server
 	want := s.keys.of(p.id)
-	if !fingerprint.Known(want) && (!s.home.TLS || p.keyless.Load()) {
+	if !fingerprint.Known(want) && !s.home.TLS {
 		return &transport.Conn{Conn: conn}, nil
 	}
 	c, err := startTLS(ctx, conn, p.address(), want, func(certs []*x509.Certificate) error {
@@ -62,17 +61,18 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 	s := p.server
 	key := fingerprint.From(named.GetKey())
 	switch {
-	case named != nil && !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
+	case !fingerprint.Known(key):
+		return fmt.Errorf("%s did not declare its key", NodeName(p.id))
+	case !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
 		return fmt.Errorf("the key of %s was modified in transit", NodeName(p.id))
-	case encrypted && (!fingerprint.Known(shown) || shown != key):
+	case encrypted && shown != key:
 		return fmt.Errorf("%s did not present its own key. Check whether a proxy between the servers terminates TLS",
 			NodeName(p.id))
 	}
 	if err := s.keys.set(p.id, key); err != nil {
 		return err
 	}
-	p.keyless.Store(!fingerprint.Known(key))
-	if fingerprint.Known(key) && !encrypted {
+	if !encrypted {
 		return errUseTLS
 	}
 	return nil
@@ -82,11 +82,6 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 	if c != nil && c.encrypted {
 		return p.verifyAndPinKey(h.GetKey(), h.GetProof(), true, c.key)
-	}
-	if h.GetKey() == nil {
-		if err := p.server.checkClear(c); err != nil {
-			return err
-		}
 	}
 	return p.verifyAndPinKey(h.GetKey(), h.GetProof(), false, trust.Key{})
 }

@@ -39,7 +39,6 @@ type peer struct {
 	timeout socket.Timeout // of its connections to us
 	quality linkQuality
 
-	keyless  atomic.Bool                    // it has proved that it is of a version without TLS
 	tlsError atomic.Pointer[trust.TLSError] // of the last connection to it
 	why      atomic.Pointer[string]         // there is no link to it
 

@@ -20,15 +20,16 @@ import (
 // deletes it later if the recovery has marked it as redundant. The files of an interrupted recovery are removed
 // automatically.
 
-// OldDirectory is a directory in which a recovery has kept the old database or unreferenced attachments.
+// OldDirectory is a directory in which a recovery has kept the old database or unreferenced attachments, or the copy
+// that a server took before it raised old data to chat.FloorLevel.
 type OldDirectory struct {
 	Path      string
 	Recovered time.Time
 	Expires   bool // see LetExpire
 }
 
-// oldDirectoryPattern captures the epoch of the recovered cluster, which is a date in Unix milliseconds.
-var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?` + oldFilesPrefix + `(\d+)$`)
+// oldDirectoryPattern captures the date of the copy or the epoch of the recovered cluster, in Unix milliseconds.
+var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?(?:` + oldFilesPrefix + `|` + floorCopyPrefix + `)(\d+)$`)
 
 // expiresName is the marker file that LetExpire creates.
 const expiresName = "EXPIRES"

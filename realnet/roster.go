@@ -189,12 +189,8 @@ func (r *roster) tell() *wire.Roster {
 	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.voucher()}
 }
 
-// hear adopts the roster that a peer has sent. It ignores the roster unless the peer's key was verified in TLS, because
-// an attacker could have modified plaintext.
-func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
-	if !fingerprint.Known(key) {
-		return nil
-	}
+// hear adopts the roster that a peer has sent over TLS.
+func (r *roster) hear(from raft.ID, w *wire.Roster) error {
 	c, err := raft.DecodeMembers(w.GetMembers())
 	if c != nil {
 		r.adopt(c)
@@ -209,7 +205,7 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
 	if s.keys.verifyVoucher(w.GetVoucher(), from, key) {
-		if err := r.hear(from, key, w); err != nil || r.peer(from) != nil {
+		if err := r.hear(from, w); err != nil || r.peer(from) != nil {
 			return err
 		}
 	}
@@ -235,7 +231,7 @@ func (l *loop) noteMembers() {
 // and the client has asked for updates.
 func (c *chatSession) helloAgain() {
 	members := c.server.roster.now()
-	level := c.server.level.Load()
+	level := uint32(c.server.levelInForce())
 	live := c.server.liveSettings()
 	if c.membersTold != nil && (c.membersTold != members || c.levelTold != level || c.liveTold != live) {
 		c.membersTold = members

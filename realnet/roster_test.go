@@ -79,7 +79,7 @@ func TestLinkOfRemovedServer(t *testing.T) {
 // Members that are told in clear text do not count.
 func TestMembersInClearText(t *testing.T) {
 	p := newPair(t, true)
-	p.link(dialer{alter: tells(2, p.n2, nil, 1, 2).alter}, accepted)
+	p.link(dialer{names: fingerprint.Of(p.n2.Leaf), alter: tells(2, p.n2, nil, 1, 2).alter}, "reconnecting with TLS")
 	if c := p.n1.roster.now(); c.Index != 0 {
 		t.Errorf("n1 believes in %v", c)
 	}

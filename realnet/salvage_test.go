@@ -40,7 +40,8 @@ func TestSalvageFailsClosed(t *testing.T) {
 
 			err := realnet.ReadDamaged(m.ctx, c.Dir(0), t.TempDir(), func(w *realnet.Whole, missing []string) error {
 				list := strings.Join(missing, "\n")
-				if !strings.Contains(list, want) || strings.Count(list, "parleyd ") != min(len(want), 1) {
+				steps := slices.DeleteFunc(slices.Clone(missing), func(s string) bool { return !strings.Contains(s, "parleyd ") })
+				if !strings.Contains(list, want) || len(steps) != min(len(want), 1) {
 					t.Errorf("want only %q in:\n%s", want, list)
 				}
 				state := stateOf(t, w)

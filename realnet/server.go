@@ -176,6 +176,8 @@ type Server struct {
 	absentAtStart   []raft.ID    // see recallAbsent
 	raise           autoRaise
 
+	isCopiedBeforeFloor bool // see copyAndRecover
+
 	listener      net.Listener
 	grpc          *grpc.Server
 	admin         *admin // nil: none
@@ -320,13 +322,12 @@ func (s *Server) recover() error {
 	}
 	s.keys.roster = s.roster.now
 	rec, err := store.Recover()
+	if err == nil && !s.isCopiedBeforeFloor && s.needsCopyBeforeFloor(&rec) {
+		return s.copyAndRecover()
+	}
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
-		cfg.UseReserve = true
-		cfg.GuardBallast = true
-		cfg.RetryOnSpace = true
-		cfg.ExpectDuplicates = true
 		cfg.StallAfter = s.stallAfter()
 		tuneLog(&cfg)
 		s.recallContact(&cfg)
@@ -335,14 +336,10 @@ func (s *Server) recover() error {
 		cfg.Fork = s.home.fork()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
-		cfg.Raft.EagerReads, cfg.Raft.GiveWay = true, true
-		cfg.TrackLost, cfg.CountQueued, cfg.ShortDelay = true, true, cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
-		cfg.Raft.Adaptive = true
+		cfg.ShortDelay = cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
 		cfg.SurveyWait = cmp.Or(cfg.SurveyWait, replica.DefaultSurveyWait)
 		cfg.AbsentAfter = cmp.Or(cfg.AbsentAfter, replica.DefaultAbsentAfter)
 		s.recallAbsent(&cfg, &rec)
-		cfg.CompareRenewals = true
-		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members
 		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.of(s.home.ID))}
@@ -385,7 +382,7 @@ func (s *Server) recover() error {
 
 // tuneLog keeps the log short, unless it is given bounds: all of it is also in memory. It may grow for a peer that restarts.
 func tuneLog(cfg *replica.Config) {
-	cfg.CutWithRows, cfg.BusyDelay = true, cmp.Or(cfg.BusyDelay, 2*time.Second)
+	cfg.BusyDelay = cmp.Or(cfg.BusyDelay, 2*time.Second)
 	if cfg.KeepLog == 0 && cfg.KeepEntries == 0 {
 		cfg.KeepLog, cfg.LogGrowth, cfg.KeepAway = 6<<20, cmp.Or(cfg.LogGrowth, 10), cmp.Or(cfg.KeepAway, 5*time.Second)
 	}

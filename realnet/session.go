@@ -207,7 +207,7 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 		return status.Error(codes.InvalidArgument, "the first frame must hold a hello")
 	}
 	if hello.GetFollowMembers() {
-		c.membersTold, c.levelTold, c.liveTold = s.roster.now(), s.level.Load(), s.liveSettings()
+		c.membersTold, c.levelTold, c.liveTold = s.roster.now(), uint32(s.levelInForce()), s.liveSettings()
 	}
 	c.out.hello(c.publicHello())
 	if hello.GetProtocol() != wire.Protocol {
@@ -229,9 +229,9 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 func (s *Server) hello() *wire.ServerHello {
 	h := &wire.ServerHello{
 		Protocol: wire.Protocol, Version: wire.Hidden, Cluster: s.home.Cluster[:], ClusterName: s.home.Name,
-		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(), Level: uint32(chat.NewestLevel), LevelInForce: s.level.Load(),
+		Id: uint64(s.home.ID), Epoch: s.home.Epoch, Policy: s.policy(), Level: uint32(chat.NewestLevel), LevelInForce: uint32(s.levelInForce()),
 	}
-	h.MaxFile = s.largestFile()
+	h.MaxFile = s.Settings().LargestFile()
 	h.Members, h.MembersIndex = s.roster.forClients()
 	s.home.tellAncestors(h)
 	return h

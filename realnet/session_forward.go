@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
@@ -154,7 +153,7 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 	if err != nil {
 		return
 	}
-	sending.Go(func() { f.sendQueue(u, stream, max(first.GetHello().GetLevel(), uint32(chat.Rooms))) })
+	sending.Go(func() { f.sendQueue(u, stream, first.GetHello().GetLevel()) })
 	for frame, err := stream.Recv(); err == nil; frame, err = stream.Recv() {
 		f.mu.Lock()
 		for _, r := range frame.GetReplies() {

@@ -53,15 +53,6 @@ type textSettings struct {
 // Settings returns the cluster's settings as of this server's last applied entry.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
 
-// largestFile returns the maximum size of an attachment in bytes, or 0 if the feature level doesn't support
-// attachments.
-func (s *Server) largestFile() int64 {
-	if s.level.Load() < uint32(chat.Teams) {
-		return 0
-	}
-	return s.settings.Load().LargestFile()
-}
-
 // liveSettings holds the settings that open browser tabs apply locally, for example to reject an oversized attachment
 // before uploading it. A change is pushed to clients in a new hello.
 type liveSettings struct {
@@ -80,7 +71,7 @@ type liveSettings struct {
 
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
-	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
+	return liveSettings{s.Settings().LargestFile(), s.texts.Load().teamName, set.EditAlways,
 		s.provider.Provider().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
 		s.emojiVersion.published.Load(), s.texts.Load().callURL, s.mailer.Settings()}
 }

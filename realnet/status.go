@@ -38,7 +38,6 @@ func (l *loop) status() *wire.StatusReply {
 	}
 	reply.Level, reply.ClearClients = uint32(l.machine.Level()), l.guests.clearClients()
 	reply.NewestLevel, reply.PaceLargeRooms = uint32(l.knows()), l.cfg.PaceLargeRooms
-	reply.NoLegacy = l.cfg.Tuning.NoLegacy.String()
 	for _, id := range st.Behind {
 		reply.Behind = append(reply.Behind, uint64(id))
 	}

@@ -42,7 +42,7 @@ func (a *admin) ReportTask(_ context.Context, t *wire.Task) (*wire.ReportTaskRep
 }
 
 // RelayProgress shows the progress of the returned context in the log and status of the server in dir, until end is
-// called. It has no effect if that server is stopped or is version 0.6 or older.
+// called. It has no effect if that server is stopped.
 func RelayProgress(ctx context.Context, dir, operation string) (_ context.Context, end func()) {
 	line := progress.From(ctx)
 	if line == nil {

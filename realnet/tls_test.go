@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -127,7 +126,7 @@ func (p *pair) link(d dialer, reason string) {
 	defer cc.Close()
 	stream := must(wire.NewPeersClient(cc).Link(p.Context()))
 	h := &wire.PeerHello{Protocol: wire.Protocol, Cluster: p.birth.Cluster[:], From: uint64(cmp.Or(d.as, 2)), To: 1,
-		Boot: 1, Life: make([]byte, 16),
+		Boot: 1, Life: make([]byte, 16), Level: uint32(chat.NewestLevel),
 		Nonce: nonce(), Seen: wire.EncodeSeen(&replica.Seen{})}
 	h.Proof = wire.Prove(p.birth.Secret, must(stream.Recv()).GetChallenge().GetNonce(), h, nil)
 	if fingerprint.Known(d.names) {
@@ -168,7 +167,7 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 	other := certificate(p.birth, 2)
 	p.link(dialer{shows: []tls.Certificate{other}, names: key}, "did not present its own key")
 	p.link(dialer{shows: []tls.Certificate{}, names: key}, "did not present its own key")
-	p.link(dialer{shows: []tls.Certificate{}}, "did not present its own key")
+	p.link(dialer{shows: []tls.Certificate{}}, "did not declare its key")
 	p.link(dialer{names: key, alter: func(h *wire.PeerHello) {
 		h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf))
 	}}, "was modified in transit")
@@ -194,36 +193,29 @@ func TestLinkOfAnotherClusterOrReplayed(t *testing.T) {
 	p.link(d, "doesn't have the secret")
 }
 
-// In clear text a version without keys may link until all members have keys. One with a key only exchanges it.
+// A plaintext link only exchanges keys, even with --insecure.
 func TestLinkInClearText(t *testing.T) {
-	newPair(t, false).link(dialer{}, "requires TLS from other machines")
 	p := newPair(t, true)
-	p.link(dialer{}, accepted)
+	p.link(dialer{}, "did not declare its key")
 	p.link(dialer{names: fingerprint.Of(p.n2.Leaf)}, "reconnecting with TLS")
-	p.link(dialer{}, "doesn't use TLS, although it did before")
 	p.link(showing(p.n2), accepted)
 }
 
-// clearStream is a link in clear text that counts what is sent on it.
-type clearStream struct {
-	peerStream
-	sent int
+// A peer that is older than 0.8 is told to upgrade, even if the handshake of its version has no level.
+func TestLinkBelowTheFloor(t *testing.T) {
+	p := newPair(t, false)
+	d := showing(p.n2)
+	for announced, knows := range map[uint32]string{0: "1", uint32(chat.FloorLevel) - 1: "11"} {
+		d.alter = func(h *wire.PeerHello) { h.Level = announced }
+		p.link(d, "level "+knows+": ")
+	}
 }
 
-func (*clearStream) Context() context.Context {
-	return grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{})
-}
-
-func (s *clearStream) SendMsg(any) error {
-	s.sent++
-	return nil
-}
-
-// In clear text a server neither believes the address of a page, nor tells the key for its own tickets.
+// A server believes the address of a page only over TLS.
 func TestPageNotesNeedTLS(t *testing.T) {
 	p := newPair(t, true)
 	note := &wire.PageNote{Address: "https://n2.chat.test"}
-	p.link(dialer{page: note}, accepted)
+	p.link(dialer{names: fingerprint.Of(p.n2.Leaf), page: note}, "reconnecting with TLS")
 	if p.n1.pages.View().Notes[2] != nil {
 		t.Error("n1 believes clear text")
 	}
@@ -232,14 +224,6 @@ func TestPageNotesNeedTLS(t *testing.T) {
 	p.link(d, accepted)
 	if p.n1.pages.View().Notes[2].GetAddress() != note.Address {
 		t.Error("n1 does not believe n2")
-	}
-	p.n1.pages.Hear(1, &wire.PageNote{TicketKey: []byte("key")})
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	stream := &clearStream{}
-	p.n1.tellPage(ended, &peerLink{stream: stream})
-	if stream.sent > 0 {
-		t.Error("n1 tells its key in clear text")
 	}
 }
 

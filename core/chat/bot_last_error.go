@@ -78,5 +78,5 @@ func (s *State) IsWorthNoting(c NoteRefusal) bool {
 	if ageMs := c.Refusal.Date - last.Date; max(ageMs, -ageMs) < minuteMs {
 		last.Date = c.Refusal.Date
 	}
-	return found && s.level >= Continuity && last != c.Refusal
+	return found && last != c.Refusal
 }

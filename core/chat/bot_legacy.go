@@ -1,16 +1,24 @@
 package chat
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
+// Releases 0.6 to 0.8 had three legacy settings for bots and webhooks. They no longer have any effect, but their rows
+// are part of the digest, so Apply still writes them: for commands in stored logs, and when a cluster is raised from
+// below level Everyday.
 
-// The legacy settings preserve the behaviour that integrations written for an older release rely on. A cluster below
-// level Everyday cannot store them, so it derives them from its feature level, omitting those that a server's
-// configuration turns off. The Raise to level Everyday or higher then stores them for each bot and webhook.
+// WithoutRemovedOption replaces a legacy setting in a command with an option that never existed, which Apply rejects
+// with BadSetting. The leader does this when it admits a command, because the rules of a closed level cannot change.
+func WithoutRemovedOption(cmd Command) (_ Command, changed bool) {
+	switch c := cmd.(type) {
+	case SetBotOption:
+		if c.Option == BotLegacyAPI || c.Option == BotLegacyMentions || c.Option == BotLegacyRetries {
+			return SetBotOption{Name: c.Name}, true
+		}
+	case SetHookOption:
+		return SetHookOption{ID: c.ID}, true
+	}
+	return cmd, false
+}
 
-// LegacySet is a set of the legacy settings in BotOptions.
+// LegacySet is a set of legacy settings.
 type LegacySet uint8
 
 // The legacy settings.
@@ -24,61 +32,21 @@ const (
 
 type legacySetting struct {
 	bit    LegacySet
-	name   string
 	option BotOption
 }
 
 var legacySettings = []legacySetting{
-	{LegacyAPI, "api", BotLegacyAPI},
-	{LegacyMentions, "mentions", BotLegacyMentions},
-	{LegacyRetries, "retries", BotLegacyRetries},
+	{LegacyAPI, BotLegacyAPI},
+	{LegacyMentions, BotLegacyMentions},
+	{LegacyRetries, BotLegacyRetries},
 }
 
-// String returns a comma-separated list, such as "api,retries".
-func (set LegacySet) String() string {
-	var names []string
-	for _, setting := range legacySettings {
-		if set&setting.bit != 0 {
-			names = append(names, setting.name)
-		}
-	}
-	return strings.Join(names, ",")
-}
-
-// ParseLegacySet reads a list in the form that String returns.
-func ParseLegacySet(list string) (set LegacySet, _ error) {
-	for _, name := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
-		i := slices.IndexFunc(legacySettings, func(s legacySetting) bool { return s.name == name })
-		if i < 0 {
-			return 0, fmt.Errorf("unknown legacy setting %.40q: choose from %v", name, allLegacy)
-		}
-		set |= legacySettings[i].bit
-	}
-	return set, nil
-}
-
-// legacy returns the backward-compatibility settings that are on for a bot or webhook.
-func (l *laterBotOptions) legacy(s *State, uid UID) (set LegacySet) {
-	if s.level < Everyday {
-		return defaultLegacy(s.program(uid), s.level)
-	}
-	for _, setting := range legacySettings {
-		if l.value(uid, setting.option) != 0 {
-			set |= setting.bit
-		}
-	}
-	return set
-}
-
-// defaultLegacy returns the backward-compatibility settings of a bot or webhook while the feature level is below
-// Everyday and they cannot be stored. p may be nil.
+// defaultLegacy returns the legacy settings that a bot or webhook had below feature level Everyday.
 //
 // LegacyAPI is for bots that predate feature level Continuity. No row records when the cluster reached that level, so
 // from then on a bot counts as old only if its token has no recorded holder. Holders are recorded from level Upkeep on.
 func defaultLegacy(p *program, level uint8) LegacySet {
 	switch {
-	case p == nil:
-		return 0
 	case p.isHook():
 		return LegacyMentions
 	case p.account.ended != 0:

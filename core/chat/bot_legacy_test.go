@@ -24,10 +24,19 @@ func TestUpgradeStoresLegacySettings(t *testing.T) {
 		newer := w.operated(CreateBot{"newer", InviteHash{9}}, OK).UID
 		w.internal(Raise{Level: Safeguards}) // a retry by another leader
 		s := w.reload()
-		got := [3]LegacySet{s.botOptions.legacy(s, w.uid("digest")), s.botOptions.legacy(s, w.hook),
-			s.botOptions.legacy(s, newer)}
-		equal(t, fmt.Sprintf("from level %d without %q", c.from, c.off), got, [3]LegacySet{c.bot, c.hook, 0})
+		got := [3]LegacySet{storedLegacy(s, w.uid("digest")), storedLegacy(s, w.hook), storedLegacy(s, newer)}
+		equal(t, fmt.Sprintf("from level %d without %b", c.from, c.off), got, [3]LegacySet{c.bot, c.hook, 0})
 	}
+}
+
+// storedLegacy returns the legacy settings for which a bot or webhook has rows.
+func storedLegacy(s *State, uid UID) (set LegacySet) {
+	for _, setting := range legacySettings {
+		if s.botOptions.value(uid, setting.option) != 0 {
+			set |= setting.bit
+		}
+	}
+	return set
 }
 
 // Owners and administrators change a webhook's setting, which is deleted with the webhook.
@@ -39,18 +48,7 @@ func TestSetHookOption(t *testing.T) {
 	w.refused(dev("lea"), SetHookOption{w.hook, BotLegacyMentions, 2}, BadSetting)
 	w.must(dev("cy"), SetHookOption{w.hook, BotLegacyMentions, 1})
 	w.must(dev("lea"), TakeHook{w.hook, InviteHash{9}})
-	equal(t, "with a new URL", w.reload().BotOptions(w.hook), BotOptions{LegacyMentions: true})
+	equal(t, "with a new URL", storedLegacy(w.reload(), w.hook), LegacyMentions)
 	w.must(dev("lea"), RevokeHook{w.hook})
 	equal(t, "rows", len(w.reload().botOptions.rows), 0)
-}
-
-func TestParseLegacySet(t *testing.T) {
-	for set := range allLegacy + 1 {
-		if got, err := ParseLegacySet(set.String()); got != set || err != nil {
-			t.Errorf("%q is read as %q: %v", set, got, err)
-		}
-	}
-	if _, err := ParseLegacySet("api,mention"); err == nil {
-		t.Error("a misspelt name is accepted")
-	}
 }

@@ -15,24 +15,15 @@ type BotOptions struct {
 	BacklogSec uint64 `json:"backlog_sec,omitempty"`
 	EditEvents bool   `json:"edit_events,omitempty"` // sockets report edits and deletions
 
-	// LegacyAPI makes conversations.history and chat.update behave as in release 0.4: history starts with the newest
-	// message, and an update replaces the whole text. Setting it requires feature level Everyday.
-	LegacyAPI bool `json:"legacy_api,omitempty"`
-
-	// The next two options can be set only from feature level Everyday on.
 	Events EventSet `json:"events,omitempty"` // event types that sockets deliver
 	// RetryForever makes sockets keep redelivering an unacknowledged event instead of abandoning it.
 	RetryForever bool `json:"retry_forever,omitempty"`
-
-	// These two options restore the behaviour of release 0.5. Setting them requires feature level Safeguards.
-	LegacyMentions bool `json:"legacy_mentions,omitempty"` // the parse and link_names arguments do not disable mentions
-	LegacyRetries  bool `json:"legacy_retries,omitempty"`  // envelopes are abandoned only to make room for new ones
 }
 
 // BotOption identifies a field of BotOptions.
 type BotOption uint8
 
-// The bot options.
+// The bot options. The legacy ones occur only in stored logs and rows: see bot_legacy.go.
 const (
 	BotRepeatWindow BotOption = iota + 1
 	BotBacklog
@@ -165,13 +156,9 @@ func secondsOr(seconds uint64, ifZero string) string {
 	return fmt.Sprint(seconds, "s")
 }
 
-// BotOptions returns the settings of a bot or webhook. They are zero for any other account.
+// BotOptions returns the settings of a bot. They are zero for any other account.
 func (s *State) BotOptions(bot UID) BotOptions {
 	o := s.botRecord(bot).options
-	legacy := s.botOptions.legacy(s, bot)
-	o.LegacyAPI = legacy&LegacyAPI != 0
-	o.LegacyMentions = legacy&LegacyMentions != 0
-	o.LegacyRetries = legacy&LegacyRetries != 0
 	o.Events = EventSet(s.botOptions.value(bot, BotEvents))
 	o.RetryForever = s.botOptions.value(bot, BotRetryForever) != 0
 	return o

@@ -51,7 +51,7 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	w.operated(SetBotToken{Name: "robo"}, OK)
 	shown := w.reload().Accounts("robo", 1)[0]
 	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal},
-		[2]any{BotOptions{EditEvents: true, LegacyMentions: true, LegacyRetries: true}, refusal})
+		[2]any{BotOptions{EditEvents: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
 	equal(t, "records", len(w.reload().bots), 0)
 }
@@ -75,26 +75,16 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 		}
 		raise(c.made)
 		bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
-		for _, level := range []uint8{c.upgraded, Everyday, Everyday} {
+		raise(c.upgraded)
+		for _, level := range []uint8{Everyday, Everyday} {
 			raise(level)
 			w.s = w.reload()
-			equal(t, fmt.Sprintf("%+v at level %d", c, level), w.s.Accounts("robo", 1)[0].Options.LegacyAPI, c.want)
+			equal(t, fmt.Sprintf("%+v at level %d", c, level), storedLegacy(w.s, bot) == LegacyAPI, c.want)
 			equal(t, "a person", w.s.Accounts("ada", 1)[0].Options, BotOptions{})
 		}
 		w.operated(SetBotToken{Name: "robo", Hash: InviteHash{8}}, OK)
-		equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, c.want)
+		equal(t, "with a new token", storedLegacy(w.s, bot) == LegacyAPI, c.want)
 	}
-}
-
-// At level Continuity only its token tells a bot's age, so a new token ends legacy-api until somebody can set it.
-func TestNewTokenEndsLegacyAPIAtLevel9(t *testing.T) {
-	w := administeredAt(t, Teams)
-	bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
-	w.at.Level = Continuity
-	w.internal(Raise{Level: Continuity})
-	equal(t, "with its first token", w.s.BotOptions(bot).LegacyAPI, true)
-	w.operated(SetBotToken{Name: "robo", Hash: InviteHash{8}}, OK)
-	equal(t, "with a new token", w.s.BotOptions(bot).LegacyAPI, false)
 }
 
 // From level Everyday on, legacy-api can be switched, and ends with its bot. An older entry knows no such option.
@@ -110,7 +100,8 @@ func TestSetLegacyAPI(t *testing.T) {
 	var bot UID
 	for _, value := range []uint64{1, 1, 0, 0, 1} {
 		bot = w.operated(SetBotOption{"robo", BotLegacyAPI, value}, OK).UID
-		equal(t, "options", w.reload().BotOptions(bot), BotOptions{EditEvents: true, LegacyAPI: value == 1})
+		equal(t, "options", w.reload().BotOptions(bot), BotOptions{EditEvents: true})
+		equal(t, "stored", storedLegacy(w.reload(), bot) == LegacyAPI, value == 1)
 	}
 	w.operated(DeleteUser{Name: "robo", UID: bot}, OK)
 	equal(t, "rows", len(w.reload().botOptions.rows), 0)

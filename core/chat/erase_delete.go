@@ -75,16 +75,10 @@ func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
 	if c.active != nil {
 		ranges = append(ranges, ActivityRanges(c.id, p.From, p.To)...)
 	}
-	if p.Walk == 0 && s.level >= Upkeep {
-		ranges = append(ranges, messageNoteRange(c.id, p.From, p.To))
-	}
-	if p.Walk == 0 && s.level >= Continuity {
-		ranges = append(ranges, WithKeyCopies(LayoutRange(c.id, p.From, p.To), s.level)...)
-	}
-	if p.Walk == 0 && s.level >= Everyday {
-		ranges = append(ranges, WithKeyCopies(MentionRange(c.id, p.From, p.To), s.level)...)
-	}
 	if p.Walk == 0 {
+		ranges = append(ranges, messageNoteRange(c.id, p.From, p.To))
+		ranges = append(ranges, WithKeyCopies(LayoutRange(c.id, p.From, p.To))...)
+		ranges = append(ranges, WithKeyCopies(MentionRange(c.id, p.From, p.To))...)
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
 			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey,

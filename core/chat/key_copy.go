@@ -73,11 +73,11 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	}
 }
 
-// WithKeyCopies returns the given database range, which must be a LayoutRange or MentionRange. From feature level
-// Safeguards on, it adds the range of the duplicated keys, which reveal a lost row.
-func WithKeyCopies(r row.Range, level uint8) []row.Range {
+// WithKeyCopies returns the given database range, which must be a LayoutRange or MentionRange. It adds the range of
+// the duplicated keys, which reveal a lost row.
+func WithKeyCopies(r row.Range) []row.Range {
 	for _, c := range keyCopies {
-		if level >= Safeguards && c.original == r.Table {
+		if c.original == r.Table {
 			keys := r
 			keys.Table = c.keys
 			return []row.Range{r, keys}

@@ -204,7 +204,7 @@ func (s *State) NeedsHeard(item HeardItem, now int64) bool {
 	if d.lease.held && d.lease.until-now <= s.settings.LeaseNs-RenewNs {
 		return true
 	}
-	if now-d.seen >= 24*seenNs || s.level >= Teams && now-d.seen >= s.settings.seenEveryNs() {
+	if now-d.seen >= 24*seenNs || now-d.seen >= s.settings.seenEveryNs() {
 		return true
 	}
 	a := d.owner

@@ -49,6 +49,9 @@ const (
 	// docs/reference/compatibility.md has the list.
 	SafeDefaults uint8 = 13
 
+	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored
+	// log, so nothing but Apply, Load and the offline tools has to handle them.
+	FloorLevel = Oversight
 	// NewestLevel is the highest level that this version supports.
 	NewestLevel = SafeDefaults
 )
@@ -64,8 +67,7 @@ func LevelOf(cmd Command) uint8 {
 // Raise is the leader command that enables a feature level, starting with the next entry. The level never decreases.
 type Raise struct {
 	Level uint8
-	// NoLegacy lists the backward-compatibility settings to turn off for existing bots and webhooks. It requires
-	// feature level Safeguards, and affects only a cluster that is still below level Everyday.
+	// NoLegacy occurs only in logs of 0.7 and 0.8. It lists the rows that storeLegacy omits.
 	NoLegacy LegacySet
 }
 

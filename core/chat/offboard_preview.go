@@ -122,7 +122,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	for _, left := range s.Schedules().roomRemindersOf(a, by) {
 		b.Reminders = appendBelonging(b, b.Reminders, left)
 	}
-	if seesAll && s.Level() >= Safeguards {
+	if seesAll {
 		for _, items := range s.Schedules().botItemsOf(a) {
 			b.BotItems = appendBelonging(b, b.BotItems, items)
 		}

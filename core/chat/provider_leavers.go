@@ -58,22 +58,6 @@ func (s *State) leaverWithAddress(c Claims) *account {
 	return nil
 }
 
-// FitAliases adapts claims to the current feature level. Below level Continuity, it removes the aliases. An alias that
-// matches a suspended user's name first becomes the username, so that Apply still rejects it. code is the hash of an
-// invite, or zero.
-func (s *State) FitAliases(c Claims, code InviteHash) Claims {
-	if s.level >= Continuity {
-		return c
-	}
-	for _, alias := range c.Aliases {
-		if code == (InviteHash{}) && s.suspendedNamesake(Claims{Username: alias}) != nil {
-			c.Username = alias
-		}
-	}
-	c.Aliases = nil
-	return c
-}
-
 // ResetEvadesRules reports whether an SSO sign-in with this reset code would link an identity that LinkProvider would
 // reject. Removing the user's company account would then not revoke access.
 func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {

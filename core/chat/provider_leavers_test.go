@@ -145,20 +145,15 @@ func TestHandoverNamesRooms(t *testing.T) {
 	}
 }
 
-// An alias keeps out a suspended person whose name the proposal respells, at both levels. It claims no account.
+// An alias keeps out a suspended person whose name the proposal respells. It claims no account.
 func TestAliasesOnlyKeepOut(t *testing.T) {
-	for _, level := range []uint8{Upkeep, Continuity} {
-		w := withLeaver(t, level)
-		w.operateAll(SetProvider{acme}, Suspend{"lea"})
-		w.imported("ivy", "ivy@example.org")
-		c := Claims{Subject: "x", Groups: []string{"chat"}, Username: "l.ea", Aliases: []string{"L ea"}}
-		stored := w.s.FitAliases(c, InviteHash{})
-		equal(t, "aliases in the log", stored.Aliases != nil, level == Continuity)
-		equal(t, "label", w.signIn("new", stored, NotAdmitted).Label, suspendedName)
-		equal(t, "proposal with an invite", w.s.FitAliases(c, InviteHash{1}).Username, "l.ea")
-		c.Aliases = []string{"ivy@example.org"}
-		equal(t, "account", w.signIn("new", w.s.FitAliases(c, InviteHash{}), OK).Label, "l.ea")
-	}
+	w := withLeaver(t, Continuity)
+	w.operateAll(SetProvider{acme}, Suspend{"lea"})
+	w.imported("ivy", "ivy@example.org")
+	c := Claims{Subject: "x", Groups: []string{"chat"}, Username: "l.ea", Aliases: []string{"L ea"}}
+	equal(t, "label", w.signIn("new", c, NotAdmitted).Label, suspendedName)
+	c.Aliases = []string{"ivy@example.org"}
+	equal(t, "account", w.signIn("new", c, OK).Label, "l.ea")
 }
 
 // A first sign-in waits for a missing address only if that may claim an imported account, or be refused.

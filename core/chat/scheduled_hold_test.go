@@ -134,14 +134,12 @@ func TestBotHolderLearnsOfAHoldAfterARestore(t *testing.T) {
 
 // Belongings predicts what an offboarding holds, even if the bot's token is already revoked.
 func TestBelongingsPredictTheHold(t *testing.T) {
-	for level, want := range map[uint8]string{Everyday: "[] 0", Safeguards: "[{digest 2}] 2"} {
-		w := withBotItems(t, level)
-		w.must(dev("digest"), Schedule{Kind: StatusEnd, Due: w.at.Date + hourMs, Body: "busy"})
-		w.must(dev("lea"), SetBotToken{Name: "digest"})
-		before, _ := w.s.Belongings(0, "lea", w.at.Time)
-		held := w.operated(Offboard{Name: "lea", UID: w.lea}, OK).Discarded
-		equal(t, "predicted and held", fmt.Sprint(before.BotItems, held), want)
-		after, _ := w.s.Belongings(0, "lea", w.at.Time)
-		equal(t, "left", len(after.BotItems), 0)
-	}
+	w := withBotItems(t, FloorLevel)
+	w.must(dev("digest"), Schedule{Kind: StatusEnd, Due: w.at.Date + hourMs, Body: "busy"})
+	w.must(dev("lea"), SetBotToken{Name: "digest"})
+	before, _ := w.s.Belongings(0, "lea", w.at.Time)
+	held := w.operated(Offboard{Name: "lea", UID: w.lea}, OK).Discarded
+	equal(t, "predicted and held", fmt.Sprint(before.BotItems, held), "[{digest 2}] 2")
+	after, _ := w.s.Belongings(0, "lea", w.at.Time)
+	equal(t, "left", len(after.BotItems), 0)
 }

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"parley/internal/refpage"
@@ -11,19 +10,19 @@ import (
 
 // settingsReference writes the tables of docs/reference/settings.md, and names the settings that lack a text.
 func settingsReference(list []Setting) (page string, lacking []string) {
-	head := []string{"Name", "Default", "Allowed values", "Description", "Level"}
+	head := []string{"Name", "Default", "Allowed values", "Description"}
 	settings := [][]string{head}
 	limits := [][]string{head}
 	for _, s := range list {
 		if s.Meaning == "" || s.Allowed == "" {
 			lacking = append(lacking, s.Name)
 		}
+		meaning := refpage.Escape(settingtext.Meaning(s.Name, s.Meaning))
 		level := fmt.Sprint(Set{Name: s.Name}.info().Level)
-		if strings.HasSuffix(s.Meaning, "; fixed") {
-			level = ""
+		if (Set{Name: s.Name}).info().Level > FloorLevel {
+			meaning += "; requires feature level " + level
 		}
-		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed,
-			refpage.Escape(settingtext.Meaning(s.Name, s.Meaning)), level}
+		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed, meaning}
 		if _, isLimit := limitNamed(s.Name); isLimit {
 			limits = append(limits, row)
 		} else {

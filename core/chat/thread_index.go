@@ -22,7 +22,7 @@ func (x ThreadIndex) HasBacklog() bool { return len(x.s.threadBacklog) > 0 }
 // Candidates returns a database range of the threads that an account follows, which includes all its unread threads.
 // Until the index is complete, that is the whole FollowedList.
 func (x ThreadIndex) Candidates(uid UID) row.Range {
-	if x.s.level < Safeguards || x.HasBacklog() {
+	if x.HasBacklog() {
 		return FollowedList(uid)
 	}
 	return listRange(unreadThreadTable, uint64(uid), 0)

@@ -21,7 +21,7 @@ type OwnCount struct {
 // them.
 func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
 	a := s.byUID(uid)
-	if a == nil || s.level < Teams {
+	if a == nil {
 		return OwnCount{}
 	}
 	v, code := s.memberView(a, c.In)

@@ -214,8 +214,8 @@ func (c TakeHook) audit(out *Outcome) string {
 	return "took over the webhook " + out.Name
 }
 
-// SetHookOption changes a webhook's setting. Only BotLegacyMentions applies to webhooks. The caller must manage the
-// webhook, and must not be a guest.
+// SetHookOption changes a webhook's setting. The only one was BotLegacyMentions, so the command succeeds only in stored
+// logs (see WithoutRemovedOption). The caller must manage the webhook, and must not be a guest.
 type SetHookOption struct {
 	ID     UID
 	Option BotOption
@@ -281,10 +281,6 @@ type Hook struct {
 	// Posts are rejected while either of these is set.
 	MakerSuspended bool
 	RoomArchived   bool
-
-	// LegacyMentions is true if the parse and link_names arguments of a post do not disable mentions, as in release
-	// 0.5. Only replica.ListHooks sets it, because it can depend on the server.
-	LegacyMentions bool
 
 	Paused Pause // posts are rejected unless this is 0
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Adaptive timeouts keep a cluster available when its disks or links stay slow. They are enabled by Config.Adaptive.
+// Adaptive timeouts keep a cluster available when its disks or links stay slow.
 //
 // Raft makes progress only if saving and delivering a message takes much less time than the election timeout. With
 // fixed timeouts, a disk that needs seconds per sync makes every election expire before its votes are durable, and a
@@ -99,8 +99,7 @@ func (s *stopwatch) hash(h *hasher) {
 	h.bools(s.isLowerBound)
 }
 
-// delays holds the latencies that a server has measured for its adaptive timeouts. They stay zero without
-// Config.Adaptive.
+// delays holds the latencies that a server has measured for its adaptive timeouts.
 type delays struct {
 	votedAt time.Duration // when this server last sent its vote or requested votes
 	// roundEnd is the earliest time at which this server abandons the election in which it last voted.
@@ -131,7 +130,7 @@ func (m *Machine) voteSent() {
 
 // isAwaitingElectionResult reports whether this server has voted in an election whose result it does not know.
 func (m *Machine) isAwaitingElectionResult() bool {
-	return m.cfg.Adaptive && m.hard.Vote != 0 && m.termLeader == 0
+	return m.hard.Vote != 0 && m.termLeader == 0
 }
 
 // isVoting reports whether it is too early to abandon the election in which this server has voted.
@@ -140,8 +139,7 @@ func (m *Machine) isVoting() bool {
 }
 
 // withholdsPreVote reports whether this server must withhold its pre-vote from a server for now. When elections keep
-// failing, the previous candidate has to wait until its voters have had a chance to campaign. If that candidate runs
-// without Config.Adaptive, it may always time out before their votes arrive.
+// failing, the previous candidate has to wait until its voters have had a chance to campaign.
 func (m *Machine) withholdsPreVote(from ID) bool {
 	keepsFailing := m.isAwaitingElectionResult() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
 	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
@@ -158,7 +156,7 @@ func (m *Machine) backOff() {
 // timeVote measures the latency of a response to this candidate's vote request. A new leader has no other measurement
 // of the round-trip time.
 func (m *Machine) timeVote(msg *Message) {
-	if m.cfg.Adaptive && m.role == Candidate && msg.Term == m.hard.Term && m.election.votes != 0 {
+	if m.role == Candidate && msg.Term == m.hard.Term && m.election.votes != 0 {
 		took := min(m.now-m.delays.votedAt, mostPatience*m.cfg.Base)
 		m.note(&m.delays.rounds, took)
 		m.delays.quorum.note(m.now, took)
@@ -168,17 +166,15 @@ func (m *Machine) timeVote(msg *Message) {
 // timeQuorum measures a leader's wait for its quorum when that wait has ended or expired. Measuring it earlier would
 // let a minority's responses keep extending the timeout. A wait that outlasts the timeout counts as the timeout.
 func (m *Machine) timeQuorum(lastHeard time.Duration) {
-	if m.cfg.Adaptive {
-		silence := m.now - lastHeard
-		m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
-		m.ignoreOutage(silence)
-	}
+	silence := m.now - lastHeard
+	m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
+	m.ignoreOutage(silence)
 }
 
 // timeFirstResponse notes whether a new leader has waited very long for the servers that elected it. They have already
 // saved the term, so that wait measures only the network. Another server may complete the quorum a moment earlier.
 func (m *Machine) timeFirstResponse(p *peer) {
-	if !m.cfg.Adaptive || m.election.transfer {
+	if m.election.transfer {
 		return
 	}
 	l := &m.leading
@@ -216,15 +212,12 @@ func (m *Machine) grownQuorumWait() time.Duration {
 // several saves, so on slow disks it costs much more than waiting for a retransmission. The bound expires a few seconds
 // after the last write.
 func (m *Machine) slowDiskQuorumWait() time.Duration {
-	if !m.cfg.Adaptive {
-		return 0
-	}
 	return min(m.lately(&m.disk.pace), m.lately(&m.commits), mostPatience*m.cfg.Base)
 }
 
 // timeAppend starts to measure how long a peer takes to save and acknowledge entries.
 func (m *Machine) timeAppend(p *peer, entries []Entry) {
-	if m.cfg.Adaptive && len(entries) > 0 {
+	if len(entries) > 0 {
 		p.latency.start(m.now, uint64(entries[0].Index))
 	}
 }
@@ -277,13 +270,13 @@ func (t *transfer) noteResponse(msg *Message) {
 // its disk is pointless.
 func (m *Machine) transferHasFailed() bool {
 	t := &m.leading.transfer
-	return m.cfg.Adaptive && m.now >= t.since+m.cfg.Base && (t.declined || !m.alive(m.peer(t.to)))
+	return m.now >= t.since+m.cfg.Base && (t.declined || !m.alive(m.peer(t.to)))
 }
 
 // reportCampaign responds to the old leader while its successor saves the vote for itself. The response is in the old
 // term, which is still the durable one, and acknowledges neither entries nor reads.
 func (m *Machine) reportCampaign(heartbeat *Message, out *Output) {
-	if m.cfg.Adaptive && m.role == Candidate && m.election.transfer && heartbeat.Term == m.disk.hard.Term {
+	if m.role == Candidate && m.election.transfer && heartbeat.Term == m.disk.hard.Term {
 		m.send(out, Message{Kind: AppendReply, To: heartbeat.From, Term: heartbeat.Term, Full: m.full})
 	}
 }
@@ -291,7 +284,7 @@ func (m *Machine) reportCampaign(heartbeat *Message, out *Output) {
 // tooSlowToSucceed reports whether this server's disk is too slow for it to take over as leader. That is the case if
 // the pending Save is overdue, even allowing for a disk that is always slow.
 func (m *Machine) tooSlowToSucceed() bool {
-	isUsual := m.cfg.Adaptive && m.now-m.disk.since < 2*m.lately(&m.disk.pace)
+	isUsual := m.now-m.disk.since < 2*m.lately(&m.disk.pace)
 	return m.diskHung() && !isUsual
 }
 
@@ -315,9 +308,6 @@ func (m *Machine) outpacedByPeerAt(p *peer) time.Duration {
 
 // firstOutpacedAt returns the earliest time at which a leader's pending Save may count as hung.
 func (m *Machine) firstOutpacedAt() time.Duration {
-	if !m.cfg.Adaptive {
-		return m.disk.since
-	}
 	at := m.disk.since + longestSaveWait*m.cfg.Base
 	for i := range m.leading.peers {
 		at = min(at, m.outpacedByPeerAt(&m.leading.peers[i]))
@@ -328,9 +318,6 @@ func (m *Machine) firstOutpacedAt() time.Duration {
 // fasterHeir chooses a leadership transfer target among the voters whose disks are much faster than this leader's. It
 // returns 0 if there is none.
 func (m *Machine) fasterHeir() ID {
-	if !m.cfg.Adaptive {
-		return 0
-	}
 	var faster []ID
 	for i := range m.leading.peers {
 		if p := &m.leading.peers[i]; m.now >= m.outpacedByPeerAt(p) {
@@ -363,8 +350,7 @@ func (m *Machine) ignoreOutage(silence time.Duration) {
 	}
 }
 
-// ReadWait returns how long a caller should wait for a read index, based on recent reads. It returns 0 without
-// Config.Adaptive.
+// ReadWait returns how long a caller should wait for a read index, based on recent reads.
 func (m *Machine) ReadWait() time.Duration {
 	return min(3*m.delays.reads.estimate(m.now), longestReadWait*m.cfg.Base)
 }

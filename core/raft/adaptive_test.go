@@ -5,16 +5,13 @@ import (
 	"time"
 )
 
-const allAdaptive = 1<<16 - 1
-
 // production starts three healthy servers with production's settings, and returns when n1 leads.
-func production(seed uint64, adaptive uint16) *world { return productionOf(3, seed, adaptive) }
+func production(seed uint64) *world { return productionOf(3, seed) }
 
-func productionOf(servers int, seed uint64, adaptive uint16) *world {
+func productionOf(servers int, seed uint64) *world {
 	w := newWorld(seed, servers)
 	w.calm = true
 	w.production = true
-	w.adaptive = adaptive
 	for _, n := range w.nodes {
 		w.start(n)
 	}
@@ -51,7 +48,6 @@ func TestSlowMajorityKeepsCommitting(t *testing.T) {
 		syncs      [3]time.Duration
 		roundTrip  time.Duration
 		leaderDies bool
-		older      ID // runs without Config.Adaptive
 		terms      Term
 	}{
 		{name: "slow voter", syncs: [3]time.Duration{2: 5000 * ms}, leaderDies: true, terms: 2},
@@ -61,16 +57,10 @@ func TestSlowMajorityKeepsCommitting(t *testing.T) {
 		{name: "distant", roundTrip: 1000 * ms, leaderDies: true, terms: 4},
 		{name: "slow and distant", syncs: [3]time.Duration{0, 2000 * ms, 3000 * ms}, roundTrip: 700 * ms,
 			leaderDies: true, terms: 4},
-		{name: "older candidate, slow voter", syncs: [3]time.Duration{2: 500 * ms}, leaderDies: true,
-			older: 2, terms: 8},
-		{name: "older slow voter", syncs: [3]time.Duration{2: 500 * ms}, leaderDies: true, older: 3, terms: 8},
-		{name: "older leader, shared storage", syncs: [3]time.Duration{2000 * ms, 2000 * ms, 2000 * ms},
-			older: 1, terms: 8},
-		{name: "older leader, distant", roundTrip: 700 * ms, older: 1, terms: 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := range uint64(3) {
-				w := production(seed, allAdaptive&^(1<<c.older))
+				w := production(seed)
 				w.distance = c.roundTrip / 2
 				for i, n := range w.nodes {
 					n.sync = c.syncs[i]
@@ -101,20 +91,19 @@ func TestSlowMajorityKeepsCommitting(t *testing.T) {
 
 // Adaptive timeouts do not delay failover on healthy hardware.
 func TestAdaptiveFailoverIsAsFast(t *testing.T) {
-	var fixed, adaptive time.Duration
+	const withFixedTimeouts = 201 * time.Millisecond // the mean of these seeds before timeouts were adaptive
+	var total time.Duration
 	for seed := range uint64(50) {
-		fixed += production(seed, 0).replaced()
-		adaptive += production(seed, allAdaptive).replaced()
+		total += production(seed).replaced()
 	}
-	t.Logf("mean failover: %v with fixed timeouts, %v with adaptive ones", fixed/50, adaptive/50)
-	if adaptive > fixed*105/100 {
-		t.Error("want at most 5 % more")
+	if mean := total / 50; mean > withFixedTimeouts*105/100 {
+		t.Errorf("mean failover takes %v, want at most 5%% more than %v", mean, withFixedTimeouts)
 	}
 }
 
 // Distant servers whose disks are all full do not pass the leadership around.
 func TestFullServersKeepTheirLeader(t *testing.T) {
-	w := production(1, allAdaptive)
+	w := production(1)
 	w.distance = 60 * time.Millisecond
 	for _, n := range w.nodes {
 		w.step(n, Room{Full: true})
@@ -126,7 +115,7 @@ func TestFullServersKeepTheirLeader(t *testing.T) {
 
 // A new leader commits its no-op, and can therefore serve reads, although full followers lack the entries before it.
 func TestFullServersTakeAnInheritedTail(t *testing.T) {
-	w := production(3, allAdaptive)
+	w := production(3)
 	leader := w.nodes[0]
 	w.step(w.nodes[1], Room{Full: true})
 	w.crash(w.nodes[2])
@@ -146,7 +135,7 @@ func TestFullServersTakeAnInheritedTail(t *testing.T) {
 
 // withSlowFollower returns a cluster in which n1 leads, and n2 has caught up on a disk that takes five seconds.
 func withSlowFollower() *world {
-	w := production(3, allAdaptive)
+	w := production(3)
 	w.nodes[1].sync = 5 * time.Second
 	w.work(6 * time.Second)
 	w.run(w.now + 5*time.Second)
@@ -199,7 +188,7 @@ func TestHandoverWithSlowFollower(t *testing.T) {
 // A read that waits out a partition does not make later reads wait longer.
 func TestPartitionIsNotReadLatency(t *testing.T) {
 	for _, bothWays := range []bool{true, false} {
-		w := production(3, allAdaptive)
+		w := production(3)
 		follower := w.nodes[2]
 		w.cut[[2]ID{3, 1}] = true
 		w.cut[[2]ID{1, 3}] = bothWays
@@ -215,7 +204,7 @@ func TestPartitionIsNotReadLatency(t *testing.T) {
 
 // A follower whose link stalls again and again stops suspecting its leader, until the link has been steady for a while.
 func TestFollowerAdaptsToRepeatedStalls(t *testing.T) {
-	w := production(3, allAdaptive)
+	w := production(3)
 	for i, step := range []struct {
 		steady   time.Duration
 		suspects bool
@@ -236,7 +225,6 @@ func TestSlowVotersAgreeOnALeader(t *testing.T) {
 		w := newWorld(seed, 5)
 		w.calm = true
 		w.production = true
-		w.adaptive = allAdaptive
 		w.fsync = time.Second
 		for _, n := range w.nodes {
 			n.sync = 3 * time.Second
@@ -256,7 +244,7 @@ func TestSlowVotersAgreeOnALeader(t *testing.T) {
 
 // A follower notices that it gets only heartbeats because the leader cannot hear it.
 func TestUnheardFollowerIsStuck(t *testing.T) {
-	w := production(3, allAdaptive)
+	w := production(3)
 	for _, cut := range []bool{true, false} {
 		w.cut[[2]ID{3, 1}] = cut
 		w.step(w.nodes[0], PeerDown{Peer: 3})
@@ -284,7 +272,7 @@ func (w *world) loseAndRetransmit(lossInMille uint64) {
 // At the longest supported round trip and the highest supported packet loss, the leader stays for minutes.
 func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 	for _, servers := range []int{3, 5} {
-		w := productionOf(servers, 3, allAdaptive)
+		w := productionOf(servers, 3)
 		w.distance = 480 * time.Millisecond
 		w.loseAndRetransmit(100)
 		w.work(time.Minute)
@@ -303,7 +291,7 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 
 // On slow disks an election stops writes for many seconds, so an occasional retransmission must not cause one.
 func TestLeaderWithSlowDisksWaitsForRetransmissions(t *testing.T) {
-	w := production(3, allAdaptive)
+	w := production(3)
 	w.loseAndRetransmit(10)
 	for _, n := range w.nodes {
 		n.sync = 5 * time.Second
@@ -316,7 +304,7 @@ func TestLeaderWithSlowDisksWaitsForRetransmissions(t *testing.T) {
 
 // A stalled link must not make a follower's disk look fast, or leadership would circulate among equally slow servers.
 func TestStalledLinkDoesNotHideSlowDisk(t *testing.T) {
-	w := production(3, allAdaptive)
+	w := production(3)
 	for _, n := range w.nodes {
 		n.sync = 2 * time.Second
 	}
@@ -344,7 +332,7 @@ func TestStalledLinkDoesNotHideSlowDisk(t *testing.T) {
 
 // Responses from a minority don't extend a leader's wait for its quorum beyond the 1.6 s of patience.go.
 func TestMinorityDoesNotExtendQuorumWait(t *testing.T) {
-	w := productionOf(5, 3, allAdaptive)
+	w := productionOf(5, 3)
 	leader := w.nodes[0]
 	if w.leader() != leader {
 		t.Fatalf("n1 has not won: %s", w.roles())
@@ -361,7 +349,7 @@ func TestMinorityDoesNotExtendQuorumWait(t *testing.T) {
 // A remote winner hands over whether the first response comes from the server that elected it or from the other one.
 func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
 	for _, isVoterFirst := range []bool{true, false} {
-		w := production(3, allAdaptive)
+		w := production(3)
 		remote := w.nodes[0]
 		remote.far = 1200 * time.Millisecond
 		w.cut[[2]ID{2, 3}] = true // so that the others can win only by a transfer
@@ -390,7 +378,7 @@ func TestRemoteWinnerHandsOverAfterAnyResponse(t *testing.T) {
 // A server that wins although it is very far from the others hands over, unless all of them are that far apart.
 func TestRemoteWinnerHandsOver(t *testing.T) {
 	const oneWay = 1200 * time.Millisecond
-	w := production(3, allAdaptive)
+	w := production(3)
 	w.nodes[0].far = oneWay
 	w.cut[[2]ID{2, 3}] = true // so that only n1 can win
 	w.cut[[2]ID{3, 2}] = true

@@ -145,7 +145,7 @@ func (m *Machine) preCampaign(out *Output) {
 		m.election.at = m.now + m.laterRound()
 		return
 	}
-	if m.cfg.Adaptive && m.role == Candidate { // the missing votes may be waiting for slow disks
+	if m.role == Candidate { // the missing votes may be waiting for slow disks
 		m.election.polls = m.bit(m.cfg.ID)
 		m.election.at = m.now + m.laterRound()
 		m.askPreVotes(out)
@@ -230,7 +230,7 @@ func (m *Machine) preVoteAsked(msg *Message, out *Output) {
 	}
 	m.send(out, reply)
 	// Only once, because the other may be unable to win.
-	givesWay := m.cfg.GiveWay && !reply.Reject && msg.From < m.cfg.ID && !m.election.gaveWay
+	givesWay := !reply.Reject && msg.From < m.cfg.ID && !m.election.gaveWay
 	if givesWay && m.isPolling() {
 		m.election.polls = 0
 		m.election.gaveWay = true

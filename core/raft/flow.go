@@ -2,7 +2,7 @@ package raft
 
 import "time"
 
-// Flow control limits the entries in transit to each follower. It is enabled by Config.Adaptive.
+// Flow control limits the entries in transit to each follower.
 //
 // Heartbeats share an ordered stream with entries. On a low-bandwidth link, one large append delays the next heartbeat
 // long enough for the follower to suspect the leader, and a full Config.MaxInflight delays heartbeats and reads by half
@@ -97,9 +97,6 @@ func (f *flow) window() uint64 {
 
 // appendSize returns the size limit of the next append message to a peer, in bytes.
 func (m *Machine) appendSize(p *peer) int {
-	if !m.cfg.Adaptive {
-		return m.cfg.MaxAppendBytes
-	}
 	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesDeliveredIn(maxAppendLinkTime)))
 }
 
@@ -109,7 +106,7 @@ func (m *Machine) inTransit(p *peer, last Index) uint64 {
 }
 
 func (m *Machine) isCongested(p *peer) bool {
-	return m.cfg.Adaptive && m.inTransit(p, p.next-1) >= p.flow.window()
+	return m.inTransit(p, p.next-1) >= p.flow.window()
 }
 
 // requestReceipt asks the peer to confirm the arrival of the append that ends with last, if enough data was sent since
@@ -118,7 +115,7 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	f := &p.flow
 	bytes := m.inTransit(p, last)
 	switch {
-	case !m.cfg.Adaptive || f.numReceipts == len(f.receipts) || bytes < f.receiptThreshold(m.now):
+	case f.numReceipts == len(f.receipts) || bytes < f.receiptThreshold(m.now):
 	case f.numReceipts > 0 && m.log.bytes(f.receipts[f.numReceipts-1].last, last) < f.window()/receiptsPerWindow:
 	default:
 		m.leading.round++

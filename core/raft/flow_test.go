@@ -42,7 +42,7 @@ func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
 func TestWindowFollowsAGrowingRoundTrip(t *testing.T) {
 	const perStep = 5 // entries of 4 KiB every 100 ms
 	for _, roundTrip := range []time.Duration{500 * time.Millisecond, time.Second} {
-		w := production(3, allAdaptive)
+		w := production(3)
 		w.delay = 1
 		w.step(w.leader(), Propose{[][]byte{make([]byte, 8<<10)}}) // measures the short round trip
 		for ; w.distance < roundTrip/2; w.distance += 10 * time.Millisecond {

@@ -86,8 +86,8 @@ func (m *Machine) accept(msg *Message, entries []Entry, out *Output) bool {
 			if len(entries) > 0 {
 				prev = entries[len(entries)-1].mark()
 			}
-			// Terms never decrease along a log. Input logs before format 9 lack both Adaptive and this check.
-			if m.cfg.Adaptive && prev.Term > l.compact.Term {
+			// Terms never decrease along a log.
+			if prev.Term > l.compact.Term {
 				m.damaged("entry %d has at most term %d here and is committed, but term %d at %v",
 					prev.Index, l.compact.Term, prev.Term, msg.From)
 				return false

@@ -142,14 +142,16 @@ func TestStaleAcknowledgement(t *testing.T) {
 // A read waits for a round that was sent after it came, on a leader and for a follower, and its
 // index covers the no-op of this term.
 func TestReadRounds(t *testing.T) {
-	q := newQuiet(t, 3, Recovered{})
+	q := newQuiet(t, 5, Recovered{}) // of three, a follower and the leader are a quorum without a round
 	q.lead()
 	q.step(Read{1})
 	q.hear(Message{Kind: AppendReply, From: 2, Term: 1, Index: 1}) // before the round
+	q.hear(Message{Kind: AppendReply, From: 4, Term: 1, Index: 1})
 	if len(q.out.Reads) != 0 {
 		t.Fatalf("granted without a round: %v", q.out.Reads)
 	}
 	q.hear(Message{Kind: ReadIndex, From: 3, Term: 1, ReadID: 9})
+	q.hear(Message{Kind: AppendReply, From: 4, Term: 1, Index: 1, Round: 1})
 	sent := q.hear(Message{Kind: AppendReply, From: 2, Term: 1, Index: 1, Round: 1})
 	if got := q.out.Reads; len(got) != 1 || got[0] != (Grant{1, 1, true}) {
 		t.Fatalf("got %v", got)
@@ -157,6 +159,7 @@ func TestReadRounds(t *testing.T) {
 	if slices.ContainsFunc(sent, func(m Message) bool { return m.Kind == ReadIndexReply }) {
 		t.Fatal("a follower's read rode on an earlier round")
 	}
+	q.hear(Message{Kind: AppendReply, From: 4, Term: 1, Index: 1, Round: 2})
 	sent = q.hear(Message{Kind: AppendReply, From: 3, Term: 1, Index: 0, Round: 2})
 	if i := slices.IndexFunc(sent, func(m Message) bool { return m.Kind == ReadIndexReply }); i < 0 || sent[i].ReadID != 9 || sent[i].Commit != 1 {
 		t.Fatalf("no answer in %v", sent)
@@ -266,8 +269,8 @@ func TestRejections(t *testing.T) {
 	if sent := q.hear(reject); len(sent) != 0 {
 		t.Errorf("the same again: %v", sent)
 	}
-	if sent := q.hear(Message{Kind: AppendReply, From: 2, Term: 1, Index: 1 << 40}); len(sent) != 0 || q.m.peer(2).match != 4 {
-		t.Errorf("an index we never wrote: %v, match %d", sent, q.m.peer(2).match)
+	if sent := q.hear(Message{Kind: AppendReply, From: 2, Term: 1, Index: 1 << 40}); q.m.role == Leader || q.m.hard.Commit > 6 {
+		t.Errorf("an index we never wrote: %v, role %v, commit %d", sent, q.m.role, q.m.hard.Commit)
 	}
 }
 

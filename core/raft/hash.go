@@ -100,9 +100,7 @@ func (m *Machine) Hash() uint64 {
 	if m.abstention.on {
 		h.bools(true, m.abstention.skipped)
 	}
-	if m.cfg.Adaptive {
-		m.hashDelays(&h)
-	}
+	m.hashDelays(&h)
 	m.leading.hash(&h)
 	return uint64(h)
 }

@@ -2,7 +2,7 @@ package raft
 
 import "time"
 
-// With Config.Adaptive, a follower monitors the link to its leader for two failures that heartbeats alone do not
+// A follower monitors the link to its leader for two failures that heartbeats alone do not
 // handle.
 //
 // On a lossy link, TCP retransmissions repeatedly hold up heartbeats for longer than the longest timeout in
@@ -33,7 +33,7 @@ func (m *Machine) timeHeartbeat(from ID) {
 	silence := m.now - m.election.heard
 	m.ignoreOutage(silence)
 	s := &m.delays.gaps
-	if !m.cfg.Adaptive || from != m.termLeader || silence < m.cfg.Base {
+	if from != m.termLeader || silence < m.cfg.Base {
 		return
 	}
 	if m.election.heard >= s.steadyAt {
@@ -62,7 +62,7 @@ type commitLag struct {
 // append.
 func (m *Machine) timeLag(msg *Message) {
 	switch l := &m.delays.lag; {
-	case !m.cfg.Adaptive || msg.Term != m.hard.Term:
+	case msg.Term != m.hard.Term:
 	case msg.Commit <= m.hard.Commit:
 		*l = commitLag{}
 	case l.term != m.hard.Term || l.commit != m.hard.Commit:

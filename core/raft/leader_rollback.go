@@ -12,7 +12,7 @@ package raft
 
 // yieldIfForgotten steps down if a response proves that this leader has forgotten entries, and reports whether it did.
 func (m *Machine) yieldIfForgotten(msg *Message, out *Output) bool {
-	if !m.cfg.Adaptive || m.role != Leader || msg.Term != m.hard.Term {
+	if m.role != Leader || msg.Term != m.hard.Term {
 		return false
 	}
 	if msg.Reject || msg.Index <= m.log.last.Index || m.peer(msg.From) == nil {

@@ -9,7 +9,7 @@ import (
 // A leader that resumes from a memory snapshot doesn't overwrite later commits with the help of a lagging follower.
 func TestResumedLeaderYieldsToTheLongerLog(t *testing.T) {
 	for seed := range uint64(20) {
-		w := production(seed, allAdaptive)
+		w := production(seed)
 		leader := w.leader()
 		lagging := w.nodes[int(leader.id)%len(w.nodes)]
 		w.crash(lagging)

@@ -14,7 +14,7 @@ import (
 // A follower asks the leader for such an index. One question is out at a time; reads that come
 // meanwhile share the next.
 //
-// Between distant servers that is up to four round trips. So with Config.EagerReads a round or a question waits only a moment for the one
+// Between distant servers that is up to four round trips. So a round or a question waits only a moment for the one
 // before it, and a follower's question counts as its echo: it was sent in this term, after its reads began.
 
 // read waits at a leader. Reads are in the order of their rounds.
@@ -43,21 +43,14 @@ type askedRead struct {
 const maxReads = 1 << 16
 
 func (m *Machine) read(id uint64) {
-	if m.cfg.Adaptive {
-		m.delays.reads.start(m.now, id)
-	}
+	m.delays.reads.start(m.now, id)
 	if m.role == Leader {
 		m.joinNext(read{id: id})
 		return
 	}
-	a, wait := &m.asking, m.cfg.Base
-	if m.cfg.EagerReads {
-		a.again, wait = min(a.again, m.now+m.readGap()), mostPatience*m.cfg.Base
-	}
-	if m.cfg.Adaptive {
-		wait = longestReadWait * m.cfg.Base
-	}
-	a.reads = append(a.reads, askedRead{id: id, until: m.now + wait})
+	a := &m.asking
+	a.again = min(a.again, m.now+m.readGap())
+	a.reads = append(a.reads, askedRead{id: id, until: m.now + longestReadWait*m.cfg.Base})
 }
 
 // readGap is how long an eager read waits for the round or the question that is out.
@@ -71,7 +64,7 @@ func (m *Machine) joinNext(r read) {
 	r.index = max(m.hard.Commit, l.first)
 	r.round = l.round + 1
 	l.reads = append(l.reads, r)
-	if m.cfg.EagerReads && l.roundAt == 0 {
+	if l.roundAt == 0 {
 		l.roundAt = m.now + m.readGap()
 	}
 }
@@ -144,7 +137,7 @@ func (m *Machine) readIndexAsked(msg *Message, out *Output) {
 	}
 	switch r := (read{id: msg.ReadID, from: msg.From, index: m.hard.Commit}); {
 	case m.role != Leader:
-	case m.cfg.EagerReads && m.confirmedBy(msg):
+	case m.confirmedBy(msg):
 		m.answerRead(&r, true, out)
 	case len(m.leading.reads) < maxReads:
 		m.joinNext(r)

@@ -144,7 +144,7 @@ func (m *Machine) tickLeader(out *Output) {
 // heartbeat repeats what may have been lost: the round, the commit index, the question where the
 // logs agree. In stream it claims the optimistic position, so that a lost tail is found out.
 func (m *Machine) heartbeat(p *peer, out *Output) {
-	if inTransit := m.cfg.Adaptive && p.asked; p.state == probe && !inTransit {
+	if inTransit := p.asked; p.state == probe && !inTransit {
 		p.asked, p.probed = true, p.next-1
 	}
 	m.sendAppend(p, nil, out)
@@ -241,7 +241,7 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	m.timeFirstResponse(p)
 	lastHeard := m.quorumHeard()
 	p.heard = m.now
-	if m.cfg.Adaptive && m.quorumHeard() > lastHeard {
+	if m.quorumHeard() > lastHeard {
 		m.timeQuorum(lastHeard)
 	}
 	m.noteSilence(m.now - lastHeard)

@@ -20,7 +20,6 @@ var rewrite = flag.Bool("rewrite", false, "write testdata/*.txt anew from what h
 //	cluster N              machines n1 … nN, with their disks
 //	cluster N prefer       … with Config.Prefer
 //	cluster N slow-save    … with a Config.SlowSave of a second
-//	cluster N distant      … with Config.EagerReads and Config.GiveWay
 //	join n1                one more machine starts, and n1 is asked to make it a learner
 //	change n1 n2 n3        n1 is asked to make n2 and n3 the voters
 //	quietly …              any command, without what is said and done
@@ -82,7 +81,6 @@ type stage struct {
 	voters   []ID // all machines
 	founders int
 	prefer   bool
-	distant  bool
 	slowSave time.Duration
 	configs  []*Members // that were applied
 	actors   map[ID]*actor
@@ -169,7 +167,6 @@ func (s *stage) command(words []string) {
 		s.step(a, Change{to})
 	case "cluster":
 		s.founders, s.prefer = int(s.number(args[0])), slices.Contains(args, "prefer")
-		s.distant = slices.Contains(args, "distant")
 		if slices.Contains(args, "slow-save") {
 			s.slowSave = time.Second
 		}
@@ -261,7 +258,6 @@ func (s *stage) start(a *actor) {
 	rec := Recovered{Hard: a.store.hard, Compact: a.store.compact, Entries: slices.Clone(a.store.entries), Applied: a.store.applied}
 	rec.Members = configAt(s.configs, rec.Applied)
 	m, err := New(Config{ID: a.id, Voters: s.voters[:s.founders], Joined: int(a.id) > s.founders, Prefer: s.prefer, SlowSave: s.slowSave,
-		EagerReads: s.distant, GiveWay: s.distant,
 		Seed: uint64(a.id) + a.life<<8, Chain: testChain}, rec, s.now)
 	if err != nil {
 		s.t.Fatal(err)

@@ -8,14 +8,13 @@ package raft
 // room. If nobody has, it goes on leading: reads need no room.
 //
 // What opens a term is taken all the same. It is small, comes once in a term, and without it no
-// leader could serve reads. With Config.Adaptive, so are the entries that the leader has inherited,
+// leader could serve reads. So are the entries that the leader has inherited,
 // because its no-op cannot commit without them. The leader limits how many of those it sends.
 
 // fullPatience is how many election timeouts a server without room lets those with room stand first.
 const fullPatience = 4
 
 // resendTailAfter is how many election timeouts a leader waits before it sends a full peer inherited entries again.
-// Servers up to 0.6 never take them.
 const resendTailAfter = 5
 
 // maxBacklog is how many bytes of committed entries a new leader may send to a full peer. The entries and their rows
@@ -23,7 +22,7 @@ const resendTailAfter = 5
 const maxBacklog = 2 << 20
 
 // isInherited reports whether e is an entry of an earlier term.
-func (m *Machine) isInherited(e *Entry) bool { return m.cfg.Adaptive && e.Term < m.hard.Term }
+func (m *Machine) isInherited(e *Entry) bool { return e.Term < m.hard.Term }
 
 // sendsInherited reports whether the full peer p is due inherited entries. A peer that filled up before the others also
 // lacks committed entries, and gets those only if the no-op cannot commit otherwise.
@@ -87,4 +86,4 @@ func (m *Machine) Starved() bool { return m.following.starved }
 
 // mayBeFull reports whether p is full, or has yet to tell this leader. Full servers would otherwise pass the leadership around
 // for as long as a round trip takes longer than a heartbeat.
-func (m *Machine) mayBeFull(p *peer) bool { return p.full || (m.cfg.Adaptive && p.match == 0) }
+func (m *Machine) mayBeFull(p *peer) bool { return p.full || (p.match == 0) }

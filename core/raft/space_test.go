@@ -7,7 +7,7 @@ import (
 
 // withBacklog returns a cluster in which n1 and n2 have committed that many KiB since n3's disk filled up.
 func withBacklog(t *testing.T, kib int) *world {
-	w := production(3, allAdaptive)
+	w := production(3)
 	w.step(w.nodes[2], Room{Full: true})
 	for range kib / 4 {
 		w.step(w.nodes[0], Propose{[][]byte{make([]byte, 4<<10)}})

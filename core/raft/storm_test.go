@@ -90,7 +90,6 @@ func storm(seed uint64, trace bool) *world {
 	w.stagger = []time.Duration{0, 1, 5 * time.Millisecond}[w.roll(3)]
 	w.snapshotRound = w.chance(700)
 	w.prefer = w.chance(500)
-	w.adaptive = []uint16{0, allAdaptive, allAdaptive, uint16(mix(seed))}[mix(seed+1)%4]
 	changing := len(w.nodes) > 1 && w.chance(400)
 	if changing { // the others may join
 		w.voters = w.voters[:1+w.roll(uint64(len(w.nodes)))]

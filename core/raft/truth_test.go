@@ -196,7 +196,7 @@ func (w *world) checkConverged() {
 			w.errorf("the leader believes %+v, want match %d", p, w.committed())
 		}
 	}
-	if w.adaptive != 0 && len(w.reads) > 0 { // a server without a leader gives them up only after this time
+	if len(w.reads) > 0 { // a server without a leader gives them up only after this time
 		w.run(w.now + longestReadWait*leader.m.cfg.Base)
 	}
 	if n := len(w.reads); n > 0 {

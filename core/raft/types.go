@@ -87,13 +87,6 @@ type Config struct {
 	// SlowSave is how long a leader's save may take at least, before it hands over for a disk that hangs. A save can be late for lack of
 	// processor time. Its followers commit without it meanwhile, whereas a new leader makes all clients connect anew. 0: Base.
 	SlowSave time.Duration
-
-	// EagerReads has a read take one round trip where it can, also between distant servers: see read.go.
-	EagerReads bool
-	// GiveWay has a server end its pre-vote for that of a lower voter. If messages take longer than Stagger, the two would split the vote.
-	GiveWay bool
-	// Adaptive lets timeouts grow with slow disks and links: see adaptive.go. Input logs before format 9 are replayed without it.
-	Adaptive bool
 }
 
 // Input is one thing that happens to a Machine; the set is closed.

@@ -28,7 +28,6 @@ type world struct {
 	stall         uint64        // fsyncs in 1000 that take very long
 	cut           map[[2]ID]bool
 	prefer        bool
-	adaptive      uint16        // a bit for each id that runs with Config.Adaptive
 	production    bool          // all run with the other switches of production
 	distance      time.Duration // added to the delay of each message
 	calm          bool          // the second phase: no more accidents
@@ -221,11 +220,8 @@ func (w *world) start(n *node) {
 	n.offset = time.Duration(w.roll(uint64(time.Second)))
 	cfg := Config{ID: n.id, Voters: w.voters, Seed: w.seed ^ mix(uint64(n.id)<<32|n.life), Chain: testChain}
 	cfg.Stagger, cfg.Joined, cfg.Prefer = w.stagger, !slices.Contains(w.voters, n.id), w.prefer
-	cfg.Adaptive = w.adaptive>>n.id&1 != 0
 	if w.production {
 		cfg.Prefer = true
-		cfg.EagerReads = true
-		cfg.GiveWay = true
 		cfg.SlowSave = time.Second
 	}
 	if w.seed%3 != 0 {

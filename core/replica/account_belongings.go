@@ -14,7 +14,6 @@ type ListBelongings struct {
 	To string
 }
 
-func (ListBelongings) level() uint8 { return chat.FirstLevel }
 func (ListBelongings) price(*Machine) (messages, bytes int) {
 	return 0, 2 * maxListItems * listItemBytes
 }

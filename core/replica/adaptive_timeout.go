@@ -6,7 +6,7 @@ import (
 	"parley/core/raft"
 )
 
-// Overtime extends request timeouts while the cluster is slow but working. It is enabled by raft.Config.Adaptive.
+// Overtime extends request timeouts while the cluster is slow but working.
 //
 // If a commit or a read index takes longer than a fixed timeout, every request fails just before it would have
 // succeeded, and the retries add more load. A long fixed timeout would instead keep callers waiting at an isolated
@@ -33,7 +33,7 @@ type timeoutExtension struct {
 
 // deadline returns the request's new deadline. It extends the current one at most once.
 func (o *timeoutExtension) deadline(m *Machine, until time.Duration) time.Duration {
-	if m.cfg.Raft.Adaptive && o.waitForIndex == 0 && m.now >= until {
+	if o.waitForIndex == 0 && m.now >= until {
 		o.waitForIndex = m.raft.Status().Last.Index
 		until += maxTimeoutExtension
 	}
@@ -51,7 +51,7 @@ func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, 
 // readUntil returns when a request for a read index times out. The push notifier uses its read index to start a leader
 // lease, which must not be extended, so that request waits only until the lease would expire.
 func (m *Machine) readUntil(p *pendingRead) time.Duration {
-	if p.forNotifier && m.cfg.Raft.Adaptive {
+	if p.forNotifier {
 		return p.until + m.cfg.HoldCalls
 	}
 	if m.raft.ReadWait() <= m.cfg.HoldCalls {
@@ -64,7 +64,7 @@ func (m *Machine) readUntil(p *pendingRead) time.Duration {
 // measureLeaderLatency starts a read index only to measure the latency of the path that a forwarded membership change
 // takes.
 func (m *Machine) measureLeaderLatency(out *Output) {
-	if m.cfg.Raft.Adaptive && !m.leads() {
+	if !m.leads() {
 		m.reads.lastID++
 		m.stepRaft(m.now, raft.Read{ID: m.reads.lastID}, out)
 	}
@@ -80,5 +80,5 @@ func (m *Machine) oldestChangeTimeoutAt() time.Duration {
 // number seq. More copies would have no effect, and on slow disks they would reach maxOperatorEntries and block the
 // next command.
 func (m *Machine) isOperatorCommandProposed(seq uint64) bool {
-	return m.cfg.Raft.Adaptive && len(m.operatorEntries) > 0 && m.operatorSeq == seq
+	return len(m.operatorEntries) > 0 && m.operatorSeq == seq
 }

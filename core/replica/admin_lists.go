@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -44,11 +43,6 @@ type (
 // listItemBytes is the approximate maximum size of one item in a list response.
 const listItemBytes = (1 + chat.MaxShownOwners) * perName
 
-func (ListDevices) level() uint8  { return chat.FirstLevel }
-func (ListAccounts) level() uint8 { return chat.FirstLevel }
-func (ListAllRooms) level() uint8 { return chat.FirstLevel }
-func (ListSettings) level() uint8 { return chat.FirstLevel }
-
 func (ListDevices) price(*Machine) (messages, bytes int)  { return 0, 64 * listItemBytes }
 func (ListAccounts) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
 func (ListAllRooms) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
@@ -82,14 +76,7 @@ func (q ListAllRooms) answer(m *Machine, a asking) {
 
 func (ListSettings) answer(m *Machine, a asking) {
 	if m.requireAdmin(a) {
-		list := m.chat.DescribeSettings()
-		// When an older version's input log is replayed, omit the settings that the version didn't have.
-		if known := m.levels.supportedBy(m.cfg.Raft.ID); known != 0 && known < m.knows() {
-			list = slices.DeleteFunc(list, func(s chat.Setting) bool {
-				return chat.LevelOf(chat.Set{Name: s.Name}) > known
-			})
-		}
-		m.respondWithList(a, Reply{Settings: &SettingList{list}})
+		m.respondWithList(a, Reply{Settings: &SettingList{m.chat.DescribeSettings()}})
 	}
 }
 
@@ -125,9 +112,6 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 // state after the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
 	list := m.chat.Accounts(from, maxListItems+1)
-	for i := range list {
-		list[i].Options = m.BotOptions(list[i].UID)
-	}
 	if len(list) > maxListItems {
 		return &AccountList{list[:maxListItems], list[maxListItems].Name}
 	}

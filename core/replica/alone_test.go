@@ -18,6 +18,7 @@ import (
 type alone struct {
 	push    pushServices
 	t       *testing.T
+	birth   storagetest.Birth
 	site    *storagetest.Memory
 	store   replica.Store
 	m       *replica.Machine
@@ -37,8 +38,6 @@ type alone struct {
 	soft    int64 // Config.SoftSpace
 	keep    int   // Config.KeepLog
 
-	compares bool // Config.CompareRenewals
-
 	held    *[]replica.Fetch // if not nil, what the store is asked for waits here
 	cuts    []replica.Conn
 	answers int // bytes: Config.AnswerBytes
@@ -46,12 +45,10 @@ type alone struct {
 
 	broadcast  int  // Config.BroadcastBytes
 	takeBursts bool // as in Config
-	useReserve bool // as in Config
 
 	stallAfter time.Duration // as in Config
-	adaptive   bool
-	slowDisk   bool   // like slowRows, for every save
-	restores   uint64 // how often the cluster was restored from a backup
+	slowDisk   bool          // like slowRows, for every save
+	restores   uint64        // how often the cluster was restored from a backup
 
 	slowRows bool          // a save with rows is not done for now …
 	unsaved  *replica.Save // … but kept
@@ -74,7 +71,8 @@ func start(t *testing.T, alter func(*chat.Settings), voters ...raft.ID) *alone {
 	if len(voters) == 0 {
 		a.voters = []raft.ID{1}
 	}
-	a.site = storagetest.NewMemory(storagetest.Birth{Node: 1, Chain: raft.Chain{1}, Genesis: replica.Genesis(set), Tables: replica.Catalogue()})
+	a.birth = storagetest.Birth{Node: 1, Chain: raft.Chain{1}, Genesis: replica.Genesis(set), Tables: replica.Catalogue()}
+	a.site = storagetest.NewMemory(a.birth)
 	a.open()
 	return a
 }
@@ -91,10 +89,7 @@ func (a *alone) open() {
 	}
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1 + a.restores,
 		SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
-		BroadcastBytes: a.broadcast, CheckResetLinks: true, UseReserve: a.useReserve, TakeBursts: a.takeBursts, CompareRenewals: a.compares,
-		GuardBallast: true,
-		StallAfter:   a.stallAfter}
-	cfg.Raft.Adaptive = a.adaptive
+		BroadcastBytes: a.broadcast, TakeBursts: a.takeBursts, StallAfter: a.stallAfter}
 	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}

@@ -167,16 +167,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version = asked.Provider.Version
 		proof.Claims = asked.Provider.Trim(proof.Claims)
-		proof.Claims = m.refresher.SignedIn(m.refreshHost(), proof.Claims)
-	}
-	// Consult the chat state only if this server is not quarantined, because a quarantined server may have discarded
-	// it.
-	if proof.Way == chat.ByProvider && !m.unfit() {
-		proof.Claims = m.chat.FitAliases(proof.Claims, w.call.Invite)
-		if m.refusesResetLink(&w, proof) {
-			proof.Refusal = chat.NotAdmitted
-			proof.Claims = chat.Claims{}
-		}
+		m.refresher.SignedIn(m.refreshHost(), proof.Claims)
 	}
 	w.evidence.Proof = &proof
 	switch {
@@ -204,12 +195,6 @@ func (m *Machine) requireNameConfirmation(w waiting, out *Output) {
 	m.door.traceless(w.origin())
 	m.reply(&w.call, Reply{Class: session.NotApplied, Code: string(NameNeeded), Pos: m.pos(m.applied),
 		Result: chat.Result{Label: proposal}}, out)
-}
-
-// refusesResetLink reports whether an SSO sign-in with a reset link must be rejected under Config.CheckResetLinks.
-func (m *Machine) refusesResetLink(w *waiting, p chat.Proof) bool {
-	return m.cfg.CheckResetLinks && m.chat.Level() < chat.Continuity && p.Refusal == chat.OK &&
-		m.chat.ResetEvadesRules(p.Claims, w.call.Invite, m.clusterNow(m.now))
 }
 
 // finishAuthentication continues admitting a command whose credentials have all been checked. It applies the limit on

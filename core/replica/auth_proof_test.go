@@ -89,7 +89,7 @@ func TestNamedWaySkipsNoPassword(t *testing.T) {
 }
 
 // An outage ends nothing and warns. The leader then goes on with the rotated token, and the provider's
-// refusal ends the device.
+// refusal of that token warns again. refresh_test.go shows when a refusal ends the device.
 func TestRefreshThroughAnOutage(t *testing.T) {
 	a := start(t, withPasswords)
 	a.setProvider(1)
@@ -101,7 +101,7 @@ func TestRefreshThroughAnOutage(t *testing.T) {
 	}{
 		{"first", replica.RefreshDone{Trouble: "no answer"}, ""},
 		{"first", replica.RefreshDone{Claims: chat.Claims{RefreshToken: "second"}}, ""},
-		{"second", replica.RefreshDone{Revoked: true}, "E_NO_SESSION"},
+		{"second", replica.RefreshDone{Revoked: true}, ""}, // without witnesses, it may be an outage
 	} {
 		a.wait(11 * time.Second)
 		if asked := a.provider.refreshes; len(asked) != i+1 || asked[i].Token != step.token {
@@ -109,7 +109,7 @@ func TestRefreshThroughAnOutage(t *testing.T) {
 		}
 		step.answer.ID = a.provider.refreshes[i].ID
 		a.step(step.answer)
-		if r := a.ask(device(3), replica.Whoami{}); r.Code != step.code || (a.m.ProviderTrouble() != "") != (i == 0) {
+		if r := a.ask(device(3), replica.Whoami{}); r.Code != step.code || (a.m.ProviderTrouble() != "") != (i != 1) {
 			t.Errorf("step %d: the device gets %q, and the warning is %q", i, r.Code, a.m.ProviderTrouble())
 		}
 	}
@@ -176,13 +176,12 @@ func TestNewAccountWaitsForItsName(t *testing.T) {
 	}
 }
 
-// Below level Continuity it is the leader that keeps a reset link from linking an identity outside the rules.
-func TestLeaderChecksResetLinks(t *testing.T) {
+// A reset link can't link an identity outside the rules.
+func TestResetLinkFollowsAdmissionRules(t *testing.T) {
 	a := start(t, withPasswords)
 	code := chat.InviteHash{1}
 	a.signup(1, "ada")
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	a.call(replica.Call{Query: replica.Require{Level: chat.Upkeep}})
 	a.wait(2 * time.Second)
 	a.operator(chat.SetProvider{
 		Provider: chat.Provider{Issuer: "https://id.example", ClientID: "p", Groups: []string{"chat"}},

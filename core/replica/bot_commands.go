@@ -20,11 +20,11 @@ import (
 // needsNoRead reports whether the post can skip the read index. That is safe if the post's log entry determines the
 // result, because Apply checks the token and the idempotency key again, however stale this replica's state is.
 func (q Post) needsNoRead(m *Machine) bool {
-	if q.Command == nil || q.CheckOnly || m.chat.Level() < chat.Upkeep {
+	if q.Command == nil || q.CheckOnly {
 		return false
 	}
 	// The cluster may have raised the feature level without this replica knowing yet.
-	if m.knowsSafeguards() && m.chat.Level() < chat.LevelOf(q.Command) {
+	if m.chat.Level() < chat.LevelOf(q.Command) {
 		return false
 	}
 	known, stored := m.chat.Posted(q.Hash, q.Key)
@@ -39,11 +39,7 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post.AttachmentsLine = q.attachmentsLine(m)
 	caller := &m.turns.people[m.turns.openCalls[key{a.call.Conn, a.call.ID}].place]
 	switch {
-	case m.chat.Level() < chat.Upkeep:
-		m.rejectBelowLevel(chat.Upkeep, a.call, a.out)
-	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command):
-		// Only commands that need feature level Everyday or higher are rejected here. Apply rejects those that need a
-		// lower level.
+	case m.chat.Level() < chat.LevelOf(q.Command):
 		m.rejectBelowLevel(chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxBotCommandBytes:
 		m.refuse(a.call, string(chat.TooLarge), a.out)

@@ -17,15 +17,13 @@ type FindAttachments struct {
 
 func (FindAttachments) fromShell() {}
 
-// level returns the lowest feature level, so that the query never causes the cluster to raise its level.
-func (FindAttachments) level() uint8                         { return chat.FirstLevel }
 func (FindAttachments) price(*Machine) (messages, bytes int) { return 1, 0 }
 
 func (q FindAttachments) answer(m *Machine, a asking) {
 	f := a.fetch
 	f.call = new(*a.call)
 	f.step = readsLayout
-	m.fetch(f, chat.WithKeyCopies(chat.LayoutRange(q.Conversation, q.Seq, q.Seq), m.chat.Level()), a.out)
+	m.fetch(f, chat.WithKeyCopies(chat.LayoutRange(q.Conversation, q.Seq, q.Seq)), a.out)
 }
 
 // layoutFetched responds to FindAttachments. It checks the caller's permissions again, because the response carries the

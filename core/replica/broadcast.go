@@ -9,7 +9,7 @@ import (
 // This file paces broadcasts, which are commands that every member of a large room is notified of.
 //
 // Each server does work for every member, so a burst of twenty broadcasts would delay all other messages and the
-// leader's heartbeats. From level Upkeep, an account's broadcasts can therefore be spaced out. For every
+// leader's heartbeats. An account's broadcasts can therefore be spaced out. For every
 // Config.BroadcastBytes delivered to members, the account pauses for the time that send-rate allows for one message.
 //
 // A sender that doesn't retry, or gives up too early, loses the commands that are rejected during a pause. With
@@ -35,7 +35,7 @@ func (m *Machine) broadcastPause(members, bytes int) time.Duration {
 	work := time.Duration(members) * time.Duration(deliveryOverheadBytes+bytes)
 	unit := time.Duration(m.cfg.BroadcastBytes)
 	rate := time.Duration(m.chat.Settings().SendPerSec)
-	if unit == 0 || rate == 0 || work < unit/minBroadcastDivisor || m.chat.Level() < chat.Upkeep {
+	if unit == 0 || rate == 0 || work < unit/minBroadcastDivisor {
 		return 0
 	}
 	return min(work*1e6/unit/rate*time.Microsecond, maxBroadcastPause)

@@ -92,7 +92,7 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 // term is that of the last entry applied. No entry of an earlier term can follow it, so those are answered, too. A quiet log
 // might never grow to their places, and until then the same command would not be proposed again.
 func (d *door) passed(m *Machine, term raft.Term, out *Output) {
-	for len(d.placed) > 0 && (d.placed[0].index <= m.applied || d.placed[0].term < term && m.modern()) {
+	for len(d.placed) > 0 && (d.placed[0].index <= m.applied || d.placed[0].term < term) {
 		a := d.placed[0].ask
 		d.placed = d.placed[1:]
 		for c := range d.take(a).all {

@@ -40,7 +40,7 @@ type ZoneSpan = wallclock.ZoneSpan
 type ClockMessage = wallclock.ClockMessage
 
 func newWallClock(cfg *raft.Config) wallclock.Clock {
-	return wallclock.New(wallclock.Config{ID: cfg.ID, Base: cfg.Base, Adaptive: cfg.Adaptive})
+	return wallclock.New(wallclock.Config{ID: cfg.ID, Base: cfg.Base})
 }
 
 // askClock passes any pending request for the wall-clock time or time zone offsets to the I/O layer.
@@ -51,9 +51,7 @@ func (m *Machine) askClock(_ time.Duration, out *Output) {
 }
 
 func (m *Machine) clockRead(in ClockRead) {
-	if m.knowsEveryday() {
-		m.date = in.Date
-	}
+	m.date = in.Date
 	m.wall.Read(m.clockHost(), wallclock.ClockRead(in))
 }
 

@@ -21,7 +21,7 @@ type Config struct {
 	HoldCalls   time.Duration // calls wait so long for a leader, 0: 1 s
 	SoftSpace   int64         // with fewer bytes free commands are refused, 0: 64 MiB …
 	HardSpace   int64         // … and with fewer than these no entries are taken, 0: a quarter of that
-	Older       uint8         // feature levels behind the newest, which leaves at least the first: a version that is being replaced
+	Older       uint8         // feature levels behind the newest, down to chat.FloorLevel: a version that is being replaced
 
 	OpenCalls   int           // requests that one person may have open, 0: 1,024; sixteen times as many in all
 	TakeWithin  time.Duration // clients have so long to take an answer if others wait for its memory, 0: 5 s; six times that if only their own account does
@@ -30,14 +30,13 @@ type Config struct {
 	Share   int   // percent of the time that one account gets while others are active, 0: all
 	Feeds   int   // that one account may have here, 0: 1,024; 64 times as many in all
 	Guesses int   // wrong passwords that one address may try at one name at once, 0: 10
-	Level   uint8 // the feature level that is put in force unasked, once all members know it; 0: the first
+	Level   uint8 // the feature level that is put in force unasked, once all members know it; at least chat.FloorLevel
 
 	Self  raft.Server // Address and Key, which this replica announces
 	Moved bool        // it is a founder, and its address is not the one that the cluster began with
 
-	CutWithRows bool          // the log is compacted in the saves that write rows. Input logs before format 4 are replayed without
-	LogGrowth   int           // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
-	KeepAway    time.Duration // … or that has been silent for less than this: it may be restarting
+	LogGrowth int           // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
+	KeepAway  time.Duration // … or that has been silent for less than this: it may be restarting
 
 	StaleFor time.Duration // stale reads are answered so long after the last contact with a majority, 0: for ever
 	CutOff   time.Duration // how long ago that contact was when this life began
@@ -52,20 +51,9 @@ type Config struct {
 
 	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see broadcast.go. 0: any
 
-	TakeBursts bool // no command waits for the pause after a broadcast. Input logs before format 7 are replayed without
+	TakeBursts bool // no command waits for the pause after a broadcast
 
-	UseReserve bool // the only voter can erase on a full disk: see space_reserve.go. Input logs before format 7 are replayed without
-
-	// CheckResetLinks has the leader refuse below level Continuity what Apply refuses from then on: see
-	// chat.State.ResetEvadesRules. Input logs before format 7 are replayed without.
-	CheckResetLinks bool
-
-	CompareRenewals bool // see internal/refresh. Without it, as in input logs before format 7, each invalid_grant is final
-
-	// Input logs before format 7 are replayed without these three.
-	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see failure_detector.go
-	ShortDelay  time.Duration // without a spare, effects wait only so long; 0: as long as with one
-	CountQueued bool          // only room events that are still in a reader's queue hurry its acknowledgement
+	ShortDelay time.Duration // without a spare, effects wait only so long: see failure_detector.go; 0: as long as with one
 
 	DrainAbove int           // feeds that the other servers take at once, so that Drain is Resign; 0: 32
 	DrainEvery time.Duration // Drain moves a connection so often, or faster to end in time; 0: 8 ms
@@ -73,43 +61,24 @@ type Config struct {
 	Sizes chat.Sizes // the same on all
 
 	// StallAfter is how long a Save may be out before the replica stops leading and serving: see disk_stall.go. Servers use SaveLimit.
-	// 0: for ever, as in input logs before format 8.
+	// 0: for ever.
 	StallAfter time.Duration
 
 	// Fork is the last entry that the cluster has from the one that it was restored from; 0: it was not restored. The same on all.
 	Fork uint64
 
-	// GuardBallast keeps the record of a bot's rejected call from using ballast. Input logs before format 9 are replayed without it.
-	GuardBallast bool
-
-	// NoLegacy turns legacy settings off for all bots and webhooks while the cluster is below level chat.Everyday. The
-	// upgrade to chat.Safeguards stores the leader's choice, so all servers should have the same value.
-	NoLegacy chat.LegacySet
-
 	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go. Servers use
-	// DefaultSurveyWait. 0 disables the survey and the check in snapshot_history_check.go, as in input logs before format 9.
+	// DefaultSurveyWait. 0 disables the survey and the check in snapshot_history_check.go.
 	SurveyWait time.Duration
 
 	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_pledges.go.
-	// Servers use DefaultAbsentAfter. It needs TrackLost. 0 disables pledges, as in input logs before format 10.
+	// Servers use DefaultAbsentAfter. 0 disables pledges.
 	AbsentAfter time.Duration
 	Absent      []raft.ID // the last result of Machine.AbsentToStore that the shell saved
 	StartDate   int64     // the wall clock at this start, in Unix milliseconds
 
-	// RetryOnSpace resets the backoff between snapshots when disk space returns: see snapshot_backoff.go. Input logs
-	// before format 10 are replayed without it.
-	RetryOnSpace bool
-
-	// ExpectDuplicates keeps one retransmission of snapshot chunks from causing the next: see snapshot_flow_control.go.
-	// Input logs before format 10 are replayed without it.
-	ExpectDuplicates bool
-
-	// LegacyMail schedules emails as in input logs before format 10. It is set only to replay those logs.
-	LegacyMail bool
-
 	// RaiseAfter is how long this server must have supported its newest feature level before it agrees to raise the
-	// level automatically: see internal/autoraise. Servers use DefaultRaiseAfter. With 0 it never agrees, as in input
-	// logs before format 11.
+	// level automatically: see internal/autoraise. Servers use DefaultRaiseAfter. With 0 it never agrees.
 	RaiseAfter   time.Duration
 	SupportedFor time.Duration // how much of that time had passed at this start: see Tenure
 }

@@ -25,7 +25,6 @@ const maxEmojiPage = 500
 
 func (q ListEmoji) limit() int { return clampPage(q.Limit, maxEmojiPage, maxEmojiPage) }
 
-func (ListEmoji) level() uint8                           { return chat.FirstLevel }
 func (q ListEmoji) price(*Machine) (messages, bytes int) { return 0, q.limit() * listItemBytes }
 
 func (q ListEmoji) answer(m *Machine, a asking) {

@@ -225,7 +225,7 @@ func (m *Machine) heardAgain(split, d *Digests) bool {
 	members := m.raft.MembersAt(d.Index)
 	return !slices.ContainsFunc(split.Of, func(v VoterDigest) bool {
 		return members.Votes(v.Voter) && !slices.ContainsFunc(d.Of, func(o VoterDigest) bool {
-			return o.Voter == v.Voter || m.modern() && !o.Copy && split.told(o.Voter, v.Digest)
+			return o.Voter == v.Voter || !o.Copy && split.told(o.Voter, v.Digest)
 		})
 	})
 }
@@ -265,7 +265,7 @@ func (m *Machine) compare(now time.Duration, out *Output) {
 	if split != nil && !c.split {
 		out.Notes = append(out.Notes, Note{Kind: Diverged, Index: c.list[len(c.list)-1].Index})
 	}
-	if c.split, c.splitAt = split != nil, 0; c.split && m.modern() {
+	if c.split, c.splitAt = split != nil, 0; c.split {
 		c.splitAt = split.Index
 	}
 }

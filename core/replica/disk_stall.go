@@ -74,7 +74,7 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 
 // graceAfterSave returns extra time for the next Save if the disk is so slow that a checkpoint would look like a stall.
 func (m *Machine) graceAfterSave() time.Duration {
-	if !m.cfg.Raft.Adaptive || m.isStalled() {
+	if m.isStalled() {
 		return 0
 	}
 	return min(max(0, maxSyncsPerSave*m.watch.waited-SaveLimit), SaveLimit)

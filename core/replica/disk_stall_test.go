@@ -89,7 +89,6 @@ func TestPauseIsNoStall(t *testing.T) {
 func TestSlowDiskGetsLongerToSave(t *testing.T) {
 	a := start(t, nil)
 	a.stallAfter = replica.SaveLimit
-	a.adaptive = true
 	a.restart()
 	a.slowDisk = true
 	signup := replica.Call{Conn: 1, ID: 1, Device: [16]byte{9}, DSeq: 1, Command: chat.Signup{Name: "ann"}, Date: 1}

@@ -12,11 +12,6 @@ import (
 	"parley/core/session"
 )
 
-func withAdaptiveTimeouts(cfg *replica.Config) {
-	cfg.Raft.Adaptive = true
-	cfg.Raft.EagerReads = true
-}
-
 // distantLinks delays all messages of a trio.
 type distantLinks struct {
 	*trio
@@ -58,7 +53,7 @@ func (l *distantLinks) run(d time.Duration) {
 
 // Clock rounds grow until distant voters can respond in time.
 func TestDistantServersSendScheduledMessages(t *testing.T) {
-	c := newScheduling(t, 2, withAdaptiveTimeouts)
+	c := newScheduling(t, 2)
 	c.sendIn(5*time.Second, 0, "u1")
 	moveApart(c.trio).run(10 * time.Second)
 	c.wantMessages("after it is due", "u1", 1)
@@ -66,7 +61,7 @@ func TestDistantServersSendScheduledMessages(t *testing.T) {
 
 // A leader that is confirmed after more than a second uses the rest of its lease.
 func TestDistantServersSendNotifications(t *testing.T) {
-	c := newNotified(t, 2, withAdaptiveTimeouts)
+	c := newNotified(t, 2)
 	l := moveApart(c.trio)
 	c.calls = c.calls[:1]
 	c.send(c.crowd)
@@ -78,7 +73,7 @@ func TestDistantServersSendNotifications(t *testing.T) {
 
 // A membership change is confirmed on the second attempt at the latest, by the leader and by a follower.
 func TestDistantServersConfirmChanges(t *testing.T) {
-	c := newScheduling(t, 1, withAdaptiveTimeouts)
+	c := newScheduling(t, 1)
 	l := moveApart(c.trio)
 	for _, at := range []int{c.leader, c.other(1)} {
 		l.responses = nil
@@ -97,7 +92,7 @@ func TestDistantServerRepairsItsLog(t *testing.T) {
 	const roundTrip = time.Second
 	log := logOf(1, 1, 1, 1, 1, 1, 1, 1)
 	_, rec := damaged(t, 0, raft.Hard{Term: 1}, log, log[0], log[7])
-	cfg := raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Chain: raft.Chain{1}, Adaptive: true}
+	cfg := raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Chain: raft.Chain{1}}
 	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}, rec, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -127,7 +122,7 @@ func TestDistantServerRepairsItsLog(t *testing.T) {
 
 // Repeated requests for the same large entries do not flood a link of 1 Mbit/s.
 func TestRepairResponsesFitAThinLink(t *testing.T) {
-	c := newScheduling(t, 2, withAdaptiveTimeouts)
+	c := newScheduling(t, 2)
 	for range 60 {
 		c.do(0, chat.Send{To: "u1", Body: strings.Repeat("x", 2000)})
 	}

@@ -79,7 +79,7 @@
 // # Membership and versions
 //
 //   - members.go, membership_plan.go: membership changes.
-//   - feature_levels.go, bot_legacy.go: feature levels, and the legacy settings that depend on them.
+//   - feature_levels.go: feature levels, and the floor below which a replica serves nothing.
 //   - drain.go, resign.go: moving clients and transferring leadership before a shutdown.
 //   - failure_detector.go, reconnect_pacing.go: tracking unreachable members, and pacing the arrival of their clients.
 //

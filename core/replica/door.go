@@ -66,8 +66,12 @@ func (w *waiting) origin() string {
 }
 
 func (m *Machine) call(now time.Duration, c *Call, out *Output) {
-	if c.Date > m.date || c.Date != 0 && m.modern() { // a clock that was ahead may be corrected
+	if c.Date != 0 { // a clock that was ahead may be corrected
 		m.date = c.Date
+	}
+	if cmd, changed := chat.WithoutRemovedOption(c.Command); changed {
+		c = new(*c)
+		c.Command = cmd
 	}
 	who, info := m.who(c), chat.InfoOf(c.Command)
 	m.shares.saw(who.uid, now)
@@ -83,10 +87,10 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 	case c.Pos.Epoch != 0 && c.Pos.Epoch != m.cfg.Epoch:
 		m.refuse(c, string(WrongEpoch), out)
-	case m.refuseLost(c, false, out), m.lacks(c, out):
+	case m.refuseLost(c, false, out), m.requestsRaise(c, out):
 	case c.Query != nil:
 		m.query(now, c, out)
-	case info.From.Any(chat.FromClients):
+	case info.From.Any(chat.FromClients) && !m.lacks(c, out):
 		m.admit(now, held{call: *c, until: now + m.cfg.HoldCalls}, out)
 	}
 }
@@ -265,9 +269,7 @@ func (m *Machine) entries(batch []waiting) [][]byte {
 		}
 		m.command = chat.AppendCommand(m.command[:0], w.call.Command)
 		e := entry{level: m.chat.Level(), date: m.date, numbered: true, request: m.request(w), command: m.command}
-		if e.level >= chat.Administrators { // below, there are no invites, and some replica could not read one
-			w.evidence.Invite = w.call.Invite
-		}
+		w.evidence.Invite = w.call.Invite
 		if w.evidence != (chat.Evidence{}) {
 			e.evidence = chat.AppendEvidence(nil, w.evidence)
 		}

@@ -13,7 +13,7 @@ func TestDrainMovesReadersOneByOne(t *testing.T) {
 	for every, takes := range map[time.Duration]time.Duration{
 		0: 800 * time.Millisecond, time.Second: replica.DrainWithin,
 	} {
-		c, p := withReaders(t, trackLost, func(cfg *replica.Config) { cfg.DrainEvery = every })
+		c, p := withReaders(t, func(cfg *replica.Config) { cfg.DrainEvery = every })
 		c.attach(0, p, feeds-1)
 		c.step(0, replica.Drain{})
 		c.pass(takes/2 - time.Millisecond)
@@ -34,7 +34,7 @@ func TestDrainMovesReadersOneByOne(t *testing.T) {
 // A server stops at once if it has few readers, or if the others cannot serve them.
 func TestDrainWaitsOnlyIfThatHelps(t *testing.T) {
 	for feeds, spare := range map[int]bool{32: true, 100: false} {
-		c, p := withReaders(t, trackLost)
+		c, p := withReaders(t)
 		c.attach(1, p, feeds-1)
 		if !spare {
 			c.isolate(3)

@@ -15,9 +15,6 @@ import (
 // fetchEdits starts reading the edits, reactions and mentions of the messages that a fetch has already loaded (f.got).
 // It returns false and does nothing if none of the messages can have such rows.
 func (m *Machine) fetchEdits(f fetch, out *Output) bool {
-	if m.chat.Level() < chat.Rooms {
-		return false
-	}
 	var ranges []row.Range
 	for _, r := range f.got {
 		msg, err := chat.MessageOf(r)
@@ -35,12 +32,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 		}
 	}
 	f.withEdits = len(ranges) > 0
-	f.withRemovals = m.chat.Level() >= chat.Teams
 	for i := range len(ranges) {
-		ranges = append(ranges, chat.EditedRange(ranges[i]))
-		if f.withRemovals {
-			ranges = append(ranges, chat.RemovalRange(ranges[i]))
-		}
+		ranges = append(ranges, chat.EditedRange(ranges[i]), chat.RemovalRange(ranges[i]))
 	}
 	// Only responses to queries include reactions, pins and thread summaries. Events in a feed don't.
 	if f.call != nil {
@@ -56,14 +49,6 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 }
 
 func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
-	// The feature level was raised during the read, so a message may now have a removal row that the read didn't
-	// request. Read again.
-	if !f.withRemovals && m.chat.Level() >= chat.Teams {
-		if !m.fetchEdits(f, out) {
-			m.found(f, f.got, out)
-		}
-		return
-	}
 	var err error
 	if f.activities, rows, err = chat.ActivitiesOf(rows); err != nil {
 		m.stop("read activities: %v; verify the store", err)
@@ -135,17 +120,15 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 }
 
 // shown returns the message of an event as the event's account should see it. If the text was edited after
-// the event and the account may not see that edit, the body is chat.ReplacedBody, or the original text below feature
-// level Teams. Intermediate revisions are not stored.
+// the event and the account may not see that edit, the body is chat.ReplacedBody. Intermediate revisions are not
+// stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
 	msg := m.chat.Revised(first, edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
 		msg = mentions.annotate(e.Account, msg)
-	case m.chat.Level() >= chat.Teams:
-		msg = msg.Replaced()
 	default:
-		msg = first
+		msg = msg.Replaced()
 	}
 	return &msg
 }

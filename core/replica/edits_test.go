@@ -18,16 +18,17 @@ func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
 	edit := func(body string) chat.Command { return chat.Edit{In: chat.Where{Name: "bob"}, Seq: 1, Body: body} }
 	block := chat.Block{Name: "ada"}
 	unblock := chat.Unblock{Name: "ada"}
+	const erased = chat.ReplacedBody
 	unsend := chat.Unsend{In: chat.Where{Name: "bob"}, Seq: 1}
 	for _, test := range []struct {
 		commands    []chat.Command
 		want, want1 string // with this version's client, and with one of version 0.1
 	}{
 		{[]chat.Command{edit("new")}, "new|new", "new|ada edited a message: new"},
-		{[]chat.Command{block, edit("rude")}, "hi", "hi"},
-		{[]chat.Command{edit("new"), block}, "hi|new", "hi|ada edited a message: new"},
-		{[]chat.Command{edit("new"), block, edit("rude")}, "hi|hi", "hi|ada edited a message"},
-		{[]chat.Command{block, edit("rude"), chat.DeleteAccount{}}, "hi", "hi"},
+		{[]chat.Command{block, edit("rude")}, erased, erased},
+		{[]chat.Command{edit("new"), block}, erased + "|new", erased + "|ada edited a message: new"},
+		{[]chat.Command{edit("new"), block, edit("rude")}, erased + "|" + erased, erased + "|ada edited a message"},
+		{[]chat.Command{block, edit("rude"), chat.DeleteAccount{}}, erased, erased},
 		{[]chat.Command{block, edit("sorry"), unblock}, "sorry", "sorry"},
 		{[]chat.Command{block, unsend}, "", ""},
 	} {
@@ -35,7 +36,6 @@ func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
 		a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 		ada := a.signup(1, "ada")
 		bob := a.signup(2, "bob")
-		a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 		a.apply(ada, chat.Send{To: "bob", Body: "hi"})
 		for _, cmd := range test.commands {
 			if cmd == chat.Command(block) || cmd == chat.Command(unblock) {
@@ -58,7 +58,6 @@ func TestFeedShowsNoEditFromAfterABlock(t *testing.T) {
 // The leader counts own messages wherever they are: in the store, in memory, or both.
 func TestLeaderCountsOwnMessagesForAMark(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
-	a.call(replica.Call{Query: replica.Require{Level: chat.Teams}})
 	for i := range 200 { // messages 2 to 201; ada writes 2, 6, 10, …
 		if i == 130 {
 			a.wait(5 * time.Second)
@@ -120,15 +119,13 @@ func (a *alone) readUpTo(p *person, table string) (finish func() []chat.Message)
 	}
 }
 
-// A read of edits that began below level Teams has not asked for removals. If one comes meanwhile, the
-// read is repeated.
-func TestRemovalDuringAReadFromBeforeTheUpgrade(t *testing.T) {
+// A page shows a removal that was applied while its edits were being read.
+func TestRemovalDuringARead(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
 	seq := a.apply(bob, toOps("rude")).Seq
 	a.apply(bob, chat.Edit{In: ops, Seq: seq, Body: "ruder"})
 	a.settle()
 	finish := a.readUpTo(ada, "edit")
-	a.upgrade()
 	a.apply(ada, chat.RemoveMessage{In: ops, Seq: seq})
 	messages := finish()
 	want(t, "removed by", messages[len(messages)-1].RemovedBy, "ada")

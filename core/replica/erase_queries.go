@@ -24,7 +24,6 @@ type ErasedList struct {
 	UnsendAlways bool
 }
 
-func (ListErased) level() uint8                         { return chat.FirstLevel }
 func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBytes }
 
 func (q ListErased) answer(m *Machine, a asking) {
@@ -77,7 +76,6 @@ const (
 // Known reports whether k is a valid PreviewKind.
 func (k PreviewKind) Known() bool { return PreviewRetention <= k && k <= PreviewAccount }
 
-func (PreviewErasure) level() uint8                         { return chat.Teams }
 func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 0 }
 
 func (q PreviewErasure) answer(m *Machine, a asking) {
@@ -91,16 +89,7 @@ type PreviewForOperator struct{ PreviewErasure }
 
 func (PreviewForOperator) fromShell() {}
 
-// level returns the first level, because a preview must not raise the feature level.
-func (PreviewForOperator) level() uint8 { return chat.FirstLevel }
-
-func (q PreviewForOperator) answer(m *Machine, a asking) {
-	if m.chat.Level() < chat.Teams {
-		m.rejectBelowLevel(chat.Teams, a.call, a.out)
-		return
-	}
-	q.startPreview(m, a)
-}
+func (q PreviewForOperator) answer(m *Machine, a asking) { q.startPreview(m, a) }
 
 func (q PreviewErasure) startPreview(m *Machine, a asking) {
 	var (

@@ -165,7 +165,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 	if p.Walk != 0 {
 		return w.proposeBlanking(m, messages, others, out)
 	}
-	if m.knowsUpkeep() && w.piece.SkipReferences(messages, others) {
+	if w.piece.SkipReferences(messages, others) {
 		w.readPiece(m, out)
 		return nil
 	}

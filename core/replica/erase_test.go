@@ -17,16 +17,9 @@ import (
 // withAdmin is inRoom at the newest level. Ada owns the room, and Cat is an administrator who is not in it.
 func withAdmin(t *testing.T) (a *alone, ada, bob, cat *person) {
 	a, ada, bob = inRoom(t, nil)
-	a.upgrade()
 	cat = a.signup(3, "cat")
 	a.operator(chat.SetRole{Name: "cat", Admin: true})
 	return a, ada, bob, cat
-}
-
-func (a *alone) upgrade() {
-	for a.call(replica.Call{Query: replica.Require{Level: chat.Teams}}).Class != session.Applied {
-		a.wait(time.Second)
-	}
 }
 
 func (a *alone) operator(cmd chat.Command) {
@@ -111,8 +104,7 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	a, ada, bob := inRoom(t, nil)
 	a.apply(ada, toOps("kept"), toOps("first"), chat.Edit{In: ops, Seq: 3, Body: "second"}, toOps("third"),
 		chat.Unsend{In: ops, Seq: 4})
-	a.wantRows(map[string]int{"first": 1})
-	a.upgrade()
+	a.upgradeFrom(chat.Rooms)
 	a.wantRows(map[string]int{"first": 0, chat.ReplacedBody: 1})
 	a.wantBodies(a.wholeHistory(bob, ops.Name).Messages, "kept|second|")
 }

@@ -59,10 +59,6 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
 		return lookup{count: m.ownMessageCounterFor(c)}
 	}
-	// Below feature level Teams, a quoted reply mentions nobody, so the quoted message need not be read.
-	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams {
-		return lookup{}
-	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	if c.Bot {
 		uid, _ = m.access(c)
@@ -84,7 +80,7 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 		return lookup{}
 	}
 	send, _ := cmd.(chat.Send)
-	l := lookup{conversation: id, seq: info.Seq, needsActivity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
+	l := lookup{conversation: id, seq: info.Seq, needsActivity: info.NeedsActivity}
 	l.isThreadReply = send.Placement != chat.InConversation
 	if places := m.chat.Places(id, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
@@ -242,7 +238,7 @@ func (m *Machine) continueLookup(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		// An edit may have deleted the row, so this read merges the overlay into the store's result.
 		if l.awaitingUserGroups != nil {
-			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()),
+			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq)),
 				out)
 			return
 		}
@@ -349,7 +345,7 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	if s.NeedsText(w.call.Command) && msg.Body != chat.ReplacedBody && !s.IsErased(msg.Author) {
 		w.evidence.Text = msg.Body
 	}
-	w.evidence.Unsent = s.Level() >= chat.Teams && msg.Unsent()
+	w.evidence.Unsent = msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg
 	if !w.lookup.needsActivity {

@@ -23,7 +23,7 @@ import (
 // The list is only a guess, since a lost member may be forming a quorum with other servers. It therefore influences
 // timing and the choice of server, but never who counts towards a vote, commit or read.
 
-// losses is the state of the failure detector, which is enabled by Config.TrackLost. Clones share the slices of IDs.
+// losses is the state of the failure detector. Clones share the slices of IDs.
 type losses struct {
 	lost []raft.ID // the members that appear to be down, sorted
 	// expiresAt is when a follower discards the list, unless the leader has sent it again.
@@ -76,7 +76,7 @@ func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 
 // markLost adds a member to the list of members that appear to be down.
 func (m *Machine) markLost(id raft.ID) {
-	if l := &m.losses; m.cfg.TrackLost && !l.has(id) {
+	if l := &m.losses; !l.has(id) {
 		m.setLost(append(slices.Clip(l.lost), id))
 	}
 }
@@ -96,9 +96,6 @@ func (m *Machine) setLost(ids []raft.ID) {
 // noteAlive records that a Raft message has arrived from a member.
 func (m *Machine) noteAlive(from raft.ID) {
 	l := &m.losses
-	if !m.cfg.TrackLost {
-		return
-	}
 	*l.heardAt(from, m.now) = m.now
 	if l.has(from) {
 		m.setLost(slices.DeleteFunc(slices.Clone(l.lost), func(id raft.ID) bool { return id == from }))
@@ -143,7 +140,7 @@ func (l *losses) elected() {
 
 // lostTold adopts the list of lost members that the leader has sent.
 func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
-	if m.cfg.TrackLost && from == m.role.Leader {
+	if from == m.role.Leader {
 		m.setLost(lost)
 	}
 }
@@ -199,7 +196,7 @@ func (m *Machine) feedsEndAt() time.Duration {
 func (m *Machine) isElectionUnderWay() bool {
 	l := &m.losses
 	since := m.feeds.leaderlessSince - m.cfg.Raft.Base/2
-	return m.cfg.TrackLost && m.raft.Members().Quorum(func(id raft.ID) bool {
+	return m.raft.Members().Quorum(func(id raft.ID) bool {
 		heardSince := func(h lastHeard) bool { return h.member == id && h.at > since }
 		return id == m.cfg.Raft.ID || (!l.has(id) && slices.ContainsFunc(l.heard, heardSince))
 	})

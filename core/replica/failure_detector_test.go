@@ -10,8 +10,6 @@ import (
 	"parley/core/replica"
 )
 
-func trackLost(cfg *replica.Config) { cfg.TrackLost = true }
-
 // isolate loses all messages of these members, and only those.
 func (c *trio) isolate(ids ...raft.ID) {
 	c.loses = func(m *replica.PeerMessage) bool { return slices.Contains(ids, m.From) || slices.Contains(ids, m.To) }
@@ -42,7 +40,7 @@ func withReaders(t *testing.T, alter ...func(*replica.Config)) (*trio, *crowd) {
 // The majority names a silent member, be it the leader or not, until it is back. The member itself blames nobody.
 func TestLostMemberIsAnnounced(t *testing.T) {
 	for _, silent := range []raft.ID{1, 3} {
-		c, _ := withReaders(t, trackLost)
+		c, _ := withReaders(t)
 		want := func(lost ...raft.ID) {
 			t.Helper()
 			for i, m := range c.machines {
@@ -69,7 +67,7 @@ func TestLostMemberIsAnnounced(t *testing.T) {
 
 // A follower forgets a broken connection that the leader does not confirm.
 func TestUnconfirmedLossIsForgotten(t *testing.T) {
-	c, _ := withReaders(t, trackLost)
+	c, _ := withReaders(t)
 	c.step(1, replica.PeerDown{Peer: 3})
 	before := c.machines[1].Lost(c.now)
 	c.pass(4 * time.Second)
@@ -80,25 +78,23 @@ func TestUnconfirmedLossIsForgotten(t *testing.T) {
 
 // While one server is down, the other two keep their leader and their feeds through 0.9 s without each other.
 func TestShortStallWithoutASpareKeepsFeeds(t *testing.T) {
-	for _, track := range []bool{true, false} {
-		c, _ := withReaders(t, func(cfg *replica.Config) { cfg.TrackLost = track })
-		c.isolate(3)
-		c.pass(time.Second)
-		role := c.machines[0].Role()
-		c.isolate(2, 3)
-		c.pass(900 * time.Millisecond)
-		c.isolate(3)
-		c.pass(3 * time.Second)
-		kept := [3]bool{c.machines[0].Role() == role, c.feeds(0) == 1, c.feeds(1) == 1}
-		if kept != [3]bool{track, track, track} {
-			t.Errorf("with TrackLost %t, the term and the two feeds are kept: %v", track, kept)
-		}
+	c, _ := withReaders(t)
+	c.isolate(3)
+	c.pass(time.Second)
+	role := c.machines[0].Role()
+	c.isolate(2, 3)
+	c.pass(900 * time.Millisecond)
+	c.isolate(3)
+	c.pass(3 * time.Second)
+	kept := [3]bool{c.machines[0].Role() == role, c.feeds(0) == 1, c.feeds(1) == 1}
+	if kept != [3]bool{true, true, true} {
+		t.Errorf("the term and the two feeds are kept: %v", kept)
 	}
 }
 
 // Followers keep their feeds through a slow election after the leader has frozen, but not for ever.
 func TestSlowElectionKeepsFeeds(t *testing.T) {
-	c, _ := withReaders(t, trackLost)
+	c, _ := withReaders(t)
 	c.loses = func(m *replica.PeerMessage) bool {
 		return m.From == 1 || m.To == 1 || (m.Raft != nil && m.Raft.Kind == raft.VoteReply)
 	}
@@ -120,7 +116,7 @@ func TestCutOffLeaderEndsItsFeeds(t *testing.T) {
 		"two resets": {[]raft.ID{2, 3}, 400 * time.Millisecond},
 		"one reset":  {[]raft.ID{3}, 2400 * time.Millisecond},
 	} {
-		c, _ := withReaders(t, trackLost)
+		c, _ := withReaders(t)
 		c.isolate(1)
 		for _, id := range test.down {
 			c.step(0, replica.PeerDown{Peer: id})
@@ -135,7 +131,7 @@ func TestCutOffLeaderEndsItsFeeds(t *testing.T) {
 // Without a spare, both servers write their rows soon, and at the same time.
 func TestRowsGoInSmallBatchesWithoutASpare(t *testing.T) {
 	const short = 100 * time.Millisecond
-	c, p := withReaders(t, trackLost, func(cfg *replica.Config) { cfg.ShortDelay = short })
+	c, p := withReaders(t, func(cfg *replica.Config) { cfg.ShortDelay = short })
 	writers := func() int {
 		c.pass(3 * time.Second)
 		c.send(p)
@@ -155,14 +151,10 @@ func TestRowsGoInSmallBatchesWithoutASpare(t *testing.T) {
 // A reader's acknowledgement gets a commit of its own only in a burst, where the room would otherwise defer events.
 func TestSteadyReaderForcesNoCommit(t *testing.T) {
 	for _, test := range []struct {
-		countQueued bool
-		pause       time.Duration
-		forced      raft.Index
-	}{{true, 50 * time.Millisecond, 0}, {false, 50 * time.Millisecond, 4}, {true, 0, 4}} {
-		c := newTrio(t, 0, func(cfg *replica.Config) {
-			cfg.CountQueued = test.countQueued
-			cfg.Level = chat.Rooms
-		})
+		pause  time.Duration
+		forced raft.Index
+	}{{50 * time.Millisecond, 0}, {0, 4}} {
+		c := newTrio(t, 0)
 		p := c.signup(1)
 		for id := range raft.ID(3) {
 			c.tell(id+1, chat.NewestLevel)

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,12 +27,12 @@ import (
 //
 // Raising the level rules out a downgrade, so only the level that the cluster was created with (Config.Level) takes
 // effect immediately. The newest level follows once all members have supported it for a day (see internal/autoraise),
-// or sooner if an operator requests it with Require. For backward compatibility, a command that needs a level up to
-// maxOnDemandLevel also counts as a request.
-
-// maxOnDemandLevel is the highest feature level that takes effect merely because a command needs it. Version 0.2
-// promised this behaviour for the commands that it introduced.
-const maxOnDemandLevel = chat.Rooms
+// or sooner if an operator requests it with Require.
+//
+// The exception is chat.FloorLevel. A new cluster, or one with old data, starts below it. Its replicas vote, replicate
+// and apply the log under the rules of each entry's level, but serve nothing: calls and feeds wait as they do during an
+// election. Once the leader has applied the log, it raises the level. It needs no reports for that, because the shell
+// refuses peers that don't support the floor. No code outside Apply has to handle a lower level.
 
 // levels tracks the feature levels that the members support, and any pending request to raise the level.
 type levels struct {
@@ -77,28 +76,9 @@ func (o *OlderProgram) Error() string {
 // knows returns the highest feature level that this replica supports.
 func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 
-// modern reports whether the shell reports the members' feature levels. It is false only when replaying the input log
-// of a version that predates them. A replay must produce the original outputs, so changed behaviour is guarded by
-// modern or, for later changes, by knowsTeams, a similar method or a Config field.
-func (m *Machine) modern() bool { return m.levels.known != nil }
-
-// knowsTeams reports whether the running version supports level Teams, regardless of the level in effect. It is false
-// when replaying the input logs of older versions, which must produce their original outputs.
-func (m *Machine) knowsTeams() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Teams }
-
-// knowsUpkeep reports whether the running version supports feature level Upkeep, regardless of the level in effect. It
-// is false when replaying the input logs of older versions.
-func (m *Machine) knowsUpkeep() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Upkeep }
-
-// knowsEveryday reports whether the running version supports feature level Everyday, regardless of the level in effect.
-// It is false when replaying the input logs of older versions.
-func (m *Machine) knowsEveryday() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Everyday }
-
-// knowsSafeguards reports whether the running version supports feature level Safeguards, regardless of the level in
-// effect. It is false when replaying the input logs of older versions.
-func (m *Machine) knowsSafeguards() bool {
-	return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Safeguards
-}
+// isBelowFloor reports whether this replica has yet to apply the raise to chat.FloorLevel. A quarantined replica has no
+// state, and so no level.
+func (m *Machine) isBelowFloor() bool { return !m.unfit() && m.chat.Level() < chat.FloorLevel }
 
 // mayOpen returns an error if the recovered data needs a newer version. It must be called before the data is used.
 func (m *Machine) mayOpen(rec *Recovered) error {
@@ -152,7 +132,7 @@ func (m *Machine) attainableLevel() uint8 {
 	if m.raiser.Agreed(m.raiseHost()) {
 		return m.knows()
 	}
-	return max(m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
+	return max(chat.FloorLevel, m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
 }
 
 // levelIfSupported returns level if all members support it, and 0 otherwise.
@@ -178,94 +158,40 @@ func (m *Machine) behind(level uint8) (list []raft.ID) {
 type Require struct{ Level uint8 }
 
 func (Require) fromShell()                           {}
-func (q Require) level() uint8                       { return q.Level }
 func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (Require) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) }
 
-// LevelOf returns the feature level that a call with this command or query needs. A command that names a room needs at
-// least chat.Rooms, even if its encoding is valid at a lower level.
-func LevelOf(cmd chat.Command, q Query) uint8 {
-	info := chat.InfoOf(cmd)
-	level := max(info.Level, chat.FirstLevel)
-	if chat.IsRoom(info.In.Name) {
-		level = max(level, chat.Rooms)
-	}
-	if q != nil {
-		level = max(level, q.level())
-	}
-	return level
-}
-
-// requiredLevel returns the feature level that must be in effect before a call is admitted. A device's query is
-// admitted at any level, because evaluate checks its level once the state is known to be current.
-func requiredLevel(c *Call) uint8 {
-	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
-		return chat.FirstLevel
-	}
-	if c.Way != chat.ByPassword {
-		return max(chat.Upkeep, LevelOf(c.Command, c.Query))
-	}
-	return LevelOf(c.Command, c.Query)
-}
-
-// levelToAdmit is like requiredLevel, but also covers the commands that only a later level handles safely.
+// levelToAdmit returns the feature level that must be in effect before a command is admitted. That includes commands
+// that an earlier level can encode, but doesn't handle safely.
 func (m *Machine) levelToAdmit(c *Call) uint8 {
-	if c.Command == nil || m.unfit() || m.chat.Level() >= chat.SafeDefaults {
-		return requiredLevel(c)
-	}
-	return max(requiredLevel(c), m.chat.LevelToRefuse(m.who(c).uid, c.Command, c.Invite))
+	return max(chat.LevelOf(c.Command), m.chat.LevelToRefuse(m.who(c).uid, c.Command, c.Invite))
 }
 
-// lacks handles a call that needs a feature level that is not in effect, and reports whether it did. The call is
-// rejected if a member doesn't support the level or an operator has to request it. If the level is about to be raised,
-// the caller is told to retry shortly.
+// lacks handles a command that needs a feature level that is not in effect, and reports whether it did. Only a leader
+// that has applied its log and has not been deposed can be sure of that, so the response waits for a read index.
 func (m *Machine) lacks(c *Call, out *Output) bool {
-	level := m.levelToAdmit(c)
-	if m.unfit() || level <= m.chat.Level() {
+	if !m.ready || m.unfit() || m.levelToAdmit(c) <= m.chat.Level() {
 		return false
 	}
-	if _, ok := c.Command.(chat.Send); ok && !m.modern() {
-		// In old input logs, a recipient such as "#ops" is treated as an unknown account.
+	if !chat.InfoOf(c.Command).FirstContact && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
+		return false // identify rejects it
+	}
+	m.confirm(m.now, waiting{call: *c, until: m.now + m.cfg.HoldCalls}, string(OlderServer))
+	return true
+}
+
+// requestsRaise handles a Require for a feature level that is not in effect, and reports whether it did. The caller is
+// told to retry until it is, unless a member doesn't support the level.
+func (m *Machine) requestsRaise(c *Call, out *Output) bool {
+	q, _ := c.Query.(Require)
+	if m.unfit() || q.Level <= max(m.chat.Level(), chat.FloorLevel) {
 		return false
 	}
-	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact &&
-		m.sessions.Authenticate(c.Device, c.Token) != session.Known {
-		// An unauthenticated client must not cause the feature level to be raised. Its call is rejected later, by
-		// identify.
-		return false
-	}
-	if _, operator := c.Query.(Operate); operator && level > maxOnDemandLevel {
-		// An operator's command checks the feature level itself, once the state is known to be current.
-		return false
-	}
-	if (c.Command != nil && level > maxOnDemandLevel) || chat.InfoOf(c.Command).Background {
-		// Only a leader that has applied its log and has not been deposed can be sure that the level is not in effect.
-		switch {
-		case !m.leads() || !m.ready:
-			return false
-		case m.knowsSafeguards() && chat.InfoOf(c.Command).From.Any(chat.FromClients):
-			m.confirm(m.now, waiting{call: *c, until: m.now + m.cfg.HoldCalls}, string(OlderServer))
-		default:
-			m.rejectBelowLevel(level, c, out)
-		}
-		return true
-	}
-	if c.Command != nil && m.role.Leader == 0 && m.knowsTeams() {
-		// This server may be isolated while the level is in effect elsewhere. Like any other command, this one waits
-		// for a leader or is turned away.
-		return false
-	}
-	if why := m.upgradeBlockers(level); why != "" {
+	if why := m.upgradeBlockers(q.Level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 		return true
 	}
-	m.demand(level)
-	// Redirect to the leader. If some members haven't reported their feature level to the leader, it can name them in
-	// its error.
-	if c.Command != nil && m.role.Leader != 0 && !m.leads() {
-		m.redirect(c, out)
-		return true
-	}
+	m.demand(q.Level)
 	m.refuseFor(c, Busy, busyAfter, out)
 	return true
 }
@@ -280,10 +206,8 @@ func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
 	m.admit(now, held{call: w.call, until: w.until}, out)
 }
 
-// rejectBelowLevel responds to a call that needs a higher feature level but must not trigger the irreversible raise
-// itself. This applies to queries, background commands and commands above maxOnDemandLevel.
+// rejectBelowLevel responds to a call that needs a higher feature level. A call never triggers the irreversible raise.
 func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
-	why := m.upgradeBlockers(level)
 	if m.attainableLevel() >= level {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
@@ -294,24 +218,17 @@ func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
 		}
 		return
 	}
-	switch {
-	case level <= maxOnDemandLevel:
-		why = cmp.Or(why, "this cluster has no rooms and read marks yet: run parleyd upgrade on one of its servers")
-	case why == "":
-		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade on one of the servers", level)
-	default:
-		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade; %s", level, why)
+	why := fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade on one of the servers", level)
+	if blockers := m.upgradeBlockers(level); blockers != "" {
+		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade; %s", level, blockers)
 	}
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
 
 // upgradeBlockers explains which members prevent a level from taking effect, or returns "" if none does.
-func (m *Machine) upgradeBlockers(level uint8) string { return m.upgradeAdvice(m.behind(level)) }
-
-// upgradeAdvice tells an operator what to do about members that are outdated or have not reported their version.
-func (m *Machine) upgradeAdvice(behind []raft.ID) string {
+func (m *Machine) upgradeBlockers(level uint8) string {
 	var older, silent []string
-	for _, id := range behind {
+	for _, id := range m.behind(level) {
 		if m.levels.supportedBy(id) != 0 {
 			older = append(older, id.String())
 		} else {
@@ -339,7 +256,7 @@ func (m *Machine) raiseLevel(now time.Duration, out *Output) {
 	m.levels.askAt = now + raiseRetryInterval
 	if m.leads() {
 		m.askForBallast(chat.Raise{}, out)
-		m.proposeOwn(now, m.raiseCommand(level), out)
+		m.proposeOwn(now, chat.Raise{Level: level}, out)
 		return
 	}
 	out.Sends = append(out.Sends,
@@ -354,6 +271,9 @@ func (m *Machine) levelToRaise() (level uint8, due bool) {
 		return level, false
 	case m.raiser.Agreed(m.raiseHost()):
 		return m.knows(), true
+	case m.leads() && m.isBelowFloor():
+		applied, _ := m.raft.Mark(m.applied)
+		return m.attainableLevel(), applied.Term == m.role.Term && !m.resigning
 	case m.leads():
 		if !m.ready || m.resigning || max(level, m.cfg.Level) <= m.chat.Level() {
 			return level, false

@@ -51,8 +51,8 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 		}{
 			{0, 0, "n1, n2, n3 did not say yet which version runs there: start it first"},
 			{1, chat.NewestLevel, "n2, n3 did not say yet which version runs there: start it first"},
-			{2, chat.FirstLevel, "n2 runs an older version: upgrade it first"},
-			{3, chat.FirstLevel, "n2, n3 run an older version: upgrade them first"},
+			{2, chat.FloorLevel, "n2 runs an older version: upgrade it first"},
+			{3, chat.FloorLevel, "n2, n3 run an older version: upgrade them first"},
 			{3, chat.NewestLevel, "n2 runs an older version: upgrade it first"},
 		} {
 			c.tell(step.member, step.level)
@@ -65,7 +65,7 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 			c.send(people)
 		}
 		for i, m := range c.machines {
-			if level := m.Status().Level; level != chat.FirstLevel {
+			if level := m.Status().Level; level != chat.FloorLevel {
 				t.Fatalf("n%d has level %d in force, which n2 does not know", i+1, level)
 			}
 		}
@@ -105,67 +105,33 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 	}
 	other := raft.ID((leader+2)%3 + 1)
 	// the follower that is asked has not heard of it yet
-	c.step(leader, replica.Knows{Member: other, Level: chat.FirstLevel})
+	c.step(leader, replica.Knows{Member: other, Level: chat.FloorLevel})
 	at := (leader + 1) % 3
 	if r := c.require(at); r.Code != string(replica.Busy) {
 		t.Fatalf("%s %s", r.Code, r.Why)
 	}
-	c.tell(other, chat.FirstLevel)
+	c.tell(other, chat.FloorLevel)
 	if r := c.require(at); r.Code != string(replica.OlderServer) {
 		t.Fatalf("%s %s", r.Code, r.Why)
 	}
 	c.tell(other, chat.NewestLevel)
 	c.wait(3 * time.Second)
-	if level := c.machines[leader].Status().Level; level != chat.FirstLevel {
+	if level := c.machines[leader].Status().Level; level != chat.FloorLevel {
 		t.Errorf("level %d is in force, and nobody has asked again", level)
 	}
 }
 
-// A block that needs a level is answered by the leader: a follower that has heard from a member from which the leader
-// never did would have it asked for again for ever.
-func TestTheLeaderSaysWhoseLevelIsMissing(t *testing.T) {
-	c := newTrio(t, 0)
-	people := c.signup(2)
-	silent := raft.ID((people.leader+2)%3 + 1)
-	for id := raft.ID(1); id <= 3; id++ {
-		for i := range c.machines {
-			if id != silent || i != people.leader {
-				c.step(i, replica.Knows{Member: id, Level: chat.NewestLevel})
-			}
-		}
-	}
-	call := people.calls[0]
-	call.ID = 2
-	call.DSeq = 2
-	call.Through = 1
-	call.Command = chat.Block{Name: "u1"}
-	ask := func(at int) replica.Reply {
-		t.Helper()
-		c.step(at, replica.Calls{List: []replica.Call{call}})
-		if len(c.replies) != 1 {
-			t.Fatalf("%d replies", len(c.replies))
-		}
-		return c.replies[0]
-	}
-	if r := ask((people.leader + 1) % 3); r.Code != string(replica.NotLeader) || int(r.Leader) != people.leader+1 {
-		t.Errorf("a follower answers %s, and that n%d leads; want %s and n%d",
-			r.Code, r.Leader, replica.NotLeader, people.leader+1)
-	}
-	if r := ask(people.leader); r.Code != string(replica.OlderServer) {
-		t.Errorf("the leader answers %s, want %s", r.Code, replica.OlderServer)
-	}
-}
+// needsNewest is an administrator's command that needs the newest feature level.
+var needsNewest = chat.SetRole{Name: "u0", Guest: true, Rooms: "#general"}
 
-// A server without a leader cannot raise a level, so it sends the client away. In an input log of 0.2 it answers as
-// that version does.
+// A server without a leader cannot know the level, so it sends the client away.
 func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
 	for _, tt := range []struct {
 		own, others uint8 // the levels that it knows, and that it has last heard from them
 		code        replica.Code
 	}{
 		{chat.NewestLevel, chat.NewestLevel, replica.Unavailable},
-		{chat.NewestLevel, chat.FirstLevel, replica.Unavailable},
-		{chat.Rooms, chat.Rooms, replica.Busy},
+		{chat.NewestLevel, chat.FloorLevel, replica.Unavailable},
 	} {
 		c := newTrio(t, 0)
 		people := c.signup(2)
@@ -191,7 +157,7 @@ func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
 		call.ID = 2
 		call.DSeq = 2
 		call.Through = 1
-		call.Command = chat.ChangeRoom{Op: chat.CreateRoom, Room: ops}
+		call.Command = needsNewest
 		secondsLater(replica.Calls{List: []replica.Call{call}})
 		secondsLater(replica.Tick{})
 		if len(codes) != 1 || codes[0] != string(tt.code) {
@@ -285,9 +251,8 @@ func TestANewerLevelStopsTheReplica(t *testing.T) {
 	}
 }
 
-// A command of level Teams never puts that level in force, whoever gives it to whichever server. It says what it waits
-// for. Commands of earlier levels raise theirs and no more, and invites can be listed at each.
-func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
+// A command never raises the feature level, whoever sends it to whichever server. The error says what it waits for.
+func TestCommandDoesNotRaiseTheLevel(t *testing.T) {
 	c := newTrio(t, 0)
 	people := c.signup(1)
 	for id := range raft.ID(3) {
@@ -312,84 +277,39 @@ func TestOnlyAnUpgradeBringsLevelTeams(t *testing.T) {
 	operator := func(cmd chat.Command) replica.Call {
 		return replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: cmd}}
 	}
-	revoke := people.calls[0]
-	list := people.calls[0]
-	revoke.DSeq = 2
-	revoke.Through = 1
-	revoke.Command = chat.RevokeInvite{Hash: chat.InviteHash{1}}
-	list.DSeq = 0
-	list.Command = nil
-	list.Query = replica.ListInvites{}
-	if r := ask(people.leader, list); r.Code != string(chat.NotAdmin) || r.Invites != nil {
-		t.Errorf("a member lists invites: %+v", r)
-	}
+	call := people.calls[0]
+	call.DSeq = 2
+	call.Through = 1
+	call.Command = needsNewest
 	ask(people.leader, operator(chat.SetRole{Name: "u0", Admin: true}))
-	ask(people.leader, operator(chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: int64(time.Hour)}))
 
 	refused := func(why string) {
 		t.Helper()
 		follower := (people.leader + 1) % 3
-		for _, r := range []replica.Reply{ask(people.leader, revoke), ask(people.leader, operator(revoke.Command)),
-			ask(follower, operator(revoke.Command))} {
+		for _, r := range []replica.Reply{ask(people.leader, call), ask(people.leader, operator(needsNewest)),
+			ask(follower, operator(needsNewest))} {
 			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) ||
 				!strings.HasSuffix(r.Why, why) {
 				t.Errorf("%d %s %q, want E_OLDER_SERVER and %q", r.Class, r.Code, r.Why, why)
 			}
 		}
-		if r := ask(follower, revoke); r.Code != string(replica.NotLeader) {
+		if r := ask(follower, call); r.Code != string(replica.NotLeader) {
 			t.Errorf("a follower, which may lack the entry that raised the level, answers %s", r.Code)
 		}
 		c.wait(3 * time.Second)
 		for i, m := range c.machines {
-			if m.Level() != chat.Administrators {
+			if m.Level() != chat.FloorLevel {
 				t.Fatalf("n%d has level %d in force", i+1, m.Level())
 			}
 		}
 	}
 	refused("waits for parleyd upgrade on one of the servers")
-	c.tell(3, chat.Rooms)
+	c.tell(3, chat.FloorLevel)
 	refused("waits for parleyd upgrade; n3 runs an older version: upgrade it first")
-	if r := ask(people.leader, list); r.Invites == nil || len(r.Invites.Open) != 1 {
-		t.Errorf("the list below the level: %+v", r)
-	}
 
 	c.tell(3, chat.NewestLevel)
-	ask(people.leader, replica.Call{Conn: 9, ID: 1, Query: replica.Require{Level: chat.Teams}})
-	if r := ask(people.leader, revoke); r.Class != session.Applied || len(ask(people.leader, list).Invites.Open) != 0 {
+	ask(people.leader, replica.Call{Conn: 9, ID: 1, Query: replica.Require{Level: chat.NewestLevel}})
+	if r := ask(people.leader, call); r.Class == session.NotApplied {
 		t.Errorf("after the upgrade: %+v", r)
-	}
-}
-
-// A level that all know comes on demand, even while the higher one that the cluster was founded with
-// waits for an older member.
-func TestTheFoundingLevelDoesNotHoldUpALowerOne(t *testing.T) {
-	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.Level = chat.Teams })
-	people := c.signup(2)
-	c.tell(1, chat.Rooms)
-	c.tell(2, chat.Teams)
-	c.tell(3, chat.Teams)
-	ask := func(call replica.Call) replica.Reply {
-		c.step(people.leader, replica.Calls{List: []replica.Call{call}})
-		return c.replies[0]
-	}
-	block := people.calls[0]
-	rooms := people.calls[0]
-	block.ID = 2
-	block.DSeq = 2
-	block.Through = 1
-	block.Command = chat.Block{Name: "u1"}
-	rooms.ID = 3
-	rooms.DSeq = 0
-	rooms.Command = nil
-	rooms.Query = replica.ListRooms{}
-	if r := ask(rooms); r.Code != string(replica.OlderServer) {
-		t.Errorf("a query for a level that is not on its way is answered %s, want %s", r.Code, replica.OlderServer)
-	}
-	if r := ask(block); r.Code != string(replica.Busy) {
-		t.Fatalf("the first try of a block is answered %s %s, want %s", r.Code, r.Why, replica.Busy)
-	}
-	c.wait(2 * time.Second)
-	if level := c.machines[people.leader].Level(); level != chat.InboxIsKept {
-		t.Errorf("level %d is in force, and a block waits for %d", level, chat.InboxIsKept)
 	}
 }

@@ -61,7 +61,7 @@ const maxMarks = 1024
 func (m *Machine) attach(now time.Duration, in Attach, out *Output) {
 	switch {
 	case m.tryAttach(now, in, out):
-	case len(m.feeds.waiting) >= maxWaiting && m.modern():
+	case len(m.feeds.waiting) >= maxWaiting:
 		m.decline(in, Resume, out)
 	default:
 		m.feeds.waiting = append(m.feeds.waiting, attaching{in, now + m.cfg.HoldCalls})
@@ -77,6 +77,8 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 		return true
 	case m.declineLost(in, false, out):
 		return true
+	case m.isBelowFloor():
+		return false
 	case m.role.Leader == 0 || in.Pos.Index > m.applied || m.ahead(in.Anchor, in.Pos) || m.takesNoFeeds() || m.getsNoEntries():
 		return false
 	}
@@ -221,10 +223,7 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 	}
 	p.Names = m.names(p.Members)
 	if e.Kind == chat.MessageEvent {
-		p.Recreated = m.chat.Recreated(e.Account, e.Conversation, e.From)
-		if m.modern() {
-			p.Recreated = m.chat.Warning(e.Account, e.Conversation, e.From)
-		}
+		p.Recreated = m.chat.Warning(e.Account, e.Conversation, e.From)
 	}
 	return p
 }
@@ -255,7 +254,7 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 // forgetDecided stops counting the room events that have left the queue. The reports of each second see to that unless
 // a room is very busy, and a hurried acknowledgement costs a commit of its own.
 func (m *Machine) forgetDecided(s *subscription) {
-	if !m.cfg.CountQueued || s.roomEvents == 0 {
+	if s.roomEvents == 0 {
 		return
 	}
 	if a, code := m.chat.Attach(s.device); code == chat.OK {

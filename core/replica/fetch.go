@@ -41,7 +41,6 @@ type fetch struct {
 	editing        bool
 	edits          edits
 	withEdits      bool                  // they were asked for
-	withRemovals   bool                  // they were asked for, which takes level Teams
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 	mentions       mentions

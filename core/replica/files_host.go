@@ -12,7 +12,7 @@ func newFiles(cfg *Config, boot uint64) files.State {
 		ID: cfg.Raft.ID, Boot: boot, Seed: cfg.Raft.Seed,
 		FileWait: cfg.FileWait, FileGrace: cfg.FileGrace, ScrubEvery: cfg.ScrubEvery,
 		FileCache: cfg.FileCache, SoftSpace: cfg.SoftSpace,
-		ForwardEvery: resendInterval, ExpireEvery: expireEvery, ReportShortage: cfg.Raft.Adaptive,
+		ForwardEvery: resendInterval, ExpireEvery: expireEvery,
 	})
 }
 

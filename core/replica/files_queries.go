@@ -69,32 +69,24 @@ type SurveyedFile = files.SurveyedFile
 const BucketFailed Code = "E_BUCKET"
 
 func (MayUpload) fromShell()                           {}
-func (MayUpload) level() uint8                         { return chat.FirstLevel }
 func (MayUpload) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (Upload) fromShell()                           {}
-func (Upload) level() uint8                         { return chat.FirstLevel }
 func (Upload) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (OpenFile) fromShell()                           {}
-func (OpenFile) level() uint8                         { return chat.FirstLevel }
 func (OpenFile) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (SurveyFiles) fromShell()                           {}
-func (SurveyFiles) level() uint8                         { return chat.FirstLevel }
 func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 // canServeFiles reports whether a query about attachments can be served now. If not, it responds with an error.
 func (m *Machine) canServeFiles(a asking) bool {
-	switch {
-	case m.chat.Level() < chat.Teams:
-		m.rejectBelowLevel(chat.Teams, a.call, a.out)
-	case !m.files.Prepare(m.filesHost()):
+	isReady := m.files.Prepare(m.filesHost())
+	if !isReady {
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
-	default:
-		return true
 	}
-	return false
+	return isReady
 }
 
 func (q MayUpload) answer(m *Machine, a asking) {

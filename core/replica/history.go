@@ -29,20 +29,13 @@ type History struct {
 	WithoutReplies bool // omit replies that appear only in their threads
 }
 
-func (q History) level() uint8 {
-	if q.Conversation != 0 || chat.IsRoom(q.With) {
-		return chat.Rooms
-	}
-	return chat.FirstLevel
-}
-
 func (q History) price(m *Machine) (messages, bytes int) {
 	n := int(m.pageLimit(q))
 	return min(n, loadingEach), n * m.maxMessageBytes()
 }
 
 func (q History) answer(m *Machine, a asking) {
-	if (q.level() == chat.Rooms && m.modern()) || (chat.IsGroup(q.With) && m.chat.Level() >= chat.Teams) {
+	if q.Conversation != 0 || chat.IsRoom(q.With) || chat.IsGroup(q.With) {
 		m.roomHistory(a.fetch, a.call, q, a.uid, a.out)
 		return
 	}

@@ -20,7 +20,6 @@ const (
 )
 
 func (ImportMessages) fromShell()                           {}
-func (ImportMessages) level() uint8                         { return chat.FirstLevel }
 func (ImportMessages) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (q ImportMessages) answer(m *Machine, a asking) {
@@ -28,7 +27,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 		return
 	}
 	size := 0
-	level := chat.Teams
+	level := chat.FloorLevel
 	for i := range q.List {
 		size += q.List[i].Size()
 		level = max(level, chat.LevelOf(q.List[i]))

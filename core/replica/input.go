@@ -129,8 +129,7 @@ type (
 	}
 
 	// Knows says which feature level a member's program knows: what it said when it linked last, be it to an earlier
-	// life of this replica. The shell says so of itself, too. Versions that did not tell know the first level, and their
-	// input logs raise nothing when they are replayed.
+	// life of this replica. The shell says so of itself, too.
 	Knows struct {
 		Member raft.ID
 		Level  uint8
@@ -427,7 +426,7 @@ type PeerMessage struct {
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
-// is needed. Versions that know only the first level read over that.
+// is needed.
 type Presence struct {
 	Items []chat.HeardItem
 	Level uint8 // 0: none is

@@ -16,8 +16,6 @@ type InviteList struct {
 	Personal []chat.OpenInvite // the emailed invitations to imported accounts
 }
 
-func (ListInvites) level() uint8 { return chat.FirstLevel }
-
 func (ListInvites) price(*Machine) (messages, bytes int) { return 0, chat.MaxInvites * perMessage }
 
 func (ListInvites) answer(m *Machine, a asking) {

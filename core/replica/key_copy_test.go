@@ -16,7 +16,6 @@ func TestLostLayoutOrGroupMentionIsNoticed(t *testing.T) {
 		for _, lost := range []string{table, table + "_key"} {
 			a, ada, bob := onDuty(t)
 			a.wait(time.Second)
-			a.call(replica.Call{Query: replica.Require{Level: chat.Safeguards}})
 			a.call(replica.Call{Query: replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}}})
 			send := chat.Send{To: "ada", Body: "text\nattachment"}
 			post := a.call(replica.Call{Query: replica.Post{Hash: hookHash, Command: send, AttachmentsLine: 2}}).Result

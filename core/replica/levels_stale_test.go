@@ -12,18 +12,14 @@ import (
 // A leader that was frozen during an upgrade must not report that the new level is missing, because clients treat that
 // error as final.
 func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
-	emoji := chat.RemoveEmoji{Name: "party"}
 	for name, prepare := range map[string]func(*replica.Call){
 		"command of a device": func(call *replica.Call) {
 			call.DSeq = 2
 			call.Through = 1
-			call.Command = emoji
-		},
-		"command of a bot": func(call *replica.Call) {
-			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Post{Hash: hookHash, Key: chat.PostKey{1}, Command: emoji}}
+			call.Command = needsNewest
 		},
 		"command of an operator": func(call *replica.Call) {
-			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: emoji}}
+			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: needsNewest}}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -33,9 +29,7 @@ func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
 			for id := range raft.ID(3) {
 				c.tell(id+1, chat.NewestLevel)
 			}
-			c.shellAsks(frozen, replica.Require{Level: chat.Upkeep})
 			c.wait(time.Second)
-			c.shellAsks(frozen, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
 			frozenAt := c.now
 			c.upgradeWithout(frozen)
 

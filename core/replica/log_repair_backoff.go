@@ -7,7 +7,7 @@ import (
 	"parley/core/raft"
 )
 
-// This file adapts log repair (mend.go) to slow links. It is enabled by raft.Config.Adaptive.
+// This file adapts log repair (mend.go) to slow links.
 //
 // A replica with a corrupt log requests the missing entries every askMissing, and starts over when no peer has
 // continued its log. On a slow link, both happen before the first response arrives. Duplicate responses would then fill
@@ -35,7 +35,7 @@ type sentRepair struct {
 func (m *Machine) notePrematureRestart(in *Entries) {
 	d := m.mending
 	isAnchor := d.lacksApplied() && in.From == d.rec.Raft.Applied
-	if m.cfg.Raft.Adaptive && in.From > d.last().Index+1 && !isAnchor {
+	if in.From > d.last().Index+1 && !isAnchor {
 		d.backoff = min(d.backoff+1, maxRepairBackoff)
 	}
 }
@@ -49,7 +49,7 @@ func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
 		size += len(response.List[i].Data) + entryOverhead
 	}
 	takes := time.Duration(size) * time.Second / slowestLinkRate
-	if !m.cfg.Raft.Adaptive || takes <= askMissing {
+	if takes <= askMissing {
 		return true
 	}
 	c := &m.courier

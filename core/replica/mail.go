@@ -71,7 +71,6 @@ type EmailState struct {
 	Offered string
 }
 
-func (ShowEmail) level() uint8                         { return chat.Safeguards }
 func (ShowEmail) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (ShowEmail) answer(m *Machine, a asking) {
@@ -97,7 +96,6 @@ type MailFailureList struct {
 
 const maxMailFailures = 1000
 
-func (ListMailFailures) level() uint8 { return chat.Oversight }
 func (ListMailFailures) price(*Machine) (messages, bytes int) {
 	return 0, maxMailFailures * listItemBytes
 }

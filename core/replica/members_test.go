@@ -58,7 +58,7 @@ func TestRemovalNeedsAMajorityOfThoseLeft(t *testing.T) {
 	c.loses = func(m *replica.PeerMessage) bool { return m.From == 3 || m.To == 3 }
 	c.wait(time.Second)
 	if r := c.change(1, removal(2)); r.Class != session.NotApplied ||
-		!strings.Contains(r.Why, "no majority without n3") || r.Pos.Index != 1 {
+		!strings.Contains(r.Why, "no majority without n3") || r.Pos.Index != 2 {
 		t.Errorf("remove n2: %+v", r)
 	}
 	c.change(1, removal(3))

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica/internal/part"
 )
@@ -33,7 +32,6 @@ type Change struct {
 }
 
 func (Change) fromShell()                           {}
-func (Change) level() uint8                         { return chat.FirstLevel }
 func (Change) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (q Change) answer(m *Machine, a asking)        { m.forwardChange(a.call, q, a.out) }
 
@@ -66,15 +64,6 @@ func (c *Change) nextConfiguration(from *raft.Members, dateMs int64) (to *raft.M
 		return planRemove(from, c.IDs)
 	}
 	return nil, "the leader does not know this kind of change: upgrade it"
-}
-
-// departingMembers returns the members that the change removes or replaces. They don't have to support the feature
-// level that the change needs.
-func (c *Change) departingMembers() []raft.ID {
-	if c.Kind == Invite {
-		return []raft.ID{c.Ticket.InsteadOf}
-	}
-	return c.IDs
 }
 
 func ticketIndex(c *raft.Members, hash [32]byte) int {

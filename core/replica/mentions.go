@@ -50,9 +50,6 @@ func (l mentions) annotate(uid chat.UID, msg chat.Message) chat.Message {
 // mentionRanges returns the ranges that contain the mention rows of the fetched messages that may have one. Nearby
 // messages share a range, because each range costs the store a statement.
 func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
-	if s.Level() < chat.Everyday {
-		return nil
-	}
 	const nearby = 16
 	for _, stored := range f.got {
 		// A decoding error is reported later, when the row is decoded again.
@@ -75,9 +72,6 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 // was read. The edit may have added a mention row that wasn't requested, or replaced a requested row with the mentions
 // of a revision that wasn't requested.
 func (f *fetch) missesMentions(s *chat.State) bool {
-	if s.Level() < chat.Everyday {
-		return false
-	}
 	for _, stored := range f.got {
 		msg, _ := chat.MessageOf(stored)
 		if rev := f.edits.revisionOf(msg.Index); rev != nil {
@@ -104,7 +98,7 @@ func (f *fetch) hasRequested(part row.Range) bool {
 // case for a reply in the message's thread, and for an edit that may keep one of those mentions.
 func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	mayHaveOne := strings.Contains(msg.Body, "@") || msg.Body == chat.ReplacedBody
-	if s.Level() < chat.Everyday || !mayHaveOne || s.IsErased(msg.Author) {
+	if !mayHaveOne || s.IsErased(msg.Author) {
 		return false
 	}
 	edit, _ := w.call.Command.(chat.Edit)

@@ -14,7 +14,6 @@ import (
 func onDuty(t *testing.T) (a *alone, ada, bob *person) {
 	a, ada, bob = inRoom(t, nil)
 	a.wait(time.Second) // a leader raises the level once a second
-	a.call(replica.Call{Query: replica.Require{Level: chat.Everyday}})
 	a.changeOncall(chat.CreateUserGroup, "bob")
 	return a, ada, bob
 }

@@ -22,8 +22,7 @@ type ListMessages struct {
 	Before uint64 // Found.Next of the previous page, or 0 for the first page
 	Limit  int
 
-	// Unread limits FollowedThreads to those with unread replies. Servers up to version 0.6 ignore it, so also check
-	// Activity.Unread.
+	// Unread limits FollowedThreads to those with unread replies.
 	Unread bool
 }
 
@@ -42,8 +41,6 @@ const (
 func (k ListKind) Known() bool { return Mentions <= k && k <= Files }
 
 func (q ListMessages) limit() int { return clampPage(q.Limit, 20, 100) }
-
-func (ListMessages) level() uint8 { return chat.FirstLevel }
 
 func (q ListMessages) price(m *Machine) (messages, bytes int) {
 	return min(q.limit(), loadingEach), q.limit() * m.maxMessageBytes()

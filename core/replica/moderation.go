@@ -40,8 +40,6 @@ type Report struct {
 
 const reportsPerPage = 50
 
-func (ListReports) level() uint8 { return chat.Teams }
-
 func (ListReports) price(m *Machine) (messages, bytes int) {
 	return reportsPerPage, reportsPerPage * (2*m.maxMessageBytes() + chat.MaxReason)
 }
@@ -54,8 +52,6 @@ func (q ListReports) answer(m *Machine, a asking) {
 
 func (ReportsForOperator) fromShell() {}
 
-// level returns the first level, because a list must not raise the feature level.
-func (ReportsForOperator) level() uint8                             { return chat.FirstLevel }
 func (q ReportsForOperator) price(m *Machine) (messages, bytes int) { return ListReports(q).price(m) }
 func (q ReportsForOperator) answer(m *Machine, a asking)            { ListReports(q).start(m, a) }
 
@@ -143,7 +139,6 @@ type ActionList struct {
 
 func (q ListActions) limit() int { return clampPage(q.Limit, 100, 500) }
 
-func (ListActions) level() uint8 { return chat.Teams }
 func (q ListActions) price(*Machine) (messages, bytes int) {
 	return loadingEach, q.limit() * listItemBytes
 }

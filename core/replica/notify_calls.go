@@ -30,7 +30,6 @@ type NotifyState struct {
 	DelayMs     int64
 }
 
-func (ShowNotify) level() uint8                         { return chat.Teams }
 func (ShowNotify) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (ShowNotify) answer(m *Machine, a asking) {
@@ -94,7 +93,6 @@ const (
 	pushTestInterval = 10 * time.Second
 )
 
-func (TryNotify) level() uint8                         { return chat.Teams }
 func (TryNotify) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (TryNotify) answer(m *Machine, a asking) {

@@ -32,7 +32,6 @@ import (
 type Operate struct{ Command chat.Command }
 
 func (Operate) fromShell()                           {}
-func (q Operate) level() uint8                       { return chat.LevelOf(chat.ByOperator{Command: q.Command}) }
 func (Operate) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (q Operate) answer(m *Machine, a asking)        { m.queueOperatorCommand(a.call, q.Command, a.out) }
 
@@ -57,10 +56,8 @@ const (
 // queueOperatorCommand assigns the next sequence number to an operator's command and queues it for forwarding to the
 // leader. It runs after a read index, so the state is at least as recent as the call.
 func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
-	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
-	if m.chat.Level() >= chat.Teams {
-		numbered.Date = c.Date
-	}
+	cmd, _ = chat.WithoutRemovedOption(cmd)
+	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd, Date: c.Date}
 	switch {
 	case !chat.OperatorMay(cmd) || c.Stale:
 		m.rejectQuery(c, chat.Code(session.Misuse), out)
@@ -68,7 +65,7 @@ func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
 		m.rejectQuery(c, chat.TooLarge, out)
 	case m.comparing.split:
 		m.refuseFor(c, Differ, time.Second, out)
-	case chat.LevelOf(numbered) > max(m.chat.Level(), maxOnDemandLevel):
+	case chat.LevelOf(numbered) > m.chat.Level():
 		m.rejectBelowLevel(chat.LevelOf(numbered), c, out)
 	case m.isReserveExhausted() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)

@@ -42,29 +42,6 @@ func TestOperatorsAtOnce(t *testing.T) {
 	}
 }
 
-// A level cannot be taken back, so nobody without a session raises it: not by a command that needs it,
-// and not by an invite.
-func TestStrangersRaiseNoLevel(t *testing.T) {
-	a := start(t, nil)
-	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	p := device(3)
-	if r := a.call(
-		replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: chat.Suspend{Name: "ada"}},
-	); r.Code != string(session.NoSession) {
-		t.Errorf("suspend: %q", r.Code)
-	}
-	signup := chat.Signup{Name: "cat", Token: chat.Token(p.tok)}
-	if r := a.call(
-		replica.Call{Device: p.dev, Token: p.tok, DSeq: 1, Command: signup, Invite: chat.InviteHash{1}},
-	); r.Code != "" {
-		t.Errorf("signup: %q, want the code ignored", r.Code)
-	}
-	a.wait(2 * time.Second)
-	if a.m.Level() != chat.FirstLevel {
-		t.Errorf("level %d is in force", a.m.Level())
-	}
-}
-
 // Servers send an operator's command again until it is applied. A leader whose log moves slowly does not fill it with
 // these copies, and takes commands again when it has caught up.
 func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
@@ -86,8 +63,14 @@ func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
 	for range 100 {
 		forward(1)
 	}
+	if s := m.Status(); s.Raft.Last.Index-s.Applied != 1 {
+		t.Errorf("100 copies make %d entries, want 1", s.Raft.Last.Index-s.Applied)
+	}
+	for i := range uint64(100) {
+		forward(i % 2) // late copies of the previous command in between
+	}
 	if s := m.Status(); s.Raft.Last.Index-s.Applied != 32 {
-		t.Errorf("100 copies make %d entries, want 32", s.Raft.Last.Index-s.Applied)
+		t.Errorf("alternating copies make %d entries, want 32", s.Raft.Last.Index-s.Applied)
 	}
 	c.loses = nil
 	c.wait(time.Second)

@@ -63,7 +63,7 @@ func (m *Machine) confirmed(now time.Duration, w waiting, refusal string, out *O
 			return
 		}
 		// The command may have been applied meanwhile. A second entry would put its text back into the log, even after an erasure.
-		if r, ok := m.known(&w); ok && m.knowsSafeguards() {
+		if r, ok := m.known(&w); ok {
 			m.reply(c, r, out)
 		} else {
 			m.identify(now, &w, out)

@@ -47,14 +47,6 @@ func TestResetLinkAtTheDoor(t *testing.T) {
 	a.want(a.useReset(6, "home", code), session.Rejected, "E_NO_SUCH_RESET")
 }
 
-// A stranger's use of a link does not get into a log that older servers read, and raises no level.
-func TestResetLinkWaitsForTheLevel(t *testing.T) {
-	a := start(t, nil)
-	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	a.signup(2, "bob")
-	a.want(a.useReset(3, "home", chat.InviteHash{1}), session.NotApplied, "E_OLDER_SERVER")
-}
-
 // An ended device is told who did it: at once on its feed, and when it comes back. Nobody else is.
 func TestEndedDeviceIsToldWhy(t *testing.T) {
 	const why = "the administrator ada"

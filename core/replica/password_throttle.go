@@ -50,9 +50,6 @@ type guessed struct {
 // guess charges a password attempt before the password is checked, so that concurrent attempts can't exceed the limit.
 // If a bucket is empty, it returns an error code and the time to wait.
 func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
-	if !m.modern() {
-		return "", 0
-	}
 	d := &m.door
 	if d.guesses == nil || len(d.guesses) >= maxBuckets {
 		d.guesses = map[guesser]guessed{}
@@ -119,9 +116,6 @@ func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
 // noteGuess logs a failed attempt for the operator. It omits a name that matches no account, because that may be a
 // password typed into the wrong field.
 func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
-	if !m.knowsUpkeep() {
-		return
-	}
 	n := Note{Kind: kind, Origin: c.Origin}
 	if info := chat.InfoOf(c.Command); !info.FirstContact {
 		n.Name = m.chat.Whoami(chat.DeviceID(c.Device)).Name

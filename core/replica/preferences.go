@@ -13,7 +13,6 @@ type ChoiceList struct {
 	Sections []chat.Section // the account's sidebar sections
 }
 
-func (ListChoices) level() uint8                         { return chat.Upkeep }
 func (ListChoices) price(*Machine) (messages, bytes int) { return 0, chat.MaxChoices * 2 * perName }
 
 func (ListChoices) answer(m *Machine, a asking) {

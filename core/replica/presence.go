@@ -68,7 +68,7 @@ func (m *Machine) tellPresence(now time.Duration, out *Output) {
 // leaves keeps the last word of a subscription that goes: what its reader has must not stay in the queue for that.
 func (m *Machine) leaves(s *subscription) {
 	acked := m.feeds.hub.Acknowledged(s.sub)
-	if m.modern() && (acked > s.told || s.risen || s.waits) && len(m.heard.left) < maxLeft {
+	if (acked > s.told || s.risen || s.waits) && len(m.heard.left) < maxLeft {
 		m.heard.left = append(m.heard.left, m.heardItem(s, acked))
 		m.heard.hurry = true
 	}

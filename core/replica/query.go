@@ -11,8 +11,6 @@ import (
 // Query is a read request. Only this package can implement it. Each query and its methods are defined in the file of
 // the feature that it belongs to.
 type Query interface {
-	// level returns the feature level that must be in effect for the query to be served.
-	level() uint8
 	// price estimates how many messages the query's next read loads from the store, and the maximum size of its
 	// response in bytes.
 	price(m *Machine) (messages, bytes int)
@@ -41,7 +39,7 @@ var queries = []Query{
 func Queries() []Query { return slices.Clone(queries) }
 
 // shellQuery is a query that only the server's own I/O layer may send, never a client. It needs no device unless
-// needsCaller says so, and it may cause the cluster to raise its feature level to the one that it requires.
+// needsCaller says so.
 type shellQuery interface {
 	Query
 	fromShell()
@@ -91,7 +89,7 @@ type asking struct {
 	out   *Output
 }
 
-// evaluate authenticates a query, checks its feature level and serves it from the current state.
+// evaluate authenticates a query and serves it from the current state.
 func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 	if _, own := c.Query.(shellQuery); own && !needsCaller(c.Query) {
 		c.Query.answer(m, asking{call: c, fetch: f, out: out})
@@ -101,16 +99,12 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		m.refuse(c, string(session.NoSession), out)
 		return
 	}
-	// In old input logs, a History for "#ops" fails as an unknown account instead of needing a higher level.
-	_, history := c.Query.(History)
-	switch uid, code := m.access(c); {
-	case code != chat.OK:
+	uid, code := m.access(c)
+	if code != chat.OK {
 		m.rejectQuery(c, code, out)
-	case c.Query.level() > m.chat.Level() && (m.modern() || !history):
-		m.rejectBelowLevel(c.Query.level(), c, out)
-	default:
-		c.Query.answer(m, asking{c, uid, f, out})
+		return
 	}
+	c.Query.answer(m, asking{c, uid, f, out})
 }
 
 // respondNow sends a successful response at the current applied position.
@@ -129,7 +123,6 @@ type List struct {
 
 func (q List) limit(m *Machine) int { return clampPage(q.Limit, 100, m.chat.Settings().PageAccounts) }
 
-func (List) level() uint8                             { return chat.FirstLevel }
 func (q List) price(m *Machine) (messages, bytes int) { return 0, q.limit(m) * perName }
 
 func (q List) answer(m *Machine, a asking) {
@@ -141,7 +134,6 @@ func (q List) answer(m *Machine, a asking) {
 // Whoami asks which account the device is signed in to.
 type Whoami struct{}
 
-func (Whoami) level() uint8                         { return chat.FirstLevel }
 func (Whoami) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (Whoami) answer(m *Machine, a asking) {
@@ -151,7 +143,6 @@ func (Whoami) answer(m *Machine, a asking) {
 // ListBlocked asks for the names that the device's account has blocked.
 type ListBlocked struct{}
 
-func (ListBlocked) level() uint8                         { return chat.FirstLevel }
 func (ListBlocked) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (ListBlocked) answer(m *Machine, a asking) {
@@ -163,6 +154,5 @@ func (ListBlocked) answer(m *Machine, a asking) {
 type Barrier struct{}
 
 func (Barrier) fromShell()                           {}
-func (Barrier) level() uint8                         { return chat.FirstLevel }
 func (Barrier) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (Barrier) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) }

@@ -59,10 +59,10 @@ func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	burst := set.SendBurst
-	if _, thread := c.Command.(chat.MarkThread); thread && m.knowsUpkeep() {
+	if _, thread := c.Command.(chat.MarkThread); thread {
 		kind, burst = markingThreads, burst+markedAtOnce/marksPerSend
 	}
-	if kind == reading && m.knowsTeams() {
+	if kind == reading {
 		burst += min(m.chat.ConversationCount(uid), markedAtOnce)
 	}
 	return m.door.spend(now, usage{uid, kind}, time.Second/time.Duration(times*set.SendPerSec), times*burst)
@@ -92,7 +92,7 @@ func (m *Machine) tooManyLogins(now time.Duration, c *Call, out *Output) bool {
 }
 
 func (m *Machine) tooManyLoginsOf(uid chat.UID, now time.Duration, c *Call, out *Output) bool {
-	if m.chat.Settings().SendPerSec == 0 || m.chat.Level() < chat.Teams { // below, the limit could not be changed
+	if m.chat.Settings().SendPerSec == 0 {
 		return false
 	}
 	cell, burst := m.loginBucket()
@@ -107,7 +107,7 @@ func (m *Machine) tooManyLoginsOf(uid chat.UID, now time.Duration, c *Call, out 
 // countContact counts a first contact that the log has decided. Only a login that succeeded counts against its account, so
 // nobody without the password can lock it out.
 func (m *Machine) countContact(origin string, cmd chat.Command, r *Reply) {
-	if origin == "" || !m.knowsTeams() || m.chat.Settings().SendPerSec == 0 {
+	if origin == "" || m.chat.Settings().SendPerSec == 0 {
 		return
 	}
 	_, signIn := cmd.(chat.SignIn)

@@ -44,6 +44,10 @@ func (m *Machine) query(now time.Duration, c *Call, out *Output) {
 		m.redirect(c, out)
 		return
 	}
+	if m.isBelowFloor() { // even a stale read waits for the raise
+		m.askRead(now, pendingRead{query: new(*c)})
+		return
+	}
 	if post, ok := c.Query.(Post); ok && post.needsNoRead(m) {
 		post.answer(m, asking{call: c, out: out})
 		return
@@ -100,7 +104,7 @@ func (m *Machine) retryReads(now time.Duration, out *Output) {
 		return
 	}
 	m.askRaft(now, out)
-	ready := func(p *pendingRead) bool { return p.granted && m.applied >= p.index }
+	ready := func(p *pendingRead) bool { return p.granted && m.applied >= p.index && !m.isBelowFloor() }
 	due := func(p pendingRead) bool { return ready(&p) || now >= m.readUntil(&p) }
 	if !slices.ContainsFunc(m.reads.pending, due) { // as in most steps
 		return
@@ -175,7 +179,7 @@ func (m *Machine) readDeadline() time.Duration {
 	d := never
 	for i := range m.reads.pending {
 		p := &m.reads.pending[i]
-		if p.granted {
+		if p.granted && !m.isBelowFloor() {
 			continue
 		}
 		d = min(d, m.readUntil(p))

@@ -22,11 +22,9 @@ type company struct {
 	asked   int
 }
 
-func startCompany(t *testing.T, level uint8, size int, lifeSec uint64) *company {
+func startCompany(t *testing.T, size int, lifeSec uint64) *company {
 	c := &company{alone: start(t, withPasswords), size: size, lifeSec: lifeSec, fails: failFirst(0, 0)}
-	c.compares = true
 	c.restart()
-	c.call(replica.Call{Query: replica.Require{Level: level}})
 	c.wait(time.Second)
 	c.operator(chat.SetProvider{Provider: chat.Provider{
 		Issuer: "https://id.example", ClientID: "parley", Everybody: true, RefreshSec: 10, Epoch: 1,
@@ -34,8 +32,8 @@ func startCompany(t *testing.T, level uint8, size int, lifeSec uint64) *company 
 	for n := range size {
 		c.signIn(n, n)
 	}
-	if c.m.Level() != level || c.signedIn() != size {
-		t.Fatalf("level %d is in force, and %d people are signed in", c.m.Level(), c.signedIn())
+	if c.signedIn() != size {
+		t.Fatalf("%d people are signed in", c.signedIn())
 	}
 	return c
 }
@@ -125,36 +123,34 @@ func TestRenewalIsJudgedBesideOthers(t *testing.T) {
 		"the only one gets an error": {1, 1, chat.TokenRefused, 0},
 		"all tokens expire":          {5, 5, chat.TokenExpired, 1},
 	} {
-		for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
-			t.Run(fmt.Sprint(name, "/", level), func(t *testing.T) {
-				c := startCompany(t, level, row.size, 0)
-				c.run(2 * time.Second)
-				c.fails = failFirst(row.failing, row.with)
-				if row.outAfter > 0 {
-					c.run(time.Duration(row.outAfter-1) * renewEvery)
-					c.wantSignedIn("an interval early", row.size)
-					c.run(renewEvery + 2*time.Second)
-					c.wantSignedIn("in the end", row.size-row.failing)
-					return
-				}
-				c.run(3 * renewEvery)
-				c.restart()
-				c.run(2 * renewEvery)
-				during := c.m.ProviderTrouble()
-				c.fails = failFirst(0, 0)
-				c.run(2 * renewEvery)
-				c.wantSignedIn("after the outage", row.size)
-				if after := c.m.ProviderTrouble(); !strings.Contains(during, "Not checked: p0") || after != "" {
-					t.Errorf("the warning was %q, and is %q", during, after)
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			c := startCompany(t, row.size, 0)
+			c.run(2 * time.Second)
+			c.fails = failFirst(row.failing, row.with)
+			if row.outAfter > 0 {
+				c.run(time.Duration(row.outAfter-1) * renewEvery)
+				c.wantSignedIn("an interval early", row.size)
+				c.run(renewEvery + 2*time.Second)
+				c.wantSignedIn("in the end", row.size-row.failing)
+				return
+			}
+			c.run(3 * renewEvery)
+			c.restart()
+			c.run(2 * renewEvery)
+			during := c.m.ProviderTrouble()
+			c.fails = failFirst(0, 0)
+			c.run(2 * renewEvery)
+			c.wantSignedIn("after the outage", row.size)
+			if after := c.m.ProviderTrouble(); !strings.Contains(during, "Not checked: p0") || after != "" {
+				t.Errorf("the warning was %q, and is %q", during, after)
+			}
+		})
 	}
 }
 
 // An outage that ends before the witnesses are asked, or for one account after another, signs nobody out.
 func TestEndOfAnOutageSignsNobodyOut(t *testing.T) {
-	c := startCompany(t, chat.Continuity, 4, 0)
+	c := startCompany(t, 4, 0)
 	c.fails = func(int) chat.TokenFailure { return failFirst(2, chat.TokenInvalid)(c.asked) }
 	c.run(2 * renewEvery)
 	c.wantSignedIn("after one wrong answer", 4)
@@ -168,7 +164,7 @@ func TestEndOfAnOutageSignsNobodyOut(t *testing.T) {
 
 // A restored cluster may be a drill. If it renewed tokens, the provider would refuse those of the live cluster.
 func TestRestoredClusterSpendsNoToken(t *testing.T) {
-	c := startCompany(t, chat.Continuity, 2, 0)
+	c := startCompany(t, 2, 0)
 	c.run(2 * renewEvery)
 	before := c.asked
 	c.restores++
@@ -181,7 +177,7 @@ func TestRestoredClusterSpendsNoToken(t *testing.T) {
 
 // Leaders that last less than an interval still end a refused token in time, and a doubt at unconfirmed-max.
 func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
-	c := startCompany(t, chat.Continuity, 3, 0)
+	c := startCompany(t, 3, 0)
 	c.operator(chat.Set{Name: "unconfirmed-max", Value: "1m"})
 	changeLeaders := func(times int) {
 		for range times {
@@ -206,22 +202,20 @@ func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
 
 // A token that lasts less than an interval is renewed in time, also by a new leader.
 func TestShortTokensAreRenewedInTime(t *testing.T) {
-	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
-		c := startCompany(t, level, 2, 8)
-		last := []time.Duration{c.now, c.now}
-		c.fails = func(n int) chat.TokenFailure {
-			if age := c.now - last[n]; age >= 8*time.Second {
-				t.Errorf("level %d: a token is renewed after %v", level, age)
-			}
-			last[n] = c.now
-			return 0
+	c := startCompany(t, 2, 8)
+	last := []time.Duration{c.now, c.now}
+	c.fails = func(n int) chat.TokenFailure {
+		if age := c.now - last[n]; age >= 8*time.Second {
+			t.Errorf("a token is renewed after %v", age)
 		}
-		c.run(13 * time.Second)
-		c.restart()
-		c.run(2 * renewEvery)
-		if c.asked < 10 {
-			t.Errorf("level %d: %d renewals", level, c.asked)
-		}
+		last[n] = c.now
+		return 0
+	}
+	c.run(13 * time.Second)
+	c.restart()
+	c.run(2 * renewEvery)
+	if c.asked < 10 {
+		t.Errorf("%d renewals", c.asked)
 	}
 }
 
@@ -229,7 +223,7 @@ func TestShortTokensAreRenewedInTime(t *testing.T) {
 // costs none, because a later sign-in may have displaced it.
 func TestOtherSessionIsAWitness(t *testing.T) {
 	for dead, devices := range []int{2, 1} {
-		c := startCompany(t, chat.Continuity, 1, 0)
+		c := startCompany(t, 1, 0)
 		c.signIn(0, 1)
 		c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenRefused)(n ^ dead) }
 		c.run(4 * renewEvery)
@@ -245,18 +239,16 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 // A provider that goes on rotating a leaver's token, and refuses only UserInfo, does not begin the doubt
 // anew each time.
 func TestRotationKeepsTheDoubt(t *testing.T) {
-	for _, level := range []uint8{chat.Upkeep, chat.Continuity} {
-		c := startCompany(t, level, 3, 0)
-		c.fails = failFirst(1, chat.TokenRefused)
-		c.rotates = true
-		c.run(3 * renewEvery)
-		c.wantSignedIn(fmt.Sprint("at level ", level), 2)
-	}
+	c := startCompany(t, 3, 0)
+	c.fails = failFirst(1, chat.TokenRefused)
+	c.rotates = true
+	c.run(3 * renewEvery)
+	c.wantSignedIn("after three rounds", 2)
 }
 
 // startHourly returns a company that is renewed each hour, and in which p0 is due in a minute, long before the others.
 func startHourly(t *testing.T, size int, lifeSec uint64) *company {
-	c := startCompany(t, chat.Continuity, 1, lifeSec)
+	c := startCompany(t, 1, lifeSec)
 	p := c.m.Chat().Provider()
 	p.RefreshSec = 3600
 	c.operator(chat.SetProvider{Provider: p})
@@ -294,21 +286,21 @@ func TestInquiryIsNoStorm(t *testing.T) {
 	}
 }
 
-// A leaver whose token would expire before an interval of refusals has passed still counts as removed.
+// A leaver whose token would expire before an interval of refusals has passed is still reported as a possible leaver.
 func TestShortTokenHidesNoDeparture(t *testing.T) {
 	c := startHourly(t, 3, 600)
+	c.operator(chat.SetRole{Name: "p1", Admin: true})
 	c.fails = failFirst(1, chat.TokenRefused)
 	c.run(3 * time.Minute)
 	c.wantSignedIn("after the first refusals", 3)
 	c.run(3 * time.Minute)
-	if a := c.m.Chat().Accounts("p0", 1)[0]; !a.Removed || a.Devices != 0 {
-		t.Errorf("when the token expires, the account is %+v", a)
-	}
+	c.wantSignedIn("when the token expires", 2)
+	c.wantRows(map[string]int{"has signed p0 out on all devices": 1})
 }
 
 // A provider that calls an account disabled, and then only its token unknown, has still said that the person has left.
 func TestReasonOfTheFirstRefusalCounts(t *testing.T) {
-	c := startCompany(t, chat.Everyday, 3, 0)
+	c := startCompany(t, 3, 0)
 	next := chat.TokenDisowned
 	c.fails = func(n int) chat.TokenFailure {
 		failure := failFirst(1, next)(n)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica/internal/logsurvey"
 )
@@ -87,12 +86,6 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 	return m.rejoin.survey.Objectors(m.raft.Status().Last, m.raft.Members()), true
 }
 
-// supportsLogSurveys reports whether a peer understands the LogSurvey and HistoryCheck messages. An older peer would
-// close the connection.
-func (m *Machine) supportsLogSurveys(id raft.ID) bool {
-	return m.levels.supportedBy(id) >= chat.Safeguards
-}
-
 // take handles connection results and peers' messages for the log survey that follows a start. It also runs while the
 // disk is stalled or the log is being repaired.
 func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
@@ -124,8 +117,6 @@ func (r *rejoining) dialed(m *Machine, in Dialed) {
 	case !r.active, in.Result == DialSilent:
 	case in.Result == DialRefused:
 		r.survey.Refused(in.Peer)
-	case in.Result == DialLinked && !m.supportsLogSurveys(in.Peer):
-		r.survey.TooOld(in.Peer)
 	default:
 		r.survey.Accepted(in.Peer)
 	}
@@ -188,17 +179,14 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	status := m.raft.Status()
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
-	if members.Quorum(func(id raft.ID) bool {
-		return id == status.ID || (m.levels.supportedBy(id) != 0 && !m.supportsLogSurveys(id))
-	}) {
-		// Start the timeouts now, because a majority runs older versions and may never send a report.
-		r.survey.Connected()
+	if members.Quorum(func(id raft.ID) bool { return id == status.ID }) {
+		r.survey.Connected() // start the timeouts now, because the only voter needs no report
 	}
 	if now >= r.nextRoundAt {
 		r.nextRoundAt = now + logsurvey.Interval
 		asks := r.countRound(m)
 		for _, id := range r.survey.Round(status.Last) {
-			if asks && m.supportsLogSurveys(id) {
+			if asks {
 				out.Sends = append(out.Sends,
 					PeerMessage{From: status.ID, To: id, Survey: &LogSurvey{ID: m.cfg.Raft.Seed}})
 			}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica/internal/logsurvey"
 )
@@ -98,10 +97,6 @@ func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case AbsentStored:
 		p.pledges.Stored(in.Absent, in.Date)
-	case Dialed:
-		if in.Result == DialLinked && m.levels.supportedBy(in.Peer) < chat.Oversight {
-			p.pledges.TooOld(in.Peer)
-		}
 	case Peer:
 		msg := in.Message
 		if msg == nil {
@@ -160,7 +155,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		p.waitedAt = now
 	}
 	for _, id := range notify {
-		if id != m.cfg.Raft.ID && m.supportsLogSurveys(id) {
+		if id != m.cfg.Raft.ID {
 			notice := p.pledges.Notice(id, now)
 			notice.Awaited = awaited
 			m.sendNotice(id, notice, out)
@@ -174,8 +169,7 @@ func (w RestartWait) NeedsLearner(members *raft.Members) bool {
 	return len(w.Ahead) > 0 && !slices.ContainsFunc(w.Ahead, members.Votes)
 }
 
-// sendNotice sends a PledgeNotice to a peer, wrapped in a LogSurvey message. Version 0.7 treats that message as an
-// ordinary survey request, and so never receives a pledge.
+// sendNotice sends a PledgeNotice to a peer, wrapped in a LogSurvey message.
 func (m *Machine) sendNotice(to raft.ID, n *PledgeNotice, out *Output) {
 	survey := &LogSurvey{ID: m.cfg.Raft.Seed, Notice: n}
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Survey: survey})

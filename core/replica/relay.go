@@ -53,10 +53,10 @@ type resendBackoff struct {
 	sent int
 }
 
-// nextDelay counts a sent copy and returns the delay before the next. With raft.Config.Adaptive, the delay between
+// nextDelay counts a sent copy and returns the delay before the next. The delay between
 // copies to a remote leader doubles with every second copy, up to two seconds.
 func (r *resendBackoff) nextDelay(m *Machine) time.Duration {
-	if !m.cfg.Raft.Adaptive || m.role.Leader == 0 || m.leads() {
+	if m.role.Leader == 0 || m.leads() {
 		*r = resendBackoff{}
 		return resendInterval
 	}
@@ -131,8 +131,6 @@ func (rs *relays) canAccept(m *Machine, a asking) bool {
 	switch {
 	case a.call.Stale:
 		m.rejectQuery(a.call, chat.Code(session.Misuse), a.out)
-	case m.chat.Level() < chat.Teams:
-		m.rejectBelowLevel(chat.Teams, a.call, a.out)
 	case m.comparing.split:
 		m.refuseFor(a.call, Differ, time.Second, a.out)
 	case m.room.short:
@@ -230,11 +228,6 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
-			return nil
-		}
-		// The post needs a higher feature level, which the sending replica has already reached and this one has not.
-		// Wait for a resend.
-		if r.Post.AttachmentsLine != 0 && m.chat.Level() < chat.Continuity {
 			return nil
 		}
 		return []chat.Command{*r.Post}

@@ -134,7 +134,7 @@ func TestImportBatch(t *testing.T) {
 
 // The pause between the copies of an unanswered post grows, and starts short again for the next post.
 func TestRelayBacksOff(t *testing.T) {
-	c, leader := relaying(t, func(cfg *replica.Config) { cfg.Raft.Adaptive = true })
+	c, leader := relaying(t)
 	c.shellAsks(leader, replica.Operate{Command: chat.CreateBot{Name: "ci", Hash: hookHash}})
 	for key := range byte(2) {
 		var sent []time.Duration

@@ -29,9 +29,6 @@ type (
 	ListMembers struct{ Room chat.Where }
 )
 
-func (ListConversations) level() uint8 { return chat.Rooms }
-func (ListMembers) level() uint8       { return chat.Rooms }
-
 func (ListConversations) price(*Machine) (messages, bytes int) { return 0, maxListingBytes }
 func (ListRooms) price(*Machine) (messages, bytes int)         { return 0, maxListingBytes }
 func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, maxListingBytes }
@@ -44,13 +41,6 @@ func (q ListConversations) answer(m *Machine, a asking) {
 	}
 	list, more := m.chat.ListConversations(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems), q.Groups)
 	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
-}
-
-func (q ListRooms) level() uint8 {
-	if q.Archived {
-		return chat.Upkeep
-	}
-	return chat.Rooms
 }
 
 func (q ListRooms) answer(m *Machine, a asking) {
@@ -114,12 +104,6 @@ func (l *Listing) size() int {
 	return n
 }
 
-// NeedsRooms reports whether a command or a client's query needs exactly feature level chat.Rooms.
-func NeedsRooms(cmd chat.Command, q Query) bool {
-	_, own := q.(shellQuery)
-	return !own && LevelOf(cmd, q) == chat.Rooms
-}
-
 // perEvent is the cost of delivering an event to one room member, expressed as an equivalent number of log entry bytes.
 // It is used for quotas and for sizing saves.
 const perEvent = 16
@@ -127,7 +111,7 @@ const perEvent = 16
 // fanOut returns the cost in bytes of the events that a command creates for a room's members, in addition to the size
 // of the command itself.
 func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
-	mayAnnounce := info.Name == "changeroom" && m.chat.Level() >= chat.Teams
+	mayAnnounce := info.Name == "changeroom"
 	if info.Quiet && !mayAnnounce {
 		return 0
 	}
@@ -147,7 +131,7 @@ func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 // pushReads pushes the unread counts that the last applied entry may have changed.
 func (m *Machine) pushReads(out *Output) {
 	o := &m.outcome
-	if !m.feeds.anyReads || m.chat.Level() < chat.Rooms {
+	if !m.feeds.anyReads {
 		return
 	}
 	caller := o.Reader

@@ -19,7 +19,6 @@ func inRoom(t *testing.T, alter func(*chat.Settings)) (a *alone, ada, bob *perso
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	ada = a.signup(1, "ada")
 	bob = a.signup(2, "bob")
-	a.call(replica.Call{Query: replica.Require{Level: chat.Rooms}})
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
 	return a, ada, bob
@@ -88,7 +87,7 @@ func TestPrivateRoomShowsOnlyTheMembership(t *testing.T) {
 	a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, toOps("again"))
 	a.wantBodies(a.ask(bob, replica.History{With: "#ops"}).Thread.Messages, "again")
 	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Rooms: true})
-	a.wantBodies(a.pushedMessages(), "during|again")
+	a.wantBodies(a.pushedMessages(), chat.ReplacedBody+"|again")
 }
 
 // While the leader reads the message of an edit, later commands of that device wait, and those of others do not.
@@ -219,19 +218,6 @@ func TestRoomCommandsAreRateLimited(t *testing.T) {
 		a.apply(ada, chat.MarkRead{In: ops})
 	}
 	a.want(a.do(ada, chat.MarkRead{In: ops}), session.NotApplied, string(replica.Rate))
-}
-
-// Neither a query nor a read mark puts rooms in force: programs give both without being asked to.
-func TestReadingRaisesNoLevel(t *testing.T) {
-	a := start(t, nil)
-	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	ada := a.signup(1, "ada")
-	a.want(a.ask(ada, replica.ListConversations{}), session.NotApplied, string(replica.OlderServer))
-	a.want(a.do(ada, chat.MarkRead{In: ops}), session.NotApplied, string(replica.OlderServer))
-	a.wait(5 * time.Second)
-	if a.m.Level() != chat.FirstLevel {
-		t.Errorf("level %d is in force", a.m.Level())
-	}
 }
 
 // To a device that knows no rooms, its account's messages and edits are its own: else a program that answers each

@@ -11,7 +11,6 @@ import (
 // On a slow disk, sequential writes cost one sync each, and the last rows are still written when the writes stop.
 func TestRowsShareASlowSync(t *testing.T) {
 	c := newTrio(t, 0, func(cfg *replica.Config) {
-		cfg.Raft.Adaptive = true
 		cfg.Raft.Voters = []raft.ID{cfg.Raft.ID}
 	})
 	p := c.signup(1)

@@ -25,8 +25,6 @@ const scheduledItemBytes = 256
 
 func (q ListScheduled) limit() int { return clampPage(q.Limit, 100, 500) }
 
-func (ListScheduled) level() uint8 { return chat.Everyday }
-
 func (q ListScheduled) price(m *Machine) (messages, bytes int) {
 	return 0, q.limit()*scheduledItemBytes + chat.MaxScheduledPage + m.chat.LongestBody()
 }
@@ -55,8 +53,6 @@ type ListRoomReminders struct {
 }
 
 func (q ListRoomReminders) limit() int { return ListScheduled{Limit: q.Limit}.limit() }
-
-func (ListRoomReminders) level() uint8 { return chat.Safeguards }
 
 func (q ListRoomReminders) price(*Machine) (messages, bytes int) {
 	return 0, q.limit() * scheduledItemBytes

@@ -42,15 +42,14 @@ type Search struct {
 
 	// Aliases lists alternatives for parts of Words. Each line contains the alternative word, a space and the part. For
 	// example, with "nq Nora", a search for Nora also finds @nq, which clients display as Nora Quist. Aliases is
-	// limited to 1,024 bytes, and only the first 32 lines are used. Servers up to version 0.5 ignore it.
+	// limited to 1,024 bytes, and only the first 32 lines are used.
 	Aliases string
 
 	// ExcludeForms makes -word in a Forgiving search exclude the word and its inflections, instead of every word that
-	// starts with it. Servers up to version 0.6 ignore it.
+	// starts with it.
 	ExcludeForms bool
 
 	// Partial makes a search that runs out of time return its hits so far, with Found.Stopped, instead of NoSearch.
-	// Servers up to version 0.6 ignore it.
 	Partial bool
 }
 
@@ -64,7 +63,6 @@ const (
 	IsThread                    // the message is a thread reply or has thread replies
 )
 
-func (Search) level() uint8                             { return chat.FirstLevel }
 func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.maxMessageBytes() }
 func (q Search) answer(m *Machine, a asking)            { m.search(a.fetch, a.call, q, a.uid, a.out) }
 

@@ -99,7 +99,9 @@ func TestASnapshotIsSentInPieces(t *testing.T) {
 	s.acked(ChunkAck{Next: 300}, "load 500+50")
 	s.acked(ChunkAck{Next: 200}, "") // an old word
 	s.after(400*time.Millisecond, "")
-	s.after(100*time.Millisecond, "") // the store is slow, and what it gives is of no use any more
+	s.after(100*time.Millisecond, "send 300+0 to 2") // a probe
+	s.acked(ChunkAck{Next: 300}, "")
+	s.after(resendAfter, "") // the store is slow, and what it gives is of no use any more
 	s.loaded(500, 50, "load 300+100")
 	s.loaded(300, 100, "send 300+100 to 2, load 400+100")
 	s.acked(ChunkAck{Next: 100}, "") // it lost some
@@ -217,6 +219,7 @@ func TestAnotherSnapshotIsNotMadeAtOnce(t *testing.T) {
 		s.loaded(0, 100, fmt.Sprint("drop ", id))
 	}
 	s.now += time.Hour
+	s.m.room.free = 3 << 20 // more room would reset the backoff
 	s.want("it still needs one", need, "export 6")
 	room := func(free int64) func(*Output) { return func(out *Output) { s.m.disk(s.now, Disk{Free: free}, out) } }
 	s.want("there is room", room(3<<20), "")
@@ -234,7 +237,6 @@ func TestAnotherSnapshotIsNotMadeAtOnce(t *testing.T) {
 // On a slow link the sender probes instead of retransmitting. It retransmits only if the probe arrives and the data does not.
 func TestSnapshotIsRetransmittedOnlyAfterALoss(t *testing.T) {
 	s := newSender(t)
-	s.m.cfg.Raft.Adaptive = true
 	s.want("a peer needs one", func(*Output) { s.m.courier.want([]raft.ID{2}) }, "export 1")
 	s.exported(1, "load 0+100")
 	s.loaded(0, 100, "send 0+100 to 2, load 100+100")
@@ -254,25 +256,23 @@ func TestSnapshotIsRetransmittedOnlyAfterALoss(t *testing.T) {
 
 // The acknowledgement of a duplicate is no evidence of a loss, so a needless retransmission doesn't cause another.
 func TestDuplicateChunkCausesNoRetransmission(t *testing.T) {
-	for expectsDuplicates, want := range map[bool]flowState{true: probing, false: probeAnswered} {
-		m := &Machine{cfg: Config{ExpectDuplicates: expectsDuplicates}}
-		tr := transfer{sent: 100, flow: flow{minLatency: time.Second}}
-		m.rewind(&tr)
-		tr.flow.noteSent(0, 100)
-		tr.noteAck(time.Second, 100) // the original
-		tr.acked = 100
-		tr.movedAt = time.Second
-		tr.flow.state = probing
-		tr.noteAck(2*time.Second, 100) // the duplicate
-		if tr.flow.state != want {
-			t.Errorf("ExpectDuplicates is %t: the state is %d, want %d", expectsDuplicates, tr.flow.state, want)
-		}
+	m := &Machine{}
+	tr := transfer{sent: 100, flow: flow{minLatency: time.Second}}
+	m.rewind(&tr)
+	tr.flow.noteSent(0, 100)
+	tr.noteAck(time.Second, 100) // the original
+	tr.acked = 100
+	tr.movedAt = time.Second
+	tr.flow.state = probing
+	tr.noteAck(2*time.Second, 100) // the duplicate
+	if tr.flow.state != probing {
+		t.Errorf("the state is %d, want %d", tr.flow.state, probing)
 	}
 }
 
 // Chunks grow to their full size on a distant link, and shrink when they queue up.
 func TestChunkSizeFollowsQueueingDelay(t *testing.T) {
-	m := &Machine{cfg: Config{Raft: raft.Config{Adaptive: true}}.withDefaults()}
+	m := &Machine{cfg: Config{}.withDefaults()}
 	var tr transfer
 	for i, step := range []struct{ latencyMs, wantKiB uint64 }{
 		{1000, 32}, {1000, 64}, {1100, 128}, {1000, 256}, {1000, 256}, {1500, 256}, {3000, 128}, {3000, 64}, {1000, 128},

@@ -2,8 +2,8 @@ package replica
 
 import "parley/core/raft"
 
-// A sender waits longer after each snapshot that fails (courier.putOff). The usual cause is a full disk, so with
-// Config.RetryOnSpace the backoff starts over when the sender or the receiver gains space.
+// A sender waits longer after each snapshot that fails (courier.putOff). The usual cause is a full disk, so
+// the backoff starts over when the sender or the receiver gains space.
 //
 // The receiver announces its space with an empty ChunkAck, which names no snapshot and which older senders therefore
 // ignore. If that message is lost, or the receiver restarts first, the sender retries after its usual pause.
@@ -17,9 +17,7 @@ type rejection struct {
 // noteRejection starts to wait for more space. Deleting the staged part of the snapshot must not count as a gain, or a
 // large corrupt snapshot would be sent again and again without a pause.
 func (m *Machine) noteRejection(a *arriving) {
-	if m.cfg.RetryOnSpace {
-		m.courier.rejection = rejection{a.from, m.room.free + int64(a.snap.Size) + m.cfg.HardSpace}
-	}
+	m.courier.rejection = rejection{a.from, m.room.free + int64(a.snap.Size) + m.cfg.HardSpace}
 }
 
 // announceSpace notifies the sender of a rejected snapshot once there is clearly more space.
@@ -32,8 +30,6 @@ func (m *Machine) announceSpace(out *Output) {
 
 // resetBackoff allows an export immediately, and makes the pause after the next failure the shortest one.
 func (m *Machine) resetBackoff() {
-	if m.cfg.RetryOnSpace {
-		m.courier.retryAt = 0
-		m.courier.refusals = 0
-	}
+	m.courier.retryAt = 0
+	m.courier.refusals = 0
 }

@@ -39,22 +39,17 @@ func TestSnapshotIsRetriedWhenSpaceReturns(t *testing.T) {
 	const size = 100 << 20
 	for _, c := range []struct {
 		name                     string
-		isEnabled                bool
 		receiverGain, senderGain int64
 		wantDue                  bool
 		wantPause                time.Duration // after the next rejection
 	}{
-		{"space at the receiver", true, size + 16<<20, 0, true, resendAfter},
-		{"space at the sender", true, 0, 1 << 30, true, resendAfter},
-		{"no change", true, 0, 0, false, 32 * time.Second},
-		{"the staged snapshot is deleted", true, size, 0, false, 32 * time.Second},
-		{"an old input log, at the receiver", false, 1 << 30, 0, false, 32 * time.Second},
-		{"an old input log, at the sender", false, 0, 1 << 30, true, 32 * time.Second},
+		{"space at the receiver", size + 16<<20, 0, true, resendAfter},
+		{"space at the sender", 0, 1 << 30, true, resendAfter},
+		{"no change", 0, 0, false, 32 * time.Second},
+		{"the staged snapshot is deleted", size, 0, false, 32 * time.Second},
 	} {
 		s := newSender(t)
 		receiver := newSender(t).m
-		s.m.cfg.RetryOnSpace = c.isEnabled
-		receiver.cfg.RetryOnSpace = c.isEnabled
 		acksAfterDisk(s.m, 1<<30)
 		acksAfterDisk(receiver, free)
 		for range 8 {

@@ -2,7 +2,7 @@ package replica
 
 import "time"
 
-// Snapshot flow control keeps a transfer from overloading a slow link. It is enabled by raft.Config.Adaptive.
+// Snapshot flow control keeps a transfer from overloading a slow link.
 //
 // A missing acknowledgement does not mean that a chunk is lost. On a slow link the chunk is probably still queued, and
 // retransmitting it would delay the rest of the snapshot and the heartbeats that share the link.
@@ -13,7 +13,7 @@ import "time"
 // queueing delay is short, and halve when it is long.
 //
 // A retransmission can be needless, for example after the receiver's disk has stalled. The duplicates are then
-// acknowledged without progress, just like probes. With Config.ExpectDuplicates the sender counts them as old probes,
+// acknowledged without progress, just like probes. The sender counts them as old probes,
 // because it would otherwise retransmit every later window too. It doesn't time them either (Karn's algorithm).
 //
 // These rules affect only the size and timing of chunks. The receiver still reports how many bytes it has and verifies
@@ -59,16 +59,13 @@ const (
 
 // chunkSize returns the current chunk size of a transfer.
 func (m *Machine) chunkSize(t *transfer) uint64 {
-	if !m.cfg.Raft.Adaptive {
-		return uint64(m.cfg.Chunk)
-	}
 	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.doublings), min(m.cfg.Chunk, smallestChunk)))
 }
 
 // needsProbe reports whether unacknowledged data may still be in transit, so that the sender should probe instead of
 // retransmitting.
 func (m *Machine) needsProbe(t *transfer) bool {
-	return m.cfg.Raft.Adaptive && t.sent > t.acked && t.flow.state != probeAnswered
+	return t.sent > t.acked && t.flow.state != probeAnswered
 }
 
 func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
@@ -83,7 +80,7 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 // receiver still responds just often enough to keep the sender from giving up.
 func (m *Machine) withholdsAck(now time.Duration) bool {
 	a := m.courier.arriving
-	return m.cfg.Raft.Adaptive && (m.courier.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
+	return (m.courier.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
 }
 
 // noteAck updates the flow control state for an acknowledgement of next bytes. It must be called before t.acked is
@@ -124,11 +121,9 @@ func (f *flow) noteSent(now time.Duration, end uint64) {
 func (m *Machine) rewind(t *transfer) {
 	before := t.flow
 	t.flow.restart()
-	if m.cfg.ExpectDuplicates {
-		t.flow.probes = before.probes
-		t.flow.oldProbes = before.probes
-		t.flow.repeatEnd = max(before.repeatEnd, t.sent)
-	}
+	t.flow.probes = before.probes
+	t.flow.oldProbes = before.probes
+	t.flow.repeatEnd = max(before.repeatEnd, t.sent)
 	t.sent = t.acked
 }
 

@@ -32,7 +32,7 @@ func (a *arriving) checkHistory(m *Machine, out *Output) {
 		return
 	}
 	var request HistoryCheck
-	if m.cfg.SurveyWait != 0 && m.mending == nil && !m.unfit() && m.supportsLogSurveys(a.from) {
+	if m.cfg.SurveyWait != 0 && m.mending == nil && !m.unfit() {
 		request.Entry, request.Sum = m.chat.StretchAt(uint64(m.applied))
 	}
 	if a.checked = request.Entry == 0; !a.checked {

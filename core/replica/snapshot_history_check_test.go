@@ -16,7 +16,6 @@ func busyTrio(t *testing.T, users, rounds int) *trio {
 	c := newTrio(t, 1, func(cfg *replica.Config) {
 		cfg.SurveyWait = time.Second
 		cfg.Level = chat.NewestLevel
-		cfg.Raft.Adaptive = true
 	})
 	for i := range c.machines {
 		for id := range raft.ID(3) {

@@ -9,7 +9,7 @@ import (
 
 // While all disks are short of space the leader is stable. It hands over when another server has space again.
 func TestNoHandoverWhileAllDisksAreShort(t *testing.T) {
-	c := newSharers(t, func(cfg *replica.Config) { cfg.Raft.Adaptive = true })
+	c := newSharers(t)
 	leader := c.lead()
 	term := c.machines[leader].Status().Raft.Role.Term
 	for i := range c.machines {

@@ -6,7 +6,7 @@ import "parley/core/chat"
 //
 // Erasing data frees space, but erasure goes through the log, and a replica with a full disk accepts no entries
 // (space.go). A larger cluster can transfer leadership to a server that has space, but a single voter would be stuck.
-// With Config.UseReserve, it therefore behaves as if space were merely low: it rejects messages, but accepts commands
+// It therefore behaves as if space were merely low: it rejects messages, but accepts commands
 // that erase data or cannot wait.
 //
 // Those entries use the remaining free space first, and then the ballast, which is a file that the shell keeps to
@@ -24,7 +24,7 @@ const reserveFloorDivisor = 4
 
 // needsReserve reports whether this replica's disk is full and it is the only voter.
 func (m *Machine) needsReserve() bool {
-	if !m.cfg.UseReserve || !m.room.full {
+	if !m.room.full {
 		return false
 	}
 	c := m.raft.Members()
@@ -43,7 +43,7 @@ func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	if !m.needsReserve() || r.ballast == 0 || r.asked {
 		return
 	}
-	if _, isBotError := cmd.(chat.NoteRefusal); isBotError && m.cfg.GuardBallast {
+	if _, isBotError := cmd.(chat.NoteRefusal); isBotError {
 		// Don't release reserved space to record a bot's error. The server submits this command as an operator, but any
 		// bot can trigger it.
 		return

@@ -14,7 +14,6 @@ import (
 // once when all is spent.
 func TestErasingInTheReserve(t *testing.T) {
 	a, people := inTeam(t, "ada")
-	a.useReserve = true
 	a.site.Crash()
 	a.open()
 	ada := people[0]
@@ -46,7 +45,6 @@ func TestErasingInTheReserve(t *testing.T) {
 // Each page sends a Void when it connects. While another program fills the disk, those must not use up the ballast.
 func TestMembersLeaveBallastForTheOperator(t *testing.T) {
 	a, people := inTeam(t, "ada")
-	a.useReserve = true
 	a.site.Crash()
 	a.open()
 	a.want(a.do(people[0], chat.Void{}), session.Applied, "")
@@ -68,7 +66,6 @@ func TestMembersLeaveBallastForTheOperator(t *testing.T) {
 // unlike a real operator's.
 func TestRejectedBotsGetNoBallast(t *testing.T) {
 	a, people := inTeam(t, "ada")
-	a.useReserve = true
 	a.site.Crash()
 	a.open()
 	a.want(a.do(people[0], chat.Void{}), session.Applied, "")

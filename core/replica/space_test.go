@@ -44,14 +44,14 @@ func TestUnsendWhileShortOfSpace(t *testing.T) {
 	a.want(a.do(ada, chat.Unsend{In: own, Seq: 1}), session.Applied, "")
 }
 
-// A full disk takes nothing at all until there is plenty again: at the limit it would come and go.
+// A full disk takes no message until there is plenty again: at the limit it would come and go.
 func TestFullDisk(t *testing.T) {
 	a := start(t, nil)
 	ada := a.signup(1, "ada")
 	saves := a.saves
 	for _, free := range []int64{15 << 20, 63 << 20} {
 		a.step(replica.Disk{Free: free})
-		a.want(a.do(ada, chat.DeleteAccount{}), session.NotApplied, "E_NO_SPACE")
+		a.want(a.do(ada, chat.Send{To: "ada", Body: "x"}), session.NotApplied, "E_NO_SPACE")
 		a.want(a.ask(ada, replica.Whoami{}), session.Applied, "")
 	}
 	if st := a.m.Status(); !st.Full || !st.Short || st.Free != 63<<20 {
@@ -61,7 +61,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("%d saves on a full disk", a.saves-saves)
 	}
 	a.step(replica.Disk{Free: 1 << 30})
-	a.want(a.do(ada, chat.DeleteAccount{}), session.Applied, "")
+	a.want(a.do(ada, chat.Send{To: "ada", Body: "x"}), session.Applied, "")
 }
 
 // On a small disk less of what was acknowledged waits to be written: it would take the room that others are

@@ -8,11 +8,10 @@ import (
 	"parley/core/replica"
 )
 
-// An old unread thread is listed at every feature level. After the upgrade, the query reads no other threads.
+// An unread thread from before the index is listed after the upgrade, and the query then reads no other threads.
 func TestUnreadThreadsAcrossAnUpgrade(t *testing.T) {
 	a := start(t, nil)
 	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
-	a.upgrade()
 	ada := a.signup(1, "ada")
 	bob := a.signup(2, "bob")
 	old := a.apply(ada, chat.Send{To: chat.General, Body: "old"}).Seq
@@ -22,10 +21,9 @@ func TestUnreadThreadsAcrossAnUpgrade(t *testing.T) {
 		a.apply(ada, replyTo(chat.General, a.apply(ada, chat.Send{To: chat.General, Body: "newer"}).Seq, "own"))
 	}
 	unread := replica.ListMessages{Kind: replica.FollowedThreads, Unread: true}
-	want(t, "level", a.m.Level(), chat.Teams)
+	a.upgradeFrom(chat.Teams)
 	a.wantBodies(a.list(ada, unread), "old")
 
-	a.call(replica.Call{Query: replica.Require{Level: chat.Safeguards}})
 	a.settle()
 	a.restart()
 	a.wantBodies(a.list(ada, unread), "old")

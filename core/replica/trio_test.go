@@ -242,16 +242,15 @@ func TestTheLogIsCutInPieces(t *testing.T) {
 func TestTheLogIsCutWithRows(t *testing.T) {
 	tier.Slow(t)
 	for _, load := range []struct {
-		with  bool
 		pause time.Duration // between a hundred sends
-	}{{true, 0}, {true, 100 * time.Millisecond}, {false, 0}} {
-		c := newTrio(t, 8000, func(cfg *replica.Config) { cfg.CutWithRows = load.with })
+	}{{0}, {100 * time.Millisecond}} {
+		c := newTrio(t, 8000)
 		people := c.signup(100)
 		for range 250 {
 			c.pass(load.pause)
 			c.send(people)
 		}
-		if load.with != (c.bareCuts == 0) {
+		if c.bareCuts != 0 {
 			t.Errorf("%+v: %d cuts without rows", load, c.bareCuts)
 		}
 		for i, m := range c.machines {

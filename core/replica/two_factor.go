@@ -8,8 +8,6 @@ import (
 // ListFactors asks for the 2FA methods of the device's account.
 type ListFactors struct{}
 
-func (ListFactors) level() uint8 { return chat.Upkeep }
-
 // price estimates the maximum size of the response, allowing for 20 passkeys with IDs of the maximum length.
 func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 

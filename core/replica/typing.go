@@ -32,7 +32,6 @@ type Typist struct {
 	Name         string
 }
 
-func (Typing) level() uint8                         { return chat.FirstLevel }
 func (Typing) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (q Typing) answer(m *Machine, a asking) {
@@ -42,7 +41,7 @@ func (q Typing) answer(m *Machine, a asking) {
 		t := &Typist{Conversation: in.ID, Root: q.Root, UID: a.uid, Name: m.chat.ShownName(a.uid)}
 		m.pushTypist(t, a.out)
 		for _, s := range m.raft.Members().Servers {
-			if s.ID != m.cfg.Raft.ID && m.levels.supportedBy(s.ID) >= chat.Teams {
+			if s.ID != m.cfg.Raft.ID {
 				a.out.Sends = append(a.out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: s.ID, Typist: t})
 			}
 		}

@@ -27,8 +27,6 @@ const directoryEntryBytes = 2 * perName
 
 func (q ListPeople) limit() int { return clampPage(q.Limit, maxListItems, maxListItems) }
 
-func (ListPeople) level() uint8 { return chat.FirstLevel }
-
 func (q ListPeople) price(*Machine) (messages, bytes int) {
 	return 0, q.limit() * (directoryEntryBytes + chat.MaxDisplayName + chat.MaxTitle + chat.MaxStatus)
 }

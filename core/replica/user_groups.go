@@ -29,8 +29,6 @@ const (
 	userGroupOverheadBytes = 2 * perName
 )
 
-func (ListUserGroups) level() uint8 { return chat.Everyday }
-
 func (ListUserGroups) price(*Machine) (messages, bytes int) {
 	people := userGroupMembersPerPage + chat.MaxUserGroupMembers + chat.MaxUserGroupManagers
 	return 0, people*perName + userGroupsPerPage*(userGroupOverheadBytes+chat.MaxUserGroupDescription)

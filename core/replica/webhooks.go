@@ -16,7 +16,6 @@ type ListHooks struct{ Room chat.Where }
 // HookList is the response to ListHooks.
 type HookList struct{ Hooks []chat.Hook }
 
-func (ListHooks) level() uint8                         { return chat.Teams }
 func (ListHooks) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
 
 func (q ListHooks) answer(m *Machine, a asking) {
@@ -24,9 +23,6 @@ func (q ListHooks) answer(m *Machine, a asking) {
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
-	}
-	for i := range list {
-		list[i].LegacyMentions = m.BotOptions(list[i].ID).LegacyMentions
 	}
 	m.respondWithList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
 }
@@ -52,17 +48,15 @@ type Post struct {
 	AttachmentsLine uint64
 }
 
-// attachmentsLine returns q.AttachmentsLine, or 0 if it wouldn't be stored: below level Continuity, or for a webhook,
-// which cannot edit its messages.
+// attachmentsLine returns q.AttachmentsLine, or 0 for a webhook, which cannot edit its messages.
 func (q Post) attachmentsLine(m *Machine) uint64 {
-	if _, code := m.chat.BotOf(q.Hash); code != chat.OK || m.chat.Level() < chat.Continuity {
+	if _, code := m.chat.BotOf(q.Hash); code != chat.OK {
 		return 0
 	}
 	return q.AttachmentsLine
 }
 
 func (Post) fromShell()                           {}
-func (Post) level() uint8                         { return chat.FirstLevel }
 func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 // maxPostRecipientBytes is the length at which Post.To is truncated. It exceeds the longest conversation name.
@@ -131,9 +125,7 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 		case result.Code != chat.OK && *w.Post != *c:
 			// A different post with the same idempotency key was rejected. Resend the waiting post now, because the
 			// leader accepts only one post per key at a time and may have dropped it.
-			if m.knowsUpkeep() {
-				w.sendAt = m.now
-			}
+			w.sendAt = m.now
 			return r, false
 		case result.Code == chat.Retry:
 			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
@@ -141,7 +133,7 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 			return postReply(m, result, stored, stored != uint64(m.applied) || *w.Post != *c), true
 		}
 		// A post with the same key but a different text may have been applied first.
-		overtaken := w.Post.Body != c.Body && m.knowsUpkeep()
+		overtaken := w.Post.Body != c.Body
 		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true
 	})
 }

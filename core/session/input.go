@@ -122,8 +122,6 @@ type ClientConfig struct {
 
 	Date int64 // the wall clock when the client is made, in Unix milliseconds; 0: not known. See Client.Supersedes
 
-	// Adaptive doubles Silence for a server at which an attempt times out, until that server is fast again.
-	Adaptive bool
 }
 
 // ClientRecovered is what an outbox holds when it is opened. The zero value is a new device's.

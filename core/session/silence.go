@@ -2,7 +2,7 @@ package session
 
 import "time"
 
-// With ClientConfig.Adaptive, the client adjusts its request timeout to each server.
+// The client adjusts its request timeout to each server.
 //
 // If a cluster needs longer than ClientConfig.Silence to commit, a fixed timeout makes the client retry every command,
 // which adds load to servers that are already slow. The client therefore doubles a server's timeout whenever an attempt
@@ -12,7 +12,7 @@ import "time"
 // applies the command at most once however early or late the retry is sent.
 
 // slowness is how much longer than ClientConfig.Silence an attempt waits for one server. Each server has its own, so a
-// frozen server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
+// frozen server does not delay failover from the others.
 type slowness struct {
 	doublings int
 	until     time.Duration // attempts sent after this time use the normal timeout again
@@ -39,10 +39,8 @@ func (c *Client) silentAt(sent time.Duration) time.Duration {
 
 // growSilence doubles the timeout for the current server after an attempt has timed out there.
 func (c *Client) growSilence() {
-	if c.cfg.Adaptive {
-		s := &c.route.servers[c.route.server].slow
-		*s = slowness{min(s.doublingsAt(c.now)+1, maxDoublings), c.now + slownessLasts}
-	}
+	s := &c.route.servers[c.route.server].slow
+	*s = slowness{min(s.doublingsAt(c.now)+1, maxDoublings), c.now + slownessLasts}
 }
 
 // shrinkSilence halves a server's timeout for as long as the result is at least twice the latency of the command that

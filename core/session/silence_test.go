@@ -9,7 +9,6 @@ import (
 func slowRig(t *testing.T) *rig {
 	r := newRig(t, ClientRecovered{}, func(cfg *ClientConfig) {
 		cfg.Servers = 1
-		cfg.Adaptive = true
 	})
 	r.do(quick(1, "a"))
 	for _, seconds := range []time.Duration{1, 2, 4, 8, 8} {
@@ -46,7 +45,7 @@ func TestAttemptTimeoutGrowsAndShrinks(t *testing.T) {
 
 // A silent server does not lengthen the timeout of the others.
 func TestAttemptTimeoutIsPerServer(t *testing.T) {
-	r := newRig(t, ClientRecovered{}, func(cfg *ClientConfig) { cfg.Adaptive = true })
+	r := newRig(t, ClientRecovered{}, nil)
 	r.do(Ask{ID: 1, Query: []byte("q")})
 	for _, seconds := range []time.Duration{1, 1, 1, 2} {
 		r.wantTimeout(seconds * time.Second)

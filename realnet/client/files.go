@@ -315,20 +315,5 @@ func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	h := inspect(c, func(c *Client) *wire.ServerHello { return c.hello })
-	if h.GetMaxFile() <= 0 {
-		return 0, filesUnsupportedError(h)
-	}
 	return h.GetMaxFile(), nil
-}
-
-// filesUnsupportedError explains why the server that sent h doesn't accept files.
-func filesUnsupportedError(h *wire.ServerHello) *FileError {
-	why := "files need feature level 7, which waits for parleyd upgrade on one of the servers"
-	if h.GetLevel() < uint32(chat.Teams) {
-		why = fmt.Sprintf(
-			"n%d runs an older version, without files: upgrade it first; new features then wait for parleyd upgrade",
-			h.GetId(),
-		)
-	}
-	return &FileError{Code: string(replica.OlderServer), Why: why}
 }

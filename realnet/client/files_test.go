@@ -199,7 +199,7 @@ func TestUploadRefusals(t *testing.T) {
 	}{
 		{refuse(wire.Class_CLASS_REJECTED, "E_TOO_LARGE", "max-file=1B"), "E_TOO_LARGE", "max-file=1B", 1},
 		{refuse(wire.Class_CLASS_NOT_APPLIED, "E_NO_SPACE", ""), "E_NO_SPACE", "", 3},
-		{status.Error(codes.Unimplemented, "unknown service"), "E_OLDER_SERVER", "", 1},
+		{status.Error(codes.Unimplemented, "unknown service"), "E_OLDER_SERVER", "", 3},
 	} {
 		f, c := withFile(t, func(context.Context, *fakeServer, int, int64) error { return row.answer })
 		_, err := c.Upload(t.Context(), Upload{Size: 2, Content: brokenDisk{}})

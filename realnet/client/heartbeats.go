@@ -12,7 +12,7 @@ import (
 
 // A trunk (a stream to one server, shared by several clients) that carries feeds asks its server for heartbeats.
 // Heartbeats replace most probes and list the servers that the cluster has lost contact with, so feeds and commands can
-// leave a frozen server before their own timeouts expire. Servers of version 0.4 send no heartbeats.
+// leave a frozen server before their own timeouts expire.
 
 var errLost = errors.New("the other servers go on without it")
 

@@ -12,7 +12,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// A server of version 0.1 would end the stream at a call of a later level. It never sees one, and other calls go on.
+// An older server would misread a call of a later level. It never sees one, and other calls go on.
 func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 	cluster := newFakeCluster(t, 1) // its hello names no level
 	cluster.setFault(func(_ int, call *replica.Call) fakeFault {
@@ -31,16 +31,7 @@ func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 			t.Errorf("got %v, want E_OLDER_SERVER with the server's name", err)
 		}
 	}
-	for _, cmd := range []chat.Command{chat.Block{Name: "eve"}, chat.Suspend{Name: "eve"}, chat.Unsend{Seq: 1},
-		chat.Send{To: "#ops", Body: "hi"},
-		chat.DeleteAccount{Erase: true}, chat.RemoveMessage{Seq: 1}} {
-		wantRefused(c.Do(t.Context(), cmd))
-	}
-	for _, q := range []replica.Query{
-		replica.ListBlocked{}, replica.Search{Words: "hi"}, replica.ListRooms{}, replica.ListErased{},
-	} {
-		wantRefused(c.Ask(t.Context(), q, false))
-	}
+	wantRefused(c.Do(t.Context(), chat.SetRole{Name: "eve", Guest: true, Rooms: "#ops"}))
 	mustDo(t, c, send("after"))
 	wantSaid(t, cluster, "after")
 }

@@ -31,7 +31,6 @@ type clientState struct {
 	nextOp  uint64
 
 	hello      *wire.ServerHello // the one with the newest members
-	level      uint8             // the highest feature level that a server has said to be in force
 	former     []string          // addresses that members had, and have no more
 	redialAt   time.Duration     // 0: never
 	redials    int               // since the last hello

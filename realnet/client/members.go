@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
 	"parley/core/watch"
@@ -20,7 +19,6 @@ import (
 
 // learnMembers adopts the member list in a server's hello, unless the client already has a newer one.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
-	c.level = max(c.level, uint8(h.GetLevelInForce()), chat.FirstLevel)
 	before := c.hello
 	was := c.members
 	newer := c.machine.Supersedes(h.GetEpoch(), before.GetEpoch())

@@ -28,7 +28,6 @@ type Observation struct {
 	Push  *replica.Push
 	N     uint64 // Pushed, Acked
 
-	Level uint8 // Answered: the cluster's feature level, as far as servers have told it; 0: not known
 }
 
 // ObservationKind says what was observed.
@@ -92,7 +91,7 @@ func (c *Client) observeDone(o *op, out *Outcome) {
 	if c.cfg.Record == nil || o.observe == 0 {
 		return
 	}
-	ob := Observation{Kind: Answered, Op: o.observe, DSeq: out.DSeq, Reply: out.Reply, Level: c.level}
+	ob := Observation{Kind: Answered, Op: o.observe, DSeq: out.DSeq, Reply: out.Reply}
 	if out.Err != nil {
 		ob.Kind, ob.Why = Failed, out.Err.Error()
 	}

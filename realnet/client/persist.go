@@ -37,7 +37,7 @@ func (c *Client) load(hold bool) error {
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
 	c.machine = session.NewClient(session.ClientConfig{
-		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window, Adaptive: true,
+		Servers: len(c.servers), Seed: binary.LittleEndian.Uint64(seed[:]), Window: c.cfg.Window,
 		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore,
 		Date: time.Now().UnixMilli(),
 		BoundToHistory: func(command []byte) bool {

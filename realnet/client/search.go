@@ -10,15 +10,12 @@ import (
 // ParseSearch parses a search that a user typed, such as "deploy from:@ada in:#ops after:yesterday". me is the user
 // name that from:me refers to, and dates use the time zone of now. Errors describe the invalid filter and can be shown
 // to the user.
-//
-// Servers of version 0.2 don't support filters, so Ask returns a NotAppliedError with the code E_OLDER_SERVER.
 func ParseSearch(text, me string, now time.Time) (replica.Search, error) {
 	return parseSearch(text, me, now, false)
 }
 
 // ParseForgivingSearch is the variant of ParseSearch that the web app uses. It sets Search.Forgiving, also accepts on:,
-// during:, has:link, has:file, is:thread, -from: and -in:, and rejects Slack's other filters. Servers up to version 0.4
-// respond with E_OLDER_SERVER, as do servers of version 0.5 for -from: and -in:.
+// during:, has:link, has:file, is:thread, -from: and -in:, and rejects Slack's other filters.
 func ParseForgivingSearch(text, me string, now time.Time) (replica.Search, error) {
 	return parseSearch(text, me, now, true)
 }

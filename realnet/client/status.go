@@ -44,7 +44,7 @@ type ServerStatus struct {
 	Policy                    ServerPolicy
 	Members                   []ServerMember
 
-	Level uint8 // the feature level in force; 0: the server is of a version that knows only the first
+	Level uint8 // the feature level in force
 
 	Page string // the URL of its page for browsers; empty: it serves none
 

@@ -18,7 +18,6 @@ import (
 	"parley/core/watch"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
-	"parley/realnet/wire"
 )
 
 // This file chooses the server for a file transfer (an upload or a download), and decides when to fail over or give up.
@@ -156,12 +155,9 @@ func (a *attempt) classifyError(err error) error {
 		return finalError{refusal}
 	}
 	if status.Code(err) == codes.Unimplemented {
-		if h := inspect(a.client, func(c *Client) *wire.ServerHello { return c.hello }); h.GetMaxFile() <= 0 {
-			return finalError{filesUnsupportedError(h)}
-		}
 		return &FileError{Code: string(replica.OlderServer), scope: scopeServer,
 			Why: a.target.Address +
-				" takes no files: it runs an older version, or a proxy before it does not pass them on"}
+				" does not accept files: check that any proxy in front of it forwards all gRPC services"}
 	}
 	if err = a.target.Explain(err); errors.As(err, new(*trust.TLSError)) {
 		a.client.pool.askForKeys(a.target)

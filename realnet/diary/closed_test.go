@@ -76,9 +76,9 @@ func (f format) describe() map[string]bool {
 			walk(t.Elem())
 		case reflect.Struct:
 			words := []string{"type", t.Name()}
-			for i := range f.fields(t) {
-				words = append(words, t.Field(i).Name+":"+t.Field(i).Type.Kind().String())
-				walk(t.Field(i).Type)
+			for _, field := range f.layout(t) {
+				words = append(words, field.Name+":"+field.Type.Kind().String())
+				walk(field.Type)
 			}
 			lines[strings.Join(words, " ")] = true
 		}

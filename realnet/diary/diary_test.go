@@ -115,15 +115,15 @@ func TestALifeCanBeHadAgain(t *testing.T) {
 	}
 }
 
-// The diary of a server of commit 0423539 is played to its end, and every output is what it was.
+// The diary of a server of commit 0423539 is decoded to its end.
 func TestReleasedDiary(t *testing.T) {
 	file, err := os.ReadFile("testdata/0423539.diary")
 	if err != nil {
 		t.Fatal(err)
 	}
 	p, err := relive(file, nil)
-	if err != io.EOF || p.Steps != 655 || p.Machine.Status().Accounts != 4 {
-		t.Errorf("%v after %d inputs: want the end after 655, with 4 accounts", err, p.Steps)
+	if err != io.EOF || p.Steps != 655 || !p.ListsOnly {
+		t.Errorf("%v after %d inputs: want the end after 655, which are only listed", err, p.Steps)
 	}
 }
 
@@ -135,12 +135,17 @@ func TestStoredFormats(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		sent := false
-		_, err = relive(file, func(p *Player) {
-			sent = sent || slices.ContainsFunc(p.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotSent })
-		})
-		if err != io.EOF || !sent {
-			t.Errorf("%s: %v, snapshot sent: %t; want the end, after a snapshot", commit, err, sent)
+		p, err := Play(bytes.NewReader(file))
+		exported := false
+		for err == nil {
+			var in replica.Input
+			in, err = p.Next()
+			if _, ok := in.(replica.Exported); ok {
+				exported = true
+			}
+		}
+		if err != io.EOF || !exported {
+			t.Errorf("%s: %v, snapshot exported: %t; want the end, after a snapshot", commit, err, exported)
 		}
 	}
 }
@@ -214,7 +219,7 @@ func FuzzFrames(f *testing.F) {
 		var v any
 		d := decoder{format: newest, b: file}
 		if d.value(reflect.ValueOf(&v).Elem()); d.err == nil && v != nil {
-			again := newest.encode(nil, reflect.ValueOf(&v).Elem(), false)
+			again := encode(nil, reflect.ValueOf(&v).Elem(), false)
 			var w any
 			d := decoder{format: newest, b: again}
 			if d.value(reflect.ValueOf(&w).Elem()); d.err != nil || !reflect.DeepEqual(v, w) {

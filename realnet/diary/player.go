@@ -68,6 +68,10 @@ type Player struct {
 	Now     time.Duration  // of the last
 	Out     replica.Output // what came of the inputs since the last sum
 
+	// ListsOnly is true for an input log of an older format. Today's replica would produce other outputs, to which the
+	// recorded inputs don't respond, so Next only decodes the inputs and Machine stays in its initial state.
+	ListsOnly bool
+
 	diary   *reader
 	scratch []byte
 }
@@ -94,12 +98,11 @@ func Play(r io.Reader) (*Player, error) {
 	case !ok:
 		return nil, errors.New("the input log has no initial state")
 	}
-	b.Config.LegacyMail = diary.format < 10
 	m, err := replica.New(b.Config, b.Recovered, b.Now)
 	if err != nil {
 		return nil, fmt.Errorf("restore the initial state: %w", err)
 	}
-	return &Player{Machine: m, Now: b.Now, diary: diary}, nil
+	return &Player{Machine: m, Now: b.Now, ListsOnly: diary.format < newest, diary: diary}, nil
 }
 
 // Next lets the replica take one input, and gives it. At the end it gives io.EOF, and io.ErrUnexpectedEOF if
@@ -113,11 +116,16 @@ func (p *Player) Next() (replica.Input, error) {
 		switch f := frame.(type) {
 		case told:
 			p.Steps, p.Now = p.Steps+1, f.Now
-			p.Machine.Step(f.Now, f.In, &p.Out)
+			if !p.ListsOnly {
+				p.Machine.Step(f.Now, f.In, &p.Out)
+			}
 			return f.In, nil
 		case did:
+			if p.ListsOnly {
+				continue
+			}
 			var sum [8]byte
-			if sum, p.scratch = p.diary.format.sumOf(&p.Out, p.scratch); sum != f.Sum {
+			if sum, p.scratch = sumOf(&p.Out, p.scratch); sum != f.Sum {
 				return nil, &Different{p.Steps}
 			}
 			p.Out.Reset()

@@ -32,7 +32,8 @@ type format int
 
 const newest format = 11
 
-// formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now.
+// formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now. That includes the
+// fields in removed.
 var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.Save]():              {11, 12},
 	reflect.TypeFor[replica.Disk]():              {1, 1, 1, 1, 1, 1},
@@ -113,16 +114,8 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.SetBotToken]():          {2, 2, 2, 2, 2, 2, 2, 2, 2, 2},
 }
 
-// fields is how many of a type's fields are in a diary.
-func (f format) fields(t reflect.Type) int {
-	if counts := formerly[t]; int(f) <= len(counts) {
-		return counts[f-1]
-	}
-	return t.NumField()
-}
-
 // encode appends a value. An empty list is not no list, unless alike.
-func (f format) encode(b []byte, v reflect.Value, alike bool) []byte {
+func encode(b []byte, v reflect.Value, alike bool) []byte {
 	switch v.Kind() {
 	case reflect.Bool:
 		if v.Bool() {
@@ -143,12 +136,12 @@ func (f format) encode(b []byte, v reflect.Value, alike bool) []byte {
 		if v.Type().Elem().Kind() == reflect.Uint8 {
 			return append(b, v.Bytes()...)
 		}
-		return f.encodeEach(b, v, alike)
+		return encodeEach(b, v, alike)
 	case reflect.Array:
-		return f.encodeEach(b, v, alike)
+		return encodeEach(b, v, alike)
 	case reflect.Struct:
-		for i := range f.fields(v.Type()) {
-			b = f.encode(b, v.Field(i), alike)
+		for i := range v.NumField() {
+			b = encode(b, v.Field(i), alike)
 		}
 		return b
 	case reflect.Pointer:
@@ -156,22 +149,22 @@ func (f format) encode(b []byte, v reflect.Value, alike bool) []byte {
 		case v.IsNil():
 			return append(b, 0)
 		case v.Type() == tableType:
-			return f.encode(append(b, 1), v.Elem().FieldByName("Name"), alike)
+			return encode(append(b, 1), v.Elem().FieldByName("Name"), alike)
 		}
-		return f.encode(append(b, 1), v.Elem(), alike)
+		return encode(append(b, 1), v.Elem(), alike)
 	case reflect.Interface:
 		if v.IsNil() {
 			return append(b, 0)
 		}
-		b = f.encode(b, reflect.ValueOf(v.Elem().Type().String()), alike)
-		return f.encode(b, v.Elem(), alike)
+		b = encode(b, reflect.ValueOf(v.Elem().Type().String()), alike)
+		return encode(b, v.Elem(), alike)
 	}
 	panic(fmt.Sprintf("diary: a %v is no plain data", v.Type()))
 }
 
-func (f format) encodeEach(b []byte, v reflect.Value, alike bool) []byte {
+func encodeEach(b []byte, v reflect.Value, alike bool) []byte {
 	for i := range v.Len() {
-		b = f.encode(b, v.Index(i), alike)
+		b = encode(b, v.Index(i), alike)
 	}
 	return b
 }
@@ -240,8 +233,12 @@ func (d *decoder) value(v reflect.Value) {
 			d.value(v.Index(i))
 		}
 	case reflect.Struct:
-		for i := range d.format.fields(v.Type()) {
-			d.value(v.Field(i))
+		for _, field := range d.format.layout(v.Type()) {
+			if field.Index == nil {
+				d.value(reflect.New(field.Type).Elem())
+			} else {
+				d.value(v.FieldByIndex(field.Index))
+			}
 		}
 	case reflect.Pointer:
 		d.pointer(v)

@@ -49,7 +49,7 @@ func (w *Writer) Told(now time.Duration, in replica.Input) { w.frame(told{now, i
 // Did notes what came of all inputs since the last time, and writes it all.
 func (w *Writer) Did(out *replica.Output) error {
 	var sum [8]byte
-	sum, w.scratch = newest.sumOf(out, w.scratch)
+	sum, w.scratch = sumOf(out, w.scratch)
 	w.frame(did{sum})
 	return w.flush()
 }
@@ -63,14 +63,14 @@ func (w *Writer) Close() error {
 }
 
 // sumOf stands for an output. It uses the buffer, and gives it back.
-func (f format) sumOf(out *replica.Output, buffer []byte) ([8]byte, []byte) {
-	buffer = f.encode(buffer[:0], reflect.ValueOf(out).Elem(), true)
+func sumOf(out *replica.Output, buffer []byte) ([8]byte, []byte) {
+	buffer = encode(buffer[:0], reflect.ValueOf(out).Elem(), true)
 	whole := sha256.Sum256(buffer)
 	return [8]byte(whole[:8]), buffer
 }
 
 func (w *Writer) frame(v any) {
-	w.scratch = newest.encode(w.scratch[:0], reflect.ValueOf(&v).Elem(), false)
+	w.scratch = encode(w.scratch[:0], reflect.ValueOf(&v).Elem(), false)
 	w.pending = binary.AppendUvarint(w.pending, uint64(len(w.scratch)))
 	w.pending = append(w.pending, w.scratch...)
 	w.pending = binary.BigEndian.AppendUint32(w.pending, crc32.Checksum(w.scratch, castagnoli))

@@ -198,7 +198,7 @@ func (r *Recorder) answered(o *client.Observation) {
 		if c.op != lin.OpVoid && r.voided[again] {
 			reply = decided(reply)
 		}
-		r.result(lin.OK, c, reply, o.Level)
+		r.result(lin.OK, c, reply)
 		if c.op == lin.OpVoid {
 			r.burnt(again, &o.Reply)
 		}
@@ -219,7 +219,7 @@ func decided(reply *replica.Reply) *replica.Reply {
 func (r *Recorder) resolve(again request, reply *replica.Reply) {
 	if c, ok := r.unknown[again]; ok {
 		delete(r.unknown, again)
-		r.result(lin.Resolved, c, decided(reply), 0)
+		r.result(lin.Resolved, c, decided(reply))
 	}
 }
 
@@ -271,11 +271,8 @@ func (r *Recorder) unsettled(o *client.Observation) {
 }
 
 // result writes an answer with the fields of its operation.
-func (r *Recorder) result(kind lin.Kind, c call, reply *replica.Reply, level uint8) {
+func (r *Recorder) result(kind lin.Kind, c call, reply *replica.Reply) {
 	e := transcribe.Answer(c.op, reply)
-	if 0 < level && level < chat.Teams { // nothing is erased there, and the judge of 0.2 refuses a field that it does not know
-		e.First = 0
-	}
 	if e.ID = c.id; kind == lin.Resolved {
 		e.E = kind
 	}

@@ -10,7 +10,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Everybody in a release's data reads the same before level Teams is in force and after its sweep and purge.
+// Everybody in a release's data reads the same right after the first start and after the upgrade's sweep and purge.
 func TestUpgradeErasesNothingReadable(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {

@@ -21,7 +21,7 @@ const wholeBallast = 8 << 20
 
 // A release has given up a part of its ballast, to erase on a full disk. Today's server keeps that room for erasing,
 // and makes the ballast whole when the disk has space again. The release's input log, which records the released part,
-// replays.
+// decodes.
 func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {

@@ -135,17 +135,15 @@ func isTrueOfIndex(t *testing.T, dir, condition string) (isTrue bool) {
 	return isTrue
 }
 
-// With legacy-retries, a release keeps an envelope beyond the usual three retries. Today's server continues to retry
-// it, and continues its count.
+// With legacy-retries, a release keeps an envelope beyond the usual three retries. Today's server sends it once
+// more, with that count.
 func TestReleasedEnvelopeWithLegacyRetries(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
 		s := r.made(t, "retried-envelope", 26420, createRetriedEnvelope)
 		ws := dialSocketMode(t, newBot(t, s.servePage(today), saved[string](s, "token")))
-		for _, attempt := range []int{4, 5} {
-			if got := nextAttempt(t, ws); got != attempt {
-				t.Fatalf("today's server sends attempt %d, want %d", got, attempt)
-			}
+		if got := nextAttempt(t, ws); got != 4 {
+			t.Fatalf("today's server sends attempt %d, want 4", got)
 		}
 	})
 }

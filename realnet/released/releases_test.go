@@ -17,7 +17,7 @@ type release struct {
 	servers    []int      // the stored servers
 	accounts   uint64     // that are not deleted
 	backupRows []string   // as parleyd backup counts them
-	logs       []inputLog // of n1
+	logs       []int // how many inputs each input log of n1 has
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
 	warning string // part of a problem that parleyd status reports for the stored servers
@@ -26,8 +26,6 @@ type release struct {
 	exported       string // what an import of its export prints
 }
 
-// inputLog says how many inputs a log has, and how many accounts there are at its end.
-type inputLog struct{ inputs, accounts int }
 
 // named returns one of the releases that package proctest lists.
 func named(name string) (r release) {
@@ -38,18 +36,18 @@ func named(name string) (r release) {
 	case "0.2":
 		r = release{port: 26110, servers: []int{1, 2, 4}, accounts: 4,
 			backupRows: []string{"account 4", "message 29", "room 4", "edit 2"},
-			logs:       []inputLog{{3363, 4}}, people: peopleOf02}
+			logs:       []int{3363}, people: peopleOf02}
 	case "0.3":
 		r = release{port: 26120, servers: []int{1, 2, 4}, accounts: 7,
 			backupRows: []string{"account 11", "message 43", "room 9", "file 5", "program 3"},
-			logs:       []inputLog{{12102, 7}}, people: peopleOf03,
+			logs:       []int{12102}, people: peopleOf03,
 			scheduledFiles: 5, exported: `{"read":43,"imported":43,"files":{"imported":4}}`}
 	case "0.4":
 		r = release{port: 26140, servers: []int{1, 2, 4}, accounts: 76,
 			backupRows: []string{"account 81", "message 59", "room 14", "file 6", "program 5",
 				"choice 3", "room_option 2",
 				"import_note 3", "shared_mention 1", "provider_link 1", "second_factor 2", "passkey 1"},
-			logs:           []inputLog{{4599, 10}, {4575, 76}},
+			logs:           []int{4599, 4575},
 			people:         peopleOf04,
 			scheduledFiles: 6, exported: `{"read":59,"imported":59,"files":{"imported":5}}`}
 	case "0.5":
@@ -59,7 +57,7 @@ func named(name string) (r release) {
 				"import_note 7", "shared_mention 1", "provider_link 3", "second_factor 2", "passkey 1",
 				"refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3"},
-			logs:           []inputLog{{6711, 10}, {12506, 80}},
+			logs:           []int{6711, 12506},
 			people:         peopleOf05,
 			scheduledFiles: 8, exported: `{"read":76,"imported":76,"files":{"imported":6}}`}
 	case "0.6":
@@ -70,7 +68,7 @@ func named(name string) (r release) {
 				"refused_address 1",
 				"provider_token 4", "message_layout 5", "bot 1", "restored_room 3", "restored_member 3",
 				"bot_option 3", "bot_delivery 1", "provider_standing 5", "scheduled 8", "user_group 1", "mentioned 5"},
-			logs:   []inputLog{{5892, 10}, {22896, 87}},
+			logs:   []int{5892, 22896},
 			people: peopleOf06, warning: "yan, zoe",
 			scheduledFiles: 12, exported: `{"read":92,"imported":92,"files":{"imported":6},"user_groups":1,"emoji":2}`}
 	case "0.7":
@@ -84,7 +82,7 @@ func named(name string) (r release) {
 				"message_layout_key 5", "mentioned_key 4", "unread_thread 3", "scheduled_interval 6",
 				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
 				"mail_relay 1", "email 11"},
-			logs:   []inputLog{{2922, 10}, {23669, 98}},
+			logs:   []int{2922, 23669},
 			people: peopleOf07, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	case "0.8":
@@ -98,7 +96,7 @@ func named(name string) (r release) {
 				"message_layout_key 5", "mentioned_key 4", "unread_thread 3", "scheduled_interval 6",
 				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
 				"mail_relay 1", "email 11", "mail_invitation 6", "mail_failure 7"},
-			logs:   []inputLog{{3450, 10}, {28248, 99}},
+			logs:   []int{3450, 28248},
 			people: peopleOf08, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":110,"imported":110,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	default:

@@ -73,8 +73,8 @@ func isSameCycle(repeat any, a, b time.Time) bool {
 	return true
 }
 
-// storedLegacyMentions checks that parse=none suppresses mentions only for the webhook without legacy-mentions, and
-// that its owner is not notified twice of the same missed mention.
+// storedLegacyMentions checks that parse=none suppresses mentions even where legacy-mentions is stored, and that a
+// webhook's owner is not notified twice of the same missed mention.
 func storedLegacyMentions(t *testing.T, page, dir string, tom person) {
 	post := func(hook, payload string) {
 		newVisitor(t, page).request(200, "POST", lineOf(t, dir, hook), payload)
@@ -85,8 +85,7 @@ func storedLegacyMentions(t *testing.T, page, dir string, tom person) {
 	newBot(t, page, lineOf(t, dir, "bot-veteran.txt")).succeeds("chat.postMessage",
 		`{"channel":"pings","text":"@tom from the old bot","parse":"none"}`)
 	mentions := tom.parley("mentions")
-	contains(t, mentions, "from the old webhook", "from the old bot")
-	if strings.Contains(mentions, "from the new webhook") {
+	if strings.Contains(mentions, "from the old ") || strings.Contains(mentions, "from the new webhook") {
 		t.Errorf("parse=none did not suppress a mention:\n%s", mentions)
 	}
 
@@ -125,7 +124,7 @@ func TestReleasedPeerRemembersLaterStart(t *testing.T) {
 }
 
 // A server that was killed while it built the thread and search indexes lists threads correctly from the start, and
-// finishes both indexes. It keeps the legacy settings that its upgrade chose.
+// finishes both indexes. 
 func TestReleasedUnfinishedIndexes(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
@@ -138,13 +137,6 @@ func TestReleasedUnfinishedIndexes(t *testing.T) {
 		bob.printsExpected(t, dir, "threads-upgraded", "threads")
 		ada.awaitText(`"hits":300`, "search", "zebra", "--limit", "0", "--json")
 		bob.printsExpected(t, dir, "threads-upgraded", "threads")
-
-		bots := ada.parley("bot", "list", "--json")
-		sameObjects(t, bots, `{"settings":{"legacy_api":true,"legacy_mentions":true}}`)
-		if strings.Contains(bots, `"legacy_retries":true`) {
-			t.Errorf("the bot has legacy-retries, which the upgrade turned off:\n%s", bots)
-		}
-		contains(t, ada.parley("hook", "list", "--json"), `"legacy_mentions":true`)
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// Released servers are replaced by today's one after the other, while people of both versions talk. Servers of both
+// Released servers are replaced by today's one after the other and back, while people of both versions talk. Servers of both
 // versions lead meanwhile. Nothing acknowledged is missing, twice or out of order, and all servers hold the same.
 func TestRollingUpgradeOfReleases(t *testing.T) {
 	tier.Nightly(t, "promises")
@@ -37,10 +37,12 @@ func TestRollingUpgradeOfReleases(t *testing.T) {
 	h.parley(bob, "signup", "bob")
 	adas := talk(ada, "bob", h.next())
 	bobs := talk(bob, "ada", h.next())
-	s.upgrade(old, func() {
+	work := func() {
 		adas.more(20)
 		bobs.more(20)
-	})
+	}
+	s.upgrade(old, work)
+	s.replace(today, old, work)
 
 	fromAda := adas.stop()
 	fromBob := bobs.stop()
@@ -156,15 +158,21 @@ func (h *histories) judge(p person) {
 // leader of each version.
 func (s *servers) upgrade(old binaries, work func()) {
 	s.t.Helper()
-	versions := []binaries{old, old, old}
+	s.replace(old, today, work)
+}
+
+// replace is like upgrade for any two versions.
+func (s *servers) replace(from, to binaries, work func()) {
+	s.t.Helper()
+	versions := []binaries{from, from, from}
 	for i := range versions {
 		if code := s.Stop(i, syscall.SIGTERM); code != 0 {
 			s.t.Errorf("n%d ends with exit code %d", i+1, code)
 		}
-		versions[i] = today
-		s.start(i, today)
+		versions[i] = to
+		s.start(i, to)
 		work()
-		for _, version := range []binaries{today, old} {
+		for _, version := range []binaries{to, from} {
 			s.lead(version, versions)
 			work()
 		}

@@ -86,45 +86,4 @@ func TestAPIFindsARestoredRoom(t *testing.T) {
 	newAPIBot(t, room.c, "other").fails("channel_not_found", "conversations.info", "channel", id)
 }
 
-// With legacy-mentions, parse=none does not turn a bot's mentions off.
-func TestAPILegacyMentions(t *testing.T) {
-	room, b := botInOps(t, 1)
-	for value, isDisarmed := range []bool{true, false} {
-		operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotLegacyMentions, Value: uint64(value)})
-		b.ok("chat.postMessage", "channel", "ops", "text", "@channel look", "parse", "none")
-		text := b.ok("conversations.history", "channel", "ops", "limit", "1").get("messages.0.text")
-		if (text == "＠channel look") != isDisarmed {
-			t.Errorf("with legacy-mentions %d, the room reads %q", value, text)
-		}
-	}
-}
 
-// With legacy-api, a history begins with the newest message even if it has only oldest, and an update keeps no part.
-func TestAPILegacySetting(t *testing.T) {
-	room, b := botInOps(t, 1)
-	var ts []string
-	for i := range 6 {
-		ts = append(ts, b.ok("chat.postMessage", "channel", "ops", "text", fmt.Sprint(i)).get("ts"))
-	}
-	for value, want := range []struct{ read, byText, byAttachments string }{
-		{"2|1|", "done\nrunning", "done\nlog"},
-		{"5|4|3|2|1|", "done", "log"},
-	} {
-		operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotLegacyAPI, Value: uint64(value)})
-		read := ""
-		for latest := "0"; latest != ""; {
-			page := b.ok("conversations.history", "channel", "ops", "oldest", ts[0], "latest", latest, "limit", "2")
-			read += page.get("messages.*.text")
-			latest = page.get("messages.1.ts")
-		}
-		if read != want.read {
-			t.Errorf("with legacy-api %d, paging by latest reads %s, want %s", value, read, want.read)
-		}
-		deploy := b.ok("chat.postMessage", "channel", "@ada", "text", "deploy", "attachments",
-			`[{"text": "running"}]`).get("ts")
-		b.ok("chat.update", "channel", "@ada", "ts", deploy, "text", "done").has("text", want.byText, "warning", "")
-		b.ok("chat.update", "channel", "@ada", "ts", deploy, "attachments", `[{"text": "log"}]`).has("text",
-			want.byAttachments)
-	}
-	b.paged("5|4|3|2|1|", "messages.*.text", "conversations.history", "channel", "ops", "oldest", ts[0])
-}

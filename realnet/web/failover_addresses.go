@@ -108,8 +108,7 @@ func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 	return ""
 }
 
-// sendServerUpdates writes a frame whenever the list of failover addresses changes, until ctx ends. Version 0.2 of the
-// web app ignores these frames.
+// sendServerUpdates writes a frame whenever the list of failover addresses changes, until ctx ends.
 func (h *handler) sendServerUpdates(ctx context.Context, r *http.Request, write func(object) error) {
 	var told []string
 	for view := range h.gateway.Pages().Watch(ctx) {

@@ -932,14 +932,11 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	if v := m.GetLastRefusal(); v != nil {
 		b = append(appendBotRefusalJSON(append(b, `"lastRefusal":`...), v), ',')
 	}
-	b = append(strconv.AppendBool(append(b, `"legacyApi":`...), m.GetLegacyApi()), ',')
 	b = append(strconv.AppendUint(append(b, `"events":`...), uint64(m.GetEvents()), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"retryForever":`...), m.GetRetryForever()), ',')
 	if v := m.GetGivenUp(); v != nil {
 		b = append(appendGivenUpJSON(append(b, `"givenUp":`...), v), ',')
 	}
-	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
-	b = append(strconv.AppendBool(append(b, `"legacyRetries":`...), m.GetLegacyRetries()), ',')
 	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
 	return closeJSON(b, '}')
 }
@@ -1086,7 +1083,6 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(strconv.AppendInt(append(b, `"lastDate":`...), m.GetLastDate(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
-	b = append(strconv.AppendBool(append(b, `"legacyMentions":`...), m.GetLegacyMentions()), ',')
 	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
 	return closeJSON(b, '}')
 }

@@ -33,7 +33,6 @@ func (h *handler) parseSearchFilters(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	search := object{"words": f.Words, "from": f.From, "in": f.In, "since": f.Since, "until": f.Until}
-	// Omit unused fields, because the web app may send the search to an older server.
 	if f.With|f.Without != 0 {
 		search["with"] = f.With
 		search["without"] = f.Without

@@ -23,7 +23,7 @@ import (
 )
 
 // keepaliveEvery is the longest time that a tab goes without a frame, after which it is sent an empty one. That stops
-// proxies from closing the connection, and lets version 0.2 of the web app detect a silent server.
+// proxies from closing the connection.
 const keepaliveEvery = 20 * time.Second
 
 // frameBuffers pools the buffers for reading and writing frames. Sockets don't own buffers, because most are idle.

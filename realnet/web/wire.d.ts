@@ -1340,12 +1340,9 @@ declare namespace Received {
     backlogSec: number;
     editEvents: boolean;
     lastRefusal?: BotRefusal;
-    legacyApi: boolean;
     events: number;
     retryForever: boolean;
     givenUp?: GivenUp;
-    legacyMentions: boolean;
-    legacyRetries: boolean;
     paused: number;
   };
 
@@ -1548,7 +1545,6 @@ declare namespace Received {
     lastDate: number;
     makerSuspended: boolean;
     roomArchived: boolean;
-    legacyMentions: boolean;
     paused: number;
   };
 

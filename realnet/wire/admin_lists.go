@@ -102,8 +102,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 				Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, TokenHolder: a.TokenHolder,
 				Linked: a.Linked, Removed: a.Removed,
 				RepeatSec: a.Options.RepeatSec, BacklogSec: a.Options.BacklogSec, EditEvents: a.Options.EditEvents,
-				LegacyApi: a.Options.LegacyAPI, Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
-				LegacyMentions: a.Options.LegacyMentions, LegacyRetries: a.Options.LegacyRetries,
+				Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
 				LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
 				Email: a.Email, Paused: uint32(a.Paused),
 				OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys),
@@ -131,9 +130,7 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
 				Options: chat.BotOptions{
 					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),
-					LegacyAPI: a.GetLegacyApi(),
-					Events:    chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
-					LegacyMentions: a.GetLegacyMentions(), LegacyRetries: a.GetLegacyRetries(),
+					Events: chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
 				},
 			}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()),
 				text("host", a.GetPasskeyHost()))

@@ -50,7 +50,7 @@ var botAndHookCodecs = []*callCodec{
 			return replica.ListHooks{Room: decodeWhere(w.GetListHooks().GetRoom())}, nil
 		},
 		func(q replica.ListHooks) error { return text("room", q.Room.Name) },
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(c chat.CreateBot) *Call_CreateBot {
 			return &Call_CreateBot{&CreateBot{Name: c.Name, Hash: clone(c.Hash[:])}}
@@ -120,7 +120,7 @@ func encodeHooks(l *replica.HookList) *HookList {
 		w.Hooks = append(w.Hooks, &Hook{
 			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date,
 			LastDate: h.LastDate, Paused: uint32(h.Paused),
-			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived, LegacyMentions: h.LegacyMentions,
+			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived,
 		})
 	}
 	return w
@@ -132,8 +132,8 @@ func decodeHooks(w *HookList) (*replica.HookList, error) {
 			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()),
 			RoomName: m.GetRoomName(), Maker: m.GetMaker(),
 			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(),
-			RoomArchived:   m.GetRoomArchived(),
-			LegacyMentions: m.GetLegacyMentions(), Paused: chat.Pause(enumByte(m.GetPaused())),
+			RoomArchived: m.GetRoomArchived(),
+			Paused:       chat.Pause(enumByte(m.GetPaused())),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
 	})

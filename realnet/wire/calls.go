@@ -17,7 +17,6 @@ type callCodec struct {
 	encode    func(any) isCall_What
 	decode    func(*Call) (any, error)
 	check     func(any) error
-	level     func(any) uint8 // feature level that a server must support; may be nil
 }
 
 // call builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
@@ -34,18 +33,6 @@ func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error),
 // withWireTypes lists the oneof types of a command that can be encoded as any of several.
 func (r *callCodec) withWireTypes(fields ...reflect.Type) *callCodec {
 	r.wireTypes = fields
-	return r
-}
-
-// sinceLevel sets the feature level that introduced a query. A server that supports the level serves the query even if
-// the level isn't active yet.
-func (r *callCodec) sinceLevel(level uint8) *callCodec {
-	return r.sinceLevelFunc(func(any) uint8 { return level })
-}
-
-// sinceLevelFunc is like sinceLevel, for a query whose level depends on which of its fields are set.
-func (r *callCodec) sinceLevelFunc(level func(query any) uint8) *callCodec {
-	r.level = level
 	return r
 }
 
@@ -122,7 +109,7 @@ var callCodecs = slices.Concat([]*callCodec{
 			return replica.ListDevices{Name: w.GetListDevices().GetName()}, nil
 		},
 		func(q replica.ListDevices) error { return text("name", q.Name) },
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(c chat.EndDevices) *Call_EndDevices {
 			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All,
@@ -239,7 +226,7 @@ var callCodecs = slices.Concat([]*callCodec{
 			}, nil
 		},
 		func(q replica.History) error { return text("with", q.With) },
-	).sinceLevelFunc(historyLevel),
+	),
 	call(
 		func(q replica.Search) *Call_Search {
 			return &Call_Search{&Search{
@@ -263,7 +250,7 @@ var callCodecs = slices.Concat([]*callCodec{
 			return errors.Join(text("words", q.Words), text("in", q.In), text("from", q.From),
 				text("not_from", q.NotFrom), text("not_in", q.NotIn), text("aliases", q.Aliases))
 		},
-	).sinceLevelFunc(searchLevel),
+	),
 
 	// Blocking.
 	call(
@@ -280,7 +267,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(replica.ListBlocked) *Call_ListBlocked { return &Call_ListBlocked{&ListBlocked{}} },
 		func(*Call) (replica.ListBlocked, error) { return replica.ListBlocked{}, nil },
 		noTextToCheck[replica.ListBlocked],
-	).sinceLevel(chat.InboxIsKept),
+	),
 
 	// Rooms.
 	call(
@@ -349,7 +336,7 @@ var callCodecs = slices.Concat([]*callCodec{
 			return replica.ListAccounts{From: w.GetListAccounts().GetFrom()}, nil
 		},
 		func(q replica.ListAccounts) error { return text("from", q.From) },
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(q replica.ListAllRooms) *Call_ListAllRooms {
 			return &Call_ListAllRooms{&ListAllRooms{After: uint64(q.After)}}
@@ -358,12 +345,12 @@ var callCodecs = slices.Concat([]*callCodec{
 			return replica.ListAllRooms{After: chat.ConversationID(w.GetListAllRooms().GetAfter())}, nil
 		},
 		noTextToCheck[replica.ListAllRooms],
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(replica.ListSettings) *Call_ListSettings { return &Call_ListSettings{&SettingsRequest{}} },
 		func(*Call) (replica.ListSettings, error) { return replica.ListSettings{}, nil },
 		noTextToCheck[replica.ListSettings],
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(c chat.CreateInvite) *Call_CreateInvite {
 			return &Call_CreateInvite{
@@ -392,7 +379,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(replica.ListInvites) *Call_ListInvites { return &Call_ListInvites{&ListInvites{}} },
 		func(*Call) (replica.ListInvites, error) { return replica.ListInvites{}, nil },
 		noTextToCheck[replica.ListInvites],
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(c chat.SetRole) *Call_SetRole {
 			return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms}}
@@ -489,18 +476,11 @@ func decodeWhat(w *Call) (chat.Command, replica.Query, error) {
 	return nil, what.(replica.Query), err
 }
 
-// LevelOf returns the feature level that a server must support to decode a call. Servers of versions 0.1 and 0.2 close
-// the stream when they can't decode a call, so a client first compares this with ServerHello.Level.
+// LevelOf returns the feature level that a server must support to understand a call. An older server would
+// ignore a new field, so a client first compares this with ServerHello.Level.
 func LevelOf(w *Call) uint8 {
-	cmd, q, _ := decodeWhat(w)
-	level := replica.LevelOf(cmd, q)
-	if w.GetWay() != Way_WAY_PASSWORD {
-		level = max(level, chat.Upkeep)
-	}
-	if row, what := rowOf(cmd, q); row != nil && row.level != nil {
-		return max(level, row.level(what))
-	}
-	return level
+	cmd, _, _ := decodeWhat(w)
+	return chat.LevelOf(cmd)
 }
 
 func noTextToCheck[C any](C) error { return nil }

@@ -117,7 +117,7 @@ var conversationCodecs = []*callCodec{
 			}
 			return text("conversation", q.In.Name)
 		},
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(q replica.ListPeople) *Call_ListPeople {
 			return &Call_ListPeople{&ListPeople{After: q.After, Only: q.Only, Limit: encodeLimit(q.Limit)}}
@@ -127,23 +127,14 @@ var conversationCodecs = []*callCodec{
 			return replica.ListPeople{After: m.GetAfter(), Only: m.GetOnly(), Limit: limit(m.GetLimit())}, nil
 		},
 		func(q replica.ListPeople) error { return errors.Join(text("after", q.After), text("names", q.Only)) },
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(q replica.Typing) *Call_Typing { return &Call_Typing{&Typing{In: encodeWhere(q.In), Root: q.Root}} },
 		func(w *Call) (replica.Typing, error) {
 			return replica.Typing{In: decodeWhere(w.GetTyping().GetIn()), Root: w.GetTyping().GetRoot()}, nil
 		},
 		func(q replica.Typing) error { return text("conversation", q.In.Name) },
-	).sinceLevel(chat.Teams),
-}
-
-// historyLevel returns the feature level that a History query needs. An older server would ignore Root, or wouldn't set
-// More in its response.
-func historyLevel(query any) uint8 {
-	if q := query.(replica.History); q.Root != 0 || q.WithoutReplies {
-		return chat.Teams
-	}
-	return chat.FirstLevel
+	),
 }
 
 func encodeActivity(a *chat.Activity) *Activity {

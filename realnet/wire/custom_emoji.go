@@ -34,7 +34,7 @@ var emojiCodecs = []*callCodec{
 			return replica.ListEmoji{After: m.GetAfter(), Only: m.GetOnly(), Limit: limit(m.GetLimit())}, nil
 		},
 		func(q replica.ListEmoji) error { return errors.Join(text("after", q.After), text("names", q.Only)) },
-	).sinceLevel(chat.Everyday),
+	),
 }
 
 func encodeEmojiList(l *replica.EmojiList) *EmojiList {

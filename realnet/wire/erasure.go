@@ -92,7 +92,7 @@ var erasureCodecs = []*callCodec{
 			return replica.ListErased{After: raft.Index(w.GetListErased().GetAfter())}, nil
 		},
 		noTextToCheck[replica.ListErased],
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(q replica.PreviewErasure) *Call_PreviewErasure {
 			return &Call_PreviewErasure{EncodePreviewErasure(q)}

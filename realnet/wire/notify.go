@@ -67,12 +67,12 @@ var notifyCodecs = []*callCodec{
 		func(replica.ShowNotify) *Call_ShowNotify { return &Call_ShowNotify{&ShowNotify{}} },
 		func(*Call) (replica.ShowNotify, error) { return replica.ShowNotify{}, nil },
 		noTextToCheck[replica.ShowNotify],
-	).sinceLevel(chat.Teams),
+	),
 	call(
 		func(replica.TryNotify) *Call_TryNotify { return &Call_TryNotify{&TryNotify{}} },
 		func(*Call) (replica.TryNotify, error) { return replica.TryNotify{}, nil },
 		noTextToCheck[replica.TryNotify],
-	).sinceLevel(chat.Teams),
+	),
 }
 
 func encodeNotifySettings(s chat.NotifySettings) *NotifySettings {

@@ -55,7 +55,7 @@ var offboardingCodecs = []*callCodec{
 			return replica.ListBelongings{Name: w.GetListBelongings().GetName(), To: w.GetListBelongings().GetTo()}, nil
 		},
 		func(q replica.ListBelongings) error { return errors.Join(text("name", q.Name), text("name", q.To)) },
-	).sinceLevel(chat.Upkeep),
+	),
 }
 
 func encodeBelongings(b *chat.Belongings) *Belongings {

@@ -630,7 +630,7 @@ func (Class) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{9}
 }
 
-// Mention says whether a message mentions its reader. It came with feature level 10.
+// Mention says whether a message mentions its reader.
 type Mention int32
 
 const (
@@ -1532,7 +1532,7 @@ func (x *PageNote) GetLoopbackOrigins() []string {
 type PeerChallenge struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Nonce         []byte                 `protobuf:"bytes,1,opt,name=nonce,proto3" json:"nonce,omitempty"`  // 32 random bytes
-	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"` // the newest feature level that the acceptor knows; 0: it is of a version that knows only the first
+	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"` // the newest feature level that the acceptor knows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2617,11 +2617,11 @@ type PeerMessage_Entries struct {
 }
 
 type PeerMessage_Operator struct {
-	Operator *OperatorCommand `protobuf:"bytes,11,opt,name=operator,proto3,oneof"` // to the leader, with its number; from feature level 4 on
+	Operator *OperatorCommand `protobuf:"bytes,11,opt,name=operator,proto3,oneof"` // to the leader, with its number
 }
 
 type PeerMessage_Change struct {
-	Change *ChangeRequest `protobuf:"bytes,80,opt,name=change,proto3,oneof"` // to a leader that knows feature level 5
+	Change *ChangeRequest `protobuf:"bytes,80,opt,name=change,proto3,oneof"` // to the leader
 }
 
 type PeerMessage_Changed struct {
@@ -2629,11 +2629,11 @@ type PeerMessage_Changed struct {
 }
 
 type PeerMessage_Typist struct {
-	Typist *Typist `protobuf:"bytes,210,opt,name=typist,proto3,oneof"` // to those that know feature level 7
+	Typist *Typist `protobuf:"bytes,210,opt,name=typist,proto3,oneof"`
 }
 
 type PeerMessage_Files struct {
-	Files *FileReport `protobuf:"bytes,230,opt,name=files,proto3,oneof"` // at feature level 7
+	Files *FileReport `protobuf:"bytes,230,opt,name=files,proto3,oneof"`
 }
 
 type PeerMessage_Reserve struct {
@@ -2641,19 +2641,19 @@ type PeerMessage_Reserve struct {
 }
 
 type PeerMessage_Relay struct {
-	Relay *Relay `protobuf:"bytes,290,opt,name=relay,proto3,oneof"` // to the leader, at feature level 7
+	Relay *Relay `protobuf:"bytes,290,opt,name=relay,proto3,oneof"` // to the leader
 }
 
 type PeerMessage_Clock struct {
-	Clock *ClockMessage `protobuf:"bytes,910,opt,name=clock,proto3,oneof"` // from the leader and back, at feature level 10
+	Clock *ClockMessage `protobuf:"bytes,910,opt,name=clock,proto3,oneof"` // from the leader and back
 }
 
 type PeerMessage_Survey struct {
-	Survey *LogSurvey `protobuf:"bytes,970,opt,name=survey,proto3,oneof"` // to those that know feature level 11
+	Survey *LogSurvey `protobuf:"bytes,970,opt,name=survey,proto3,oneof"`
 }
 
 type PeerMessage_History struct {
-	History *HistoryCheck `protobuf:"bytes,971,opt,name=history,proto3,oneof"` // likewise
+	History *HistoryCheck `protobuf:"bytes,971,opt,name=history,proto3,oneof"`
 }
 
 type PeerMessage_Raise struct {
@@ -3090,19 +3090,16 @@ type Account struct {
 	OutsideRules bool                   `protobuf:"varint,140,opt,name=outside_rules,json=outsideRules,proto3" json:"outside_rules,omitempty"` // it is linked, and no allowed domain or group has admitted it
 	Email        string                 `protobuf:"bytes,1250,opt,name=email,proto3" json:"email,omitempty"`                                   // its confirmed or SSO address
 	// These are for bots.
-	RepeatSec      uint64      `protobuf:"varint,880,opt,name=repeat_sec,json=repeatSec,proto3" json:"repeat_sec,omitempty"`
-	BacklogSec     uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
-	EditEvents     bool        `protobuf:"varint,882,opt,name=edit_events,json=editEvents,proto3" json:"edit_events,omitempty"`
-	LastRefusal    *BotRefusal `protobuf:"bytes,883,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
-	LegacyApi      bool        `protobuf:"varint,884,opt,name=legacy_api,json=legacyApi,proto3" json:"legacy_api,omitempty"`
-	Events         uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
-	RetryForever   bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
-	GivenUp        *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
-	LegacyMentions bool        `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
-	LegacyRetries  bool        `protobuf:"varint,971,opt,name=legacy_retries,json=legacyRetries,proto3" json:"legacy_retries,omitempty"`
-	Paused         uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	RepeatSec     uint64      `protobuf:"varint,880,opt,name=repeat_sec,json=repeatSec,proto3" json:"repeat_sec,omitempty"`
+	BacklogSec    uint64      `protobuf:"varint,881,opt,name=backlog_sec,json=backlogSec,proto3" json:"backlog_sec,omitempty"`
+	EditEvents    bool        `protobuf:"varint,882,opt,name=edit_events,json=editEvents,proto3" json:"edit_events,omitempty"`
+	LastRefusal   *BotRefusal `protobuf:"bytes,883,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
+	Events        uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
+	RetryForever  bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
+	GivenUp       *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
+	Paused        uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -3317,13 +3314,6 @@ func (x *Account) GetLastRefusal() *BotRefusal {
 	return nil
 }
 
-func (x *Account) GetLegacyApi() bool {
-	if x != nil {
-		return x.LegacyApi
-	}
-	return false
-}
-
 func (x *Account) GetEvents() uint32 {
 	if x != nil {
 		return x.Events
@@ -3343,20 +3333,6 @@ func (x *Account) GetGivenUp() *GivenUp {
 		return x.GivenUp
 	}
 	return nil
-}
-
-func (x *Account) GetLegacyMentions() bool {
-	if x != nil {
-		return x.LegacyMentions
-	}
-	return false
-}
-
-func (x *Account) GetLegacyRetries() bool {
-	if x != nil {
-		return x.LegacyRetries
-	}
-	return false
 }
 
 func (x *Account) GetPaused() uint32 {
@@ -7380,8 +7356,8 @@ type Send struct {
 	ToUid         uint64                 `protobuf:"varint,2,opt,name=to_uid,json=toUid,proto3" json:"to_uid,omitempty"` // whom the sender means; 0: whoever has the name
 	Body          []byte                 `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`                 // bytes, so that a bad text is refused by the chat and not by the transport
 	ReplyTo       uint64                 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	Placement     Placement              `protobuf:"varint,5,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"` // needs feature level 7: an older server would ignore it
-	Files         []uint64               `protobuf:"varint,6,rep,packed,name=files,proto3" json:"files,omitempty"`                           // needs that level too. The body ends with a line for each: see chat.WithFiles
+	Placement     Placement              `protobuf:"varint,5,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"`
+	Files         []uint64               `protobuf:"varint,6,rep,packed,name=files,proto3" json:"files,omitempty"` // The body ends with a line for each: see chat.WithFiles
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7706,7 +7682,7 @@ func (*Whoami) Descriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{63}
 }
 
-// Set changes a setting. It is for administrators, from feature level 5 on.
+// Set changes a setting. It is for administrators.
 type Set struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -7765,22 +7741,19 @@ type Search struct {
 	In     string                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"`          // a name or a #room; empty: everywhere
 	Before uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"` // next of the page before
 	Limit  uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The filters. A server whose hello names a level below 7 ignores them, and would find too much. With a filter or with in,
+	// The filters. With a filter or with in,
 	// words may be empty.
-	From  string `protobuf:"bytes,200,opt,name=from,proto3" json:"from,omitempty"`    // the author's name
-	Since int64  `protobuf:"varint,201,opt,name=since,proto3" json:"since,omitempty"` // the message's date is at least this; 0: any
-	Until int64  `protobuf:"varint,202,opt,name=until,proto3" json:"until,omitempty"` // the message's date is below this; 0: any
-	// A server whose hello names a level below 9 ignores the next three.
-	Forgiving bool   `protobuf:"varint,400,opt,name=forgiving,proto3" json:"forgiving,omitempty"` // a word also finds its other forms unless it is in quotes, and -word excludes
-	With      uint32 `protobuf:"varint,401,opt,name=with,proto3" json:"with,omitempty"`           // the message has all of these bits: 1 a link, 2 a file, 4 it is in a thread or begins one
-	Without   uint32 `protobuf:"varint,402,opt,name=without,proto3" json:"without,omitempty"`     // it has none of these
-	// A server whose hello names a level below 10 ignores the next three.
-	NotFrom string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"` // authors to leave out, one on each line
-	NotIn   string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`       // conversations to leave out, one on each line
-	Aliases string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                // each line has a word, a space, and the part of words for which it may stand
-	// A server whose hello names a level below 11 ignores the next two.
-	ExcludeForms  bool `protobuf:"varint,970,opt,name=exclude_forms,json=excludeForms,proto3" json:"exclude_forms,omitempty"` // -word excludes the word and its forms, instead of every word that starts with it
-	Partial       bool `protobuf:"varint,971,opt,name=partial,proto3" json:"partial,omitempty"`                               // a search that runs out of time returns its hits so far, instead of an error
+	From          string `protobuf:"bytes,200,opt,name=from,proto3" json:"from,omitempty"`                                      // the author's name
+	Since         int64  `protobuf:"varint,201,opt,name=since,proto3" json:"since,omitempty"`                                   // the message's date is at least this; 0: any
+	Until         int64  `protobuf:"varint,202,opt,name=until,proto3" json:"until,omitempty"`                                   // the message's date is below this; 0: any
+	Forgiving     bool   `protobuf:"varint,400,opt,name=forgiving,proto3" json:"forgiving,omitempty"`                           // a word also finds its other forms unless it is in quotes, and -word excludes
+	With          uint32 `protobuf:"varint,401,opt,name=with,proto3" json:"with,omitempty"`                                     // the message has all of these bits: 1 a link, 2 a file, 4 it is in a thread or begins one
+	Without       uint32 `protobuf:"varint,402,opt,name=without,proto3" json:"without,omitempty"`                               // it has none of these
+	NotFrom       string `protobuf:"bytes,900,opt,name=not_from,json=notFrom,proto3" json:"not_from,omitempty"`                 // authors to leave out, one on each line
+	NotIn         string `protobuf:"bytes,901,opt,name=not_in,json=notIn,proto3" json:"not_in,omitempty"`                       // conversations to leave out, one on each line
+	Aliases       string `protobuf:"bytes,902,opt,name=aliases,proto3" json:"aliases,omitempty"`                                // each line has a word, a space, and the part of words for which it may stand
+	ExcludeForms  bool   `protobuf:"varint,970,opt,name=exclude_forms,json=excludeForms,proto3" json:"exclude_forms,omitempty"` // -word excludes the word and its forms, instead of every word that starts with it
+	Partial       bool   `protobuf:"varint,971,opt,name=partial,proto3" json:"partial,omitempty"`                               // a search that runs out of time returns its hits so far, instead of an error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8118,7 +8091,6 @@ func (x *Hit) GetAuthor() string {
 	return ""
 }
 
-// Block and what belongs to it came with feature level 3. A server whose status tells no level reads none of these.
 type Block struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -8243,14 +8215,13 @@ func (*ListBlocked) Descriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{71}
 }
 
-// CreateInvite and the other commands of administrators came with feature level 4.
 type CreateInvite struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"` // SHA-256 of the code
 	Uses          uint64                 `protobuf:"varint,2,opt,name=uses,proto3" json:"uses,omitempty"`
 	LifeNs        int64                  `protobuf:"varint,3,opt,name=life_ns,json=lifeNs,proto3" json:"life_ns,omitempty"` // cluster time
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                 // who uses it becomes an administrator
-	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`               // or a guest; needs feature level 7
+	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`               // or a guest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8324,8 +8295,8 @@ type SetRole struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Admin         bool                   `protobuf:"varint,2,opt,name=admin,proto3" json:"admin,omitempty"`
-	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"` // needs feature level 7
-	Rooms         string                 `protobuf:"bytes,3,opt,name=rooms,proto3" json:"rooms,omitempty"`    // that a new guest stays in, with commas between them. It needs feature level 13
+	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`
+	Rooms         string                 `protobuf:"bytes,3,opt,name=rooms,proto3" json:"rooms,omitempty"` // that a new guest stays in, with commas between them. It needs feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8528,7 +8499,7 @@ func (x *ResetPassword) GetKeep() uint32 {
 	return 0
 }
 
-// CleanRooms and LeaveRooms need feature level 7. Package chat says what their fields mean.
+// Package chat says what their fields mean.
 type CleanRooms struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -8633,7 +8604,6 @@ func (x *LeaveRooms) GetInvitedBy() string {
 	return ""
 }
 
-// RevokeInvite needs feature level 7. A server that knows that level answers ListInvites whichever is in force.
 type RevokeInvite struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
@@ -8874,8 +8844,7 @@ func (x *OpenInvite) GetAccount() string {
 	return ""
 }
 
-// EndDevices, CreateReset and UseReset need feature level 7. A server that knows that level answers the lists whichever is in
-// force. Package chat says what the fields mean.
+// Package chat says what the fields mean.
 type ListDevices struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -9440,8 +9409,8 @@ func (x *RoomOverview) GetImporting() bool {
 	return false
 }
 
-// Where names a conversation: by id, or else by "#room" or the name of an account. It came with feature level 6, as did all
-// down to Listing. Package chat says what the fields mean.
+// Where names a conversation: by id, or else by "#room" or the name of an account.
+// Package chat says what the fields mean.
 type Where struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -10310,8 +10279,7 @@ func (x *Listing) GetOldNames() []string {
 	return nil
 }
 
-// The commands from React to ConfigureRoom need feature level 7. A server that knows that level answers the queries whichever is in
-// force. The packages chat and replica say what the fields mean.
+// The packages chat and replica say what the fields mean.
 type React struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
@@ -10505,7 +10473,7 @@ type MarkThread struct {
 	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
 	Root          uint64                 `protobuf:"varint,2,opt,name=root,proto3" json:"root,omitempty"`
 	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	Back          bool                   `protobuf:"varint,4,opt,name=back,proto3" json:"back,omitempty"` // mark as unread, and follow. A server whose hello names a level below 9 ignores it, and marks as read
+	Back          bool                   `protobuf:"varint,4,opt,name=back,proto3" json:"back,omitempty"` // mark as unread, and follow
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10696,7 +10664,7 @@ func (x *ConfigureRoom) GetName() string {
 	return ""
 }
 
-// ChangeUserGroup and ListUserGroups need feature level 10. Package chat says what the fields mean.
+// Package chat says what the fields mean.
 type ChangeUserGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Op            UserGroupOp            `protobuf:"varint,1,opt,name=op,proto3,enum=parley.v1.UserGroupOp" json:"op,omitempty"`
@@ -11069,7 +11037,6 @@ func (x *UserGroupMember) GetSuspended() bool {
 	return false
 }
 
-// SetRoomOption, SetChoice and ListChoices need feature level 8.
 type SetRoomOption struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
@@ -11391,7 +11358,7 @@ func (x *Section) GetConversations() []uint64 {
 	return nil
 }
 
-// ChangeSidebar needs feature level 11. See chat.ChangeSidebar.
+// See chat.ChangeSidebar.
 type ChangeSidebar struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Op            SidebarOp              `protobuf:"varint,1,opt,name=op,proto3,enum=parley.v1.SidebarOp" json:"op,omitempty"`
@@ -11475,7 +11442,7 @@ type ListMessages struct {
 	In            *Where                 `protobuf:"bytes,2,opt,name=in,proto3" json:"in,omitempty"` // pins and files
 	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`
 	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	Unread        bool                   `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"` // only followed threads with unread replies. A server whose hello names a level below 11 ignores it
+	Unread        bool                   `protobuf:"varint,5,opt,name=unread,proto3" json:"unread,omitempty"` // only followed threads with unread replies
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12164,7 +12131,7 @@ type Attach struct {
 	FromCursor    bool                   `protobuf:"varint,5,opt,name=from_cursor,json=fromCursor,proto3" json:"from_cursor,omitempty"` // or where the device's cursor stands
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                             // epoch and index: serve only once applied this far
 	Index         uint64                 `protobuf:"varint,7,opt,name=index,proto3" json:"index,omitempty"`
-	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"`    // the client knows feature level 6. Servers of version 0.2 read only this
+	Rooms         bool                   `protobuf:"varint,8,opt,name=rooms,proto3" json:"rooms,omitempty"`    // the client knows feature level 6
 	Reads         bool                   `protobuf:"varint,9,opt,name=reads,proto3" json:"reads,omitempty"`    // it wants pushes with read
 	Level         uint32                 `protobuf:"varint,10,opt,name=level,proto3" json:"level,omitempty"`   // the newest feature level whose events the client knows; later ones come as messages
 	Anchor        uint64                 `protobuf:"varint,11,opt,name=anchor,proto3" json:"anchor,omitempty"` // anchor and check: as in Call, of the history in which after counts
@@ -12505,7 +12472,7 @@ type ServerHello struct {
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Members       []*Member              `protobuf:"bytes,7,rep,name=members,proto3" json:"members,omitempty"`
 	Policy        *Policy                `protobuf:"bytes,8,opt,name=policy,proto3" json:"policy,omitempty"`
-	Level         uint32                 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`                                    // the newest feature level that the server knows; 0: one below 6
+	Level         uint32                 `protobuf:"varint,9,opt,name=level,proto3" json:"level,omitempty"`                                    // the newest feature level that the server knows
 	MembersIndex  uint64                 `protobuf:"varint,50,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"` // the log entry that members are of. A server says hello again when they change
 	Origin        []byte                 `protobuf:"bytes,51,opt,name=origin,proto3" json:"origin,omitempty"`                                  // a restored cluster: the id of its first ancestor. ClientHello.cluster may name that
 	Ancestors     []*Ancestor            `protobuf:"bytes,52,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
@@ -14573,7 +14540,7 @@ type StatusReply struct {
 	Quarantine       string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                      // why its rows are of no use; empty: they are good
 	Diverged         bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                         // replicas differ and none is known to be right: no writes
 	Mending          string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                            // why it waits for entries of its log; empty: it does not
-	Level            uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                               // the feature level in force; 0: it is of a version that knows only the first
+	Level            uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                               // the feature level in force
 	Behind           []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                      // members that are not known to know the newest level that this server knows
 	Aside            bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                               // it keeps its database as it was before damage in it was repaired
 	ClearClients     []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`              // other machines that have a session in clear text; 20 at most
@@ -14600,8 +14567,7 @@ type StatusReply struct {
 	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
 	IndexBuild       *IndexBuild            `protobuf:"bytes,1230,opt,name=index_build,json=indexBuild,proto3" json:"index_build,omitempty"` // none: the search index is complete or unavailable
 	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
-	NoLegacy         string                 `protobuf:"bytes,970,opt,name=no_legacy,json=noLegacy,proto3" json:"no_legacy,omitempty"`                         // the value of its --no-legacy flag
-	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: one below 9, or details are hidden
+	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: details are hidden
 	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"`    // it was started with that flag
 	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
 	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
@@ -15082,13 +15048,6 @@ func (x *StatusReply) GetPosts() *PostCounts {
 		return x.Posts
 	}
 	return nil
-}
-
-func (x *StatusReply) GetNoLegacy() string {
-	if x != nil {
-		return x.NoLegacy
-	}
-	return ""
 }
 
 func (x *StatusReply) GetNewestLevel() uint32 {
@@ -16739,7 +16698,7 @@ type Repeat struct {
 	Minute        uint32                 `protobuf:"varint,2,opt,name=minute,proto3" json:"minute,omitempty"`                     // of the local day
 	Days          uint32                 `protobuf:"varint,3,opt,name=days,proto3" json:"days,omitempty"`                         // bit 0: Sunday
 	MonthDay      uint32                 `protobuf:"varint,4,opt,name=month_day,json=monthDay,proto3" json:"month_day,omitempty"` // instead of days
-	Interval      uint32                 `protobuf:"varint,5,opt,name=interval,proto3" json:"interval,omitempty"`                 // level 11: only every nth week, or with month_day every nth month. 0: every one
+	Interval      uint32                 `protobuf:"varint,5,opt,name=interval,proto3" json:"interval,omitempty"`                 // only every nth week, or with month_day every nth month. 0: every one
 	Phase         uint32                 `protobuf:"varint,6,opt,name=phase,proto3" json:"phase,omitempty"`                       // their number modulo interval. Week 0 begins on 1969-12-29, and month 0 is 1970-01
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -17086,7 +17045,7 @@ func (x *ManageScheduled) GetDue() int64 {
 	return 0
 }
 
-// HoldScheduled holds an account's scheduled messages and reminders for review. It needs feature level 11.
+// HoldScheduled holds an account's scheduled messages and reminders for review.
 type HoldScheduled struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the caller's own account
@@ -17184,7 +17143,7 @@ func (x *ListScheduled) GetLimit() uint32 {
 }
 
 // ManageReminder acts on a recurring reminder of a room that the caller manages, or skips an occurrence of the caller's
-// own. It needs feature level 11.
+// own.
 type ManageReminder struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -17262,7 +17221,7 @@ func (x *ManageReminder) GetBody() []byte {
 }
 
 // ListRoomReminders lists the recurring reminders that have posted in rooms that the caller manages. They have no body:
-// read the message that sent_in and sent_seq name. It needs feature level 11.
+// read the message that sent_in and sent_seq name.
 type ListRoomReminders struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Room          *Where                 `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"` // none: all rooms
@@ -17658,7 +17617,7 @@ type LogSurvey struct {
 	Members       []byte                 `protobuf:"bytes,5,opt,name=members,proto3" json:"members,omitempty"` // as in Chunk
 	Refusing      []uint64               `protobuf:"varint,6,rep,packed,name=refusing,proto3" json:"refusing,omitempty"`
 	Pledge        *Pledge                `protobuf:"bytes,7,opt,name=pledge,proto3" json:"pledge,omitempty"` // in a response
-	Notice        *PledgeNotice          `protobuf:"bytes,8,opt,name=notice,proto3" json:"notice,omitempty"` // sent with only the id, so version 0.7 takes it for a request
+	Notice        *PledgeNotice          `protobuf:"bytes,8,opt,name=notice,proto3" json:"notice,omitempty"` // sent with only the id
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -18033,7 +17992,7 @@ func (x *ClockMessage) GetAnswer() bool {
 	return false
 }
 
-// AddEmoji, RemoveEmoji and ListEmoji need feature level 10. Names have no colons.
+// Names have no colons.
 type AddEmoji struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -20022,7 +19981,7 @@ type NotifySettings struct {
 	Zone          string                 `protobuf:"bytes,4,opt,name=zone,proto3" json:"zone,omitempty"`                             // an IANA name
 	OffsetMin     int64                  `protobuf:"varint,5,opt,name=offset_min,json=offsetMin,proto3" json:"offset_min,omitempty"` // east of UTC, for a server that does not know the zone
 	HideText      bool                   `protobuf:"varint,6,opt,name=hide_text,json=hideText,proto3" json:"hide_text,omitempty"`
-	QuietDays     uint32                 `protobuf:"varint,140,opt,name=quiet_days,json=quietDays,proto3" json:"quiet_days,omitempty"` // bit 0: all of Sunday is quiet; bit 1: Monday; and so on. It needs feature level 8
+	QuietDays     uint32                 `protobuf:"varint,140,opt,name=quiet_days,json=quietDays,proto3" json:"quiet_days,omitempty"` // bit 0: all of Sunday is quiet; bit 1: Monday; and so on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -22311,7 +22270,6 @@ type Hook struct {
 	LastDate       int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"`                     // of its last message; 0: it was never used
 	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
 	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
-	LegacyMentions bool                   `protobuf:"varint,970,opt,name=legacy_mentions,json=legacyMentions,proto3" json:"legacy_mentions,omitempty"`
 	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -22410,13 +22368,6 @@ func (x *Hook) GetRoomArchived() bool {
 	return false
 }
 
-func (x *Hook) GetLegacyMentions() bool {
-	if x != nil {
-		return x.LegacyMentions
-	}
-	return false
-}
-
 func (x *Hook) GetPaused() uint32 {
 	if x != nil {
 		return x.Paused
@@ -22424,7 +22375,7 @@ func (x *Hook) GetPaused() uint32 {
 	return 0
 }
 
-// SetHookOption needs feature level 11.
+// SetHookOption is always rejected, because webhooks no longer have settings.
 type SetHookOption struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -22547,7 +22498,7 @@ type Offboard struct {
 	EndHooks      bool                   `protobuf:"varint,4,opt,name=end_hooks,json=endHooks,proto3" json:"end_hooks,omitempty"`
 	KeepTokens    bool                   `protobuf:"varint,5,opt,name=keep_tokens,json=keepTokens,proto3" json:"keep_tokens,omitempty"`       // of bots
 	ArchiveRooms  bool                   `protobuf:"varint,6,opt,name=archive_rooms,json=archiveRooms,proto3" json:"archive_rooms,omitempty"` // those that get no owner
-	Refuse        string                 `protobuf:"bytes,7,opt,name=refuse,proto3" json:"refuse,omitempty"`                                  // addresses that company sign-in refuses, with commas between them. It needs level 9
+	Refuse        string                 `protobuf:"bytes,7,opt,name=refuse,proto3" json:"refuse,omitempty"`                                  // addresses that company sign-in refuses, with commas between them
 	KeepHooks     bool                   `protobuf:"varint,8,opt,name=keep_hooks,json=keepHooks,proto3" json:"keep_hooks,omitempty"`          // do not pause the webhooks. It needs level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -24297,7 +24248,7 @@ func (x *MailInvite) GetKeepOpen() bool {
 }
 
 // ResendInvite emails an open invitation again, with a new link that replaces the old one. Only administrators may call
-// it. It needs feature level 12.
+// it.
 type ResendInvite struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
@@ -24350,7 +24301,7 @@ func (x *ResendInvite) GetAddress() string {
 	return ""
 }
 
-// AnswerEmailOffer answers whether EmailState.offered is the caller's own address. It needs feature level 12.
+// AnswerEmailOffer answers whether EmailState.offered is the caller's own address.
 type AnswerEmailOffer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Accept        bool                   `protobuf:"varint,1,opt,name=accept,proto3" json:"accept,omitempty"` // make it the account's confirmed address; otherwise, erase it
@@ -24533,8 +24484,7 @@ func (x *EmailState) GetOffered() string {
 	return ""
 }
 
-// ListMailFailures asks which emails have failed and whose address has bounced. Only administrators may call it. It
-// needs feature level 12.
+// ListMailFailures asks which emails have failed and whose address has bounced. Only administrators may call it.
 type ListMailFailures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -24958,7 +24908,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\xee\a\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x94\a\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -24989,15 +24939,11 @@ const file_parley_proto_rawDesc = "" +
 	"backlogSec\x12 \n" +
 	"\vedit_events\x18\xf2\x06 \x01(\bR\n" +
 	"editEvents\x129\n" +
-	"\flast_refusal\x18\xf3\x06 \x01(\v2\x15.parley.v1.BotRefusalR\vlastRefusal\x12\x1e\n" +
-	"\n" +
-	"legacy_api\x18\xf4\x06 \x01(\bR\tlegacyApi\x12\x17\n" +
+	"\flast_refusal\x18\xf3\x06 \x01(\v2\x15.parley.v1.BotRefusalR\vlastRefusal\x12\x17\n" +
 	"\x06events\x18\xf5\x06 \x01(\rR\x06events\x12$\n" +
 	"\rretry_forever\x18\xf6\x06 \x01(\bR\fretryForever\x12.\n" +
-	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12(\n" +
-	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\x12&\n" +
-	"\x0elegacy_retries\x18\xcb\a \x01(\bR\rlegacyRetries\x12\x17\n" +
-	"\x06paused\x18\xa5\x02 \x01(\rR\x06paused\"\x1d\n" +
+	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12\x17\n" +
+	"\x06paused\x18\xa5\x02 \x01(\rR\x06pausedJ\x06\b\xf4\x06\x10\xf5\x06J\x06\b\xca\a\x10\xcb\aJ\x06\b\xcb\a\x10\xcc\a\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
 	"\aEntries\x12\x12\n" +
@@ -25904,7 +25850,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x9e\x15\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x88\x15\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -25973,8 +25919,7 @@ const file_parley_proto_rawDesc = "" +
 	"\aerasure\x18\x8e\x02 \x01(\v2\x18.parley.v1.ErasureStatusR\aerasure\x127\n" +
 	"\vindex_build\x18\xce\t \x01(\v2\x15.parley.v1.IndexBuildR\n" +
 	"indexBuild\x12,\n" +
-	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12\x1c\n" +
-	"\tno_legacy\x18\xca\a \x01(\tR\bnoLegacy\x12!\n" +
+	"\x05posts\x18\xa2\x02 \x01(\v2\x15.parley.v1.PostCountsR\x05posts\x12!\n" +
 	"\fnewest_level\x18h \x01(\rR\vnewestLevel\x12(\n" +
 	"\x10pace_large_rooms\x18i \x01(\bR\x0epaceLargeRooms\x12 \n" +
 	"\vconnections\x18j \x01(\x04R\vconnections\x12\x1d\n" +
@@ -25995,7 +25940,7 @@ const file_parley_proto_rawDesc = "" +
 	"\amachine\x18\xe4\n" +
 	" \x01(\fR\amachine\x12-\n" +
 	"\x05raise\x18\xf8\n" +
-	" \x01(\v2\x16.parley.v1.RaiseStatusR\x05raise\"\x83\x01\n" +
+	" \x01(\v2\x16.parley.v1.RaiseStatusR\x05raiseJ\x06\b\xca\a\x10\xcb\a\"\x83\x01\n" +
 	"\vRaiseStatus\x12\x19\n" +
 	"\bafter_ms\x18\x01 \x01(\x03R\aafterMs\x12\x17\n" +
 	"\aleft_ms\x18\x02 \x01(\x03R\x06leftMs\x12\x1d\n" +
@@ -26568,7 +26513,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tListHooks\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
 	"\bHookList\x12%\n" +
-	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xb2\x02\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\x90\x02\n" +
 	"\x04Hook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -26578,9 +26523,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x04date\x18\x06 \x01(\x03R\x04date\x12\x1b\n" +
 	"\tlast_date\x18\a \x01(\x03R\blastDate\x12'\n" +
 	"\x0fmaker_suspended\x18d \x01(\bR\x0emakerSuspended\x12#\n" +
-	"\rroom_archived\x18e \x01(\bR\froomArchived\x12(\n" +
-	"\x0flegacy_mentions\x18\xca\a \x01(\bR\x0elegacyMentions\x12\x16\n" +
-	"\x06paused\x18\b \x01(\rR\x06paused\"M\n" +
+	"\rroom_archived\x18e \x01(\bR\froomArchived\x12\x16\n" +
+	"\x06paused\x18\b \x01(\rR\x06pausedJ\x06\b\xca\a\x10\xcb\a\"M\n" +
 	"\rSetHookOption\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06option\x18\x02 \x01(\rR\x06option\x12\x14\n" +

@@ -558,7 +558,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Files is spoken by clients, on a connection of its own so that messages do not wait behind files. It needs feature level 7.
+// Files is spoken by clients, on a connection of its own so that messages do not wait behind files.
 type FilesClient interface {
 	// Upload takes one file:
 	//
@@ -614,7 +614,7 @@ type Files_DownloadClient = grpc.ServerStreamingClient[DownloadPart]
 // All implementations must embed UnimplementedFilesServer
 // for forward compatibility.
 //
-// Files is spoken by clients, on a connection of its own so that messages do not wait behind files. It needs feature level 7.
+// Files is spoken by clients, on a connection of its own so that messages do not wait behind files.
 type FilesServer interface {
 	// Upload takes one file:
 	//

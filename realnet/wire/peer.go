@@ -31,9 +31,7 @@ func Prove(secret, nonce []byte, h *PeerHello, w *PeerWelcome) []byte {
 		_ = binary.Write(mac, binary.BigEndian, uint64(len(b)))
 		mac.Write(b)
 	}
-	if h.GetLevel() != 0 { // both ends know that there are levels
-		_ = binary.Write(mac, binary.BigEndian, []uint32{h.GetLevel(), w.GetLevel()})
-	}
+	_ = binary.Write(mac, binary.BigEndian, []uint32{h.GetLevel(), w.GetLevel()})
 	return mac.Sum(nil)
 }
 

@@ -8,13 +8,6 @@ import (
 	"parley/core/replica"
 )
 
-// NeedsRooms reports whether an encoded call needs a server that supports the feature level that introduced rooms.
-func NeedsRooms(w *Call) bool {
-	cmd, q, _ := decodeWhat(w)
-	// Search and Set were introduced in the same version as rooms.
-	return replica.NeedsRooms(cmd, q) || w.GetSearch() != nil || w.GetSet() != nil
-}
-
 func encodeWhere(w chat.Where) *Where { return &Where{Name: w.Name, Id: uint64(w.ID)} }
 
 func decodeWhere(w *Where) chat.Where {

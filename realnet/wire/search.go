@@ -4,26 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 )
-
-// searchLevel returns the feature level that a search needs, so that it isn't sent to an older server that would ignore
-// some of its filters or require search words.
-func searchLevel(query any) uint8 {
-	switch q := query.(replica.Search); {
-	case q.NotFrom != "" || q.NotIn != "":
-		return chat.Everyday
-	case q.Forgiving || q.With|q.Without != 0:
-		return chat.Continuity
-	case q.From != "" || q.Since != 0 || q.Until != 0: // an older server would ignore these
-		return chat.Teams
-	case q.Words == "" && q.In != "": // an older server would require words
-		return chat.Teams
-	}
-	return chat.Rooms
-}
 
 // normalRoomNames applies NormalRoomName to each line.
 func normalRoomNames(lines string) string {

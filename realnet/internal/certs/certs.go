@@ -59,7 +59,6 @@ type Cluster struct {
 // Situation is one server's view of the cluster at a point in time.
 type Situation struct {
 	Time    int64 // cluster time
-	Level   uint8
 	Members []Member
 }
 

@@ -16,7 +16,7 @@ import (
 )
 
 // A domain that is passed to init or serve is stored in a file until the cluster has committed it. That requires a
-// majority and feature level 7, and the server may restart in the meantime.
+// majority, and the server may restart in the meantime.
 
 func requestFile(dir string) string { return filepath.Join(dir, "domain-request.json") }
 
@@ -59,21 +59,13 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 		return
 	}
 	c.pendingRequest.Store(cmd)
-	for looks := 1; ; looks++ {
+	for {
 		c.CatchUp(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		now, _ := c.Look(ctx)
-		if now.Level >= chat.Teams {
-			if _, err := c.Decide(ctx, *cmd); err == nil {
-				break
-			}
-		} else if cmd.Name == "" && now.Level != 0 { // below that level, there is no domain to turn off
+		if _, err := c.Decide(ctx, *cmd); err == nil {
 			break
-		} else if looks > 4 { // a new cluster activates its feature level shortly after its first election
-			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version",
-				cmd.Name))
 		}
 		sleepOrWake(ctx, 250*time.Millisecond, nil)
 	}

@@ -59,7 +59,7 @@
 //   - The set of voters can't have changed unnoticed, because a change needs a quorum of the old set. If a report has a
 //     newer configuration, the wait stays. Learners belong to no quorum, so they neither hold pledges nor appear in them.
 //
-// In every other case the wait stays: if a holder has restarted, was cut off or runs a version without pledges, if the
+// In every other case the wait stays: if a holder has restarted or was cut off, if the
 // restart outlasts the pledge, or if this server is a quorum by itself. A slow restart can't be distinguished from a
 // partition in which the absent voter returned.
 //

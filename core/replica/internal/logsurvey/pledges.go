@@ -93,8 +93,6 @@ type peerContact struct {
 	// unless that promise was still in force when the new run first made contact.
 	previousPledge *Pledge
 
-	isTooOld bool // its current version can't hold pledges
-
 	latestNotice   *Notice // the latest notice from the current run
 	receivedAt     time.Duration
 	receivedDateMs int64
@@ -145,10 +143,6 @@ func (p *Pledges) Heard(id raft.ID, now time.Duration) {
 		p.nextRoundAt = now
 	}
 }
-
-// TooOld records that a peer has connected during this run with a version that predates pledges. It holds none, and
-// will never respond to a notice.
-func (p *Pledges) TooOld(id raft.ID) { p.findOrAddContact(id).isTooOld = true }
 
 // Ignores reports whether this server has pledged to ignore a peer.
 func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
@@ -232,7 +226,7 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 		}
 		c := p.findOrAddContact(id)
 		hasResponded := c.latestNotice != nil && c.latestNotice.EchoRun == p.cfg.Run
-		if !hasResponded && !c.isTooOld {
+		if !hasResponded {
 			ids = append(ids, id)
 		}
 	}

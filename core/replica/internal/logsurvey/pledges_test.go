@@ -153,21 +153,6 @@ func TestUnknownInheritanceBindsUntilAllVotersRespond(t *testing.T) {
 	}
 }
 
-// A peer whose version predates pledges never responds to a notice, and need not.
-func TestUnknownInheritanceSkipsOldPeers(t *testing.T) {
-	p := newPledges(1, 10, 0, UnknownAbsent)
-	for _, id := range []raft.ID{2, 3} {
-		if !p.Ignores(3, time.Second) {
-			t.Errorf("released before %v has connected", id)
-		}
-		p.TooOld(id)
-		p.Round(time.Second, threeVoters, nil, nil, 1, at(10))
-	}
-	if p.Ignores(3, time.Second) {
-		t.Error("still bound after all peers have connected")
-	}
-}
-
 // Server 1 of five restarts with ten entries. Servers 2 and 3 report, and 4 and 5 are silent.
 func TestPledgesMustCoverEverySilentVoter(t *testing.T) {
 	members := raft.Founders([]raft.ID{1, 2, 3, 4, 5})

@@ -48,7 +48,6 @@ type peer struct {
 	id                 raft.ID
 	unreachableAt      time.Duration // when the peer counts as unreachable, unless it responds
 	refusesConnections bool          // the peer refuses connections from this server
-	tooOld             bool          // the peer's version can't respond to a survey
 	acceptedConnection bool          // the wait has already been extended for a handshake
 
 	hasReported     bool
@@ -101,9 +100,6 @@ func (s *Survey) Connected() { s.connected = true }
 // Refused records that a peer has refused a connection.
 func (s *Survey) Refused(id raft.ID) { s.peer(id).refusesConnections = true }
 
-// TooOld records that a peer runs a version that is too old to report its log.
-func (s *Survey) TooOld(id raft.ID) { s.peer(id).tooOld = true }
-
 // isDown reports whether a peer refuses connections, and either a second server confirms that or none could.
 func (s *Survey) isDown(p *peer) bool {
 	couldConfirm := func(o peer) bool { return o.hasReported && !o.refusesConnections }
@@ -119,7 +115,6 @@ func (s *Survey) Accepted(id raft.ID) {
 		p.unreachableAt = s.clock + handshakeWaitFactor*s.silentPeerWait
 	}
 	p.refusesConnections = false
-	p.tooOld = false
 	p.acceptedConnection = true
 }
 
@@ -246,7 +241,7 @@ func (s *Survey) Ahead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
 // ReachesQuorum reports whether this server and the peers that have responded could elect a leader.
 func (s *Survey) ReachesQuorum(members *raft.Members) bool {
 	return members.Quorum(func(id raft.ID) bool {
-		hasResponded := func(p peer) bool { return p.id == id && (p.hasReported || p.tooOld) && !p.refusesConnections }
+		hasResponded := func(p peer) bool { return p.id == id && p.hasReported && !p.refusesConnections }
 		return id == s.self || slices.ContainsFunc(s.peers, hasResponded)
 	})
 }
@@ -255,7 +250,7 @@ func (s *Survey) mayHoldMissingCommit(p *peer, candidate raft.Mark) bool {
 	switch {
 	case isOlder(candidate, p.committed):
 		return true
-	case p.tooOld || s.isDown(p) || s.clock >= p.unreachableAt:
+	case s.isDown(p) || s.clock >= p.unreachableAt:
 		return false
 	case !p.hasReported:
 		return true

@@ -13,8 +13,6 @@ import (
 
 // Mailer decides which emails to attempt, and when. Its state is not persisted, and its zero value is ready to use.
 type Mailer struct {
-	IsLegacy bool // see legacy.go
-
 	lastID   uint64
 	inFlight []request // requests that the shell has not responded to yet
 
@@ -51,8 +49,6 @@ type leaderState struct {
 
 	refusals refusals
 	streak   failureStreak
-
-	legacy legacyState
 }
 
 // relayState is what the leader has learned about the current relay.
@@ -118,10 +114,6 @@ func (m *Mailer) Wake(now time.Duration) { m.nextScanAt = min(m.nextScanAt, now+
 
 // Tend reviews bounces, scans the queue and starts attempts, whichever is due.
 func (m *Mailer) Tend(h Host) {
-	if m.IsLegacy {
-		m.tendLegacy(h)
-		return
-	}
 	m.reviewBounces(h)
 	if h.Now() < m.Deadline(h) {
 		return
@@ -310,7 +302,6 @@ func (m *Mailer) Clone() Mailer {
 	c := *m
 	c.inFlight = slices.Clone(m.inFlight)
 	c.attempts = maps.Clone(m.attempts)
-	c.legacy.attempts = maps.Clone(m.legacy.attempts)
 	c.domainWorkedAt = maps.Clone(m.domainWorkedAt)
 	c.refusals = slices.Clone(m.refusals)
 	c.resume = slices.Clone(m.resume)

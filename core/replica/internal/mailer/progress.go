@@ -15,7 +15,7 @@ func (p *progress) add(h Host, id chat.LetterID, a *deliveryState) {
 	if isRetractable || len(p.mailed.Done) == chat.MaxItems {
 		return
 	}
-	if h.Chat().Level() >= chat.Oversight && a.needsNote(h.Chat().Mail().HasFailed(id)) {
+	if a.needsNote(h.Chat().Mail().HasFailed(id)) {
 		if len(p.failures) == maxNotedPerEntry {
 			return
 		}
@@ -41,7 +41,7 @@ func (a *deliveryState) needsNote(isRecorded bool) bool {
 }
 
 func (m *Mailer) propose(h Host, p *progress) {
-	if len(p.failures)+len(m.resume) > 0 && h.Chat().Level() >= chat.Oversight {
+	if len(p.failures)+len(m.resume) > 0 {
 		for _, item := range p.failures {
 			a := m.attempts[item.Letter]
 			a.notedFailure = a.lastFailure

@@ -61,10 +61,6 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	r := m.inFlight[i]
 	m.inFlight = slices.Delete(m.inFlight, i, i+1)
 	m.count(in.Outcome)
-	if m.IsLegacy {
-		m.doneLegacy(now, &r, in.Outcome)
-		return
-	}
 	if m.attempts == nil { // this replica lost leadership during the attempt
 		return
 	}

@@ -25,9 +25,8 @@ type Host interface {
 
 // Config contains the settings that are fixed while a replica runs.
 type Config struct {
-	ID       raft.ID
-	Base     time.Duration // the Raft election timeout
-	Adaptive bool          // whether timeouts grow on slow links
+	ID   raft.ID
+	Base time.Duration // the Raft election timeout
 }
 
 // Clock holds a replica's cached dates and time zones. Its slices are never modified in place, so copying a Clock
@@ -70,8 +69,7 @@ type dateRequest struct {
 	round  uint64
 }
 
-// roundTiming adapts to slow links how long the leader accepts responses when it polls the voters' clocks. It is used
-// only with raft.Config.Adaptive.
+// roundTiming adapts to slow links how long the leader accepts responses when it polls the voters' clocks.
 type roundTiming struct {
 	lifetime        time.Duration // lifetime of the current round, if it is longer than the default
 	quorumLatency   time.Duration // time until a quorum had responded; 0 if none has yet
@@ -83,8 +81,6 @@ type roundTiming struct {
 func (c *Clock) nextTiming() roundTiming {
 	p := c.timing
 	switch {
-	case !c.cfg.Adaptive:
-		return roundTiming{}
 	case p.quorumLatency != 0:
 		p.lifetime = 2 * p.quorumLatency
 	case p.hadLateResponse:

@@ -3,9 +3,7 @@
 //
 // An envelope is open from when it is first sent until the bot acknowledges it or it is abandoned. Open envelopes don't
 // block other envelopes. The feed's cursor may advance past an open envelope only after the cluster has recorded it in
-// a note (chat.NoteDelivery), so the next connection finds the envelope either in the feed or in the note. Below
-// feature level chat.Everyday there are no notes, and the cursor waits instead. legacy.go describes the exception for
-// bots with legacy-retries.
+// a note (chat.NoteDelivery), so the next connection finds the envelope either in the feed or in the note.
 //
 // An envelope can time out only when the bot responds to a ping, so time counts only while the bot is known to be
 // connected.
@@ -62,11 +60,9 @@ type (
 	// Stored is the delivery state that the cluster currently has. It is the first input, and the response to every
 	// Output.Note, even one that failed.
 	Stored struct {
-		Delivery      chat.BotDelivery
-		Cursor        uint64 // feed cursor of the bot's Socket Mode device
-		TakesNotes    bool   // the feature level supports delivery notes
-		RetryForever  bool   // a setting of the bot
-		LegacyRetries bool   // a setting of the bot; see legacy.go
+		Delivery     chat.BotDelivery
+		Cursor       uint64 // feed cursor of the bot's Socket Mode device
+		RetryForever bool   // a setting of the bot
 	}
 	// Offer proposes an envelope for sending: either the next one from the feed or one that is due for a retry.
 	Offer struct {
@@ -83,8 +79,6 @@ type (
 	Ack struct{ ID string }
 	// Pong reports that the bot responded to the ping sent at Pinged, so it has received everything sent before then.
 	Pong struct{ Pinged time.Duration }
-	// Inherited passes in the Detached envelopes of an earlier connection. It must follow the first Passed.
-	Inherited struct{ Envelopes []chat.Envelope }
 	// Tick must be sent when the Deadline is reached.
 	Tick struct{}
 	// Close reports that the connection is closing. The machine requests a delivery note immediately if that would
@@ -92,15 +86,14 @@ type (
 	Close struct{}
 )
 
-func (Stored) isInput()    {}
-func (Offer) isInput()     {}
-func (Gone) isInput()      {}
-func (Passed) isInput()    {}
-func (Ack) isInput()       {}
-func (Pong) isInput()      {}
-func (Inherited) isInput() {}
-func (Tick) isInput()      {}
-func (Close) isInput()     {}
+func (Stored) isInput() {}
+func (Offer) isInput()  {}
+func (Gone) isInput()   {}
+func (Passed) isInput() {}
+func (Ack) isInput()    {}
+func (Pong) isInput()   {}
+func (Tick) isInput()   {}
+func (Close) isInput()  {}
 
 // Verdict is the response to an Offer.
 type Verdict uint8
@@ -165,8 +158,6 @@ type envelope struct {
 	toBot bool
 	due   bool          // waiting to be sent or resent
 	since time.Duration // start of the acknowledgement timer; unused while due
-
-	detached bool // the cursor may pass it without a note
 }
 
 type sentEnvelope struct {
@@ -201,21 +192,18 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.unread = slices.DeleteFunc(m.unread, func(s sentEnvelope) bool { return s.at <= in.Pinged })
 		m.shed(in.Pinged)
 		m.expire(in.Pinged)
-	case Inherited:
-		m.inherit(in.Envelopes)
 	case Tick:
 		if now >= m.Deadline() {
 			m.writeNote(now, out)
 		}
 	case Close:
 		isAhead := m.isUnnoted(m.lastAcked) && m.lastAcked.After >= m.stored.Cursor
-		if m.stored.TakesNotes && (isAhead || m.note != noNote) {
+		if isAhead || m.note != noNote {
 			m.writeNote(now, out)
 		}
 	}
 	switch in.(type) {
 	case Stored, Gone, Ack, Pong: // other inputs are frequent and never finish an envelope
-		m.detachSkipped()
 		m.compareWithStored()
 	}
 	m.moveCursor(out)
@@ -245,7 +233,7 @@ func (m *Machine) Through() chat.EnvelopePlace { return m.through }
 
 // IsCrowded reports whether envelopes may have to be abandoned early. The caller should then ping often.
 func (m *Machine) IsCrowded() bool {
-	return !m.stored.RetryForever && (len(m.open) > openSoftLimit || (!m.stored.TakesNotes && m.isCursorLagging()))
+	return !m.stored.RetryForever && (len(m.open) > openSoftLimit)
 }
 
 func maxPlace(a, b chat.EnvelopePlace) chat.EnvelopePlace {
@@ -304,8 +292,7 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 		m.through = in.Envelope.Place
 		m.open = append(m.open, envelope{Envelope: in.Envelope})
 	}
-	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now,
-		detached: m.open[i].detached}
+	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now}
 	m.unread = append(m.unread, sentEnvelope{in.ID, now})
 	out.Verdict = Send
 	out.Attempt = m.open[i].Timeouts
@@ -344,11 +331,9 @@ func (e envelope) hasWaited(wait, pinged time.Duration) bool { return !e.due && 
 
 // expire retries or abandons the envelopes whose timers had expired when the ping was sent.
 func (m *Machine) expire(pinged time.Duration) {
-	if !m.stored.LegacyRetries {
-		m.giveUp(len(m.open), func(e envelope) bool {
-			return e.hasWaited(AckWithin, pinged) && e.Timeouts >= Repeats && !m.stored.RetryForever
-		})
-	}
+	m.giveUp(len(m.open), func(e envelope) bool {
+		return e.hasWaited(AckWithin, pinged) && e.Timeouts >= Repeats && !m.stored.RetryForever
+	})
 	for i := range m.open {
 		if e := &m.open[i]; e.hasWaited(AckWithin, pinged) {
 			e.Timeouts++
@@ -370,11 +355,10 @@ func (m *Machine) shed(pinged time.Duration) {
 		m.flooded = m.flooded && len(m.open) >= sendWindow
 		return
 	}
-	holdsUpOthers := m.isFull() || (!m.stored.TakesNotes && m.isCursorLagging())
 	isSilent := slices.ContainsFunc(m.open[m.firstUnskipped():], func(e envelope) bool {
 		return e.hasWaited(AckWithin, pinged)
 	})
-	m.flooded = m.flooded || (holdsUpOthers && isSilent)
+	m.flooded = m.flooded || (m.isFull() && isSilent)
 	mayGo := func(e envelope) bool {
 		if m.flooded {
 			return e.hasWaited(floodWait, pinged)
@@ -383,9 +367,6 @@ func (m *Machine) shed(pinged time.Duration) {
 	}
 	m.giveUp(len(m.open)-openSoftLimit, func(e envelope) bool { return !e.toBot && mayGo(e) })
 	m.giveUp(m.count(func(e envelope) bool { return e.toBot })-openSoftLimit, mayGo)
-	if !m.stored.TakesNotes {
-		m.releaseCursor(func(e envelope) bool { return e.Place.After+maxCursorLag <= m.passed && mayGo(e) })
-	}
 }
 
 func (m *Machine) count(matches func(envelope) bool) (n int) {
@@ -406,9 +387,7 @@ func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 			continue
 		}
 		most--
-		if m.stored.TakesNotes {
-			m.givenUp = append(m.givenUp, e.Envelope)
-		}
+		m.givenUp = append(m.givenUp, e.Envelope)
 	}
 	m.open = kept
 	slices.SortFunc(m.givenUp, func(a, b chat.Envelope) int { return a.Place.Compare(b.Place) })
@@ -419,9 +398,6 @@ func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 func (m *Machine) safeCursor() uint64 {
 	cursor := m.passed
 	i := sort.Search(len(m.open), func(i int) bool { return m.isUnnoted(m.open[i].Place) })
-	for i < len(m.open) && m.open[i].detached {
-		i++
-	}
 	if i < len(m.open) {
 		cursor = min(cursor, m.open[i].Place.After)
 	}
@@ -480,8 +456,6 @@ func (m *Machine) noteDelay() time.Duration {
 	hasUnnoted := len(m.open) > 0 && m.isUnnoted(m.open[len(m.open)-1].Place)
 	isAckBeyondCursor := m.lastAcked.After >= m.cursor && m.isUnnoted(m.lastAcked)
 	switch {
-	case !m.stored.TakesNotes:
-		return Never
 	case isAckBeyondCursor, m.isCursorLagging(), len(m.givenUp) > 0, m.storedHasDone:
 		return urgentNoteDelay
 	case hasUnnoted, m.storedRetriesStale:

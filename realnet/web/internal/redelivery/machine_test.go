@@ -59,9 +59,6 @@ func (w *world) step(in Input) (out Output) {
 	w.m.Step(w.now, in, &out)
 	w.cursor = max(w.cursor, out.Cursor)
 	if out.Note != nil {
-		if !w.stored.TakesNotes {
-			w.t.Fatalf("a note below its feature level")
-		}
 		w.writing = out.Note
 		w.notes = append(w.notes, *out.Note)
 	}
@@ -92,12 +89,8 @@ func (w *world) say(messages int, mention bool) {
 	w.pump()
 }
 
-// open replaces the socket. What the last one has not stored is lost, except for detached envelopes.
+// open replaces the socket. What the last one has not stored is lost.
 func (w *world) open() {
-	var detached []chat.Envelope
-	if w.m != nil {
-		detached = w.m.Detached()
-	}
 	w.m = &Machine{}
 	w.socket++
 	w.writing = nil
@@ -107,7 +100,6 @@ func (w *world) open() {
 	})
 	w.step(w.stored)
 	w.step(Passed{w.stored.Cursor})
-	w.step(Inherited{detached})
 	w.pump()
 	for _, f := range w.fates[:w.next] {
 		if !f.acked && !f.givenUp && !f.wasDone && f.socket != w.socket {
@@ -148,7 +140,7 @@ func (w *world) offer(f *fate) Verdict {
 		w.t.Fatalf("%v is done, and comes again", f.Place)
 	case isRepeat && (w.now-f.sentAt < time.Minute || out.Attempt != f.attempt+1):
 		w.t.Fatalf("%v comes as attempt %d, %v after attempt %d", f.Place, out.Attempt, w.now-f.sentAt, f.attempt)
-	case out.Attempt > 3 && w.limitsRetries():
+	case out.Attempt > 3 && !w.stored.RetryForever:
 		w.t.Fatalf("%v comes as attempt %d", f.Place, out.Attempt)
 	default:
 		wasDone := f.wasDone || f.acked || f.givenUp
@@ -157,8 +149,6 @@ func (w *world) offer(f *fate) Verdict {
 	}
 	return out.Verdict
 }
-
-func (w *world) limitsRetries() bool { return !w.stored.RetryForever && !w.stored.LegacyRetries }
 
 func (w *world) waiting() []*fate {
 	return slices.DeleteFunc(slices.Clone(w.fates), func(f *fate) bool {
@@ -187,8 +177,8 @@ func (w *world) answerPing(pinged time.Duration) {
 			continue
 		}
 		f.givenUp = true
-		isSpent := w.limitsRetries() && f.attempt >= 3 && pinged-f.sentAt >= time.Minute
-		isInTheWay := len(waiting) > 512 || (w.limitsRetries() && !w.stored.TakesNotes && w.events-f.Place.After >= 64)
+		isSpent := !w.stored.RetryForever && f.attempt >= 3 && pinged-f.sentAt >= time.Minute
+		isInTheWay := len(waiting) > 512
 		if w.stored.RetryForever || f.sentAt >= pinged || (!isSpent && !isInTheWay) {
 			w.t.Fatalf("%v is given up %v after attempt %d", f.Place, pinged-f.sentAt, f.attempt)
 		}
@@ -248,7 +238,7 @@ func (w *world) pass(d time.Duration) {
 
 func (w *world) settle() {
 	for _, f := range w.fates {
-		f.settled = f.settled || (w.stored.TakesNotes && f.acked && f.socket == w.socket)
+		f.settled = f.settled || (f.acked && f.socket == w.socket)
 	}
 }
 
@@ -304,23 +294,21 @@ func (w *world) act(t *rapid.T) {
 // is done and stored. The others come again a minute apart, and are given up after three repeats.
 func TestAnyBotGetsEachEnvelopeOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		mode := rapid.IntRange(0, 6).Draw(t, "mode")
-		w := newWorld(t, Stored{TakesNotes: mode != 3 && mode != 5, RetryForever: mode == 4, LegacyRetries: mode >= 5})
+		w := newWorld(t, Stored{RetryForever: rapid.IntRange(0, 3).Draw(t, "mode") == 3})
 		for range rapid.IntRange(20, 80).Draw(t, "actions") {
 			w.act(t)
 		}
 		w.connected(5 * time.Minute)
 		w.pass(3 * time.Second)
 		for _, f := range w.waiting() {
-			if w.limitsRetries() || w.now-f.sentAt > 70*time.Second {
+			if !w.stored.RetryForever || w.now-f.sentAt > 70*time.Second {
 				t.Fatalf("%v still waits, since %v", f.Place, w.now-f.sentAt)
 			}
 		}
 		hasDone := slices.ContainsFunc(w.stored.Delivery.Open, func(e chat.Envelope) bool {
 			return !slices.Contains(w.waiting(), w.fateAt(e.Place))
 		})
-		cursorMayWait := !w.stored.TakesNotes && len(w.waiting()) > 0
-		if (w.stored.Cursor != w.events && !cursorMayWait) || hasDone {
+		if w.stored.Cursor != w.events || hasDone {
 			t.Fatalf("the cluster has %+v after %d events", w.stored, w.events)
 		}
 	})
@@ -329,7 +317,7 @@ func TestAnyBotGetsEachEnvelopeOnce(t *testing.T) {
 // A command behind a flood of unanswered envelopes comes in little more than a minute, and the mention
 // before it is not given up.
 func TestFloodDelaysNoCommand(t *testing.T) {
-	w := newWorld(t, Stored{TakesNotes: true})
+	w := newWorld(t, Stored{})
 	w.say(1, true)
 	w.say(2500, false)
 	w.say(1, true)
@@ -343,24 +331,9 @@ func TestFloodDelaysNoCommand(t *testing.T) {
 	}
 }
 
-// Without notes, an unanswered envelope is given up before it fills the feed.
-func TestWithoutNotesTheFeedStaysOpen(t *testing.T) {
-	w := newWorld(t, Stored{})
-	w.say(1, false)
-	for i := range chat.RoomQueue / 2 {
-		w.say(1, false)
-		w.ack(w.fates[i+1])
-	}
-	w.connected(15 * time.Second)
-	w.store(true)
-	if w.stored.Cursor != w.events {
-		t.Errorf("the cursor is at %d of %d", w.stored.Cursor, w.events)
-	}
-}
-
 // A bot that works through a long backlog in order gets nothing twice, and loses nothing.
 func TestSlowBotGetsNoRepeats(t *testing.T) {
-	w := newWorld(t, Stored{TakesNotes: true})
+	w := newWorld(t, Stored{})
 	w.say(1100, false)
 	for _, f := range w.fates[:30] {
 		w.connected(5 * time.Second)
@@ -373,7 +346,7 @@ func TestSlowBotGetsNoRepeats(t *testing.T) {
 
 // A library that acknowledges twice does not keep other envelopes waiting. The repeats outlast sockets.
 func TestRepeatsAreCountedAcrossSockets(t *testing.T) {
-	w := newWorld(t, Stored{TakesNotes: true})
+	w := newWorld(t, Stored{})
 	w.say(1, false)
 	for range 4 {
 		for range 2 {
@@ -391,7 +364,7 @@ func TestRepeatsAreCountedAcrossSockets(t *testing.T) {
 
 // A bot that acknowledges everything in order costs the log no entry.
 func TestPromptBotNeedsNoNotes(t *testing.T) {
-	w := newWorld(t, Stored{TakesNotes: true})
+	w := newWorld(t, Stored{})
 	for range 10 {
 		w.say(1, true)
 		for _, f := range w.waiting() {
@@ -406,7 +379,7 @@ func TestPromptBotNeedsNoNotes(t *testing.T) {
 
 // Once a flood is known, commands that are far apart in it do not wait a minute each.
 func TestFloodOutlastsCommands(t *testing.T) {
-	w := newWorld(t, Stored{TakesNotes: true})
+	w := newWorld(t, Stored{})
 	w.say(1100, false)
 	w.connected(time.Minute)
 	for i := range 2 {
@@ -421,20 +394,18 @@ func TestFloodOutlastsCommands(t *testing.T) {
 	}
 }
 
-// A bot that answers pings while it handles an envelope keeps its backlog, with and without notes.
+// A bot that answers pings while it handles an envelope keeps its backlog.
 func TestSlowFirstCommandLosesNoBacklog(t *testing.T) {
-	for _, takesNotes := range []bool{true, false} {
-		w := newWorld(t, Stored{TakesNotes: takesNotes})
-		for range 110 {
-			w.say(10, false)
-		}
-		for _, f := range w.fates[:3] {
-			w.connected(50 * time.Second)
-			w.ack(f)
-		}
-		if i := slices.IndexFunc(w.fates, func(f *fate) bool { return f.attempt > 0 || f.givenUp }); i >= 0 {
-			t.Errorf("with notes %v: got %+v", takesNotes, w.fates[i])
-		}
+	w := newWorld(t, Stored{})
+	for range 110 {
+		w.say(10, false)
+	}
+	for _, f := range w.fates[:3] {
+		w.connected(50 * time.Second)
+		w.ack(f)
+	}
+	if i := slices.IndexFunc(w.fates, func(f *fate) bool { return f.attempt > 0 || f.givenUp }); i >= 0 {
+		t.Errorf("got %+v", w.fates[i])
 	}
 }
 
@@ -442,7 +413,7 @@ func TestSlowFirstCommandLosesNoBacklog(t *testing.T) {
 // answers no ping and acknowledges only some.
 func TestPingWaitsBehindFewEnvelopes(t *testing.T) {
 	for _, acksEvery := range []int{1, 5} {
-		w := newWorld(t, Stored{TakesNotes: true})
+		w := newWorld(t, Stored{})
 		w.readsLate = true
 		w.say(300, false)
 		for i, f := range w.fates {

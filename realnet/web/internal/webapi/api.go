@@ -85,9 +85,8 @@ type API struct {
 	// use a separate one, so that unauthenticated clients can't delay bots that send the header.
 	parseSlot, anonymousParseSlot chan struct{}
 	// convertSlot admits one large payload at a time, which limits conversion to one CPU and one request's memory.
-	convertSlot       chan struct{}
-	chunkDates        dateCache
-	detachedEnvelopes detachedEnvelopes
+	convertSlot chan struct{}
+	chunkDates  dateCache
 }
 
 // New returns the Web API for a running server.
@@ -131,7 +130,6 @@ type apiCall struct {
 	// The remaining fields are filled in from the replica's state on each call of withView.
 	bot             chat.UID
 	botName         string
-	level           uint8
 	maxBody         int
 	maxPageMessages int // the cluster's page-messages setting
 	options         chat.BotOptions
@@ -287,9 +285,8 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 		c.botName = m.Chat().ShownName(bot)
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
-		c.level = m.Chat().Level()
 		c.maxPageMessages = m.Settings().PageMessages
-		c.options = m.BotOptions(bot)
+		c.options = m.Chat().BotOptions(bot)
 		read(botView{m.Chat(), m.Sessions(), c.API, bot, c.options})
 	})
 	return errorOfReply(replica.Reply{Code: code})

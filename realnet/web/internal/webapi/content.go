@@ -34,7 +34,7 @@ func turnsMentionsOff(linkNames, parse string) bool {
 }
 
 func (c *apiCall) hasMentionsOff() bool {
-	return !c.options.LegacyMentions && turnsMentionsOff(c.args["link_names"], c.args["parse"])
+	return turnsMentionsOff(c.args["link_names"], c.args["parse"])
 }
 
 func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Post {
@@ -71,11 +71,6 @@ func (c *apiCall) restoreMentions(stored string) string {
 // convertContent converts the message content in args to Parley's text format. Whether mentions are enabled is taken
 // from the call's own arguments.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
-	if turnsMentionsOff(c.args["link_names"], c.args["parse"]) {
-		if err := c.catchUp(); err != nil { // the legacy-mentions setting may have just changed
-			return text, err
-		}
-	}
 	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {
@@ -176,12 +171,11 @@ func (p textParts) attachmentsLine() int {
 
 var errConcurrentEdit = busyError("other calls keep changing this message")
 
-// mergeUnchangedParts fills in the part of a message that an update doesn't specify from the existing message. For a
-// bot with the legacy-api setting, nothing is kept.
+// mergeUnchangedParts fills in the part of a message that an update doesn't specify from the existing message.
 func (c *apiCall) mergeUnchangedParts(m chat.Message, parts textParts) (textParts, error) {
 	_, namesText := c.args["text"]
 	namesOwn := namesText || parts.own != ""
-	if c.options.LegacyAPI || namesOwn == c.args.hasList("attachments") {
+	if namesOwn == c.args.hasList("attachments") {
 		return parts, nil
 	}
 	r, err := c.query(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})

@@ -91,8 +91,7 @@ func errorOfReply(r replica.Reply) error {
 	case replica.Code(chat.NoSuchHook), replica.BadPassword:
 		return slackError("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
 	case replica.OlderServer:
-		return slackError("access_denied",
-			r.Code+": the Web API needs feature level 8; an operator runs parleyd upgrade")
+		return slackError("access_denied", r.Code+": "+r.Why)
 	case replica.Rate, replica.Guesses:
 		return &apiError{http.StatusTooManyRequests, "ratelimited", cmp.Or(r.Why, describeReplyError(r)), r.AfterMs}
 	case replica.Unavailable, replica.NotLeader, replica.Busy, replica.NoSpace, replica.Differ:

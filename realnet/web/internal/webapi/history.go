@@ -199,13 +199,13 @@ func (c *apiCall) parseRange() (s historyRange, err error) {
 }
 
 // listHistory implements conversations.history. Each page lists the newest message first. If only "oldest" is given,
-// pagination starts there and moves forward, unless the bot has the legacy-api setting.
+// pagination starts there and moves forward.
 func (c *apiCall) listHistory() (object, error) {
 	s, err := c.parseRange()
 	if err != nil {
 		return nil, err
 	}
-	s.forward = s.from != s.start() && s.to == s.end() && !c.options.LegacyAPI
+	s.forward = s.from != s.start() && s.to == s.end()
 	if s.cursor != 0 {
 		s.forward = strings.HasPrefix(s.after, forwardCursorPrefix)
 		if err := s.skipThrough(s.cursor); err != nil {

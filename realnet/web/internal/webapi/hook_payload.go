@@ -38,12 +38,11 @@ type payload struct {
 
 // hookMessage is a payload after conversion to Parley's text format.
 type hookMessage struct {
-	to          string // the conversation that the payload names, if any; used only for bots
-	text        slack.Post
-	mentionsOff bool
+	to   string // the conversation that the payload names, if any; used only for bots
+	text slack.Post
 }
 
-func readPayload(contentType string, body []byte, names slack.Names, sender chat.BotOptions) (hookMessage, error) {
+func readPayload(contentType string, body []byte, names slack.Names) (hookMessage, error) {
 	p, ok := decodeJSON(toUTF8(contentType, body))
 	if !ok { // the declared charset may be wrong too
 		p, ok = decodeJSON(body)
@@ -60,8 +59,8 @@ func readPayload(contentType string, body []byte, names slack.Names, sender chat
 	} else if names.User != nil && names.User(channel) != "" {
 		channel = "@" + names.User(channel)
 	}
-	mentionsOff := !sender.LegacyMentions && turnsMentionsOff(string(p.LinkNames), string(p.Parse))
-	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names), mentionsOff}, nil
+	mentionsOff := turnsMentionsOff(string(p.LinkNames), string(p.Parse))
+	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names)}, nil
 }
 
 // toUTF8 decodes data from the charset that contentType declares. Without a charset, data that isn't UTF-8 is treated

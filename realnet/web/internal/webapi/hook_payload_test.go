@@ -92,7 +92,7 @@ func TestPayloadsOfSenders(t *testing.T) {
 	imported := newSlackIDs()
 	imported.namesByID = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
-		m, err := readPayload(p.contentType, []byte(p.body), imported.names(), chat.BotOptions{})
+		m, err := readPayload(p.contentType, []byte(p.body), imported.names())
 		text := chat.Disarm(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
@@ -109,7 +109,7 @@ func FuzzHookPayload(f *testing.F) {
 		f.Add(p.contentType, []byte(p.body))
 	}
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
-		m, err := readPayload(contentType, body, slack.Names{}, chat.BotOptions{})
+		m, err := readPayload(contentType, body, slack.Names{})
 		to := m.to
 		text := m.text.Text
 		isAcceptable := utf8.ValidString(to) && utf8.ValidString(text) && !strings.Contains(to+text, "\x00")
@@ -117,7 +117,7 @@ func FuzzHookPayload(f *testing.F) {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' {
-			marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{}, chat.BotOptions{})
+			marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{})
 			if marked.text.Text != text {
 				t.Errorf("%q, but %q after a byte-order mark", text, marked.text.Text)
 			}

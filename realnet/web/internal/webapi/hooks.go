@@ -136,18 +136,15 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		}
 	}
 	ids := newSlackIDs()
-	var sender chat.BotOptions
 	read := func() (hookMessage, error) {
-		return readPayload(r.Header.Get("Content-Type"), body, ids.names(), sender)
+		return readPayload(r.Header.Get("Content-Type"), body, ids.names())
 	}
 	m, err := a.convertPayload(ctx, len(body), read)
-	dependsOnSender := m.mentionsOff && len(m.text.Literals) > 0
-	if err == nil && (dependsOnSender || !ids.isEmpty()) {
+	if err == nil && !ids.isEmpty() {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		sender, err = a.cfg.Gateway.OptionsOf(ctx, trust.TokenHash(token))
-		if err != nil || a.lookUpForHook(ctx, &ids) != nil {
+		if a.lookUpForHook(ctx, &ids) != nil {
 			return tryAgain("the server reaches no majority", 0)
 		}
 		m, err = a.convertPayload(ctx, len(body), read)

@@ -39,9 +39,9 @@ var apiMethods = map[string]apiMethod{
 	"chat.delete":        {(*apiCall).deleteMessage, "channel ts"},
 	"chat.getPermalink":  {(*apiCall).permalink, "channel message_ts"},
 
-	"chat.scheduleMessage": {requireLevel(chat.Everyday, (*apiCall).scheduleMessage),
+	"chat.scheduleMessage": {(*apiCall).scheduleMessage,
 		"channel post_at thread_ts reply_broadcast" + contentArgs + parsingArgs},
-	"chat.deleteScheduledMessage": {requireLevel(chat.Everyday, (*apiCall).deleteScheduledMessage),
+	"chat.deleteScheduledMessage": {(*apiCall).deleteScheduledMessage,
 		"channel scheduled_message_id"},
 	"chat.scheduledMessages.list": {(*apiCall).listScheduledMessages, "channel oldest latest" + pagingArgs},
 
@@ -49,9 +49,9 @@ var apiMethods = map[string]apiMethod{
 	"reactions.remove": {func(c *apiCall) (object, error) { return c.react(true) }, "channel timestamp name"},
 	"reactions.get":    {(*apiCall).reactionsOf, "channel timestamp full"},
 	"pins.list":        {(*apiCall).listPins, "channel"},
-	"pins.add": {requireLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(false) }),
+	"pins.add": {func(c *apiCall) (object, error) { return c.pin(false) },
 		"channel timestamp"},
-	"pins.remove": {requireLevel(chat.Continuity, func(c *apiCall) (object, error) { return c.pin(true) }),
+	"pins.remove": {func(c *apiCall) (object, error) { return c.pin(true) },
 		"channel timestamp"},
 
 	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + pagingArgs},
@@ -61,11 +61,11 @@ var apiMethods = map[string]apiMethod{
 	"conversations.members":  {(*apiCall).listMembers, "channel" + pagingArgs},
 	"conversations.open":     {(*apiCall).openConversation, "users channel"},
 	"conversations.join":     {(*apiCall).joinRoom, "channel"},
-	"conversations.create":   {requireLevel(chat.Continuity, (*apiCall).createRoom), "name is_private"},
-	"conversations.setTopic": {requireLevel(chat.Continuity, (*apiCall).setTopic), "channel topic"},
-	"conversations.invite":   {requireLevel(chat.Continuity, (*apiCall).inviteUsers), "channel users force"},
-	"conversations.leave":    {requireLevel(chat.Continuity, (*apiCall).leaveRoom), "channel"},
-	"conversations.archive":  {requireLevel(chat.Continuity, (*apiCall).archiveRoom), "channel"},
+	"conversations.create":   {(*apiCall).createRoom, "name is_private"},
+	"conversations.setTopic": {(*apiCall).setTopic, "channel topic"},
+	"conversations.invite":   {(*apiCall).inviteUsers, "channel users force"},
+	"conversations.leave":    {(*apiCall).leaveRoom, "channel"},
+	"conversations.archive":  {(*apiCall).archiveRoom, "channel"},
 
 	"users.list":          {(*apiCall).listUsers, pagingArgs},
 	"users.info":          {(*apiCall).userInfo, "user"},
@@ -93,17 +93,6 @@ var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
 	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
-
-// requireLevel wraps a method whose command is allowed in a post only at the given feature level or later.
-func requireLevel(level uint8, run handler) handler {
-	return func(c *apiCall) (object, error) {
-		if c.level < level {
-			return nil, slackError("access_denied",
-				fmt.Sprintf("this method needs feature level %d; an operator runs parleyd upgrade", level))
-		}
-		return run(c)
-	}
-}
 
 // keyword trims and lower-cases an argument, for comparison with words such as "true".
 func keyword(value string) string { return strings.ToLower(chat.CutText(strings.TrimSpace(value), 16)) }

@@ -162,7 +162,6 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	s.writeLastNote()
 	s.disconnect(context.Cause(ctx))
 	s.running.Wait()
-	a.detachedEnvelopes.put(s.bot, inspect(s, (*redelivery.Machine).Detached))
 	s.writeLastNote()
 }
 

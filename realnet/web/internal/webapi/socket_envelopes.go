@@ -10,7 +10,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"parley/core/chat"
@@ -32,30 +31,6 @@ const (
 type heldMark struct {
 	event uint64
 	chat.Mark
-}
-
-// detachedEnvelopes holds the envelopes that a bot's closed sockets left behind (see redelivery.Machine.Detached),
-// until another socket inherits them.
-type detachedEnvelopes struct {
-	mu    sync.Mutex
-	byBot map[chat.UID][]chat.Envelope
-}
-
-func (d *detachedEnvelopes) put(bot chat.UID, list []chat.Envelope) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.byBot == nil {
-		d.byBot = map[chat.UID][]chat.Envelope{}
-	}
-	d.byBot[bot] = append(d.byBot[bot], list...)
-}
-
-func (d *detachedEnvelopes) take(bot chat.UID) []chat.Envelope {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	list := d.byBot[bot]
-	delete(d.byBot, bot)
-	return list
 }
 
 // signal wakes one goroutine. Signals that arrive while it is busy are coalesced.
@@ -227,9 +202,6 @@ func (s *botSocket) redeliverLoop() error {
 // redeliverDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
 // and erased text is never redelivered.
 func (s *botSocket) redeliverDue() (err error) {
-	if list := s.api.detachedEnvelopes.take(s.bot); len(list) > 0 {
-		s.step(redelivery.Inherited{Envelopes: list})
-	}
 	var page []chat.Message
 	for _, e := range inspect(s, (*redelivery.Machine).Due) {
 		isWanted := func(m chat.Message) bool { return m.Conversation == e.Conversation && m.Seq == e.Place.Seq }
@@ -288,8 +260,7 @@ func (s *botSocket) loadDeliveryState(ctx context.Context) error {
 		attachment, _ := v.state.Attach(chat.DeviceID(s.device))
 		stored = redelivery.Stored{
 			Delivery: v.state.BotDelivery(v.bot), Cursor: attachment.Cursor,
-			TakesNotes:   v.state.Level() >= chat.Everyday,
-			RetryForever: v.options.RetryForever, LegacyRetries: v.options.LegacyRetries,
+			RetryForever: v.options.RetryForever,
 		}
 	})
 	if err == nil {

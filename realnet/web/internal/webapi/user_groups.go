@@ -86,7 +86,7 @@ func (c *apiCall) formatUserGroup(g chat.UserGroup, withUsers bool) object {
 
 func (c *apiCall) listUserGroups() (object, error) {
 	shown := []object{}
-	for q := (replica.ListUserGroups{}); c.level >= chat.Everyday; {
+	for q := (replica.ListUserGroups{}); ; {
 		r, err := c.query(q)
 		if err != nil {
 			return nil, err
