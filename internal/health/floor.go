@@ -8,14 +8,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// awaitsFloor reports whether a server rejects clients until its cluster has raised itself to chat.Oversight.
+// awaitsFloor reports whether a server rejects clients until its cluster has raised itself to chat.FloorLevel.
 func awaitsFloor(r *wire.StatusReply) bool {
-	return r.GetLevel() < uint32(chat.Oversight) && r.GetNewestLevel() > uint32(chat.Oversight)
+	return r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() > uint32(chat.Oversight)
 }
 
 // predatesFloor reports whether a server is known to run a version older than 0.8.
 func predatesFloor(r *wire.StatusReply) bool {
-	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.Oversight)
+	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.FloorLevel)
 }
 
 // FloorProblem explains that a server's data or version is too old to serve clients, or returns "".
@@ -26,7 +26,7 @@ func FloorProblem(r *wire.StatusReply) string {
 		return fmt.Sprintf("%v rejects clients until its data is upgraded from feature level %d to %d. "+
 			"That happens automatically once a majority of the servers run this version and have free disk space. "+
 			"If most servers are permanently lost, see docs/operating/troubleshooting.md",
-			id, r.GetLevel(), chat.Oversight)
+			id, r.GetLevel(), chat.FloorLevel)
 	case predatesFloor(r):
 		return fmt.Sprintf("%v runs a version older than 0.8, which cannot join this cluster. Upgrade it", id)
 	}
