@@ -88,7 +88,7 @@ func TestRollingUpgrade(t *testing.T) {
 	c.Restart(2)
 	c.Until("n3 to be told what to do", func() bool {
 		return log.has(fmt.Sprintf(
-			"feature level %d is in force, and the program on n3 knows only level %d: upgrade it",
+			"feature level %d is required, but the program on n3 knows only level %d: upgrade it",
 			chat.NewestLevel, chat.NewestLevel-1,
 		))
 	})

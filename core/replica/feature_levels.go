@@ -70,7 +70,7 @@ func (o *OlderProgram) Error() string {
 	if o.Where != "" {
 		who = "the program on " + o.Where
 	}
-	return fmt.Sprintf("feature level %d is in force, and %s knows only level %d: upgrade it", o.Level, who, o.Knows)
+	return fmt.Sprintf("feature level %d is required, but %s knows only level %d: upgrade it", o.Level, who, o.Knows)
 }
 
 // knows returns the highest feature level that this replica supports.
