@@ -55,7 +55,11 @@ func (x *roomStep) execute() string {
 	if st.moderates() {
 		return x.moderate()
 	}
-	switch code := x.find(); {
+	code := x.find()
+	if code == "" && x.isHiddenFromBot() {
+		code = codeNotMember
+	}
+	switch {
 	case code != "" && st.readsPage() && (st.roomID != 0 || code == codeNoSuchMessage):
 		// The page is empty for a read by ID of a conversation that the caller can't access, as in a catch-up after
 		// leaving a private room, and for a conversation that has no messages yet.
@@ -87,6 +91,19 @@ func (x *roomStep) execute() string {
 		return codeNoSuchMessage
 	}
 	return ""
+}
+
+// isHiddenFromBot reports whether a bot was kept from reading a public room that it has not joined. Release 0.8 lets it
+// read, and histories don't record the release, so the response decides.
+func (x *roomStep) isHiddenFromBot() bool {
+	st := x.st
+	if x.isMember || x.room.isDirect() || !x.sp.isBot(x.me.account) {
+		return false
+	}
+	if st.readsPage() && st.roomID != 0 {
+		return st.ok() && st.ans.Last == 0
+	}
+	return (st.readsPage() || st.verb == RoomMembers) && st.code() == codeNotMember
 }
 
 // find looks up the conversation and the caller's permissions in it. It returns an error code or "".
