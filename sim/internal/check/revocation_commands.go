@@ -214,9 +214,9 @@ func (r *revocationCheck) createToken(kind assetKind, hash chat.InviteHash, of c
 	token.program = of.UID
 	token.room = of.Conversation
 	r.programs[of.UID] = token
-	// Earlier feature levels didn't record who obtained a bot's token, or not if that was another bot.
+	// Earlier feature levels didn't record that a bot obtained another bot's token.
 	isByBot := r.account(r.caller.account).IsProgram() && r.k.LevelAt(r.entry.Index) < chat.SafeDefaults
-	if kind == botTokenAsset && (r.entry.Data[0] < chat.Upkeep || isByBot) {
+	if kind == botTokenAsset && isByBot {
 		token.creator = actor{}
 	}
 }
@@ -356,7 +356,8 @@ func (r *revocationCheck) offboard(c chat.Offboard) {
 	r.end(r.createdBy(c.UID, addressAsset)...)
 	successor, _ := r.k.Ledger.Chat.Lookup(c.To)
 	for _, x := range r.sharedSecrets(c.UID) {
-		isKept := (x.kind == botTokenAsset && c.KeepTokens) || (x.kind == webhookAsset && c.KeepHooks)
+		isValidToken := x.kind == botTokenAsset && r.account(x.program).TokenAt(r.index()-1) == x.secret
+		isKept := (isValidToken && c.KeepTokens) || (x.kind == webhookAsset && c.KeepHooks)
 		if isKept && r.programs[x.program] == x {
 			r.keep(x)
 		} else {
