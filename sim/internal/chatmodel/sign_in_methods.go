@@ -71,7 +71,8 @@ func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 		case m.hasGrant(a, chat.ByRescue):
 			return chat.ByRescue
 		}
-		return when(ways[0] != chat.ByCode, ways[0])
+		// Codes need the password too. Only recovery codes are left once a new password has removed the passkeys.
+		return when(ways[0] != chat.ByCode && ways[0] != chat.ByRecoveryCode, ways[0])
 	}
 	if a.noPassword.now() && way != chat.ByProvider && way != chat.ByPasskey {
 		return chat.ByFreshProof
