@@ -40,13 +40,6 @@ func withCluster(ctx context.Context, o *options, use func(*cluster, *load) erro
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	for _, p := range own.replicas { // a new cluster starts at the lowest feature level
-		if err := until(ctx, "the feature level of teams", func() bool {
-			return p.status(ctx).GetLevel() >= uint32(chat.Teams)
-		}); err != nil {
-			return err
-		}
-	}
 	return use(own, l)
 }
 

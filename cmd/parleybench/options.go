@@ -79,7 +79,6 @@ type options struct {
 	floods       []floodKind
 	paceRooms    bool
 	faults       []fault
-	oldPages     bool
 	terminals    bool
 
 	// Round trips between servers.
@@ -236,7 +235,6 @@ func (o *options) define(f *flag.FlagSet) *typed {
 		"follower while a server is down, or none. Changes the defaults to "+faultDefaults, o.setFaults)
 	f.BoolVar(&o.terminals, "terminals", false,
 		"with --fault and --messages-only: connect over gRPC, like terminal clients and bots")
-	f.BoolVar(&o.oldPages, "old-pages", false, "with people: manage sockets like the web app in version 0.4")
 	f.BoolVar(&o.ramp, "ramp", false,
 		"with people: find the highest message rate with p99 below 100 ms, printing one JSON object per step")
 	f.BoolVar(&o.paceRooms, "pace-large-rooms", false, "pass this flag to parleyd serve when starting the servers")
@@ -357,7 +355,6 @@ func (o *options) check() error {
 		{!o.workday && (o.messagesOnly || o.noKill || o.ramp), "--messages-only, --no-kill and --ramp are for people"},
 		{o.faults != nil && (!o.workday || o.noKill || o.ramp || o.floods != nil || o.distanceMs > 0),
 			"--fault is for people, without --no-kill, --ramp, --flood and --distance"},
-		{o.oldPages && (!o.workday || o.terminals), "--old-pages is for people, without --terminals"},
 		{o.terminals && (o.faults == nil || !o.messagesOnly), "--terminals needs --fault and --messages-only"},
 		{o.floods != nil && (!o.workday || o.rate == 0 || o.rate > 4*o.connections), "--flood needs people, and a --rate of at most 4 for each of --connections"},
 		{o.distanceMs > 0 && (o.start < 3 || o.rate == 0 || o.tls), "--distance needs --start 3 or more and --rate, and takes no --tls"},

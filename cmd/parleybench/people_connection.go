@@ -52,7 +52,6 @@ func (p *page) open(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	cfg := webfailover.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
-	cfg.Old = p.day.o.oldPages
 	p.hadFeed = false
 	p.connection = connection{
 		rules: webfailover.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: webfailover.Never,

@@ -31,12 +31,6 @@ type scheduleClients []*conn
 
 // connectScheduleClients raises the limits on pending scheduled messages and signs up the clients.
 func connectScheduleClients(ctx context.Context, own *cluster, l *load) (p scheduleClients, err error) {
-	for _, server := range own.replicas {
-		hasLevel := func() bool { return server.status(ctx).GetLevel() >= uint32(chat.Everyday) }
-		if err := until(ctx, "the feature level of scheduled messages", hasLevel); err != nil {
-			return nil, err
-		}
-	}
 	if err := own.set(ctx, "max-scheduled", "1000000", "cluster-scheduled", "1000000"); err != nil {
 		return nil, err
 	}

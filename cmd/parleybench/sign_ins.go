@@ -76,10 +76,7 @@ func measureSignIns(ctx context.Context, o *options) (rows []string, err error) 
 
 func (c *ssoSetup) connect(ctx context.Context, own *cluster) error {
 	for _, p := range own.replicas {
-		err := until(ctx, "a page and the newest feature level", func() bool {
-			status := p.status(ctx)
-			return status.GetPage() != "" && status.GetLevel() >= uint32(chat.Upkeep)
-		})
+		err := until(ctx, "the web app", func() bool { return p.status(ctx).GetPage() != "" })
 		if err := errors.Join(
 			err, os.WriteFile(filepath.Join(p.dir, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600),
 		); err != nil {

@@ -22,7 +22,7 @@ import (
 // unique secret words, which are then erased in every supported way. The linearizability checker verifies the
 // responses, and at the end the test searches every byte of the members' data directories for the secrets.
 
-func (s *storm) testsErasure() bool { return s.level >= chat.Teams && s.files == 0 }
+func (s *storm) testsErasure() bool { return s.files == 0 }
 
 const (
 	moderatorName = "mod"

@@ -14,7 +14,6 @@ import (
 	"syscall"
 	"time"
 
-	"parley/core/chat"
 	"parley/realnet"
 )
 
@@ -22,9 +21,8 @@ import (
 type fault struct {
 	name   string
 	begin  func(*storm, *round) (end func() error, err error)
-	outage bool  // users may get no responses during it
-	mild   bool  // the victim still counts towards a majority
-	level  uint8 // the minimum feature level
+	outage bool // users may get no responses during it
+	mild   bool // the victim still counts towards a majority
 
 	// beginSecond injects a round's second fault. If it is nil, the second fault is a kill.
 	beginSecond func(r *round, other *server) (end func() error, err error)
@@ -55,7 +53,7 @@ var faults = []fault{
 	{name: "cut-incoming", begin: partitionFault(func(r *round, from, to endpointID) bool {
 		return r.hits(to) && (from != clients || r.clientsToo)
 	})},
-	{name: "damage", mild: true, level: chat.Teams, begin: (*storm).damage},
+	{name: "damage", mild: true, begin: (*storm).damage},
 	{name: "replace-dead", begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.end(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
 	}},
@@ -232,7 +230,7 @@ func (s *storm) awaitAllProgress(when string) error {
 	uploads := s.team.fileProgress()
 	posts := s.team.postProgress()
 	// The file storage test tracks its own uploads.
-	if err := s.awaitProgress(when); err != nil || s.level < chat.Teams || s.files > 0 {
+	if err := s.awaitProgress(when); err != nil || s.files > 0 {
 		return err
 	}
 	return s.await("progress "+when, func() error { return errors.Join(uploads(), posts()) })

@@ -50,7 +50,7 @@ func contentOf(seed uint64, size int64) []byte {
 // isInDM reports whether the file is in a DM, where read access never changes.
 func (f *sharedFile) isInDM() bool { return !chat.IsRoom(f.message.to) }
 
-// fileWorkload runs concurrently with each user's chat workload, from feature level chat.Teams. It is separate because
+// fileWorkload runs concurrently with each user's chat workload. It is separate because
 // a transfer can take seconds to fail over from an unresponsive server, and messages must not wait for that.
 var fileWorkload = []operation{
 	{"share", 10, (*person).shareSome},

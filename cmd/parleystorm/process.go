@@ -134,16 +134,11 @@ func (s *processes) build() error {
 	return nil
 }
 
-// chooseServeFlags configures the servers to delete files and purge erased text quickly, and to accept webhooks. It
-// omits flags that an older release does not support.
+// chooseServeFlags configures the servers to delete files and purge erased text quickly, and to accept webhooks.
 func (s *processes) chooseServeFlags() {
 	// A few simulated users represent many, so let one user take all of a server's time.
-	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off")
-	help, _ := s.output(s.command(s.program, "help", "serve")) // a broken binary is reported when it starts
-	if strings.Contains(help, "--file-grace") {
-		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
-	}
-	if strings.Contains(help, "--purge-after") && s.files == 0 {
+	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off --file-grace 1s")
+	if s.files == 0 {
 		s.serveFlags = append(s.serveFlags, "--purge-after", "2s")
 		s.servesWebhooks = true
 	}

@@ -29,7 +29,7 @@ const (
 	farAhead  = 300 * 24 * time.Hour
 )
 
-// plannerWorkload runs concurrently with each user's chat workload, from feature level chat.Everyday.
+// plannerWorkload runs concurrently with each user's chat workload.
 var plannerWorkload = slices.Concat([]operation{
 	{"schedule", 12, func(p *person) bool {
 		return p.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: p.randomConversation().Name})
@@ -63,8 +63,6 @@ type scheduleChecker struct {
 	overdue     map[string]string              // what each author is still waiting for at the end
 	wrongClocks bool                           // a majority of clocks ran ahead at some point, so items may be early
 	restores    []restoreRecord
-
-	notifiesSelfMessages bool // the cluster is at level chat.Safeguards
 }
 
 // restoreRecord describes a restore or recovery. The new cluster puts inherited scheduled items on hold (chat.Held) if
@@ -237,7 +235,7 @@ func (p *person) hasNothingDue() bool {
 				it.id, p.name, formatTime(v.due))
 		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s has failed, and nobody has said so", it.id, p.name)
-		} else if a.notifiesSelfMessages && it.isDeliveredNote(p.name) && !a.wasNotified(p.name, it) {
+		} else if it.isDeliveredNote(p.name) && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is a note to self, and has arrived unnoticed", it.id, p.name)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/core/chat"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/realnet/recording"
@@ -32,8 +31,7 @@ type storm struct {
 	out   io.Writer
 	began time.Time
 
-	level uint8         // the cluster's feature level
-	poll  time.Duration // the polling interval of await
+	poll time.Duration // the polling interval of await
 	// recoveryDeadline is the time at which every wait after a fault fails, regardless of --patience. It is zero unless
 	// the test runs in virtual time.
 	recoveryDeadline time.Time
@@ -51,7 +49,7 @@ type storm struct {
 }
 
 func newStorm(ctx context.Context, o options, dir string, out io.Writer) *storm {
-	s := &storm{options: o, dir: dir, out: out, level: chat.NewestLevel, poll: pollEvery, effectiveFaults: map[string]int{}}
+	s := &storm{options: o, dir: dir, out: out, poll: pollEvery, effectiveFaults: map[string]int{}}
 	s.ctx, s.fail = context.WithCancelCause(ctx)
 	return s
 }
@@ -98,14 +96,7 @@ func (s *processes) run() error {
 	if err := s.bootstrap(initOpen); err != nil {
 		return err
 	}
-	if err := s.findLevel(); err != nil {
-		return err
-	}
-	s.faults = slices.DeleteFunc(slices.Clone(s.faults), func(f *fault) bool { return f.level > s.level })
-	if len(s.faults) == 0 || (s.files > 0 && s.level < chat.Teams) {
-		return notRunError{fmt.Errorf("files need feature level %d, and this parleyd has %d", chat.Teams, s.level)}
-	}
-	s.team = newTeam(s.ctx, workloadAt(s.level), s.fail)
+	s.team = newTeam(s.ctx, chatWorkload(), s.fail)
 	trouble := s.injectFaults
 	if s.files > 0 {
 		trouble = s.drill
@@ -124,10 +115,8 @@ func (s *processes) run() error {
 }
 
 // compareStores compares the servers' files and rows, and searches for erased text. It leaves the servers stopped.
-func (s *storm) compareStores() (err error) {
-	if s.level >= chat.Teams {
-		err = s.compareFiles()
-	}
+func (s *storm) compareStores() error {
+	err := s.compareFiles()
 	if err == nil && s.testsErasure() {
 		err = s.searchSecrets()
 	}
@@ -138,22 +127,6 @@ func (s *storm) compareStores() (err error) {
 		return err
 	}
 	return s.compareRows()
-}
-
-// findLevel queries the cluster's feature level if --parleyd was passed. A binary built from this module must have the
-// newest level.
-func (s *storm) findLevel() error {
-	if s.parleyd == "" {
-		return nil
-	}
-	return s.await("the feature level", func() error {
-		statuses, err := s.statuses()
-		if err == nil {
-			s.level = uint8(statuses[0].GetLevel())
-			s.logStep("the cluster has feature level %d", s.level)
-		}
-		return err
-	})
 }
 
 // withRecorder records the history while work runs, and then stops the users.
@@ -181,11 +154,10 @@ func (s *storm) record(trouble func() error) error {
 func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) error {
 	if s.files > 0 {
 		s.team.fileWorkload = drillWorkload(&s.team.uploadsDue)
-	} else if s.level >= chat.Teams {
+	} else {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload
-		s.team.isEveryday = s.level >= chat.Everyday
-		s.team.scheduled.notifiesSelfMessages = s.level >= chat.Safeguards
+		s.team.isEveryday = true
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err
@@ -205,14 +177,14 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 	if err := s.awaitTeam(); err != nil {
 		return err
 	}
-	if s.level >= chat.Teams && s.team.activitiesChecked.Load() == 0 {
+	if s.team.activitiesChecked.Load() == 0 {
 		return errors.New("the storm did too little: nobody has read a message with reactions, replies or a pin")
 	}
 	recorder.Phase(lin.PhaseDrained)
 	return s.checkEveryday()
 }
 
-// checkEveryday checks the features of level chat.Everyday: scheduled messages and user group mentions.
+// checkEveryday checks scheduled messages and user group mentions.
 func (s *storm) checkEveryday() error {
 	t := s.team
 	if !t.isEveryday {

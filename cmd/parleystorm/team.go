@@ -31,7 +31,7 @@ var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
 // maxThinkTime is the longest pause between two of a user's operations. It determines the load.
 const maxThinkTime = 40 * time.Millisecond
 
-// plannerStreams is the first random stream number for the workloads that need feature level chat.Everyday. Lower
+// plannerStreams is the first random stream number for the scheduling and user group workloads. Lower
 // numbers belong to the users' main workloads.
 const plannerStreams = 100
 
@@ -50,7 +50,7 @@ type team struct {
 	record            func(client.Observation)
 	recorder          *recording.Recorder
 	workload          []operation
-	fileWorkload      []operation // empty below feature level chat.Teams
+	fileWorkload      []operation
 	people            []*person
 	pageUsers         []*person // users of the emulated web app; only in virtual time
 	moderator         *person   // nil if the run has no bulk erasure or webhooks
@@ -82,7 +82,7 @@ type team struct {
 
 	posts map[string]uint64 // sequence numbers of acknowledged webhook posts, by text
 
-	isEveryday    bool // the chat.Everyday workloads are enabled
+	isEveryday    bool // the scheduling and user group workloads are enabled
 	seed          uint64
 	scheduled     scheduleChecker
 	groupMentions mentionChecker

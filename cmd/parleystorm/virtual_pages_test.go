@@ -40,7 +40,7 @@ const (
 
 // pageWorkload goes over the socket. It has no bursts, because a page has one command under way at a time.
 var pageWorkload = forPages(slices.Concat(
-	operationsNamed(slices.Concat(workloadAt(chat.NewestLevel), erasingWorkload), `direct room long edit unsend mark-read history unread
+	operationsNamed(slices.Concat(chatWorkload(), erasingWorkload), `direct room long edit unsend mark-read history unread
 		members search join reply react pin thread without-replies group choice unsend-secret`),
 	[]operation{
 		{"to-page", 20, func(p *person) bool { return p.send(pageNames[p.random.IntN(len(pageNames))], p.text()) }},

@@ -83,7 +83,7 @@ func (c *machines) run() error {
 	if err != nil {
 		return err
 	}
-	c.gatherTeam(workloadAt(c.level))
+	c.gatherTeam(chatWorkload())
 	if err := c.record(c.followPlan); err != nil {
 		return err
 	}

@@ -26,7 +26,6 @@ import (
 	"time"
 
 	"parley/cmd/parleystorm/internal/virtual"
-	"parley/core/chat"
 )
 
 // The storm in virtual time: docs/internals/virtual-storm.md. This file runs seeds and reports on them.
@@ -355,7 +354,7 @@ func (a *tally) lacks(kinds []kind) error {
 			return fmt.Errorf("the storms did too little: the fault %s had no effect in %d seeds", k.name, a.seeds)
 		}
 	}
-	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload,
+	operations := operationNames(chatWorkload(), erasingWorkload, fileWorkload,
 		moderatorWorkload, senderWorkload,
 		pageWorkload, fetchWorkload, plannerWorkload, groupAdminWorkload)
 	return coverageError(slices.Concat(operations, botOperations(), auditOperations()), a.succeeded,

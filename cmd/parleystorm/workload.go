@@ -73,18 +73,12 @@ var workload = []operation{
 	{"topic", 2, func(p *person) bool { return p.manage(chat.ChangeRoom{Op: chat.SetTopic, Topic: p.text()}) }},
 }
 
-// workloadAt returns the users' operations for a cluster at the given feature level.
-func workloadAt(level uint8) []operation {
-	if level < chat.Teams {
-		return workload
-	}
-	if level < chat.Upkeep {
-		return slices.Concat(workload, teamsWorkload)
-	}
+// chatWorkload returns the operations of every user.
+func chatWorkload() []operation {
 	return slices.Concat(workload, teamsWorkload, upkeepWorkload)
 }
 
-// teamsWorkload needs feature level chat.Teams.
+// teamsWorkload has the operations for threads, reactions and other team features.
 var teamsWorkload = []operation{
 	{"reply", 20, func(p *person) bool { return p.changeActivity(p.reply(p.pickTarget())) }},
 	{"react", 20, func(p *person) bool { return p.changeActivity(p.reaction(p.pickTarget())) }},
@@ -133,7 +127,7 @@ var teamsWorkload = []operation{
 	{"hide-history", 2, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.HideHistory}) }},
 }
 
-// upkeepWorkload needs feature level chat.Upkeep.
+// upkeepWorkload has the operations for room options and preferences.
 var upkeepWorkload = []operation{
 	{"room-option", 2, func(p *person) bool {
 		return p.do(chat.SetRoomOption{Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")},

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/session"
 	"parley/internal/webfailover"
 	"parley/realnet/client"
@@ -118,9 +117,6 @@ var recordIDs atomic.Uint64
 func newRecordID() uint64 { return 1<<45 + recordIDs.Add(1) }
 
 func (p *Page) record(o client.Observation) {
-	if o.Kind == client.Answered {
-		o.Level = chat.NewestLevel
-	}
 	o.Device = p.cfg.Alias
 	p.cfg.Record(o)
 }
