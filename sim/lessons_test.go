@@ -107,7 +107,7 @@ var lessonEvidence = map[string][]struct {
 }{
 	"calm": {
 		{"Three servers elect a leader", []string{"n1 is elected for term 1", "ada sends it", "feed of bob"}},
-		{"Press Play", []string{"n1, as leader => memory - -", "n1 commits entry 5 => committed disk disk"}},
+		{"Press Play", []string{"n1, as leader => memory - -", "n1 commits entry 6 => committed disk disk"}},
 		{"Then choose a moment", nil},
 		{"The leader acknowledges a message only", []string{"on disk at n1, n2 and n3", "acknowledgement from n1"}},
 		{"The lessons show", nil},
@@ -145,13 +145,13 @@ var lessonEvidence = map[string][]struct {
 	},
 	"power-cut": {
 		{`"Lunch?" is acknowledged`,
-			[]string{"acknowledgement", "lose power => disk disk disk", "The log of n2 has it"}},
+			[]string{"acknowledgement", "lose power => disk disk disk", "The log of n1 has it"}},
 		{`"Yes, at noon" is still in transit`, []string{"It does not arrive", "lose power => - - -"}},
 		{"It waits in bob's outbox",
-			[]string{"lose power", "restarts", "more attempts", "still as its request 2", "acknowledgement"}},
+			[]string{"lose power", "more attempts", "restarts", "still as its request 2", "acknowledgement"}},
 		{"After the acknowledgement",
-			[]string{"n2 commits entry 9, which is on disk at n1, n2 and n3", "acknowledgement"}},
-		{"Until then", []string{"is elected for term 2 => - - -", "bob sends it again"}},
+			[]string{"n1 commits entry 8, which is on disk at n1 and n2", "acknowledgement"}},
+		{"Until then", []string{"bob sends it again => - - -", "is elected for term 2"}},
 	},
 	"slow-disks": {
 		{"All three servers have",

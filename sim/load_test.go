@@ -122,9 +122,7 @@ func TestProductionSettingsAreMostCommon(t *testing.T) {
 	n := 0
 	for seed := range uint64(200) {
 		k := Generate(seed, plan.Lite).Knobs
-		avoidsDelays := k.Distant && k.TakeBursts && k.Adaptive
-		all := avoidsDelays && k.CutWithRows && k.TrackLost && k.CountQueued
-		if all && min(k.SlowSave, k.BusyDelay, k.KeepAway, k.StaleFor, k.ShortDelay, k.DrainEvery) > 0 {
+		if k.TakeBursts && min(k.SlowSave, k.BusyDelay, k.KeepAway, k.StaleFor, k.ShortDelay, k.DrainEvery) > 0 {
 			n++
 		}
 	}

@@ -3,7 +3,6 @@ package sim
 import (
 	"testing"
 
-	"parley/internal/tier"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -33,22 +32,6 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 		if lowest == 0 || (others == 0) != prefer {
 			t.Fail()
 		}
-	}
-}
-
-// A follower has heard that a server knows the newest level, and the leader has not. That server never comes back.
-// Whoever reads a room at the follower must not be told for ever that the level is about to come.
-func TestReadDoesNotWaitForALevelThatNeverComes(t *testing.T) {
-	tier.Nightly(t, "sweeps")
-	t.Parallel()
-	p := withUniqueIdentifiers(1340645488, plan.Std)
-	// These knobs would make it another world.
-	p.Knobs.CutWithRows = false
-	p.Knobs.KeepAway = 0
-	p, _ = p.Without(string(plan.Downgrade), string(plan.FoundedWithRooms), string(plan.RotLog),
-		string(plan.ReadCondemned))
-	if r := Run(p); r.Failure != nil {
-		t.Error(r.Failure)
 	}
 }
 

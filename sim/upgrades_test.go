@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/tier"
+	"parley/sim/internal/check"
 	"parley/sim/plan"
 )
 
@@ -71,13 +72,13 @@ func TestOldReleaseKeepsItsLevelUntilTheUpgrade(t *testing.T) {
 	}
 }
 
-// Without an operator, the level rises from any old release, despite a downgrade, a change of leader and failing backups
+// Without an operator, the level rises from the previous release, despite a downgrade, a change of leader and failing backups
 // during the waiting period.
 func TestLevelRisesAutomatically(t *testing.T) {
 	t.Parallel()
 	met := map[Mark]int{}
-	for seed := range 2 * (chat.NewestLevel - chat.Rooms) {
-		level := chat.Rooms + seed/2
+	for seed := range 14 {
+		const level = chat.NewestLevel - 1
 		arg := 3 + seed%2*4 // failing backups delay the raise so much that they can hide a short wait
 		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"seed": %d, "chaos": "9s", "faults": [
 			{"kind": "old-release", "arg": %d}, {"kind": "upgrade", "at": "1500ms"},
@@ -90,7 +91,7 @@ func TestLevelRisesAutomatically(t *testing.T) {
 		w.Live()
 		r := w.Result()
 		if r.Failure != nil || w.Checks.Level() != chat.NewestLevel || r.Stats.Marks[raisedAutomatically] == 0 {
-			t.Errorf("from level %d: level %d, %v", level, w.Checks.Level(), r.Failure)
+			t.Errorf("seed %d: level %d, %v", seed, w.Checks.Level(), r.Failure)
 		}
 		for mark, n := range r.Stats.Marks {
 			met[mark] += n
@@ -128,5 +129,48 @@ func TestGeneratedPlansUpgradeAutomatically(t *testing.T) {
 	}
 	if raised < plans/2 {
 		t.Errorf("%d of %d runs raise the level automatically, want half", raised, plans)
+	}
+}
+
+// A new cluster reaches the floor and serves its clients, although the first leaders that propose the raise fail.
+func TestFloorIsReachedAcrossLeaderChanges(t *testing.T) {
+	t.Parallel()
+	met := map[Mark]int{}
+	for seed := range 12 {
+		kind := []FaultKind{plan.CrashWhen, plan.PauseWhen, plan.IsolateWhen}[seed%3]
+		fault := fmt.Sprintf(`{"kind": %q, "on": "that one", "when": %q, "for": "1s", "nth": `, kind, check.FloorProposed)
+		p, err := ReadPlan(strings.NewReader(fmt.Sprintf(`{"seed": %d, "voters": %d, "chaos": "5s",
+			"network": {"delay_min": "1ms", "delay_max": "20ms", "streams": true}, "faults": [%s1}, %[3]s2}],
+			"ops": [{"client": 0, "op": "peek"}, {"client": 1, "op": "send"}]}`, seed, []int{1, 3, 3, 5}[seed%4], fault)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		w := Options{}.newWorld(p)
+		w.Live()
+		r := w.Result()
+		if r.Failure != nil || w.Checks.Level() != chat.FloorLevel || r.Stats.Faults[kind] == 0 || r.Stats.Acknowledged == 0 {
+			t.Errorf("seed %d: level %d, %v: %v", seed, w.Checks.Level(), r.String(), r.Failure)
+		}
+		for mark, n := range r.Stats.Marks {
+			met[mark] += min(n, 1)
+		}
+	}
+	if n := met["a later leader proposes the lowest feature level that serves clients"]; n < 3 {
+		t.Errorf("a later leader had to propose the raise in %d runs, want at least 3", n)
+	}
+}
+
+// A plan that was saved with a release below the floor still loads, and runs with the oldest supported release.
+func TestPlanOfAnOlderReleaseRunsAtTheFloor(t *testing.T) {
+	t.Parallel()
+	p, err := ReadPlan(strings.NewReader(`{"chaos": "2s", "knobs": {"adaptive": true, "distant": true, "cut_with_rows": true,
+		"track_lost": true, "count_queued": true}, "faults": [{"kind": "old-release", "arg": 6}, {"kind": "founded-with-rooms"}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := Options{}.newWorld(p)
+	w.Live()
+	if r := w.Result(); r.Failure != nil || w.Checks.Level() != chat.FloorLevel {
+		t.Errorf("level %d: %v", w.Checks.Level(), r.Failure)
 	}
 }

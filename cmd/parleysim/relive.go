@@ -50,6 +50,10 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 		if c.until > 0 {
 			return usage("--until=%d: the input log has %d inputs", c.until, p.Steps)
 		}
+		if p.ListsOnly {
+			fmt.Fprintf(c.out, "%s\n%s\n", stands(p), end)
+			return nil
+		}
 		fmt.Fprintf(c.out, "%s\n%s; all outputs match the recording\n", stands(p), end)
 		return nil
 	}
@@ -59,6 +63,10 @@ func (c *replayCommand) play(p *diary.Player, log io.Writer) error {
 
 // stands says how a replica stands.
 func stands(p *diary.Player) string {
+	if p.ListsOnly {
+		return fmt.Sprintf("read %d inputs without replaying them, because an older release wrote this input log: "+
+			"list them with --log, or replay them with that release's parleysim", p.Steps)
+	}
 	s := p.Machine.Status()
 	r := &s.Raft
 	return fmt.Sprintf("n%d after %d inputs, at %v: %v of term %d, following n%d; log to %d, saved to %d, committed to %d, applied %d, durable %d; "+

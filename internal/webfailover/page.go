@@ -19,7 +19,6 @@ type Config struct {
 	Home    int // the server that the tab was loaded from
 	Visible bool
 	Seed    uint64
-	Old     bool // model the web app of release 0.4, which has no heartbeats
 }
 
 // Page is the connection state machine of one browser tab. It models connection.js.
@@ -85,10 +84,8 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 	case Frame:
 		p.receive(in, out)
 	case Beat:
-		if !p.cfg.Old {
-			p.watch.hear(now)
-			p.watch.beatHeard(now, in, p.busySince != Never)
-		}
+		p.watch.hear(now)
+		p.watch.beatHeard(now, in, p.busySince != Never)
 	case Lost:
 		p.adoptInquiry(out)
 	case Busy:
@@ -190,9 +187,7 @@ func (p *Page) receive(f Frame, out *Output) {
 		p.failures = 0
 		p.leaving = false
 		p.online = true
-		if !p.cfg.Old {
-			out.Beats = p.watch.wantBeats(p.cfg.Visible, Chance(p.cfg.Seed, p.now))
-		}
+		out.Beats = p.watch.wantBeats(p.cfg.Visible, Chance(p.cfg.Seed, p.now))
 	}
 	if f.Probe != NoAnswer {
 		if useful := p.watch.probeAnswered(p.now, f.Probe, p.busySince != Never); !useful {
@@ -215,11 +210,8 @@ func (p *Page) closed(out *Output) {
 
 func (p *Page) returnDelay() time.Duration {
 	const least = 50 * time.Millisecond
-	switch {
-	case p.cfg.Visible:
+	if p.cfg.Visible {
 		return least + p.jitter(100*time.Millisecond)
-	case p.cfg.Old:
-		return least + p.jitter(hiddenReturn)
 	}
 	return least + p.watch.spread/5 + p.jitter(p.watch.spread*4/5)
 }

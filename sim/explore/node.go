@@ -75,7 +75,7 @@ const (
 
 func (x *explorer) config(id raft.ID, life uint64) raft.Config {
 	return raft.Config{ID: id, Voters: x.voters, Seed: uint64(id)<<32 | life, Chain: seed,
-		Heartbeat: heartbeat, Base: patience, MaxAppendBytes: x.scope.Append, EagerReads: x.scope.EagerReads}
+		Heartbeat: heartbeat, Base: patience, MaxAppendBytes: x.scope.Append}
 }
 
 // born is a server that starts from its disk.

@@ -40,8 +40,6 @@ type Scope struct {
 	Learners int // so many of the nodes, the last ones, begin without a vote
 	// Changes are the voters that leaders are asked to go over to, one after the other. Who loses its vote is removed, and runs on.
 	Changes [][]raft.ID
-
-	EagerReads bool // as in raft.Config
 }
 
 // defaultStates takes about 2 GB.

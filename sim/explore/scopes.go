@@ -30,7 +30,7 @@ func everyDayScopes() []Scope {
 		{Name: "two campaigns", Nodes: 3, Timeouts: 2, Instant: true},
 		elected(Scope{Name: "a rival and a write", Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 3}, Commands: 1}),
 		elected(Scope{Name: "a rival and a read", Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 2}, Reads: 1, Instant: true}),
-		elected(Scope{Name: "a rival and an eager read", Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 2}, Reads: 1, Instant: true, EagerReads: true}),
+		elected(Scope{Name: "a rival and an eager read", Nodes: 3, Timeouts: 2, Impatient: []raft.ID{1, 2}, Reads: 1, Instant: true}),
 		elected(Scope{Name: "streams", Nodes: 3, Timeouts: 2, Commands: 1, Beats: 1, Lost: 1, Streams: true, Instant: true}),
 		{Name: "a pair in three campaigns", Nodes: 2, Timeouts: 3, Commands: 1, Crashes: 1},
 		returned(Scope{Name: "the old leader returns", Nodes: 3, Timeouts: 6, Impatient: []raft.ID{1, 3}, Instant: true, Append: 1}),

@@ -69,15 +69,11 @@ func restartsPpm(p *Plan) uint32 {
 	return 120_000
 }
 
-// drawSwitches turns on all that production does in seven plans of ten. The others draw each switch by itself, because
-// older input logs are replayed without some.
+// drawSwitches turns on all that production does in seven plans of ten. The others draw each switch by itself.
 func (k *Knobs) drawSwitches(d Dice) {
 	draw := func(name string, ppm uint32) bool { return d.Roll(planPurpose, HashText(name)).Ppm(ppm) }
 	production := draw("production", 700_000)
 	on := func(name string, ppm uint32) bool { return production || draw(name, ppm) }
-	k.CutWithRows, k.Distant = on("cut with rows", 500_000), on("distant", 500_000)
-	k.TrackLost, k.CountQueued = on("track lost", 500_000), on("count queued", 500_000)
-	k.Adaptive = on("adaptive", 500_000)
 	k.SurveyWait = Span(200 * time.Millisecond) // production's wait would outlast the faults of a short plan
 	if on("busy", 250_000) {
 		k.BusyDelay, k.SlowSave = 4*k.Effects, Span(time.Second)

@@ -14,7 +14,7 @@ import (
 // packet latencies.
 type Load struct {
 	Pages      int `json:"pages"`
-	OlderPages int `json:"older_pages,omitempty"` // percentage of tabs that run version 0.4
+	OlderPages int `json:"older_pages,omitempty"` // appears in saved plans, and has no effect
 	Messages   int `json:"messages"`              // per second; each reaches about 100 tabs
 	BusyRoom   int `json:"busy_room,omitempty"`   // additional messages per second, in one room of 20 users
 	Processors int `json:"processors"`            // per server
@@ -38,8 +38,6 @@ func (p *Plan) checkLoad() error {
 	switch l := p.Load; {
 	case l.Pages < 1 || l.Pages > 20_000:
 		return fmt.Errorf("%d pages, want 1 to 20000", l.Pages)
-	case l.OlderPages < 0 || l.OlderPages > 100:
-		return fmt.Errorf("older_pages is %d, want a percentage", l.OlderPages)
 	case min(l.Messages, l.BusyRoom) < 0 || max(l.Messages, l.BusyRoom) > 1000:
 		return errors.New("want 0 to 1000 a second for messages and busy_room")
 	case l.Processors < 1 || l.Processors > 4:

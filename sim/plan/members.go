@@ -36,7 +36,7 @@ const (
 	LateJoin FaultKind = "late-join"
 
 	WrongChange FaultKind = "wrong-change" // Arg selects the operator's mistake
-	// OlderJoin adds a server that is 1 + Arg%3 feature levels behind. With Arg 3 or more, the cluster's level rises
+	// OlderJoin adds a server that runs the previous release. With Arg 3 or more, the cluster's level rises
 	// while the server asks to join.
 	OlderJoin    FaultKind = "older-join"
 	LostNewcomer FaultKind = "lost-newcomer" // a joining server is cut off immediately, and then replaced
@@ -49,13 +49,14 @@ const (
 	// is then upgraded again.
 	Downgrade FaultKind = "downgrade"
 
-	// FoundedWithRooms means that a mixed-version cluster was founded with the rooms feature level, which activates
-	// automatically once all servers support it.
+	// FoundedWithRooms means that a mixed-version cluster was founded with the newest feature level, which activates
+	// as soon as all servers support it. Saved plans use this name, from when that level was the one for rooms.
 	FoundedWithRooms FaultKind = "founded-with-rooms"
 
 	// OldRelease means that the cluster was founded by an earlier release, which all servers still run. Arg is that
-	// release's feature level. Without an Upgrade, the servers get the new version when the fault phase ends, and only
-	// the epilogue's simulated users raise the level. Plan.Older takes precedence.
+	// release's feature level, and a value below chat.FloorLevel means that level. Without an Upgrade, the servers get
+	// the new version when the fault phase ends, and only the epilogue's simulated users raise the level.
+	// Plan.Older takes precedence.
 	OldRelease FaultKind = "old-release"
 
 	// Upgrade restarts the servers one at a time with the new version, and requests the newest feature level. For is

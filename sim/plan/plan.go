@@ -27,7 +27,7 @@ type Plan struct {
 	Multi    bool    `json:"multi,omitempty"`    // an account can be signed in on several devices
 	Password bool    `json:"password,omitempty"` // accounts have passwords
 	Search   bool    `json:"search,omitempty"`   // also check linearizability by search, without using log positions
-	// Replicas that start on the previous version, for a rolling upgrade.
+	// Replicas that start on the previous release, for a rolling upgrade.
 	Older []int `json:"older,omitempty"`
 	// Corruption may exceed what the cluster tolerates, so halting is also correct.
 	Beyond   bool       `json:"beyond,omitempty"`
@@ -109,9 +109,7 @@ type Knobs struct {
 	Outbox     Span `json:"outbox,omitempty"`      // maximum latency of a client's outbox save; 0 means 3 ms
 	Scrub      Span `json:"scrub,omitempty"`       // the scrubber's pause between reads; 0 means two seconds
 
-	// Compact the log only with row saves, as in production; false compacts more often.
-	CutWithRows bool `json:"cut_with_rows,omitempty"`
-	KeepAway    Span `json:"keep_away,omitempty"` // how long the log is kept for a silent peer
+	KeepAway Span `json:"keep_away,omitempty"` // how long the log is kept for a silent peer
 	// StaleFor is how long a server keeps serving stale reads after its last contact with a majority. 0 means no limit.
 	StaleFor Span `json:"stale_for,omitempty"`
 
@@ -121,10 +119,6 @@ type Knobs struct {
 
 	BusyDelay Span `json:"busy_delay,omitempty"` // extra batching delay after a batch with many hot rows
 	SlowSave  Span `json:"slow_save,omitempty"`  // minimum save latency at which a leader transfers leadership
-
-	Distant bool `json:"distant,omitempty"` // servers have raft.Config.EagerReads and GiveWay, as in production
-
-	Adaptive bool `json:"adaptive,omitempty"` // as in raft.Config, except on servers of an older release
 
 	// SurveyWait is as in replica.Config. Plans with an old-image fault use the production value.
 	SurveyWait Span `json:"survey_wait,omitempty"`
@@ -137,13 +131,18 @@ type Knobs struct {
 	Sizes chat.Sizes `json:"sizes,omitzero"`
 
 	// These fields are as in replica.Config.
-	TrackLost   bool `json:"track_lost,omitempty"`
-	ShortDelay  Span `json:"short_delay,omitempty"`
-	CountQueued bool `json:"count_queued,omitempty"`
-	DrainEvery  Span `json:"drain_every,omitempty"` // if 0, a graceful shutdown resigns immediately
+	ShortDelay Span `json:"short_delay,omitempty"`
+	DrainEvery Span `json:"drain_every,omitempty"` // if 0, a graceful shutdown resigns immediately
 	// StallAfter is the save latency at which a server stops serving. If it is 0, the server exits and restarts
 	// instead.
 	StallAfter Span `json:"stall_after,omitempty"`
+
+	// These fields appear in saved plans and have no effect, because servers always behave as if they were set.
+	CutWithRows bool `json:"cut_with_rows,omitempty"`
+	Distant     bool `json:"distant,omitempty"`
+	Adaptive    bool `json:"adaptive,omitempty"`
+	TrackLost   bool `json:"track_lost,omitempty"`
+	CountQueued bool `json:"count_queued,omitempty"`
 }
 
 // DiceOf returns the source of the random values with which a plan runs.

@@ -96,9 +96,9 @@ func (c Catalog) checkFault(p *Plan, f Fault) error {
 	if (f.Kind == AddServer || f.Kind == ReplaceServer) && p.Spares == 0 {
 		return fmt.Errorf("%s needs a machine that may join: give the plan \"spares\"", f.Kind)
 	}
-	if f.Kind == OldRelease && (f.Arg < uint64(chat.Rooms) || f.Arg > uint64(chat.NewestLevel)) {
+	if f.Kind == OldRelease && (f.Arg < uint64(chat.FirstLevel) || f.Arg > uint64(chat.NewestLevel)) {
 		return fmt.Errorf("%s has the feature level %d as its \"arg\", want %d to %d",
-			f.Kind, f.Arg, chat.Rooms, chat.NewestLevel)
+			f.Kind, f.Arg, chat.FirstLevel, chat.NewestLevel)
 	}
 	for _, spec := range c.Faults {
 		if spec.Kind == f.Kind {

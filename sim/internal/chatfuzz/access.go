@@ -15,9 +15,6 @@ func (c *fuzzer) signInOften(name string) {
 		c.do(name, chat.Void{})
 		c.commit()
 	}
-	if c.model.Level() < chat.Upkeep {
-		return
-	}
 	c.set("hide-names", "on")
 	c.login(fmt.Sprint("nobody", c.next()), false)
 	c.commit()

@@ -81,7 +81,7 @@ func (c *fuzzer) manageAccount(name string) {
 
 // eraseUser sends EraseUser commands, most of which must be rejected.
 func (c *fuzzer) eraseUser(name string) {
-	if admin, a := c.account(c.administrator()), c.anyAccount(); c.fuzzesErasure() && admin != nil {
+	if admin, a := c.account(c.administrator()), c.anyAccount(); c.erasing && admin != nil {
 		c.do(admin.Name, chat.EraseUser{Name: admin.Name, UID: admin.UID})
 		c.administer(name, chat.EraseUser{Name: pick(c, a.Name, c.anyName(), "nobody"), UID: a.UID})
 	}

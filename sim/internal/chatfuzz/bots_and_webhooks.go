@@ -68,7 +68,7 @@ func (c *fuzzer) useHook(name string) {
 
 func (c *fuzzer) configureHook(maker string, token chat.InviteHash) {
 	hook := c.model.Holder(token, chatmodel.Now)
-	if hook == nil || c.model.Level() < chat.Safeguards {
+	if hook == nil {
 		return
 	}
 	for _, name := range []string{maker, c.somebody()} {
@@ -109,9 +109,6 @@ func (c *fuzzer) useBot(name string) {
 // configureBot changes a bot's settings, and has it post with derived keys. Some posts fall within its deduplication
 // window.
 func (c *fuzzer) configureBot(name, bot string) {
-	if c.model.Level() < chat.Continuity {
-		return
-	}
 	token := c.model.TokenOf(c.account(bot))
 	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
 	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
@@ -132,29 +129,12 @@ func (c *fuzzer) configureBot(name, bot string) {
 
 // noteDeliveries records which events a bot has not yet acknowledged, as several independent socket connections would.
 func (c *fuzzer) noteDeliveries(name, bot string) {
-	for i := 0; i < 4 && c.model.Level() >= chat.Everyday; i++ {
+	for range 4 {
 		c.do(name, chat.Send{To: bot, Body: c.text()})
 		c.commit()
 		if d := c.device(pick(c, bot, bot, bot, bot, name)); d != nil {
 			c.commitAsOperator(chatmodel.DrawDelivery(d, c.next()))
 		}
-	}
-}
-
-// upgradeWithBots upgrades to the newest feature level. It often stops at an older level and creates a bot there,
-// because the upgrade path decides which legacy settings a bot or webhook keeps.
-func (c *fuzzer) upgradeWithBots() {
-	if len(c.model.Tokens()) == 0 && c.oneIn(2) {
-		c.requireLevel(chat.NewestLevel)
-		return
-	}
-	for _, level := range []uint8{
-		pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel,
-	} {
-		c.requireLevel(level)
-		c.commitAsOperator(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
-		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
-		c.commit()
 	}
 }
 

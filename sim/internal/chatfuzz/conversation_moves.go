@@ -12,9 +12,6 @@ import (
 
 // This file generates the individual commands and queries of core/chat/rules/conversations.md.
 
-// fuzzesThreads reports whether the fuzzer exercises these rules and the cluster's feature level supports them.
-func (c *fuzzer) fuzzesThreads() bool { return c.conversational && c.model.Level() >= chat.Teams }
-
 // threadMove adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
 // round.
 func (c *fuzzer) threadMove(name string) {
@@ -53,10 +50,9 @@ func (c *fuzzer) pickRoot(name string, v *chatmodel.Conversation) uint64 {
 	return c.anySeq(name, v)
 }
 
-// markThread returns a command that sets the user's read marker in a thread. A third of them move the marker back, if
-// the feature level allows it.
+// markThread returns a command that sets the user's read marker in a thread. A third of them move the marker back.
 func (c *fuzzer) markThread(in chat.Where, root, seq uint64) chat.MarkThread {
-	return chat.MarkThread{In: in, Root: root, Seq: seq, Back: (root+seq)%3 == 0 && c.model.Level() >= chat.Continuity}
+	return chat.MarkThread{In: in, Root: root, Seq: seq, Back: (root+seq)%3 == 0}
 }
 
 // activityCommand returns a random command that may change a message's reactions, pin or thread.
@@ -147,7 +143,7 @@ func (c *fuzzer) randomRoomConfiguration(name string, v *chatmodel.Conversation)
 	return cmd
 }
 
-// unicodeName returns a room name at the boundary of what is valid from feature level Teams on.
+// unicodeName returns a room name at the boundary of what is valid.
 func (c *fuzzer) unicodeName() string {
 	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
 	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",

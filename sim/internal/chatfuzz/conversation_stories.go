@@ -191,7 +191,7 @@ func (c *fuzzer) mentionsStory() {
 // largeRoomStory mentions so many members that one shared database row lists the message for all of them. The room is
 // just large enough for that, and members join and leave.
 func (c *fuzzer) largeRoomStory() {
-	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
+	if c.account("m0") != nil {
 		return
 	}
 	writer, reader := c.twoUsers()

@@ -11,9 +11,6 @@ import (
 // tryCustomEmoji triggers the custom emoji errors that need no upload. Other workloads and the file jobs cover the
 // rest.
 func (c *fuzzer) tryCustomEmoji(name string) {
-	if c.model.Level() < chat.Everyday {
-		return
-	}
 	c.commitAsOperator(chat.Set{Name: "add-emoji", Value: pick(c, "members", "members", "admins")})
 	emoji := pick(c, "e1", "é", "", "E1", "a b", strings.Repeat("e", 100+c.upTo(2)))
 	c.do(name, chat.AddEmoji{Name: emoji, File: 1}, chat.AddEmoji{Name: "e1", File: 1}, chat.RemoveEmoji{Name: emoji})

@@ -37,7 +37,7 @@ func (c *fuzzer) someAddress() string {
 // runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
 // exist.
 func (c *fuzzer) runEmailStory() {
-	for i := 0; i < 6 && c.model.Level() >= chat.Safeguards && !c.cluster.Over(); i++ {
+	for i := 0; i < 6 && !c.cluster.Over(); i++ {
 		c.signInAll()
 		c.useEmail(c.somebody())
 		pick(c, c.allRulesMoves()...)(c.somebody())
@@ -68,11 +68,9 @@ func (c *fuzzer) useEmail(name string) {
 	case 2:
 		c.commitAsOperator(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.upTo(2))})
 	case 3:
-		if c.model.Level() >= chat.Oversight {
-			c.ask(name, replica.ListMailFailures{})
-			c.ask(c.administrator(), replica.ListMailFailures{})
-			c.commitAsOperator(chat.ResumeMail{})
-		}
+		c.ask(name, replica.ListMailFailures{})
+		c.ask(c.administrator(), replica.ListMailFailures{})
+		c.commitAsOperator(chat.ResumeMail{})
 	}
 	c.administer(name, chat.MailInvite{Address: c.someAddress(), Name: pick(c, "", c.anyAccount().Name),
 		LifeNs: int64(time.Hour), Guest: c.oneIn(3), KeepOpen: c.oneIn(2), Link: MailLink(c.next())})
@@ -101,11 +99,9 @@ func (c *signInFuzzer) resetByEmail(name string) {
 	c.ask(name, replica.ShowEmail{})
 	c.commit()
 	c.tryResetCode(name, c.requestReset(a))
-	if c.model.Level() >= chat.Oversight {
-		link = MailLink(c.next())
-		c.commitAsOperator(chat.MailInvite{Address: c.someAddress(), LifeNs: int64(time.Hour), Link: link})
-		o := c.signInOrder(name, c.newDeviceID(), c.newcomer(c.anyName()).Proof)
-		o.Invite = link.Hash
-		c.run(o)
-	}
+	link = MailLink(c.next())
+	c.commitAsOperator(chat.MailInvite{Address: c.someAddress(), LifeNs: int64(time.Hour), Link: link})
+	o := c.signInOrder(name, c.newDeviceID(), c.newcomer(c.anyName()).Proof)
+	o.Invite = link.Hash
+	c.run(o)
 }

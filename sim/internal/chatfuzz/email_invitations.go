@@ -12,9 +12,6 @@ import (
 
 // useInvitation emails an invitation, may change it, and joins with it.
 func (c *fuzzer) useInvitation(name string) {
-	if c.model.Level() < chat.Oversight {
-		return
-	}
 	c.emailInvitation(name)
 	c.changeInvitation(name)
 	c.ask(c.administrator(), replica.ListInvites{})
@@ -36,7 +33,6 @@ func (c *fuzzer) emailInvitation(name string) {
 // changeInvitation resends or revokes a recent invitation.
 func (c *fuzzer) changeInvitation(name string) {
 	switch l := c.model.RecentInvitation(c.upTo); {
-	case c.model.Level() < chat.Oversight:
 	case c.oneIn(4):
 		c.administer(name, chat.RevokeInvite{Hash: l.Link.Hash})
 	default:
@@ -49,9 +45,6 @@ func (c *fuzzer) changeInvitation(name string) {
 // joinWithInvitation uses a recent invitation, and usually answers the offer of its address. The user with this name
 // sometimes answers too, without an offer.
 func (c *fuzzer) joinWithInvitation(name string) {
-	if c.model.Level() < chat.Oversight {
-		return
-	}
 	l := c.model.RecentInvitation(c.upTo)
 	id := c.newDeviceID()
 	var join chat.Command = chat.Signup{Name: fmt.Sprint("joiner", c.upTo(4)), Token: TokenOf(id), Label: c.label()}

@@ -206,7 +206,7 @@ func (e *episode) toggleMembership() {
 
 func (e *episode) tidyRoom() {
 	switch id := e.room.ID; {
-	case e.fuzzesErasure() && e.oneIn(2):
+	case e.erasing && e.oneIn(2):
 		e.byAdmin(chat.SetRetention{Room: id, Seconds: e.anyRetention()}, chat.SetRetention{Room: id},
 			chat.DeleteRoom{Room: id, Name: e.room.Name})
 	case e.oneIn(3):
@@ -226,7 +226,7 @@ func (e *episode) endAccount() {
 	case e.oneIn(2):
 		e.commitAsOperator(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.next())})
 	default:
-		e.do(a.Name, chat.DeleteAccount{Erase: e.fuzzesErasure() && e.oneIn(2)})
+		e.do(a.Name, chat.DeleteAccount{Erase: e.erasing && e.oneIn(2)})
 	}
 }
 

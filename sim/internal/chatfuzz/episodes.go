@@ -49,7 +49,7 @@ func RunFocused(
 		names:          []string{"Fay", "gus", "hal"},
 		conversational: true, erasing: erasing, allRules: true, feeds: map[string]*feed{}}
 	c.turn("episode", 0)
-	c.requireLevel(pick(c, chat.Upkeep, chat.NewestLevel, chat.NewestLevel))
+	c.requireLevel(pick(c, chat.FloorLevel, chat.NewestLevel, chat.NewestLevel))
 	for _, set := range []chat.Set{
 		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
 	} {

@@ -14,9 +14,6 @@ import (
 
 // This file has the commands, queries and stories for core/chat/rules/erasure.md.
 
-// fuzzesErasure reports whether the fuzzer exercises erasure and the cluster's feature level supports it.
-func (c *fuzzer) fuzzesErasure() bool { return c.erasing && c.model.Level() >= chat.Teams }
-
 // erasureMove adds a random moderation, erasure or retention command to the round, with related queries.
 func (c *fuzzer) erasureMove(name string) {
 	v := c.conversation(name, c.oneIn(4))

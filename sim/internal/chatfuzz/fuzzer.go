@@ -110,7 +110,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
 	if c.allRules = in.All; c.allRules {
-		c.requireLevel(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
+		c.requireLevel(pick(c, chat.FloorLevel, chat.FloorLevel, chat.NewestLevel))
 	}
 	c.setUp()
 	upgradeAt := commands - c.upTo(400)
@@ -123,14 +123,14 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		case !c.turn("chat", n):
 		case c.commandsLeft < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
-		case c.allRules && model.Level() >= chat.Teams && !c.oneIn(4):
+		case c.allRules && !c.oneIn(4):
 			pick(c, c.allRulesMoves()...)(c.somebody())
 			c.randomRound(4)
 		case in.Later && c.oneIn(4):
 			c.useScheduling(c.somebody())
-		case c.fuzzesErasure() && c.oneIn(3):
+		case c.erasing && c.oneIn(3):
 			c.runErasureStory()
-		case c.fuzzesThreads() && c.oneIn(2):
+		case c.conversational && c.oneIn(2):
 			c.runConversationStory()
 		case c.oneIn(2):
 			c.runStory()

@@ -11,7 +11,7 @@ import (
 // updates it.
 func (c *fuzzer) restoreRoom(name string) {
 	former := c.newRoom(name, c.oneIn(2))
-	if former == nil || c.model.Level() < chat.Continuity {
+	if former == nil {
 		return
 	}
 	if !c.oneIn(8) {

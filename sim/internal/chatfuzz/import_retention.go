@@ -12,9 +12,6 @@ import (
 // settings change may race with the expiry.
 func (c *fuzzer) ageImports(name string) {
 	const hourMs = 3_600_000
-	if c.model.Level() < chat.Upkeep {
-		return
-	}
 	begin := chat.BeginImport{Source: fmt.Sprint("S", c.next()), Name: fmt.Sprint("#r", c.next())}
 	c.commitAsOperator(begin)
 	v := c.model.Imported(begin.Source)

@@ -11,9 +11,6 @@ import (
 // continueImport updates an imported conversation from a newer export. Users change each message after the importer has
 // read it.
 func (c *fuzzer) continueImport(name string, v *chatmodel.Conversation) {
-	if c.model.Level() < chat.Upkeep {
-		return
-	}
 	c.commitAsOperator(chat.NoteImport{Key: c.source(), Note: "a note"})
 	for range 5 {
 		if since, _ := c.model.Update(); since < uint64(v.ID) {

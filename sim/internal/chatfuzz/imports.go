@@ -30,9 +30,7 @@ func (c *fuzzer) importAccounts(name string) {
 			cmd.Existing = c.anyAccount().UID
 		}
 		c.commitAsOperator(cmd)
-		if c.model.Level() >= chat.Upkeep {
-			c.commitAsOperator(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
-		}
+		c.commitAsOperator(chat.RematchImport{Source: cmd.Source, UID: c.anyAccount().UID})
 	}
 }
 

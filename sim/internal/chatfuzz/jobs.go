@@ -108,7 +108,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 		j := jobs()[kinds[c.jobIndex]]
 		level := chat.NewestLevel
 		if j.name == upgradeJob {
-			level = chat.Teams - 1
+			level = chat.NewestLevel - 1
 		}
 		c.upTo = cluster.Begin(j.name)
 		c.turn(j.name, 0)

@@ -90,7 +90,7 @@ func (c *fuzzer) dailyLimit() {
 	in := chat.Where{ID: v.ID}
 	last := c.sendTexts(name, v.Name, 1)
 	something := func() chat.Command {
-		if c.fuzzesThreads() && c.oneIn(2) {
+		if c.conversational && c.oneIn(2) {
 			return pick(c, c.activityCommand(name, v, last), chat.Command(c.randomRoomConfiguration(name, v)),
 				chat.Command(chat.Send{To: v.Name, Body: c.text() + " @channel"}),
 				chat.Command(chat.Edit{In: in, Seq: last, Body: c.text() + " @here"}))

@@ -16,9 +16,9 @@ import (
 // randomRound commits a round of random commands. Users read the affected conversations during and after the round.
 func (c *fuzzer) randomRound(commands int) {
 	for range commands {
-		if c.fuzzesErasure() && c.oneIn(3) {
+		if c.erasing && c.oneIn(3) {
 			c.erasureMove(c.somebody())
-		} else if c.fuzzesThreads() && !c.oneIn(3) {
+		} else if c.conversational && !c.oneIn(3) {
 			c.threadMove(c.somebody())
 		} else {
 			c.randomMove(c.somebody())
@@ -66,11 +66,11 @@ func (c *fuzzer) text() string {
 	text := fmt.Sprint("c", c.next())
 	for c.oneIn(2) && len(text) < 40 {
 		form := pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s")
-		if strings.Contains(form, "x") && c.model.Level() >= chat.Teams && !strings.HasSuffix(text, "`") {
+		if strings.Contains(form, "x") && !strings.HasSuffix(text, "`") {
 			// This form has the same length and is not a mention either, so a seed's schedule doesn't depend on it.
 			form = "`@%s`"
 		}
-		if form == " @%s, " && c.model.Level() >= chat.Teams {
+		if form == " @%s, " {
 			// Only a Latin letter continues a name.
 			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3]
 		}
@@ -79,12 +79,8 @@ func (c *fuzzer) text() string {
 	return text
 }
 
-// filler returns at least size bytes of text that mention nobody. From feature level Teams on, it starts with names
-// inside links and a code block.
+// filler returns at least size bytes of text that mention nobody. It starts with names inside links and a code block.
 func (c *fuzzer) filler(size int) string {
-	if c.model.Level() < chat.Teams {
-		return strings.Repeat("x", size)
-	}
 	const form = "https://a.example/@%s [@%s](https://a.example/(@%[1]s)) ```\n@%[3]s``` www.a.example/?to=@%[2]s "
 	return fmt.Sprintf(form, c.names[0], c.names[1], c.names[2]) + strings.Repeat("x", size)
 }
@@ -372,7 +368,7 @@ func (c *fuzzer) queryOf(name string, v *chatmodel.Conversation) replica.Query {
 func (c *fuzzer) search(in string) replica.Search {
 	n := c.next()
 	q := replica.Search{Words: fmt.Sprint("w", n), In: in, Limit: pick(c, 2, 8, 8, 0)}
-	if n%3 == 0 && c.model.Level() >= chat.Continuity {
+	if n%3 == 0 {
 		q.Forgiving = true
 		trait := [...]replica.Traits{replica.IsThread, replica.IsThread, replica.HasFile, replica.HasLink, 0}[n%5]
 		if n%2 == 0 {
@@ -381,7 +377,7 @@ func (c *fuzzer) search(in string) replica.Search {
 			q.Without = trait
 		}
 	}
-	if n%4 == 1 && c.model.Level() >= chat.Everyday {
+	if n%4 == 1 {
 		q.NotFrom = pick(c, "", c.somebody(), c.somebody()+"\n"+c.somebody())
 		q.NotIn = pick(c, "", chat.General, c.somebody()+"\n"+chat.General)
 		q.Aliases = "alias " + q.Words

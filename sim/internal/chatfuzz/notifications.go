@@ -26,7 +26,7 @@ func (c *fuzzer) chooseNotifications(name string) {
 	n := quietMorning(pick(c, "UTC", "Asia/Kathmandu", "no zone"))
 	n.HideText = c.oneIn(2)
 	n.PausedUntil = pick[int64](c, 0, 0, -1, chat.PausedForEver)
-	if c.model.Level() >= chat.Upkeep && c.oneIn(2) {
+	if c.oneIn(2) {
 		n.QuietDays = pick(c, uint8(c.upTo(160)), uint8(c.upTo(128)), chat.NoQuietDays)
 	}
 	v := c.conversation(name, c.oneIn(3))

@@ -13,7 +13,7 @@ func (c *fuzzer) offboardUser(string) {
 	a := c.account(name)
 	v := c.newRoom(name, !c.oneIn(3), pick(c, other, c.somebody()))
 	token := c.newToken()
-	if a == nil || v == nil || c.model.Level() < chat.Upkeep {
+	if a == nil || v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
@@ -22,12 +22,11 @@ func (c *fuzzer) offboardUser(string) {
 		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
 	c.commitAsOperator(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
-	if botToken := c.model.TokenOf(c.account("robo")); c.model.Level() >= chat.Everyday {
-		parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs,
-			To: other, Body: c.text()}
-		c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
-		c.commit()
-	}
+	botToken := c.model.TokenOf(c.account("robo"))
+	parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs,
+		To: other, Body: c.text()}
+	c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
+	c.commit()
 	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.anyName()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.anyName()), UID: a.UID})
 	if c.oneIn(3) {
@@ -63,5 +62,5 @@ func (c *fuzzer) cleanUpReaders(third string) {
 	if c.oneIn(2) {
 		c.do(reader, chat.LeaveRooms{InvitedBy: name})
 	}
-	c.administer(reader, chat.CleanRooms{Name: name, Spam: c.oneIn(3) && c.model.Level() >= chat.Upkeep})
+	c.administer(reader, chat.CleanRooms{Name: name, Spam: c.oneIn(3)})
 }

@@ -11,9 +11,7 @@ import (
 // This file exercises room options, account preferences, and the edit and team-name settings.
 
 func (c *fuzzer) useOptions(name string) {
-	if c.model.Level() >= chat.Upkeep {
-		pick(c, c.restrictWriting, c.restrictWriting, c.useAutoJoin, c.setPreferences, c.editLate)(name)
-	}
+	pick(c, c.restrictWriting, c.restrictWriting, c.useAutoJoin, c.setPreferences, c.editLate)(name)
 }
 
 func (c *fuzzer) restrictWriting(name string) {

@@ -49,9 +49,6 @@ func (c *fuzzer) beginTheft(victim string) *theft {
 	if t.other == victim {
 		t.other = c.names[1]
 	}
-	if c.model.Level() < chat.Oversight {
-		return nil
-	}
 	for _, name := range []string{t.other, victim} {
 		if a := c.account(name); a != nil && !a.Admin() {
 			c.commitAsOperator(chat.SetRole{Name: name, Admin: true})

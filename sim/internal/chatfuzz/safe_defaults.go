@@ -16,7 +16,7 @@ func (c *fuzzer) reuseName(by string) {
 	name := fmt.Sprint("n", c.next())
 	c.commitAsOperator(chat.CreateBot{Name: name, Hash: chatmodel.HashOf(c.next())})
 	a := c.account(name)
-	if a == nil || c.model.Level() < chat.Upkeep {
+	if a == nil {
 		return
 	}
 	registration := c.model.Setting("registration")
@@ -47,7 +47,7 @@ func (c *fuzzer) reportAdministrator(string) {
 	admin := c.administrator()
 	reporter := c.names[1]
 	v := c.newRoom(admin, c.oneIn(2), reporter)
-	if v == nil || !c.fuzzesErasure() {
+	if v == nil || !c.erasing {
 		return
 	}
 	in := chat.Where{ID: v.ID}

@@ -16,10 +16,8 @@ const soonMs = 40
 const dayMs = 24 * 3600 * 1000
 
 func (c *fuzzer) useScheduling(name string) {
-	if c.model.Level() >= chat.Everyday {
-		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.repeatReminder, c.fillSchedule,
-			c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder)(name)
-	}
+	pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.repeatReminder, c.fillSchedule,
+		c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder)(name)
 }
 
 func (c *fuzzer) nearDueDate() int64 { return c.cluster.Date() + soonMs }
@@ -134,7 +132,7 @@ func (c *fuzzer) scheduleAnything(name string) {
 	if c.oneIn(4) {
 		c.do(name, chat.SetProfile{Parts: pick(c, chat.ProfileStatus, chat.ProfileTitle), Status: "back"})
 	}
-	if c.model.Level() >= chat.Safeguards && c.oneIn(3) {
+	if c.oneIn(3) {
 		c.do(c.somebody(), chat.HoldScheduled{Name: pick(c, "", name)})
 		c.administer(name, chat.HoldScheduled{Name: pick(c, name, name, "nobody")})
 	}
@@ -261,7 +259,7 @@ func (c *fuzzer) scheduleAsBot(name string) {
 	c.commitAsOperator(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
 	renew := chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())}
 	holder := c.account(name)
-	holderLeaves := holder != nil && c.model.KnowsHolders() && !c.oneIn(3)
+	holderLeaves := holder != nil && !c.oneIn(3)
 	if holderLeaves {
 		c.commitAsOperator(chat.SetRole{Name: name, Admin: true})
 		c.do(name, renew)

@@ -71,7 +71,7 @@ func (c *fuzzer) loseReader(owner, reader string, v *chatmodel.Conversation) {
 func (c *fuzzer) shareReminder(third string) {
 	writer, owner := c.twoUsers()
 	v := c.newRoom(owner, c.oneIn(2), writer)
-	if v == nil || c.model.Level() < chat.Safeguards {
+	if v == nil {
 		return
 	}
 	before := len(c.model.EverItems())

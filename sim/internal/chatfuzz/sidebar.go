@@ -8,9 +8,6 @@ import (
 
 // arrangeSidebar changes a user's sidebar sections, and sometimes refers to another user's sections.
 func (c *fuzzer) arrangeSidebar(name string) {
-	if c.model.Level() < chat.Safeguards {
-		return
-	}
 	section := func() chat.SectionID {
 		if a := c.account(pick(c, name, name, name, c.somebody())); a != nil {
 			return pick(c, a.Sidebar(chatmodel.Now)...).ID

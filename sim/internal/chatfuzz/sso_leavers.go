@@ -17,7 +17,7 @@ func (c *signInFuzzer) returnAfterLeaving(stays string) {
 	code := chatmodel.HashOf(c.next())
 	c.commitAsOperator(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
 	a := c.account(name)
-	if a == nil || c.model.Level() < chat.Continuity {
+	if a == nil {
 		return
 	}
 	address := name + ".berg@" + proofs.Domain
@@ -42,7 +42,7 @@ func (c *signInFuzzer) returnAfterLeaving(stays string) {
 func (c *signInFuzzer) moveProvider(name string) {
 	p := c.model.Provider()
 	who := c.person(name)
-	if p.Issuer == "" || c.model.Level() < chat.Continuity {
+	if p.Issuer == "" {
 		return
 	}
 	from := p.Issuer

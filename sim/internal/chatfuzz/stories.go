@@ -350,7 +350,7 @@ func (c *fuzzer) newGeneral() {
 }
 
 // cleanUp has a user create rooms and invite others, one of whom writes, and then cleans those rooms up. A cluster
-// below the newest feature level is upgraded in between, so servers don't know who created every room and membership.
+// below the newest feature level is upgraded in between.
 func (c *fuzzer) cleanUp() {
 	maker, guest := c.twoUsers()
 	for range 2 {
@@ -367,7 +367,7 @@ func (c *fuzzer) cleanUp() {
 			chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
 	}
 	c.commit()
-	c.upgradeWithBots()
+	c.requireLevel(chat.NewestLevel)
 	if c.oneIn(2) {
 		c.set("max-rooms", pick(c, "1", "2", "1000")) // deleting the account archives rooms over the limit
 		c.do(maker, chat.DeleteAccount{})

@@ -88,10 +88,10 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	c.restartAndRead()
 }
 
-// beginAtOldLevel creates some state at an earlier feature level, which the upgrade has to convert.
+// beginAtOldLevel creates some state at the previous feature level, which the upgrade has to convert.
 func (s *swarm) beginAtOldLevel() {
 	c := s.jobs.fuzzer
-	c.requireLevel(chat.Upkeep + uint8(c.upTo(int(chat.NewestLevel-chat.Upkeep))))
+	c.requireLevel(chat.NewestLevel - 1)
 	s.jobs.resetSettings()
 	if s.chooseSubject() {
 		s.populate(OneMessage)

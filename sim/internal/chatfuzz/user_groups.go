@@ -11,9 +11,7 @@ import (
 // This file exercises the rules of core/chat/rules/user-groups.md.
 
 func (c *fuzzer) useUserGroups(name string) {
-	if c.model.Level() >= chat.Everyday {
-		pick(c, c.manageUserGroup, c.mentionChangingGroups, c.mentionChangingGroups, c.competeForName, c.leaveUserGroup)(name)
-	}
+	pick(c, c.manageUserGroup, c.mentionChangingGroups, c.mentionChangingGroups, c.competeForName, c.leaveUserGroup)(name)
 }
 
 func (c *fuzzer) userGroupName() string {

@@ -15,7 +15,7 @@ import (
 // replaceIdlestDevice signs out one device to make room for a takeover, and reports whether it did. It prefers the least
 // recently used device that has no lease.
 func (m *Model) replaceIdlestDevice(a *Account, c chat.Login) bool {
-	if !c.Takeover || m.at.Level < chat.Upkeep {
+	if !c.Takeover {
 		return false
 	}
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.leaseEnd, y.leaseEnd) })
@@ -48,7 +48,7 @@ func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
 
 // pushGuestCount expects the room's members to get a new summary when a guest joins or leaves without a notice.
 func (m *Model) pushGuestCount(v *Conversation, user *Account) {
-	if m.at.Level >= chat.Upkeep && user.Guest() {
+	if user.Guest() {
 		for _, member := range v.Members {
 			m.expectUnreadPush(member.Account, v.ID)
 		}

@@ -215,9 +215,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 func (m *Model) recordPasswordChange(a *Account) {
 	m.setCredential(a, true)
 	m.revokeResetLinks(a, true)
-	if m.at.Level >= chat.Teams {
-		m.endInvitesOf(a)
-	}
+	m.endInvitesOf(a)
 }
 
 // manageUser runs an administrator's or operator's command on another account. by is nil for an operator.
@@ -370,7 +368,7 @@ func (m *Model) AddFoundingInvite(hash chat.InviteHash) {
 }
 
 // adminUses returns how many of an invite's next uses create an administrator, at a log position and feature level.
-func (m *Model) adminUses(v *invite, pos uint64, level uint8) uint64 {
+func (m *Model) adminUses(v *invite, pos uint64) uint64 {
 	if !v.awaitsFounder.at(pos) {
 		return when(v.admin, v.uses.at(pos))
 	}
@@ -378,12 +376,12 @@ func (m *Model) adminUses(v *invite, pos uint64, level uint8) uint64 {
 		factors := a.factors.at(pos)
 		return m.isLinked(a, pos) || !a.noPassword.at(pos) || (factors != nil && len(factors.Passkeys) > 0)
 	}
-	return when[uint64](level < chat.Oversight || len(filter(m.administrators(pos), canSignIn)) == 0, 1)
+	return when[uint64](len(filter(m.administrators(pos), canSignIn)) == 0, 1)
 }
 
 // takeAdminUse reports whether the account that the entry creates with an invite is an administrator.
 func (m *Model) takeAdminUse(v *invite) bool {
-	isAdmin := m.adminUses(v, m.at.Index-1, m.at.Level) > 0
+	isAdmin := m.adminUses(v, m.at.Index-1) > 0
 	v.awaitsFounder.set(m.at.Index, false)
 	return isAdmin
 }
@@ -422,7 +420,7 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 		same != nil && same.by != by:
 		return refusal(chat.BadInvite)
 	case same != nil:
-	case by != nil && m.at.Level >= chat.Teams && m.settings.limitReached("max-invites", own):
+	case by != nil && m.settings.limitReached("max-invites", own):
 		return refusal(chat.TooManyOwnInvites)
 	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
 		return refusal(chat.TooManyInvites)

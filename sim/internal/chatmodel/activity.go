@@ -263,7 +263,7 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 	}
 	s.follow(by, r.Seq)
-	called := append(s.in.membersMentionedIn(by, c.Body, m.at.Level),
+	called := append(s.in.membersMentionedIn(by, c.Body),
 		s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
 	for _, a := range when(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
@@ -290,29 +290,25 @@ func (m *Model) firstFollowers(e *Entry, root *activityDraft) []*Account {
 }
 
 // membersMentionedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
-// that version has been overwritten, it records the index from which the leader could have known. The leader may have
-// read the text before the feature level was raised.
+// that version has been overwritten, it records the index from which the leader could have known.
 func (m *Model) membersMentionedByRoot(e *Entry, root *activityDraft) []*Account {
 	author := m.Account(root.msg.Author)
 	versions := root.msg.versions()
-	read := root.in.membersMentionedIn(author, e.Evidence.Named, m.Level())
+	read := root.in.membersMentionedIn(author, e.Evidence.Named)
 	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
-		isReadAt := func(level uint8) bool {
-			return slices.Equal(root.in.membersMentionedIn(author, version.Body, level), read)
-		}
-		if isReadAt(m.Level()) || isReadAt(m.level.at(version.Index)) {
+		if slices.Equal(root.in.membersMentionedIn(author, version.Body), read) {
 			if since := m.overwrittenAt(versions[i+1:]); since != Now {
 				m.want.evidenceAvailableAt = since
 			}
 			return read
 		}
 	}
-	return root.in.membersMentionedIn(author, root.msg.At(Now).Body, m.Level())
+	return root.in.membersMentionedIn(author, root.msg.At(Now).Body)
 }
 
 // membersMentionedIn returns the members whom a text mentions by name, except members who block its author.
-func (v *Conversation) membersMentionedIn(author *Account, body string, level uint8) (list []*Account) {
-	names := mentionedNames(stripCodeAndLinks(body), level)
+func (v *Conversation) membersMentionedIn(author *Account, body string) (list []*Account) {
+	names := mentionedNames(stripCodeAndLinks(body))
 	for _, member := range v.Members {
 		if a := member.Account; slices.Contains(names, a.lowerName) && !a.Blocks(author, Now) {
 			list = append(list, a)

@@ -38,7 +38,7 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 		{false, true, []string{"n1 pushed an unexpected activity update"}},
 	} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		attached := replica.Output{
 			Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 2, Pos: replica.Pos{Index: 6}}},
 		}
@@ -67,7 +67,7 @@ func TestListMayMissOnlyALostRow(t *testing.T) {
 	}{{"pin", 4, 7, nil}, {"mention", 4, 7, wrong}, {"pin", 1, 7, wrong}, {"pin", 4, 8, wrong}} {
 		l := inPrivateRoom()
 		l.run(ann, chat.Pin{In: ops, Seq: 2}, nil)
-		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		server.Lost(c.table, c.owner, 6)
 		l.run(ann, chat.Void{}, nil)

@@ -155,18 +155,18 @@ func (alert *Alert) isRead() bool {
 
 // isMentioned reports whether the current text of a message mentions the member. A server warning in a room always
 // does.
-func (member *Membership) isMentioned(msg *Message, level uint8) bool {
+func (member *Membership) isMentioned(msg *Message) bool {
 	if member.In.IsDirect() {
 		text := msg.At(Now)
 		isInGroup := reaches(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
-		return isInGroup || slices.Contains(mentionedNames(stripCodeAndLinks(text.Body), level), member.Account.lowerName)
+		return isInGroup || slices.Contains(mentionedNames(stripCodeAndLinks(text.Body)), member.Account.lowerName)
 	}
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }
 
 func (m *Model) newAlert(member *Membership, msg *Message) *Alert {
 	alert := &Alert{Message: msg, Member: member, span: span{since: msg.Index}}
-	alert.mentioned.set(msg.Index, member.isMentioned(msg, m.Level()))
+	alert.mentioned.set(msg.Index, member.isMentioned(msg))
 	alert.followed = msg.threadRoot() != 0 && member.In.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
 	return alert
 }
@@ -224,7 +224,7 @@ func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 		if alert := first(
 			member.Account.WaitingAlerts(), func(alert *Alert) bool { return alert.Message == msg },
 		); alert != nil {
-			alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(msg, m.Level()))
+			alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(msg))
 		}
 	}
 }

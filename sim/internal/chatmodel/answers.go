@@ -210,7 +210,7 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 		want.listing.Members = append(want.listing.Members,
 			chat.RoomMember{UID: member.Account.UID, Name: member.Account.Name, Owner: member.owner.at(pos),
 				Suspended: member.Account.suspended.at(pos), Guest: member.Account.guest.at(pos),
-				OwnGuest: m.level.at(pos) >= chat.Upkeep && member.isGuestOf(a, pos)})
+				OwnGuest: member.isGuestOf(a, pos)})
 	}
 	return want
 }
@@ -218,7 +218,7 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 // history returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
 // log positions. Replies whose entries are in lost are omitted from a thread.
 func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) response {
-	if q.Conversation == 0 && !isRoomName(q.With) && (!isGroupName(q.With) || m.level.at(pos) < chat.Teams) {
+	if q.Conversation == 0 && !isRoomName(q.With) && !isGroupName(q.With) {
 		return m.directHistory(a, q, pos, lost)
 	}
 	v, code := m.findToRead(a, chat.Where{Name: q.With, ID: q.Conversation}, pos)
@@ -333,15 +333,14 @@ func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replic
 
 // isRightNamesake reports whether a response correctly warns the viewer that another account has reused a deleted
 // account's name. The warning is the deletion date, or 0 for none. Every older account is warned until it writes to the
-// new one. Servers don't know the authors of imported messages or of messages from before feature level Rooms, so
-// either response is accepted then.
+// new one. Servers don't know the authors of imported messages, so either response is accepted then.
 func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.namesakeDeletedOn == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
 	}
 	v := findDirectConversation(viewer, other, pos)
 	switch {
-	case v != nil && (v.predatesRooms || v.Source != "" || m.level.at(pos) < chat.Rooms):
+	case v != nil && v.Source != "":
 		return date == 0 || date == other.namesakeDeletedOn
 	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
 		return msg.Author == viewer.UID
@@ -355,7 +354,7 @@ func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) 
 // openInvites returns the valid invites at a log position and cluster time, sorted by expiry.
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
-		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos, m.level.at(pos)),
+		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos),
 			LeftNs: v.expires - time, Guests: v.guest}
 		if v.by != nil {
 			open.By = v.by.Name

@@ -35,21 +35,18 @@ func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
 	})
 }
 
-func allowedInPost(cmd chat.Command, level uint8) bool {
+func allowedInPost(cmd chat.Command) bool {
 	switch c := cmd.(type) {
-	case chat.Send, chat.Edit, chat.Unsend, chat.React:
+	case chat.Send, chat.Edit, chat.Unsend, chat.React, chat.Pin, chat.ChangeUserGroup:
 		return true
 	case chat.Schedule:
 		return c.Kind == chat.ScheduledMessage
 	case chat.ChangeScheduled, chat.ManageScheduled:
 		return true
-	case chat.Pin:
-		return level >= chat.Continuity
-	case chat.ChangeUserGroup:
-		return level >= chat.Everyday
 	case chat.ChangeRoom:
-		later := []chat.RoomOp{chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom, chat.InviteMember}
-		return c.Op == chat.JoinRoom || (level >= chat.Continuity && slices.Contains(later, c.Op))
+		return slices.Contains([]chat.RoomOp{
+			chat.JoinRoom, chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom, chat.InviteMember,
+		}, c.Op)
 	}
 	return false
 }
@@ -62,7 +59,7 @@ func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outco
 	switch {
 	case m.refuseStopped(p) != chat.OK:
 		return refusal(m.refuseStopped(p))
-	case p.Room != nil || !allowedInPost(cmd, m.at.Level):
+	case p.Room != nil || !allowedInPost(cmd):
 		return refusal(chat.NotAllowed)
 	}
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))

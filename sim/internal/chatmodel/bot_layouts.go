@@ -11,7 +11,6 @@ import (
 
 type layout struct {
 	written, line uint64
-	hasKeyCopy    bool
 }
 
 // recordAttachmentsLine records, for a successful post, the line of its text at which the attachments begin.
@@ -19,7 +18,7 @@ func (m *Model) recordAttachmentsLine(c chat.Post, r chat.Result) {
 	switch Carried(c).(type) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {
-			l := layout{m.at.Index, c.AttachmentsLine, m.at.Level >= chat.Safeguards}
+			l := layout{m.at.Index, c.AttachmentsLine}
 			m.Conversation(r.Conversation).messageAt(r.Seq).layout.set(m.at.Index, l)
 		}
 	}
@@ -43,7 +42,7 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 		msg := v.messageAt(q.Seq)
 		known := msg.layout.at(pos)
 		lacks := func(table string) bool { return slices.Contains(s.lostDuring(c, table, uint64(v.ID)), msg.Index) }
-		lostWithoutTrace := lacks("message_layout") && (!known.hasKeyCopy || lacks("message_layout_key"))
+		lostWithoutTrace := lacks("message_layout") && lacks("message_layout_key")
 		switch {
 		case msg.Author != bot.UID, msg.At(pos).Body == "", r.Result == want && lostWithoutTrace:
 		case known.written > q.Written:
@@ -60,9 +59,9 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 }
 
 // UploadKey returns the upload key by which the file's author must still be able to find it, or 0. This applies only to
-// bots, from feature level Continuity on.
+// bots.
 func (m *Model) UploadKey(f *File) uint64 {
-	return when(m.Level() >= chat.Continuity && f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
+	return when(f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
 }
 
 // AllFiles returns the files that the message has ever had.

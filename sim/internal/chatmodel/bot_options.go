@@ -25,16 +25,10 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 		o.BacklogSec = c.Value
 	case c.Option == chat.BotEditEvents && c.Value <= 1:
 		o.EditEvents = c.Value == 1
-	case c.Option == chat.BotLegacyAPI && c.Value <= 1 && m.at.Level >= chat.Everyday:
-		o.LegacyAPI = c.Value == 1
-	case c.Option == chat.BotEvents && c.Value < 32 && m.at.Level >= chat.Everyday:
+	case c.Option == chat.BotEvents && c.Value < 32:
 		o.Events = chat.EventSet(c.Value)
-	case c.Option == chat.BotRetryForever && c.Value <= 1 && m.at.Level >= chat.Everyday:
+	case c.Option == chat.BotRetryForever && c.Value <= 1:
 		o.RetryForever = c.Value == 1
-	case c.Option == chat.BotLegacyMentions && c.Value <= 1 && m.at.Level >= chat.Safeguards:
-		o.LegacyMentions = c.Value == 1
-	case c.Option == chat.BotLegacyRetries && c.Value <= 1 && m.at.Level >= chat.Safeguards:
-		o.LegacyRetries = c.Value == 1
 	default:
 		return refusal(chat.BadSetting)
 	}
@@ -43,6 +37,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 	return chat.Result{UID: a.UID}
 }
 
+// setHookOption never succeeds, because the only webhook setting has been removed.
 func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
 	switch {
@@ -50,14 +45,8 @@ func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 		return refusal(chat.NoSuchHook)
 	case by.Guest():
 		return refusal(chat.NotAllowed)
-	case c.Option != chat.BotLegacyMentions || c.Value > 1:
-		return refusal(chat.BadSetting)
 	}
-	o := p.options.now()
-	o.LegacyMentions = c.Value == 1
-	m.want.action = when(o != p.options.now() && !p.Room.ownedBy(by, Now), "changed the webhook "+p.Account.Name)
-	p.options.set(m.at.Index, o)
-	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
+	return refusal(chat.BadSetting)
 }
 
 func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
@@ -75,55 +64,9 @@ func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 // showBot adds a bot's settings and last errors to an account listing. p may be nil.
 func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	if p != nil {
-		shown.Options = m.botOptions(p, pos)
+		shown.Options = p.options.at(pos)
 		shown.LastRefusal = p.refusal.at(pos)
 		shown.GivenUp = p.delivery.givenUp.at(pos)
-	}
-}
-
-// botOptions returns the settings of a bot or webhook. Below feature level Everyday, the legacy settings are derived
-// from its age and the servers' configuration.
-func (m *Model) botOptions(p *Program, pos uint64) chat.BotOptions {
-	o := p.options.at(pos)
-	if m.level.at(pos) < chat.Everyday {
-		o.LegacyAPI = m.predatesLevel9(p, pos) && m.NoLegacy&chat.LegacyAPI == 0
-		o.LegacyMentions = m.NoLegacy&chat.LegacyMentions == 0
-		o.LegacyRetries = m.NoLegacy&chat.LegacyRetries == 0
-	}
-	return o
-}
-
-func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
-	return m.level.at(pos) < chat.Continuity || (p.hasToken(pos) && p.maker.at(pos) == nil)
-}
-
-// storeLegacyBotOptions stores the bots' and webhooks' legacy settings before an upgrade from below feature level
-// Everyday. An upgrade to exactly that level follows the rule of release 0.6. An upgrade to a higher level preserves
-// each one's behaviour.
-func (m *Model) storeLegacyBotOptions(level uint8) {
-	for _, p := range m.programs {
-		o := m.botOptions(p, Now)
-		if level == chat.Everyday {
-			o = p.options.now()
-			o.LegacyAPI = m.predatesLevel9(p, Now)
-		}
-		p.options.set(m.at.Index, o)
-	}
-}
-
-// CompareStoredOptions checks the settings of all bots and webhooks after an upgrade, because clients seldom list them.
-func (m *Model) CompareStoredOptions(s *chat.State) {
-	for _, p := range when(m.Level() >= chat.Everyday, m.programs) {
-		want := when(p.Account.Lives(), p.options.now())
-		if p.Room != nil && p.hasToken(Now) {
-			want = chat.BotOptions{LegacyMentions: p.options.now().LegacyMentions}
-		}
-		if got := s.BotOptions(p.Account.UID); got != want {
-			m.mismatch(ofAnswers, "an upgrade stored the wrong settings for a bot or webhook",
-				differ(got, want, fields),
-				"entry", m.entryText(m.at.Index),
-				"account", m.accountText(p.Account.UID))
-		}
 	}
 }
 

@@ -225,9 +225,7 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response 
 	list := &replica.HookList{}
 	for _, p := range shown {
 		m.observer.Met(coverage.HookListed)
-		hook := m.hook(p, pos)
-		hook.LegacyMentions = m.botOptions(p, pos).LegacyMentions
-		list.Hooks = append(list.Hooks, hook)
+		list.Hooks = append(list.Hooks, m.hook(p, pos))
 	}
 	return response{hooks: list}
 }

@@ -134,7 +134,7 @@ func (m *Model) DrawRepeat(upTo func(n int) int) chat.Repeat {
 	default:
 		r.Days = chat.EveryDay
 	}
-	if m.Level() >= chat.Safeguards && upTo(3) == 0 {
+	if upTo(3) == 0 {
 		r.Interval = []uint8{2, 2, 3, 12}[upTo(4)]
 		r.Phase = uint8(upTo(int(r.Interval)))
 	}

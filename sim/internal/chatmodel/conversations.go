@@ -37,8 +37,6 @@ type Conversation struct {
 	firstEdit     uint64 // index of the first entry that edited a message
 	topic         versioned[string]
 	memberships   []*Membership // including former members
-	// predatesRooms is true if the conversation has messages from before feature level Rooms.
-	predatesRooms bool
 
 	ownersOnly, autoJoin versioned[bool]
 
@@ -104,8 +102,7 @@ type Message struct {
 	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
 	mentionsLost bool
 
-	// groupsLackKeyCopy is set if no second copy of the message's user group mentions exists in the database. Either
-	// they were written before feature level Safeguards, or a fault has removed that copy.
+	// groupsLackKeyCopy is set if a fault has removed the second copy of the message's user group mentions.
 	groupsLackKeyCopy bool
 }
 
@@ -259,7 +256,7 @@ func findDirectConversation(a, b *Account, pos uint64) *Conversation {
 // Find looks up a conversation for a user. A conversation that the user may not read gets the same error as one that
 // doesn't exist.
 func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
-	if w.ID == 0 && isGroupName(w.Name) && reader != nil && m.level.at(pos) >= chat.Teams {
+	if w.ID == 0 && isGroupName(w.Name) && reader != nil {
 		_, v, code := m.resolveGroupDM(reader, w.Name, pos)
 		return v, cmp.Or(code, when(v == nil, chat.NoSuchMessage))
 	}
@@ -334,7 +331,7 @@ func (m *Model) appendMessage(v *Conversation, by *Account, msg chat.Message) ch
 		threadOnlyCount: v.threadOnlyUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
 	m.want.message.scheduledItem = m.want.deliveredItem
 	v.Messages = append(v.Messages, m.want.message)
-	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
+	if member := v.Member(by, Now); member != nil {
 		m.recordOwnMessage(member)
 	}
 	m.expectUnreadPush(by, v.ID)
@@ -358,9 +355,9 @@ func (m *Model) refuseBody(body string) chat.Code {
 
 func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	switch {
-	case m.at.Level >= chat.Rooms && isRoomName(c.To):
+	case isRoomName(c.To):
 		return m.sendToRoom(e, by, m.findRoom(chat.Where{Name: c.To}, Now), c)
-	case m.at.Level >= chat.Teams && isGroupName(c.To):
+	case isGroupName(c.To):
 		return m.sendToGroup(e, by, c)
 	}
 	return m.sendDirect(by, c)
@@ -381,7 +378,7 @@ func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 	}
 	v := findDirectConversation(by, to, Now)
 	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now))
-	return refusal(when(m.at.Level >= chat.InboxIsKept && quotesMissing, chat.NoSuchMessage))
+	return refusal(when(quotesMissing, chat.NoSuchMessage))
 }
 
 func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
@@ -456,20 +453,16 @@ func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 	m.markIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits = append(msg.Edits, edit)
 	v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
-	// An edit that was proposed before the upgrade leaves the old text on disk.
-	if m.at.Level < chat.Teams && m.Level() >= chat.Teams {
-		m.requestSweep()
-	}
-	if unsend && m.at.Level >= chat.Teams {
+	if unsend {
 		s := m.draftOf(e, msg)
 		s.reactions = nil
 		s.emoji = nil
 		s.pinnedBy = nil
 		m.saveActivity(s, false)
 	}
-	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {
+	if !v.IsDirect() {
 		m.countMentions(v, by, msg, nil)
-	} else if v.IsDirect() && !unsend {
+	} else if !unsend {
 		m.mentionPartner(v, by, msg)
 	}
 	if unsend && m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0 {

@@ -139,7 +139,7 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 // replaceUnusedDevice closes the least recently used device if it has been idle for 30 days, and reports whether it did.
 func (m *Model) replaceUnusedDevice(a *Account) bool {
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
-	if m.at.Level < chat.Rooms || m.at.Time-d.lastUsed < 30*day {
+	if m.at.Time-d.lastUsed < 30*day {
 		return false
 	}
 	m.observer.Met(coverage.UnusedDeviceReplaced)

@@ -29,13 +29,11 @@ func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, li
 	if a != nil {
 		a.mail.invitation = link.Hash
 	}
-	if m.at.Level >= chat.Oversight {
-		v := &invitation{Letter: l, by: by, life: life}
-		v.delivery.set(m.at.Index, chat.DeliveryQueued)
-		m.mail.invitations = append(m.mail.invitations, v)
-		if a == nil {
-			m.openInvite(link.Hash).personal = true
-		}
+	v := &invitation{Letter: l, by: by, life: life}
+	v.delivery.set(m.at.Index, chat.DeliveryQueued)
+	m.mail.invitations = append(m.mail.invitations, v)
+	if a == nil {
+		m.openInvite(link.Hash).personal = true
 	}
 }
 

@@ -134,7 +134,7 @@ func (m *Model) updateMissed(alert *Alert, cmd chat.Command) {
 	member := alert.Member
 	text := alert.At(Now)
 	if text.Edited == m.at.Index {
-		alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(alert.Message, m.Level()))
+		alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(alert.Message))
 	}
 	isGone := text.Unsent() || m.IsErased(alert.Message, Now) || !member.has(Now)
 	if isGone || alert.isRead() || m.readsThreadOf(alert, cmd) || !m.getsEmails(member.Account) {

@@ -333,9 +333,9 @@ type ErasedText struct {
 	Reported bool
 }
 
-// ErasedTexts returns all erased texts except notices, whose texts are not unique. Nothing is erased below level Teams.
+// ErasedTexts returns all erased texts except notices, whose texts are not unique.
 func (m *Model) ErasedTexts() (list []ErasedText) {
-	for _, v := range when(m.Level() >= chat.Teams, m.conversations) {
+	for _, v := range m.conversations {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return !msg.Notice && msg.Author != 0 }) {
 			versions := msg.versions()
 			for i, e := range versions {
@@ -358,7 +358,7 @@ func (msg *Message) versions() []Edit {
 // overwrittenAt returns the index of the first edit that removes all earlier texts from the rows, or Now if none does.
 func (m *Model) overwrittenAt(edits []Edit) uint64 {
 	for _, e := range edits {
-		if !e.authorErased && m.entry(e.Index).level >= chat.Teams {
+		if !e.authorErased {
 			return e.Index
 		}
 	}

@@ -45,7 +45,7 @@ func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from,
 // queueLimit returns how much of the recipient's queue a direct message in v may use. v is nil for the first message.
 func (m *Model) queueLimit(v *Conversation, to *Account) uint64 {
 	places := uint64(m.settings.maxQueue)
-	if v == nil || m.at.Level < chat.InboxIsKept {
+	if v == nil {
 		return places
 	}
 	undelivered := v.Last() - v.Member(to, Now).delivered
@@ -53,7 +53,7 @@ func (m *Model) queueLimit(v *Conversation, to *Account) uint64 {
 	if undelivered > places/1000 {
 		places -= places / 10
 	}
-	if m.at.Level >= chat.Teams && m.settings.sendRate != 0 && undelivered >= share {
+	if m.settings.sendRate != 0 && undelivered >= share {
 		return min(places, share)
 	}
 	return places
@@ -64,7 +64,7 @@ func (m *Model) queueLimit(v *Conversation, to *Account) uint64 {
 func (m *Model) addDirectEvents(v *Conversation, by, to *Account) {
 	seq := v.Last()
 	author := v.Member(by, Now)
-	if m.at.Level >= chat.OwnIsDelivered && author.delivered == seq-1 {
+	if author.delivered == seq-1 {
 		author.delivered = seq
 	}
 	if by.Waiting() < uint64(m.settings.maxQueue) {
@@ -163,9 +163,7 @@ func (m *Model) dropAcknowledged(a *Account) {
 	for _, d := range a.Devices {
 		all = min(all, m.cursorOf(d, Now))
 	}
-	if m.Level() >= chat.Upkeep {
-		all -= min(all, uint64(a.UID)%(step-1))
-	}
+	all -= min(all, uint64(a.UID)%(step-1))
 	a.dropped.set(m.at.Index, max(all/step*step, a.dropped.now()))
 }
 

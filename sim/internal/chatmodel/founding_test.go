@@ -24,7 +24,7 @@ func TestFoundingInviteFollowsTheModel(t *testing.T) {
 		l.model = chatmodel.New(settings, chat.Sizes{}, l)
 		l.model.AddFoundingInvite(founding)
 		operate := func(cmd chat.Command) { l.run(chat.DeviceID{}, chat.ByOperator{Seq: l.last, Command: cmd}, nil) }
-		l.run(chat.DeviceID{}, chat.Raise{Level: chat.Safeguards}, nil)
+		l.run(chat.DeviceID{}, chat.Raise{Level: chat.FloorLevel}, nil)
 		invites := []chat.InviteHash{founding, chatmodel.HashOf(2), chatmodel.HashOf(3), chatmodel.HashOf(3)}
 		operate(chat.CreateInvite{Hash: invites[1], Uses: 2, LifeNs: 1e9, Admin: true})
 		operate(chat.CreateInvite{Hash: invites[2], Uses: 9, LifeNs: 1e9})
@@ -35,7 +35,7 @@ func TestFoundingInviteFollowsTheModel(t *testing.T) {
 			name := fmt.Sprint("user", n)
 			switch r.IntN(6) {
 			case 0:
-				l.run(chat.DeviceID{}, chat.Raise{Level: chat.Oversight}, nil)
+				l.run(chat.DeviceID{}, chat.Raise{Level: chat.NewestLevel}, nil)
 			case 1:
 				operate(chat.SetRole{Name: name, Admin: r.IntN(2) == 0})
 			case 2:

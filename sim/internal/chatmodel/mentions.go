@@ -44,10 +44,9 @@ func (msg *Message) NamesUserGroup() bool {
 	return len(msg.mentionsAt(max(msg.Index, msg.At(Now).Edited)).groups) > 0
 }
 
-// mentionNamesIn returns the names that follow an '@' in a text. It returns none below feature level Everyday.
+// mentionNamesIn returns the names that follow an '@' in a text.
 func (m *Model) mentionNamesIn(text string) []string {
-	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
-		mentionedNames(stripCodeAndLinks(text), m.at.Level)), func(name string) bool {
+	return slices.DeleteFunc(mentionedNames(stripCodeAndLinks(text)), func(name string) bool {
 		return strings.TrimRight(name, punctuation) == ""
 	})
 }
@@ -115,16 +114,13 @@ func (m *Model) withUnreached(r chat.Result) chat.Result {
 func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
 	body := msg.At(Now).Body
 	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
-	if m.at.Level < chat.Everyday || (!quotes && len(m.mentionNamesIn(body)) == 0) {
+	if !quotes && len(m.mentionNamesIn(body)) == 0 {
 		return
 	}
 	t := &mentionedText{written: m.at.Index, accounts: accounts}
 	for _, g := range groups {
 		t.groups = append(t.groups,
 			groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
-	}
-	if len(groups) > 0 && m.at.Level < chat.Safeguards {
-		msg.groupsLackKeyCopy = true
 	}
 	msg.mentioned = append(msg.mentioned, t)
 	m.want.mentioned = t

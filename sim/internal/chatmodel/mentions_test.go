@@ -10,21 +10,18 @@ import (
 // A leader may overlook a lost group mention only if no key copy reveals the loss.
 func TestLostGroupMentionMustBeDetected(t *testing.T) {
 	for _, c := range []struct {
-		level      uint8
 		lost, want []string
 	}{
-		{chat.Everyday, []string{"mentioned"}, nil},
-		{chat.Safeguards, []string{"mentioned", "mentioned_key"}, nil},
-		{chat.Safeguards, []string{"mentioned"}, []string{"user groups to an entry that its message never had"}},
+		{[]string{"mentioned", "mentioned_key"}, nil},
+		{[]string{"mentioned"}, []string{"user groups to an entry that its message never had"}},
 	} {
 		l := inPrivateRoom()
-		l.run(chat.DeviceID{}, chat.Raise{Level: c.level}, nil)
 		l.said = chat.Message{} // the next command takes no evidence
 		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "bob"}
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: create}, nil)
 		l.run(ann, chat.Send{To: "#ops", Body: "@oncall helo"}, nil)
 		for _, table := range c.lost {
-			l.model.Watch("n1", false, chatmodel.Acknowledgements{}).Lost(table, uint64(l.said.Conversation), l.last)
+			l.model.Watch("n1", chatmodel.Acknowledgements{}).Lost(table, uint64(l.said.Conversation), l.last)
 		}
 		l.run(ann, chat.Edit{In: ops, Seq: l.said.Seq, Body: "@oncall hello"}, nil)
 		l.want(t, c.want...)

@@ -24,7 +24,6 @@ type listItem struct {
 // for many accounts.
 func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	switch had := a.mentionIn(msg); {
-	case m.at.Level < chat.Teams:
 	case mentions && had == nil:
 		a.mentions = append(a.mentions, &mention{span{since: m.at.Index}, msg, shared})
 	case mentions:
@@ -39,7 +38,7 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 // so former members lose it.
 func (m *Model) updateMentionLists(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
-	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
+	shared := len(all) >= m.sizes.ManyMentioned
 	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool {
 		return slices.Contains(v.mentionedWithMany, a)
 	})

@@ -23,9 +23,6 @@ const Now = 1<<64 - 1
 
 // Model holds the expected chat state at every position of one log.
 type Model struct {
-	// NoLegacy holds the legacy bot settings that every server's configuration turns off.
-	NoLegacy chat.LegacySet
-
 	observer Observer
 
 	level    versioned[uint8]
@@ -44,29 +41,23 @@ type Model struct {
 	push                 webPush
 	mail                 mail
 	scheduler            schedulerState
-	// hasLegacyRooms is set if a user joined a room, or a creator left one, below feature level Teams.
-	hasLegacyRooms bool
-	// hasLegacyTokens is set if an administrator obtained a bot's token below feature level Upkeep.
-	hasLegacyTokens bool
-	// commandLevel is the feature level of the last command from a device. No later command can have a lower level.
-	commandLevel  uint8
-	operatorSeq   uint64
-	warnings      []chat.Warn      // unresolved warnings, oldest first
-	retention     versioned[int64] // cluster-wide retention, in seconds
-	calendar      versioned[dateAnchor]
-	reports       []*report // including closed reports
-	reportedTexts []reportedText
-	actions       []chat.Action
-	programs      []*Program // bots, webhooks and imported integrations, sorted by UID
-	tokens        []chat.InviteHash
-	sourceLinks   []*sourceLink
-	updates       []*importUpdate
-	provider      chat.Provider
-	issuer        versioned[string]
-	hasRules      versioned[bool] // the provider admits only some domains or groups
-	userGroups    []*UserGroup
-	sweepStart    uint64 // index of the entry that started the running text sweep, or 0
-	sweepAgain    bool   // another sweep must follow the running one
+	operatorSeq          uint64
+	warnings             []chat.Warn      // unresolved warnings, oldest first
+	retention            versioned[int64] // cluster-wide retention, in seconds
+	calendar             versioned[dateAnchor]
+	reports              []*report // including closed reports
+	reportedTexts        []reportedText
+	actions              []chat.Action
+	programs             []*Program // bots, webhooks and imported integrations, sorted by UID
+	tokens               []chat.InviteHash
+	sourceLinks          []*sourceLink
+	updates              []*importUpdate
+	provider             chat.Provider
+	issuer               versioned[string]
+	hasRules             versioned[bool] // the provider admits only some domains or groups
+	userGroups           []*UserGroup
+	sweepStart           uint64 // index of the entry that started the running text sweep, or 0
+	sweepAgain           bool   // another sweep must follow the running one
 
 	entries []*entry // entries[i] has index i+1; nil if it has no command
 
@@ -130,7 +121,6 @@ type entry struct {
 	changedCounts []unreadKey
 	term          uint64
 	time          int64
-	level         uint8
 	// changesErasure is set if the entry erases in bulk, or changes a retention period or the take-back setting.
 	changesErasure bool
 	// actor is the account to which a change of a message's reactions, pin or thread is attributed.
@@ -184,7 +174,7 @@ type outcome struct {
 // Apply applies the next entry to the model, and compares the result with core's outcome.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
-	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device,
+	given := &entry{command: e.Command, term: e.Term, time: e.Time, device: e.Device,
 		invite: e.Evidence.Invite}
 	m.at = e.Stamp
 	m.evidence = &e.Evidence
@@ -194,7 +184,6 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	open := m.warnings
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
 	if e.Numbered {
-		m.commandLevel = e.Level
 		w.result = m.runDeviceCommand(e, got)
 	} else {
 		w.result = m.execute(e, nil, e.Command, got)
@@ -208,7 +197,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.online.set(e.Index, a.leaseHolder() != nil)
 		a.suspended.set(e.Index, a.Suspended && a.Lives())
 		a.inDoubt.set(e.Index, a.InDoubt())
-		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
+		a.ownsNothing.set(e.Index, a.Suspended)
 	}
 	m.updateEmails(e.Command)
 	m.compareOutcome(got)
@@ -469,9 +458,6 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Raise:
 		before := m.Level()
 		m.raiseFeatureLevel(c.Level)
-		if before < chat.Continuity {
-			m.dismissFromWarningRooms()
-		}
 		if before < chat.SafeDefaults && m.revokes() {
 			m.pauseOrphans()
 		}
@@ -494,15 +480,8 @@ func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
 func (m *Model) Level() uint8 { return m.level.now() }
 
 func (m *Model) raiseFeatureLevel(level uint8) {
-	if m.Level() < chat.Rooms && level >= chat.Rooms {
-		m.upgradeToRooms()
-	}
-	edited := func(v *Conversation) bool { return v.firstEdit != 0 }
-	if m.Level() < chat.Teams && level >= chat.Teams && first(m.conversations, edited) != nil {
-		m.requestSweep()
-	}
-	if m.Level() < chat.Everyday && level >= chat.Everyday {
-		m.storeLegacyBotOptions(level)
+	if m.Level() < chat.FloorLevel { // the first command of every log
+		m.openRoom(general, false)
 	}
 	m.level.set(m.at.Index, max(level, m.Level()))
 }

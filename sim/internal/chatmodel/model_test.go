@@ -37,7 +37,7 @@ var (
 // run lets spoil, unless it is nil, change what core has made of the command.
 func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {
 	l.last++
-	at := chat.Stamp{Index: l.last, Level: max(chat.Teams, l.state.Level())}
+	at := chat.Stamp{Index: l.last, Level: max(chat.FloorLevel, l.state.Level())}
 	e := chatmodel.Entry{Stamp: at, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
 	e.Evidence.Activity = l.activity
 	e.Evidence.Invite = l.invite
@@ -63,7 +63,7 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 func inPrivateRoom() *log {
 	l := &log{state: chat.New(chat.DefaultSettings())}
 	l.model = chatmodel.New(chat.DefaultSettings(), chat.Sizes{}, l)
-	l.run(chat.DeviceID{}, chat.Raise{Level: chat.Teams}, nil)
+	l.run(chat.DeviceID{}, chat.Raise{Level: chat.FloorLevel}, nil)
 	l.run(ann, chat.Signup{Name: "ann"}, nil)
 	l.run(bob, chat.Signup{Name: "bob"}, nil)
 	l.run(ann, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, nil)
@@ -88,7 +88,7 @@ func (l *log) want(t *testing.T, words ...string) {
 func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l := inPrivateRoom()
 	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
-	l.want(t, `7 by bob (account 3) at level 7: leave "#ops"`,
+	l.want(t, `7 by bob (account 3) at level 12: leave "#ops"`,
 		"got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
 }
 
@@ -111,7 +111,7 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 				Pushes: []replica.Push{{Event: *l.model.Event(3, 2), Pos: replica.Pos{Index: 6}, Message: &l.said,
 					Room: "#ops", Author: "ann"}},
 			}
-			server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+			server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 1, Rooms: true}, &out, l.last)
 			if removed == showsEdit {
 				l.want(t, "n1 pushed an event or text that differs",
@@ -127,7 +127,7 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 	for _, lost := range []uint64{5, 6} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		match := replica.Match{ID: 1, Words: "first", Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21}
 		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
@@ -159,7 +159,7 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 		{"eve", 0, replica.Filter{}, []string{"n1 responded to a query with a result code that differs"}},
 	} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", false, chatmodel.Acknowledgements{})
+		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		match := replica.Match{ID: 1, Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21, Filter: c.asked}
 		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
@@ -168,23 +168,6 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 		server.Replied(chatmodel.Call{Call: &call},
 			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: found})
 		l.want(t, c.want...)
-	}
-}
-
-// Only a server of the version before may refuse a member the history of a room.
-func TestOlderServerReadsNoRoom(t *testing.T) {
-	for _, older := range []bool{false, true} {
-		l := inPrivateRoom()
-		server := l.model.Watch("n1", older, chatmodel.Acknowledgements{})
-		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
-		call := replica.Call{Device: session.DeviceID(bob), Query: replica.History{Conversation: 4}}
-		server.Replied(chatmodel.Call{Call: &call},
-			&replica.Reply{Class: session.Rejected, Code: string(chat.NoSuchUser), Pos: replica.Pos{Index: 6}})
-		if older {
-			l.want(t)
-		} else {
-			l.want(t, "n1 responded to a query with a result code that differs")
-		}
 	}
 }
 

@@ -248,7 +248,7 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	byToken := !e.Numbered && !operated && m.want.caller != nil
 	must, may := m.isAudited(e.Command)
 	hasActor := e.Numbered || operated || byToken
-	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || !hasActor {
+	if m.want.result.Code != chat.OK || !hasActor {
 		must = false
 		may = false
 	}

@@ -28,8 +28,6 @@ func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Program {
 // setTokenHolder records who holds a bot's new token. If an operator requested the token, the bot itself is the holder.
 func (m *Model) setTokenHolder(bot *Program) {
 	switch by := m.want.caller; {
-	case m.at.Level < chat.Upkeep:
-		m.hasLegacyTokens = m.hasLegacyTokens || by != nil
 	case m.revokes() && by.descendsFrom(bot):
 	case by != nil && by.IsProgram() && !m.revokes():
 		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
@@ -46,9 +44,6 @@ func (a *Account) descendsFrom(bot *Program) bool {
 	}
 	return a.program.Maker() == bot.Account || a.program.Maker().descendsFrom(bot)
 }
-
-// KnowsHolders reports whether servers know the holder of every token issued to an administrator, now and in future.
-func (m *Model) KnowsHolders() bool { return m.commandLevel >= chat.Upkeep && !m.hasLegacyTokens }
 
 // Maker returns the account that is responsible for the token, or nil.
 func (p *Program) Maker() *Account { return p.maker.now() }
@@ -113,7 +108,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	m.removeEmail(a)
 	m.want.action = "offboarded " + c.Name
 	r := chat.Result{UID: a.UID}
-	for _, p := range when(m.at.Level >= chat.Safeguards && !c.KeepTokens, m.programs) {
+	for _, p := range when(!c.KeepTokens, m.programs) {
 		if p.Maker() == a && p.Account != a {
 			held := m.holdItems(p.Account, coverage.LeaversItemHeld)
 			r.Discarded += held
@@ -169,7 +164,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 
 // suspendedRecipients returns the names of the suspended recipients, which are reported to the sender. It is empty for a room.
 func (m *Model) suspendedRecipients(v *Conversation) string {
-	if m.at.Level < chat.Upkeep || (!v.IsDirect() && !v.IsGroup()) {
+	if !v.IsDirect() && !v.IsGroup() {
 		return ""
 	}
 	return strings.Join(m.sortedNames(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
@@ -234,7 +229,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 		}
 	}
 	b.Reminders = m.leftReminders(a, by, pos)
-	for _, p := range when(admin && m.level.at(pos) >= chat.Safeguards, m.programs) {
+	for _, p := range when(admin, m.programs) {
 		n := count(m.itemsOf(p.Account, pos), func(it *Item) bool {
 			return it.At(pos).Due != 0 && it.Kind != chat.StatusEnd
 		})

@@ -16,7 +16,7 @@ func FuzzModelFindsMentions(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, name := range texttest.People {
 			if got := slices.Contains(
-				mentionedNames(stripCodeAndLinks(text), chat.NewestLevel), name,
+				mentionedNames(stripCodeAndLinks(text)), name,
 			); got != chat.Mentions(text, name) {
 				t.Errorf("%q mentions %s: the model says %t", text, name, got)
 			}

@@ -56,11 +56,11 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	wrong := func(rule string, diff *difference) {
 		m.mismatch(ofAnswers, s.name+" "+rule, diff, "entry", m.entryText(index))
 	}
-	// The result of a first message warns if the recipient's name was reused. Only an older server, or one that no
-	// longer knows the device, may return a recorded warning about the sender instead.
+	// The result of a first message warns if the recipient's name was reused. Only a server that no longer knows
+	// the device may return a recorded warning about the sender instead.
 	want := e.result
 	hasWarning := want.Recreated != 0 && want.Seq != 0
-	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning && !s.older &&
+	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning &&
 		(d.has(s.applied) || r.Result != want) {
 		want.Recreated = namesakeDate(v, e.caller)
 	}
@@ -136,11 +136,6 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	}
 	want, known := m.expectedResponse(d, c.Query, pos)
 	switch q := c.Query.(type) {
-	case replica.History:
-		// An older server has no rooms: it ignores an ID, and treats "#ops" as an account name.
-		if s.older {
-			want = m.directHistory(d.Account, q, pos, nil)
-		}
 	case replica.Typing:
 		s.checkTyping(typing{q, d.ID}, pos)
 	case replica.Search:

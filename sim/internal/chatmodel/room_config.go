@@ -53,7 +53,7 @@ func (m *Model) archive(v *Conversation) {
 // contains only normalised names.
 func (m *Model) isValidRoomName(name string) bool {
 	name, found := strings.CutPrefix(name, "#")
-	if !found || m.at.Level < chat.Teams {
+	if !found {
 		return found && isName(name)
 	}
 	ascii := strings.Map(func(r rune) rune { return cmp.Or(when(r >= utf8.RuneSelf && isVisible(r), 'a'), r) }, name)

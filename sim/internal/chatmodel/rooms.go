@@ -40,10 +40,6 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	return standsIn || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
-// KnowsMakers reports whether servers know who created every room and membership, now and in future. They don't record
-// this below feature level Teams.
-func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.hasLegacyRooms }
-
 // inviter returns the account that added the member, or nil if the member joined unaided or it is unknown.
 func (member *Membership) inviter() *Account {
 	return when(member.addedBy != member.Account, member.addedBy)
@@ -69,22 +65,6 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 	m.conversations = append(m.conversations, v)
 	m.rooms = append(m.rooms, v)
 	return v
-}
-
-// upgradeToRooms performs the upgrade to feature level Rooms, which creates #general. All existing messages count as
-// read.
-func (m *Model) upgradeToRooms() {
-	for _, v := range m.conversations {
-		v.predatesRooms = true
-		for _, member := range v.Members {
-			member.read = v.Last()
-			m.updateUnreadCounts(member)
-		}
-	}
-	m.openRoom(general, false)
-	for _, a := range filter(m.accounts, (*Account).Lives) {
-		m.joinGeneral(a)
-	}
 }
 
 func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.findRoom(chat.Where{Name: general}, Now), a) }
@@ -127,7 +107,7 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 // quotedAuthor returns the author whom a quoting reply mentions, or nil. The leader must have attached the quoted
 // message to the log entry.
 func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
-	if m.at.Level < chat.Teams || c.ReplyTo == 0 || c.Placement != chat.InConversation {
+	if c.ReplyTo == 0 || c.Placement != chat.InConversation {
 		return nil
 	}
 	quoted := by.In.Messages[c.ReplyTo-1]
@@ -227,7 +207,7 @@ func (m *Model) validateRoomChange(v *Conversation, by, user *Account, op chat.R
 		return chat.NotMember
 	case (op == chat.RemoveMember || op == chat.SetMemberRole) && v.Member(user, Now) == nil:
 		return chat.NotMember
-	case op == chat.RemoveMember && !manages && m.at.Level >= chat.Upkeep && v.Member(user, Now).isGuestOf(by, Now):
+	case op == chat.RemoveMember && !manages && v.Member(user, Now).isGuestOf(by, Now):
 		m.observer.Met(coverage.GuestRemovedByInviter)
 	case forManagers && !manages:
 		return chat.NotAllowed
@@ -252,9 +232,8 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		if refused := m.checkRoomLimits(by, user, v); refused.Code != chat.OK {
 			return refused
 		}
-		m.hasLegacyRooms = m.hasLegacyRooms || m.at.Level < chat.Teams
 		if !user.Blocks(by, Now) {
-			m.addMember(v, user, when(m.at.Level >= chat.Teams, by))
+			m.addMember(v, user, by)
 			notice = "added " + user.Name
 		}
 	}
@@ -266,7 +245,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		notice = "joined the room"
 		othersMustKnow = true
 	}
-	if notice != "" && m.at.Level >= chat.Teams && othersMustKnow {
+	if notice != "" && othersMustKnow {
 		m.postMembershipNotice(v, by, notice)
 		r.Date = m.at.Date
 	} else if notice != "" {
@@ -332,10 +311,6 @@ func (m *Model) endMembership(member *Membership) {
 			m.pause(p, chat.PausedByDeparture)
 		}
 	}
-	if v.Creator == a && m.at.Level < chat.Teams {
-		v.Creator = nil
-		m.hasLegacyRooms = true
-	}
 	if v.IsGroup() && v.Active(Now) {
 		m.observer.Met(coverage.GroupArchived)
 	}
@@ -359,7 +334,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 		return refusal(chat.NoSuchUser)
 	}
 	theirs := func(v *Conversation) bool { return v.createdBy(meant) }
-	spares := m.at.Level >= chat.Upkeep && !c.Spam
+	spares := !c.Spam
 	r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
 		if spares && (v.IsGroup() || (v.Private && v.Last() > 1)) {
@@ -383,7 +358,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 		return refusal(chat.NoSuchUser)
 	}
 	stays := func(member *Membership) bool {
-		return m.at.Level >= chat.Upkeep && member.In.IsGroup() && member.In.Active(Now)
+		return member.In.IsGroup() && member.In.Active(Now)
 	}
 	spared := count(by.rooms, func(member *Membership) bool {
 		return stays(member) && member.invitedBy(meant) && !member.hasWritten()
@@ -440,7 +415,7 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 // archiveExcessRooms archives a deleted account's empty rooms if it has more active rooms than max-rooms, even if that limit
 // is disabled.
 func (m *Model) archiveExcessRooms(a *Account) {
-	if m.at.Level >= chat.Teams && m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
+	if m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
 		m.archiveAll(len(m.rooms), func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
 	}
 }

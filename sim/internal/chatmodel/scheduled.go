@@ -445,7 +445,7 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
 		return refusal(chat.BadSchedule)
-	case t.Repeats() && t.State == chat.Held && t.label == "review" && m.at.Level >= chat.Oversight:
+	case t.Repeats() && t.State == chat.Held && t.label == "review":
 		it.pendingNotice = ""
 		m.setTerms(it, t)
 	case t.Due == 0 || !t.Repeats():

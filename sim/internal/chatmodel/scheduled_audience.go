@@ -38,7 +38,7 @@ type missNotice struct {
 }
 
 func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
-	for _, a := range when(m.at.Level >= chat.Safeguards, to) {
+	for _, a := range to {
 		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says, m.at.Index})
 		m.scheduler.hadNotices = true
 	}
@@ -177,7 +177,7 @@ func firstReasons(why []string) []string {
 // checkAudience verifies that a scheduled message or reminder that was just sent alerts everyone whom it addresses, and
 // otherwise expects a notice that tells a responsible user why not.
 func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
-	if m.at.Level < chat.Safeguards || it.IsOwnReminder() {
+	if it.IsOwnReminder() {
 		return
 	}
 	msg := m.want.message
@@ -235,7 +235,7 @@ func (it *Item) title() string {
 // webhook within a day.
 func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	msg := m.want.message
-	if m.at.Level < chat.Safeguards || msg == nil || msg.Notice {
+	if msg == nil || msg.Notice {
 		return
 	}
 	why := m.explainMissed(m.groupsNamed(msg.Body), nil, got)
@@ -260,7 +260,7 @@ func (m *Model) updateGroupMentions(g *UserGroup, name string) {
 	for _, it := range when(lower(name) != lower(g.Name()), items) {
 		t := it.At(Now)
 		isAffected := it.to != "" && slices.Contains(m.groupsNamed(t.Body), g)
-		mayFollow := isAffected && m.at.Level >= chat.Safeguards && m.shownGroup(it.Writer, g, Now) != nil
+		mayFollow := isAffected && m.shownGroup(it.Writer, g, Now) != nil
 		t.Body = m.withNewName(t.Body, lower(g.Name()), name)
 		if mayFollow && name != "" && m.refuseItemText(it, t.Body).Code == chat.OK {
 			m.observer.Met(coverage.ItemFollowedGroup)

@@ -87,7 +87,7 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 		after.State = chat.Held
 		m.setTerms(it, after)
 		it.queueNotice(isHeld)
-		if m.at.Level >= chat.Oversight && it.Writer.IsProgram() {
+		if it.Writer.IsProgram() {
 			m.expectNotice(responsibleFor(it.Writer), it, it.title(), string(isHeld))
 		}
 		return r
@@ -126,7 +126,7 @@ type clockJump struct{ from, to int64 }
 func (m *Model) clockJumpOf(it *Item) clockJump {
 	t := it.At(Now)
 	if t.forwardJump == (clockJump{}) {
-		isLeap := m.at.Level >= chat.Safeguards && t.Repeats() && m.at.Date >= t.Due+halfDayMs
+		isLeap := t.Repeats() && m.at.Date >= t.Due+halfDayMs
 		return when(isLeap, clockJump{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
 	}
 	return clockJump{t.forwardJump.from, m.at.Date}
@@ -181,7 +181,7 @@ func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
 	held := filter(m.itemsOf(bot, Now), func(it *Item) bool {
 		return it.At(Now).State == chat.Held && it.At(Now).label == "review"
 	})
-	if m.at.Level >= chat.Oversight && len(held) > 0 && len(to) > 0 {
+	if len(held) > 0 && len(to) > 0 {
 		m.observer.Met(why)
 		m.expectNotice(to, held[0], "the bot "+bot.Name+" ", fmt.Sprintf("held for review (%d in total)", len(held)))
 	}

@@ -124,7 +124,7 @@ func (m *Model) takeOverReminder(e *Entry, by *Account, old *Item, c chat.Manage
 // notifyManagers tells a room's managers that a reminder has stopped without its author cancelling it.
 func (m *Model) notifyManagers(it *Item) {
 	if it.BelongsToRoom(Now) {
-		m.markIf(m.at.Level >= chat.Safeguards, coverage.RoomReminderStopped)
+		m.observer.Met(coverage.RoomReminderStopped)
 		others := filter(m.managers(it.Room), func(a *Account) bool { return a != it.Writer })
 		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
 	}

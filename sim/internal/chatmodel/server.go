@@ -15,7 +15,6 @@ import (
 // step.
 type Server struct {
 	model                  *Model
-	older                  bool // the server runs the previous version
 	acks                   Acknowledgements
 	name                   string
 	appliedBefore, applied uint64 // applied index before and after the current step
@@ -73,8 +72,8 @@ type watchedFeed struct {
 }
 
 // Watch starts observing a new incarnation of the named server.
-func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
-	return &Server{model: m, name: name, older: older, acks: acks, applied: Now}
+func (m *Model) Watch(name string, acks Acknowledgements) *Server {
+	return &Server{model: m, name: name, acks: acks, applied: Now}
 }
 
 // Stepped checks a step after which the server has applied the log up to applied. Call Replied afterwards for each of
@@ -394,7 +393,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 		want.members = v.pair()
 		want.names = m.shownNames(v.pair(), pos)
 		if e.Kind == chat.MessageEvent && e.From == 1 {
-			want.recreated = cmp.Or(namesakeDate(v, a), when(s.older, a.namesakeDeletedOn))
+			want.recreated = namesakeDate(v, a)
 		}
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
@@ -435,10 +434,8 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	present := at.text(v, said)
 	author := m.Account(said.Author)
 	withheld := said.Message
-	if m.level.at(pos) >= chat.Teams { // the original text has been erased
-		withheld.Body = chat.ReplacedBody
-		withheld.Edited = present.Edited
-	}
+	withheld.Body = chat.ReplacedBody // the original text has been erased
+	withheld.Edited = present.Edited
 	switch {
 	case present.Edited == 0:
 	case present.Edited <= e.Index || present.Body == "":

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"time"
-
-	"parley/core/chat"
 )
 
 // This file models session time limits, as specified in core/chat/rules/sign-in.md.
@@ -81,7 +79,7 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 // OverdueSession describes an open device that had reached a time limit by a cluster time, or returns "".
 func (m *Model) OverdueSession(by int64) string {
 	for d := range m.openDevices {
-		if m.Level() >= chat.Upkeep && m.isTooOld(d, by) {
+		if m.isTooOld(d, by) {
 			return fmt.Sprint("a device is still open after the session time limit\nit is ", m.deviceText(d.ID))
 		}
 	}

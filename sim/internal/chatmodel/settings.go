@@ -202,7 +202,7 @@ func (s *settings) limitError(limit string, code chat.Code) chat.Result {
 
 // withDailyLimit runs a device's command, unless that would exceed the account's daily limit.
 func (m *Model) withDailyLimit(d *Device, cmd chat.Command, run func() chat.Result) chat.Result {
-	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
+	if d == nil || m.settings.sendRate == 0 {
 		return run()
 	}
 	return m.chargeDailyLimit(&d.Account.dailyUsage, m.dailyCost(d.Account, cmd), cmd, run)
@@ -248,7 +248,7 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 		text = c.Body
 	}
 	namesGroup := m.want.mentioned != nil && m.want.mentioned.groups != nil
-	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(stripCodeAndLinks(text), m.Level()), isBroadcast)
+	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(stripCodeAndLinks(text)), isBroadcast)
 	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
 	}
@@ -302,10 +302,6 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 // checkRoomLimits checks the room and membership limits for one account adding a user, possibly itself, to a room. The
 // room is nil if it is being created.
 func (m *Model) checkRoomLimits(by, user *Account, v *Conversation) chat.Result {
-	// No simulation run reaches the limits that applied at earlier feature levels.
-	if m.at.Level < chat.Teams {
-		return chat.Result{}
-	}
 	order := []string{"max-members", "max-added-person", "max-added-room", "max-added"}
 	switch {
 	case v == nil:

@@ -149,7 +149,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	if a := first(m.accounts, func(a *Account) bool {
 		return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires
 	}); a != nil {
-		if m.Level() >= chat.Continuity && !m.passesRules(c) {
+		if !m.passesRules(c) {
 			return nil, nil, m.notAdmitted(c)
 		}
 		return a, nil, refusal(m.checkMethodStrength(a, chat.ByPassword))
@@ -280,7 +280,7 @@ func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
 		if !m.isLinked(a, Now) || cmp.Or(c.Subject, m.Subject(a)) != m.Subject(a) {
 			continue
 		}
-		if c.Session != "" && m.Level() >= chat.Continuity {
+		if c.Session != "" {
 			m.logOutToken(a, ends)
 		}
 		r.Discarded += m.endSignIns(a, ends)

@@ -37,9 +37,6 @@ func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 // announceAdmission runs after an SSO sign-in has linked an account. It warns administrators if the admission is
 // suspicious.
 func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
-	if m.Level() < chat.Continuity {
-		return
-	}
 	isNew := a.since == m.at.Index
 	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
 	leavers := m.sortedNames(func(o *Account) bool {
@@ -65,10 +62,9 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 }
 
-// dismissFromWarningRooms removes non-administrators from the warning room. It runs after a demotion, and on the
-// upgrade to level Continuity.
+// dismissFromWarningRooms removes non-administrators from the warning room. It runs after a demotion.
 func (m *Model) dismissFromWarningRooms() {
-	for _, v := range when(m.Level() >= chat.Continuity, m.rooms) {
+	for _, v := range m.rooms {
 		for _, member := range when(v.key.now() == warningRoom, v.Members) {
 			if !member.Account.Admin() {
 				m.observer.Met(coverage.DemotedDismissed)

@@ -16,7 +16,7 @@ import (
 // refreshToken is the refresh token of one session at the provider. Unset times are 0.
 type refreshToken struct {
 	version uint64 // index of the entry that added it, or of its last refresh result
-	// signIn is the SSO sign-in that created the token. It is zero for a token stored at feature level Upkeep.
+	// signIn is the SSO sign-in that created the token.
 	signIn           proof
 	loggedOut        bool
 	checked, expires int64
@@ -45,22 +45,13 @@ func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken()
 // UnconfirmedMax returns the unconfirmed-max setting, in nanoseconds.
 func (m *Model) UnconfirmedMax() int64 { return parsePeriod(m.Setting("unconfirmed-max")) }
 
-// tokensOf returns an account's SSO refresh tokens. From feature level Continuity on, it first assigns a session to a
-// token that was stored at level Upkeep.
-func (m *Model) tokensOf(a *Account) []*refreshToken {
-	if t := a.newestToken(); t.signIn.way != chat.ByProvider && m.Level() >= chat.Continuity {
-		t.signIn.way = chat.ByProvider
-		for _, d := range a.Devices {
-			if d.proof.way == chat.ByProvider && d.signedIn <= t.checked && d.proof.issuedAt > t.signIn.issuedAt {
-				t.signIn = d.proof
-			}
-		}
-	}
+// tokensOf returns an account's SSO refresh tokens.
+func tokensOf(a *Account) []*refreshToken {
 	return when(a.Lives(), a.tokens)
 }
 
 func (m *Model) tokenByVersion(a *Account, version uint64) *refreshToken {
-	t := first(m.tokensOf(a), func(t *refreshToken) bool { return t.version == version })
+	t := first(tokensOf(a), func(t *refreshToken) bool { return t.version == version })
 	m.markIf(t == nil, coverage.RefreshOvertaken)
 	return t
 }
@@ -89,17 +80,16 @@ func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
 }
 
 func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
-	keepsSpares := m.Level() >= chat.Continuity
-	next := &refreshToken{signIn: when(keepsSpares, m.effectiveProof(a, p))}
+	next := &refreshToken{signIn: m.effectiveProof(a, p)}
 	m.confirmLink(a, p.Claims, next)
 	m.recordRulePassed(a, 0)
 	m.endSuspensionPauses(a)
-	for _, t := range m.tokensOf(a) {
+	for _, t := range tokensOf(a) {
 		t.failingSince = 0
 		t.refusedSince = 0
 	}
 	if p.Claims.RefreshToken != "" {
-		a.tokens = append(filter(when(keepsSpares, a.tokens), func(t *refreshToken) bool {
+		a.tokens = append(filter(a.tokens, func(t *refreshToken) bool {
 			return !t.covers(next.signIn) && slices.ContainsFunc(a.Devices, func(d *Device) bool {
 				return t.covers(d.proof)
 			})
@@ -125,10 +115,8 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 		}
 	case t != a.newestToken():
 		a.forgetToken(t)
-	case m.Level() >= chat.Everyday:
-		m.loseRule(a, c.Claims)
 	default:
-		return m.removeByProvider(a, outsideRules, c.Date)
+		m.loseRule(a, c.Claims)
 	}
 	return m.classifyLosses(chat.Result{}, c.Date)
 }
@@ -146,7 +134,7 @@ func (m *Model) refreshFailed(c chat.RefreshFailed) chat.Result {
 func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r chat.Result) {
 	now := m.at.Time
 	reason := when(c.Reason != "", " (`"+c.Reason+"`)")
-	hasLeft := c.Failure == chat.TokenDisowned && m.Level() >= chat.Everyday
+	hasLeft := c.Failure == chat.TokenDisowned
 	t.version = m.at.Index
 	t.failingSince = cmp.Or(t.failingSince, now)
 	t.refusedSince = cmp.Or(t.refusedSince, when(c.Failure != chat.TokenUnanswered, now))
@@ -168,8 +156,6 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 	case c.Final && hasLeft:
 		m.observer.Met(coverage.Disowned)
 		return m.removeByProvider(a, "was disabled or deleted there"+reason, c.Date)
-	case c.Final && !expired && m.Level() < chat.Everyday:
-		return m.removeByProvider(a, "was removed there, or the session there has ended"+reason, c.Date)
 	case c.Final && !expired:
 		m.observer.Met(coverage.RemovedAtProvider)
 		m.endAllDevices(a, byProvider)
@@ -232,7 +218,7 @@ func removalNotice(a *Account, why string) string {
 }
 
 func (m *Model) logOutToken(a *Account, ends func(proof) bool) {
-	if t := first(m.tokensOf(a), func(t *refreshToken) bool { return ends(t.signIn) }); t != nil {
+	if t := first(tokensOf(a), func(t *refreshToken) bool { return ends(t.signIn) }); t != nil {
 		t.loggedOut = true
 		a.forgetToken(when(len(a.tokens) > 1, t))
 	}

@@ -16,7 +16,7 @@ import (
 
 // ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.
 type ruleStatus struct {
-	rule string // the rule that last admitted the user; empty below level Everyday
+	rule string // the rule that last admitted the user
 	// after is the index of the entry that recorded the loss, or of the entry after which the last refresh was
 	// requested.
 	after uint64
@@ -71,9 +71,6 @@ func (m *Model) withRule(rule string, list []*Account) []*Account {
 }
 
 func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
-	if m.Level() < chat.Everyday {
-		return
-	}
 	if a.ssoIdentity.now().ruleStatus.state == lostWithOthers {
 		for _, other := range m.withRule(m.ruleOf(a), m.accountsInRuleState(lostWithOthers)) {
 			m.setRuleState(other, notBack)
@@ -85,9 +82,7 @@ func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 func (m *Model) markUnexplained(a *Account) {
 	m.markRejected(a)
 	m.pauseAllHeldBy(a, chat.PausedBySuspension)
-	if m.Level() >= chat.Everyday {
-		m.setRuleState(a, unexplained)
-	}
+	m.setRuleState(a, unexplained)
 }
 
 func (m *Model) loseRule(a *Account, c chat.Claims) {

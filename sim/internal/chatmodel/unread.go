@@ -92,7 +92,7 @@ func (m *Model) updateUnreadCounts(member *Membership) {
 
 // expectUnreadPush records that the account's subscribed devices must be sent a new unread count.
 func (m *Model) expectUnreadPush(a *Account, id chat.ConversationID) {
-	if c := (unreadKey{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changedCounts, c) {
+	if c := (unreadKey{a, id}); !slices.Contains(m.want.changedCounts, c) {
 		m.want.changedCounts = append(m.want.changedCounts, c)
 	}
 }
@@ -135,7 +135,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	v := member.In
 	seq := min(max(c.Seq, v.firstReadableWithoutSharing(by, Now)-1), v.Last())
 	if seq != member.read && c.Back == (seq < member.read) {
-		if m.at.Level >= chat.Teams && (c.Back || member.olderOwn > 0) {
+		if c.Back || member.olderOwn > 0 {
 			if gaveUp && !m.isCountUsable(member, evidence, seq) {
 				m.want.evidenceAvailableAt = max(v.Messages[v.Last()-1].Index, member.since,
 					member.counts.changed(), v.configuredAt,
@@ -192,12 +192,8 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	seq := msg.Seq
 	body := msg.At(Now).Body
 	kept := m.sizes.KeptMentions
-	names := mentionedNames(stripCodeAndLinks(body), m.at.Level)
-	if m.at.Level < chat.Teams {
-		kept = m.sizes.KeptNumbers
-		names = mentionedNames(body, m.at.Level)
-	}
-	says := func(word string) bool { return m.at.Level >= chat.Teams && slices.Contains(names, word) }
+	names := mentionedNames(stripCodeAndLinks(body))
+	says := func(word string) bool { return slices.Contains(names, word) }
 	everybody := says("channel") || says("everyone")
 	here := says("here") && !everybody
 	keeps := body != "" && (here || (msg.ReplyTo != 0 && msg.Placement == chat.InConversation))
@@ -240,14 +236,14 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 
 // mentionedNames returns the names that follow an '@' that is not inside a word. Trailing punctuation may belong to the
 // name or the sentence, so it returns both forms. From level Continuity on, a name can't end inside a Latin word.
-func mentionedNames(body string, level uint8) (names []string) {
+func mentionedNames(body string) (names []string) {
 	for {
 		before, after, found := strings.Cut(body, "@")
 		if !found {
 			return names
 		}
 		name := lower(strings.TrimSuffix(after, strings.TrimLeft(after, alphanumeric+punctuation)))
-		goesOn := level >= chat.Continuity && strings.IndexFunc(after[len(name):], isLatin) == 0
+		goesOn := strings.IndexFunc(after[len(name):], isLatin) == 0
 		if strings.TrimRight(before, alphanumeric) == before && !goesOn {
 			names = append(names, name, strings.TrimRight(name, punctuation))
 		}

@@ -44,7 +44,7 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 // repeatWarnings posts the open warnings again if the entry, whatever its command, has added an account that gets
 // warnings. Both arguments are from before the entry.
 func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
-	if len(open) == 0 || m.at.Level < chat.Upkeep || first(m.accounts, func(a *Account) bool {
+	if len(open) == 0 || first(m.accounts, func(a *Account) bool {
 		return a.getsWarnings() && !slices.Contains(warned, a)
 	}) == nil {
 		return

@@ -22,7 +22,11 @@ type operatorRecord struct {
 	code    chat.Code
 }
 
-func fingerprint(cmd chat.Command) uint64 { return chat.Fingerprint(chat.EncodeCommand(cmd)) }
+// fingerprint identifies a command in the form in which a server proposes it.
+func fingerprint(cmd chat.Command) uint64 {
+	cmd, _ = chat.WithoutRemovedOption(cmd)
+	return chat.Fingerprint(chat.EncodeCommand(cmd))
+}
 
 // recordOperatorEntry records an entry that has just been applied, if it contains an operator's command.
 func (k *Checks) recordOperatorEntry(e *raft.Entry, cmd chat.Command) {

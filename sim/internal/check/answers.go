@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -124,7 +123,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			if c.Command == nil {
 				continue
 			}
-			c.command = commandID{numbered{c.Device, c.DSeq}, chat.Fingerprint(chat.EncodeCommand(c.Command))}
+			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}
 			a := k.attempts[c.command]
 			a.unrejectedByServer[s.ID]++
 			if c.Secret {

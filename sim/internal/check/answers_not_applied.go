@@ -97,9 +97,7 @@ func intentsOf(c *replica.Call) (w callInfo) {
 			w.intents = append(w.intents, importIntent(&q.List[i]))
 		}
 	case replica.Operate:
-		// Below feature level Teams, the entry has no date.
-		w = callInfo{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)},
-			mark: operatorNotApplied}
+		w = callInfo{intents: []intent{operatorIntent(q.Command, c.Date)}, mark: operatorNotApplied}
 	case replica.Require:
 		w = callInfo{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
 	case replica.Upload:
@@ -130,8 +128,8 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 	case chat.ByOperator:
 		return operatorIntent(c.Command, c.Date), true
 	case chat.Raise:
-		// The cluster raises its feature level up to Rooms automatically, without an operator's request.
-		return upgradeIntent(c.Level), c.Level > chat.Rooms
+		// The cluster raises its feature level to the floor automatically, without an operator's request.
+		return upgradeIntent(c.Level), c.Level > chat.FloorLevel
 	case chat.ReserveFile:
 		return uploadIntent(c.Key, c.Sum), true
 	}

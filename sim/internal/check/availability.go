@@ -81,7 +81,7 @@ func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 		return
 	}
 	k.findings.Mark(feedsHeld, s.Name)
-	if !k.w.Config(s).TrackLost || now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.HoldFeeds {
+	if now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.HoldFeeds {
 		k.fail(Availability, "n%d has had no leader for %v and should have closed its feeds, but %d are still open",
 			s.ID, now-f.leaderLostAt, s.Status.Feeds)
 	}

@@ -138,7 +138,6 @@ func (k *Checks) checkQuorumsIntersect() {
 
 // checkAppendedConfig checks a configuration that a leader has just appended to its log.
 func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
-	w := k.w
 	k.findings.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
 	same := *from
 	same.Index = to.Index
@@ -180,11 +179,6 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 		return
 	}
 	for _, id := range to.Voters {
-		if k.server(id).Older && !w.Leaving(id) {
-			k.fail(ofLevels,
-				"n%d appended a configuration as entry %d, but n%d, which remains a member, is too old to read it",
-				s.ID, to.Index, id)
-		}
 		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.Forgetful {
 			k.fail(ofConfiguration, "n%d promoted n%d to voter in entry %d before that server had any state",
 				s.ID, id, to.Index)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/describe"
@@ -43,13 +44,13 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	applied := s.Status.Applied
 	changing := from != f.members || from.Index > applied || (from.Joint() && c.Kind != replica.Lead)
 	stepsDown := f.resigning || f.stateInvalid
-	if s.Leads() == 0 || changing || applied < f.leading.firstIndexOfTerm || stepsDown {
+	isReady := applied >= f.leading.firstIndexOfTerm && k.levels.at(applied) >= chat.FloorLevel
+	if s.Leads() == 0 || changing || !isReady || stepsDown {
 		return
 	}
 	switch r := evaluateChange(from, c, dateMs, k.levels.at(applied)); {
-	case code == replica.OlderServer && k.tooOldToChange(s, from, membersToRemove(c)) == 0:
-		k.fail(ofLevels,
-			"n%d delayed a membership change until an upgrade, although all required servers have announced support\nrequest: %s",
+	case code == replica.OlderServer:
+		k.fail(ofLevels, "n%d delayed a membership change until an upgrade, which no change needs\nrequest: %s",
 			s.ID, describe.Change(c))
 	case code != replica.Busy:
 	case r.rejection != "":

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -186,7 +185,6 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	level := k.levels.at(s.Status.Applied)
 	want := from.Clone()
 	cause := ""
-	var leavers []raft.ID
 	if f := &k.facts[s.ID]; f.diskFull || f.stateInvalid || k.isSameTransferOngoing(s, in) {
 		k.fail(ofConfiguration,
 			"n%d appended a configuration as entry %d when it should have been transferring leadership\ndisk full: %t; state discarded: %t; transfer target: %v",
@@ -221,7 +219,6 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		r := evaluateChange(from, c, dateMs, max(level, k.levelInLog(s)))
 		want = r.to
 		cause = describe.Change(c)
-		leavers = membersToRemove(c)
 		if r.to == nil {
 			k.fail(ofConfiguration,
 				"n%d appended entry %d for a membership change that is invalid or already complete\nrequest: %s; members: %v; expected rejection: %s",
@@ -230,12 +227,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		}
 	}
 	if !from.Joint() {
-		want.Level = max(chat.Members, level)
-		if older := k.tooOldToChange(s, from, leavers); older != 0 {
-			k.fail(ofLevels,
-				"n%d appended a configuration as entry %d before %v announced support for configuration entries",
-				s.ID, to.Index, older.IDs())
-		}
+		want.Level = level
 		want = firstConfigOfChange(from, want)
 	}
 	want.Index = to.Index
@@ -330,27 +322,6 @@ func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
 			"n%d changed the voters to %v in entry %d, although no majority of them is responding%s",
 			s.ID, to.Voters, to.Index, reasons)
 	}
-}
-
-// membersToRemove returns the members that a membership change is meant to remove or replace.
-func membersToRemove(c *replica.Change) []raft.ID {
-	if c.Kind == replica.Invite {
-		return []raft.ID{c.Ticket.InsteadOf}
-	}
-	return c.IDs
-}
-
-// tooOldToChange returns the members whose old versions prevent a leader from appending a configuration. Departing
-// members don't count if the others can commit the configuration without them.
-func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []raft.ID) Group {
-	if k.levels.at(s.Status.Applied) >= chat.Members {
-		return 0
-	}
-	older := k.facts[s.ID].levels.membersBelow(from, chat.Members)
-	if (GroupOf(from.IDs()...) &^ older).Decides(from) {
-		return older &^ GroupOf(leavers...)
-	}
-	return older
 }
 
 // changeResponseTimeout is how long a replica waits for the leader's response to a forwarded membership change,

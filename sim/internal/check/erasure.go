@@ -321,12 +321,6 @@ func (k *Checks) AllErased() {
 	}
 }
 
-// proposedBelowTeams reports whether an entry was proposed below feature level Teams. It also checks the level in the
-// entry's first byte, because an entry that is proposed just after a Raise still has the previous level.
-func (k *Checks) proposedBelowTeams(index uint64) bool {
-	return k.LevelAt(raft.Index(index)) < chat.Teams || k.Log[index-1].Data[0] < chat.Teams
-}
-
 // isRowOfSweptMessage reports whether a database row refers to a message that the erasure sweep has removed, and so
 // should have been deleted too. It uses column names, so it also covers tables that are added in the future.
 func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
@@ -346,10 +340,6 @@ func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
 		return false
 	case r.Table.Name == "post":
 		// A retried post must find its idempotency key, or it would bring the text back.
-		return false
-	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")):
-		// Edit records from before feature level Teams can't be found from their message, so they may remain. No more
-		// of them are written.
 		return false
 	case msg != nil:
 		id = msg.Conversation

@@ -52,13 +52,12 @@ type serverFacts struct {
 	snapshotTerms map[raft.Index]raft.Term
 	initialDisk   diskSummary // what its disk held when it started
 
-	reads     readFacts
-	leading   leaderFacts
-	compared  comparisonFacts
-	levels    levelFacts
-	proposals proposalFacts
-	files     fileFacts
-	feeds     feedFacts
+	reads    readFacts
+	leading  leaderFacts
+	compared comparisonFacts
+	levels   levelFacts
+	files    fileFacts
+	feeds    feedFacts
 
 	in replica.Input // the input of the step that is being checked
 

@@ -96,8 +96,7 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 	calls, _ := in.(replica.Calls)
 	for i := range calls.List {
 		call := &calls.List[i]
-		// The previous release has no limit on staleness.
-		if !isStale(call) || limit == 0 || s.Older {
+		if !isStale(call) || limit == 0 {
 			continue
 		}
 		r := replyTo(s, call)

@@ -53,12 +53,12 @@ type hangFacts struct {
 	transferTargetLatency time.Duration
 }
 
-// hungLimit returns how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter is
+// hungLimit returns how long a leader may wait for its disk. It may wait until another voter is
 // much faster, because all disks may be slow. At most two leadership transfers follow, each with two phases of twice
 // the target's latency.
 func (k *Checks) hungLimit(s *view.Server, waited time.Duration) time.Duration {
 	h := &k.facts[s.ID].leading.hang
-	if s.Adaptive && !k.isOutpaced(s, waited) {
+	if !k.isOutpaced(s, waited) {
 		h.timeWithoutFasterVoter = min(waited, timing.LongestSaveWait)
 	}
 	h.transferTargetLatency = max(h.transferTargetLatency, k.ackTime(s, s.Status.Raft.Transfer))

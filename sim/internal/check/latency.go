@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
@@ -23,8 +22,7 @@ func latencyChecker() Checker {
 		Name:   ofLatency,
 		Demand: "while there is a healthy leader, every request gets a response in time",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: func(step view.Step) {
-				k.facts[step.Server.ID].proposals.trackLeaderLog(step.Server)
+			return Hooks{Replying: func(view.Step) {
 				k.checkOpenCallLatency()
 			}}
 		},
@@ -103,8 +101,7 @@ func (k *Checks) checkOpenCallLatency() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].proposals.lastInEarlierTerms
-			mayWait := dropped || unreached || (crowded && c.Query != nil)
+			mayWait := dropped || (crowded && c.Query != nil)
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
 				continue
@@ -119,25 +116,6 @@ func (k *Checks) checkOpenCallLatency() {
 					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.Leads())
 			}
 		}
-	}
-}
-
-// proposalFacts records how far a server's log reached while it was the leader. The previous release responds to a
-// command that it has proposed only when it applies that index, even if a later term has begun. On an idle cluster,
-// that can take a long time.
-type proposalFacts struct {
-	term raft.Term // the term that the server leads, or 0
-	last raft.Index
-	// lastInEarlierTerms is the highest log index that the server reached as leader in terms that it no longer leads.
-	lastInEarlierTerms raft.Index
-}
-
-func (p *proposalFacts) trackLeaderLog(s *view.Server) {
-	if term := s.Leads(); term != p.term {
-		*p = proposalFacts{term: term, lastInEarlierTerms: max(p.lastInEarlierTerms, p.last)}
-	}
-	if p.term != 0 {
-		p.last = s.Status.Raft.Last.Index
 	}
 }
 

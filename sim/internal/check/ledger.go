@@ -69,7 +69,6 @@ func newLedger(k *Checks) Ledger {
 	settings := k.w.Plan().Settings()
 	sizes := k.w.Plan().Knobs.Sizes
 	model := chatmodel.New(settings, sizes, modelObserver{k})
-	model.NoLegacy = NoLegacy(k.w.Plan())
 	return Ledger{Chat: chat.NewSized(settings, sizes), Model: model,
 		Devices:  map[session.DeviceID]*Device{},
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
@@ -118,9 +117,6 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 	}
 	l := &k.Ledger
 	l.outcome.Reset()
-	if e.Kind == raft.Configuration {
-		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: chat.Raise{Level: e.Data[0]}})
-	}
 	req, ok := k.RequestAt(e.Index)
 	if !ok {
 		return

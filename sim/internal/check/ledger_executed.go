@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -120,9 +119,7 @@ func (l *Ledger) leavesReportOpen(e *Executed) bool {
 	})
 }
 
-// isBeyondJudge reports whether the linearizability checker cannot model a command. Either it has no rule for the
-// command, or the effect depends on the feature level at which rooms and tokens were created, which a history doesn't
-// record.
+// isBeyondJudge reports whether the linearizability checker cannot model a command.
 func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.AdjustImport:
@@ -131,14 +128,6 @@ func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 		// Histories leave out the servers' warning room, so they don't know its webhooks as authors.
 		room := l.Model.RoomOfHook(c.Author)
 		return room != nil && room.Name == chat.WarningRoom
-	case chat.CleanRooms, chat.LeaveRooms:
-		return !l.Model.KnowsMakers()
-	case chat.Offboard:
-		return !c.KeepTokens && !l.Model.KnowsHolders()
-	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser:
-		// These commands archive the rooms that the account has created beyond its limit.
-		limit, _ := strconv.Atoi(l.Model.Setting("max-rooms"))
-		return !l.Model.KnowsMakers() && limit < len(l.Model.Conversations())
 	}
 	return false
 }

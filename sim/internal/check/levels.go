@@ -11,8 +11,8 @@ import (
 
 // The "levels" checker verifies that every replica, at every index, uses the feature level that the committed log
 // specifies. An upgrade is rejected only if a member is not known to support it, and has taken effect by the end of the
-// run. A level above Rooms is activated only at an operator's request, or once all members are ready for an automatic
-// upgrade.
+// run. A level above the floor (levels_floor.go) is activated only at an operator's request, in a cluster that was
+// founded with it, or once all members are ready for an automatic upgrade.
 
 const ofLevels = "levels"
 
@@ -28,7 +28,7 @@ func levelsChecker() Checker {
 	return Checker{
 		Name:   ofLevels,
 		Demand: "every replica uses the feature level that the log has activated, and no entry requires a higher one",
-		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos, raisedAutomatically},
+		Marks:  []plan.Mark{AppliedAtOldRelease, raisedInChaos, raisedAutomatically, FloorProposed, floorProposedAgain},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Applied:   k.watchOldRelease(),
@@ -36,6 +36,7 @@ func levelsChecker() Checker {
 				Stepped: func(step view.Step) {
 					k.checkActiveLevel(step.Server, k.order.seen[step.Server.ID-1].applied)
 					k.checkFeatureLevelStep(step.Server, step.In)
+					k.checkServesNothingBelowFloor(step.Server)
 				},
 			}
 		},
@@ -43,19 +44,15 @@ func levelsChecker() Checker {
 }
 
 // OldReleaseLevel returns the feature level of the release that creates a plan's cluster, or 0 if that is the current
-// version.
+// version. A plan that was saved with a release below the floor runs with the oldest release that is supported.
 func OldReleaseLevel(p *plan.Plan) uint8 {
 	for _, f := range p.Faults {
 		if f.Kind == plan.OldRelease && len(p.Older) == 0 {
-			return uint8(f.Arg)
+			return max(uint8(f.Arg), chat.FloorLevel)
 		}
 	}
 	return 0
 }
-
-// NoLegacy returns the set of legacy behaviours that a plan's servers have switched off (replica.Config.NoLegacy).
-// Consecutive seeds cycle through all combinations.
-func NoLegacy(p *plan.Plan) chat.LegacySet { return chat.LegacySet(p.Seed % 8) }
 
 // watchOldRelease returns the hook that records the coverage points of an upgrade from an old release.
 func (k *Checks) watchOldRelease() func(Applied) {
@@ -100,16 +97,13 @@ func upgradeRequestKey() commandID {
 
 // trackLevel checks the feature level of a newly committed entry, and records it if the entry raises the level.
 func (k *Checks) trackLevel(e *raft.Entry) {
+	k.checkFloorComesFirst(e)
 	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
-		return
-	}
-	if e.Kind == raft.Configuration && e.Data[0] == chat.Members {
-		k.levels = append(k.levels, levelRaise{e.Index, chat.Members})
 		return
 	}
 	req, err := replica.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
-		if _, asked := k.attempts[upgradeRequestKey()]; up.Level > chat.Rooms && !asked {
+		if _, asked := k.attempts[upgradeRequestKey()]; up.Level > chat.FloorLevel && !asked {
 			k.fail(ofLevels, "entry %d activated feature level %d, although no operator requested it",
 				e.Index, up.Level)
 		}

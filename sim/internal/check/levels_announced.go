@@ -14,9 +14,10 @@ import (
 // The "levels" checker also verifies that each replica acts only on the levels that its peers have announced
 // (docs/operating/upgrades.md):
 //
-//   - A leader proposes a level only when every member, including learners, has most recently announced support for it.
-//   - A level above Rooms needs an operator's request after those announcements. A rejected request does not take
-//     effect later.
+//   - A leader proposes a level above the floor only when every member, including learners, has most recently announced
+//     support for it.
+//   - Unless the cluster was founded with that level, it needs an operator's request after those announcements. A
+//     rejected request does not take effect later.
 //   - Without a request, every member must have been ready since the leader last heard its announcement: it has run the
 //     newest version for the whole waiting period without a downgrade, and has then taken a backup.
 //   - A rejection names at least one server, and only servers that have not announced support for the level.
@@ -134,12 +135,15 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 	if members.Index > at {
 		members = f.members
 	}
-	k.LevelProposed = max(k.LevelProposed, level)
 	switch behind := f.levels.membersBelow(members, level); {
+	case level == chat.FloorLevel:
+		k.markFloorProposal(s)
 	case behind != 0:
 		k.fail(ofLevels, "n%d proposed feature level %d as entry %d before %v announced support for it",
 			s.ID, level, at, behind.IDs())
-	case level <= chat.Rooms || f.levels.requested >= level:
+	case f.levels.requested >= level:
+	case k.w.Config(s).Level >= level:
+		k.allowRaise()
 	case k.w.Plan().Has(plan.AutomaticUpgrade):
 		k.checkAutomaticRaise(s, members, at)
 	default:
@@ -147,6 +151,7 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 			"n%d proposed feature level %d as entry %d, although no operator has requested it since all members began to support it",
 			s.ID, level, at)
 	}
+	k.LevelProposed = max(k.LevelProposed, level)
 }
 
 // ReadyToRaise records that a server has run the newest version for the whole waiting period of an automatic upgrade,
@@ -161,9 +166,14 @@ func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at r
 				"for the whole waiting period and then taken a backup", s.ID, at, id)
 		}
 	}
-	k.attempts[upgradeRequestKey()] = attempts{}
-	k.liveCallsByIntent[upgradeIntent(chat.NewestLevel)]++ // the members' agreement takes the place of a request
+	k.allowRaise()
 	k.markOn(true, raisedAutomatically, s.Name)
+}
+
+// allowRaise records that the newest feature level may be activated without an operator's request.
+func (k *Checks) allowRaise() {
+	k.attempts[upgradeRequestKey()] = attempts{}
+	k.liveCallsByIntent[upgradeIntent(chat.NewestLevel)]++
 }
 
 // UpgradeAnswered checks the response to a request for the newest feature level.

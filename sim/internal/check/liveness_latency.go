@@ -66,7 +66,7 @@ func (a *ackLatency) recordResponse(m *raft.Message, now, silence time.Duration)
 func (k *Checks) recordAppendTimes(s *view.Server) {
 	acks := &k.facts[s.ID].leading.acks
 	for i := range s.Out.Sends {
-		if m := s.Out.Sends[i].Raft; s.Adaptive && m != nil && len(m.Entries) > 0 && int(m.To) < len(acks) {
+		if m := s.Out.Sends[i].Raft; m != nil && len(m.Entries) > 0 && int(m.To) < len(acks) {
 			acks[m.To].pending = append(acks[m.To].pending, sentAppend{m.Entries[0].Index, k.w.LocalTime(s)})
 		}
 	}
@@ -125,7 +125,7 @@ func (k *Checks) measureQuorumWait(step view.Step) {
 			}
 		}
 	}
-	if s.Adaptive && was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
+	if was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
 		l.slowFirstQuorum = true
 	}
 	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
@@ -138,7 +138,7 @@ func (k *Checks) measureQuorumWait(step view.Step) {
 
 // QuorumWait returns how long a server's adaptive quorum timeout may have become, allowing for the slowest clock.
 func (k *Checks) QuorumWait(s *view.Server) time.Duration {
-	if !s.Adaptive || !s.Up {
+	if !s.Up {
 		return 0
 	}
 	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
@@ -155,7 +155,7 @@ type clockLatency struct {
 func (k *Checks) measureClockLatency(step view.Step) {
 	s := step.Server
 	c := &k.facts[s.ID].leading.clocks
-	if p, ok := step.In.(replica.Peer); ok && s.Adaptive && p.Message.Clock != nil && p.Message.Clock.Round == c.round {
+	if p, ok := step.In.(replica.Peer); ok && p.Message.Clock != nil && p.Message.Clock.Round == c.round {
 		c.note(k.w.LocalTime(s), k.w.LocalTime(s)-c.askedAt)
 	}
 	for i := range s.Out.Sends {
@@ -214,11 +214,8 @@ func (k *Checks) measureReadLatency(step view.Step) {
 }
 
 // readTime returns how long a recent read can have taken, including one heartbeat interval of waiting for the previous
-// read. It returns 0 for a server with fixed timeouts.
+// read.
 func (k *Checks) readTime(s *view.Server) time.Duration {
-	if !s.Adaptive {
-		return 0
-	}
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	asLeader := l.quorum.value(now) + 2*l.reads.transit.value(k.w.Now())

@@ -29,7 +29,7 @@ type modelServer struct {
 func (k *Checks) modelOf(s *view.Server) *chatmodel.Server {
 	w := &k.Ledger.serverModels[s.ID]
 	if w.Server == nil || w.life != s.Life {
-		*w = modelServer{s.Life, k.Ledger.Model.Watch(string(s.Name), s.Older, k.feed.shown)}
+		*w = modelServer{s.Life, k.Ledger.Model.Watch(string(s.Name), k.feed.shown)}
 	}
 	return w.Server
 }

@@ -55,8 +55,6 @@ func (k *Checks) recordBotActivity(a Applied) {
 	}
 	k.checkUploadKeys(l.Model.MessageOf(uint64(a.Entry.Index)))
 	switch c := unwrapOperatorCommand(a.Command).(type) {
-	case chat.Raise:
-		l.Model.CompareStoredOptions(l.Chat)
 	case chat.CreateBot:
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
 	case chat.SetBotToken:
@@ -172,10 +170,9 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	case !r.Replayed && msg.Index <= uint64(a.Call.commitAtArrival):
 		return "reported a post as new, although it was stored before the request arrived"
 	}
-	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.supported >= chat.Upkeep {
-		if c, _ := cmd.(chat.Post); !isTruncationOf(c.Body, q.Body) {
-			return "reported a post as new, although it is stored with different text"
-		}
+	cmd, _ := m.Decided(pos)
+	if c, _ := cmd.(chat.Post); !r.Replayed && !isTruncationOf(c.Body, q.Body) {
+		return "reported a post as new, although it is stored with different text"
 	}
 	k.markOn(r.Replayed, postReplayed, a.Server.Name)
 	return ""

@@ -46,8 +46,7 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 			s.ID)
 	case was && !f.replicasDiffer && c != nil:
 		f.compared.splitAt = nil
-		// A server on the previous release forgets an old divergence, so it may resume writes without evidence.
-		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.sinceSplit) {
+		if !alone && !k.splitMayBeSettled(s, f.compared.sinceSplit) {
 			k.fail(ofQuarantine,
 				"n%d resumed writes before hearing again from every replica that diverged at entry %d, although none is known to be correct",
 				s.ID, c.index)
@@ -96,9 +95,7 @@ func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison)
 	heard := k.votersHeard(s, c)
 	return c != split && !slices.ContainsFunc((voters&votersPerOwnLog(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
-		// A server on the previous release needs the missing voter's own digest, and accepts no other voter's in its
-		// place.
-		return s.Older || !slices.ContainsFunc((voters&heard).IDs(), func(o raft.ID) bool {
+		return !slices.ContainsFunc((voters & heard).IDs(), func(o raft.ID) bool {
 			before, _ := k.digestAt(s, split, o)
 			now, _ := k.digestAt(s, c, o)
 			return !now.Copy && before.Digest == missing.Digest

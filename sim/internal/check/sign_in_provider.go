@@ -85,7 +85,7 @@ func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
 			"an account was created for somebody whom no SSO rule or invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.checkStrength(uid, passwordOnly, false)
-		s.require(m.Level() < chat.Continuity || !s.rulesExclude(g.Told[0]),
+		s.require(!s.rulesExclude(g.Told[0]),
 			"a reset link linked an SSO identity that the rules exclude")
 	default:
 		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,

@@ -138,10 +138,8 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	if s.unconfirmedSince(t) == 0 {
 		t.firstFailureIndex = s.entry.Index
 	}
-	if s.k.Ledger.Model.Level() >= chat.Everyday {
-		s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
-			"the SSO provider's rejection was reported as the user leaving, although it gave no such reason")
-	}
+	s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
+		"the SSO provider's rejection was reported as the user leaving, although it gave no such reason")
 	if len(out.Closed) == 0 {
 		return
 	}
@@ -207,7 +205,7 @@ func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 	m := s.k.Ledger.Model
 	offers := 0
 	for _, loss := range s.renameSignOuts {
-		if loss.person.RenamedTo != "" && loss.version == m.Provider().Version && m.Level() >= chat.Everyday {
+		if loss.person.RenamedTo != "" && loss.version == m.Provider().Version {
 			loss.offered = loss.offered || s.offersOffboarding(out, loss.account)
 			if loss.offered {
 				offers++
@@ -279,7 +277,7 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 		case outage:
 		case g.Revoked && canTell, !g.Revoked && t.owner.admittedByRule && s.rulesExclude(g.Person.Claims()):
 			return fmt.Sprintf("a user who was removed at the SSO provider is still signed in\nthe user is %q", a.Name)
-		case g.Revoked && s.unconfirmedSince(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
+		case g.Revoked && s.unconfirmedSince(t) == 0:
 			return fmt.Sprintf("a user who was removed at the SSO provider is not marked as unconfirmed\nthe user is %q",
 				a.Name)
 		}

@@ -57,7 +57,7 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 	if _, answered := step.In.(replica.Stored); answered {
 		v.leastGrace = 0
 		v.mostGrace = 0
-		if s.Adaptive && !v.wasStalled {
+		if !v.wasStalled {
 			v.leastGrace = graceAfter(v.runningTime)
 			v.mostGrace = graceAfter(v.runningTime + time.Duration(v.pauses)*slack)
 		}

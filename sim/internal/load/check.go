@@ -323,9 +323,6 @@ func (p *browserTab) String() string {
 	if p.visible {
 		kind = "visible"
 	}
-	if p.older {
-		kind += ", of 0.4"
-	}
 	return fmt.Sprintf("page %d (%s, round trip %v)", p.number, kind, rounded(2*p.latency))
 }
 

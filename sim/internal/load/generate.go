@@ -17,7 +17,7 @@ func Generate(p plan.Plan) plan.Plan {
 	pages := oneOf(r, 200, 500, 500, 1000, 1000, 2000, 2000, 5000)
 	p.Load = &plan.Load{
 		Pages: pages, Messages: pages / oneOf(r, 50, 200, 200), BusyRoom: oneOf(r, 0, 0, 0, 30),
-		OlderPages: oneOf(r, 0, 0, 0, 50), Processors: oneOf(r, 1, 1, 2),
+		Processors: oneOf(r, 1, 1, 2),
 	}
 	for range p.Voters {
 		p.Load.Speeds = append(p.Load.Speeds, oneOf(r, 50, 70, 100, 100))
@@ -72,7 +72,6 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s faultScenario) {
 	case plannedStop:
 		add(plan.Resign, anyone(), oneOf(r, forGood, time.Second))
 	case freeze:
-		p.Load.OlderPages = 0 // older tabs would need half a minute to notice the freeze
 		add(plan.Pause, anyone(), oneOf(r, forGood, forGood, forGood, r.Between(300*time.Millisecond, 3*time.Second)))
 	case stallWhileDown:
 		for range p.Voters / 2 {

@@ -30,10 +30,6 @@ const (
 	stopWithin          = 5 * time.Second
 	reconnectRoundTrips = 6 // socket close, TCP, TLS, HTTP, whoami and attach
 
-	olderNoticeVisible = 4 * time.Second // for tabs of release 0.4
-	olderNoticeHidden  = 32 * time.Second
-	olderSpread        = 4 * time.Second
-
 	longestRetry   = 5 * time.Second // a tab's longest backoff between searches, and its timeout for a silent server
 	suspicionLasts = 2 * time.Second // how long a tab may still react to a fault that has ended
 	lossKnownAfter = time.Second     // for the other servers to detect that a server is down
@@ -60,9 +56,6 @@ func (p *browserTab) limitAfter(o *outage) time.Duration {
 		ahead = 2 * work / visibleEvery // the visible tabs, and equally many hidden ones
 	}
 	limit := 2 * reconnectRoundTrips * p.latency
-	if p.older && !p.visible {
-		limit += olderSpread
-	}
 	// The tab's standby server may be the other one that is down, so it may have to search.
 	if p.checker.countHealthy() < len(p.servers)-1 {
 		limit += p.searchLimit()
@@ -73,21 +66,13 @@ func (p *browserTab) limitAfter(o *outage) time.Duration {
 	case plan.Resign:
 		return limit + reconnectAfterStop + max(0, work-min(times(o.affectedTabs, spreadPerTab), stopWithin))
 	case plan.Pause:
-		if !p.older {
-			return limit + p.freezeDetectionTime() + reconnectAfterCrash + ahead
-		}
-		return 2*limit + p.freezeDetectionTime() + reconnectAfterCrash + p.timeToServe(o.affectedTabs, p.searchCost())
+		return limit + p.freezeDetectionTime() + reconnectAfterCrash + ahead
 	}
 	return 2*limit + closeFeedsWithin + reconnectAfterCrash + max(spread, ahead)
 }
 
 func (p *browserTab) freezeDetectionTime() time.Duration {
-	switch {
-	case p.older && p.visible:
-		return olderNoticeVisible
-	case p.older:
-		return olderNoticeHidden
-	case p.visible:
+	if p.visible {
 		return visibleDetectsFreeze
 	}
 	return hiddenDetectsFreeze

@@ -54,11 +54,11 @@ func (s *server) config() replica.Config {
 	return replica.Config{
 		Raft: raft.Config{
 			ID: s.id, Voters: s.plan.VoterIDs(), Seed: s.random.Next(),
-			Prefer: true, EagerReads: true, GiveWay: true, Adaptive: true, SlowSave: time.Second,
+			Prefer: true, SlowSave: time.Second,
 		},
 		Epoch: 1, Level: chat.NewestLevel, KeepLog: 1 << 30, ScrubEvery: time.Hour, Share: 10,
-		CutWithRows: true, BusyDelay: 2 * time.Second, BroadcastBytes: 4 << 20, TakeBursts: true,
-		TrackLost: true, ShortDelay: 100 * time.Millisecond, CountQueued: true,
+		BusyDelay: 2 * time.Second, BroadcastBytes: 4 << 20, TakeBursts: true,
+		ShortDelay: 100 * time.Millisecond,
 	}
 }
 

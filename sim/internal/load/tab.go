@@ -48,7 +48,7 @@ func newTab(c *Cluster, number int) *browserTab {
 	r := c.roll(forPages, number)
 	p := &browserTab{
 		Cluster: c, number: number, random: r, visible: number%visibleEvery == 0,
-		older: r.UpTo(100) < c.plan.Load.OlderPages, latency: r.Between(time.Millisecond, 10*time.Millisecond),
+		latency: r.Between(time.Millisecond, 10*time.Millisecond),
 	}
 	if number%phoneEvery == phoneEvery-1 {
 		p.latency = phoneLatency
@@ -57,7 +57,7 @@ func newTab(c *Cluster, number int) *browserTab {
 	binary.BigEndian.PutUint64(p.token[:], r.Next())
 	servers := len(c.servers)
 	p.failoverRules = webfailover.New(webfailover.Config{
-		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible, Old: p.older,
+		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible,
 		Seed: r.Next(),
 	})
 	p.dseq = 2 // the signup used number 1

@@ -174,15 +174,15 @@ func (c *Case) headline() (string, []string) {
 // rawHeadline is like headline, but keeps the IDs instead of replacing them with users' names.
 func (c *Case) rawHeadline() (string, []string) {
 	f := c.Result.Failure
-	if r := &c.Result.Report; f.Checker == "history" && len(r.Findings) > 0 {
-		return historyFailure(r)
-	}
 	head, rest, _ := strings.Cut(f.Text, "\n")
 	var more []string
 	for l := range strings.Lines(rest) {
 		if l = strings.TrimSpace(l); l != "" {
 			more = append(more, l)
 		}
+	}
+	if f.Checker == "history" {
+		head, more = historyFailure(&c.Result, append([]string{head}, more...))
 	}
 	return head, more[:min(len(more), 9)]
 }

@@ -155,7 +155,7 @@ var faultFamilies = []faultFamily{
 		"backup-restore":     "@ creates a backup, from which the final phase restores the cluster.",
 		"cluster-rollback":   "The final phase will roll back the disks of all servers.",
 		"timed-changes":      "The final phase will measure how long membership changes take.",
-		"founded-with-rooms": "The cluster enables rooms as soon as all servers support them.",
+		"founded-with-rooms": "The cluster raises its feature level as soon as all servers support that.",
 		"old-release":        "The cluster begins with an earlier release of Parley.",
 		"successor":          "In the final phase, the servers will contact a cluster that was restored from their data.",
 		"rough-restores":     "The final phase will restore the cluster while old servers still respond to devices.",

@@ -36,18 +36,13 @@ var historyViolations = map[string]string{
 	lin.RuleFeedComplete:  "an event was never pushed to a client",
 }
 
-// maxCoreLines limits how much of the linearizability checker's explanation a failure report shows.
-const maxCoreLines = 8
-
-// historyFailure returns the headline and the labelled details for the most serious finding of a report.
-func historyFailure(r *lin.Report) (head string, details []string) {
-	gravest := result.Gravest(r)
-	details = []string{gravest.Text}
-	if r.Core != nil {
-		for _, line := range r.Core.Text[:min(len(r.Core.Text), maxCoreLines)] {
-			label, text, _ := strings.Cut(line, " ")
-			details = append(details, label+": "+strings.TrimSpace(text))
-		}
+// historyFailure returns the headline and the details of a violation that the linearizability checker has found. lines
+// are those of the failure's text. They have the explanation if the violation is in the final phase, which has no Report.
+func historyFailure(r *result.Result, lines []string) (head string, details []string) {
+	rule := r.Failure.Rule
+	lines[0] = strings.TrimPrefix(lines[0], rule+": ")
+	if len(r.Report.Findings) > 0 {
+		lines = append([]string{result.Gravest(&r.Report).Text}, result.Explanation(&r.Report)...)
 	}
-	return cmp.Or(historyViolations[gravest.Rule], `the clients' history violates the rule "`+gravest.Rule+`"`), details
+	return cmp.Or(historyViolations[rule], `the clients' history violates the rule "`+rule+`"`), lines
 }

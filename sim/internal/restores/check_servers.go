@@ -129,7 +129,7 @@ func (v *server) checkOutput() {
 				a.pos.Index = 0 // only a linearizable read could show that the position is lost
 				v.checkAccepted(a, "a stale read", false)
 			}
-		case r.Class != session.NotApplied && r.Check == 0 && v.canCheck(r.Pos):
+		case r.Class != session.NotApplied && r.Check == 0:
 			s.fail(a.by,
 				"%v responded at entry %d without a log checksum, so a client could not detect the loss of that entry",
 				v, r.Pos.Index)
@@ -156,19 +156,12 @@ func (v *server) checkOutput() {
 	v.checkReports(reports)
 }
 
-// canCheck reports whether the server can compute a checksum for a position. It needs either the entry itself or the
-// log summaries that exist from feature level Teams on.
-func (v *server) canCheck(pos replica.Pos) bool {
-	return v.s.level >= chat.Teams || pos.Index > v.disk.Compact.Index
-}
-
 func (v *server) recordAnchor(pos replica.Pos, check uint64) {
 	s := v.s
 	a := anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
 	switch _, known := s.anchors.points[a]; {
 	case pos.Epoch != v.epoch || int(pos.Index) > len(v.log):
 		s.fail(nil, "%v responded at %s, which is not a position in its log", v, describe.Value(pos))
-	case check == 0 && !v.canCheck(pos):
 	case check == 0:
 		s.fail(nil, "%v served entry %d without a log checksum, so a client could not detect the loss of that entry",
 			v, pos.Index)

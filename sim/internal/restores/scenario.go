@@ -108,10 +108,8 @@ func play(seed uint64, narrate bool) (r Result) {
 	s.keepEntries = []int{1, 4, 1000}[s.roll.UpTo(3)]
 	s.noAnchors = s.oneIn(8)
 	s.level = chat.NewestLevel
-	// At this level only the log itself can reveal a rollback, so it is not compacted.
 	if s.oneIn(6) {
-		s.level = chat.Teams - 1
-		s.keepEntries = 1000
+		s.level = chat.FloorLevel
 	}
 	s.createFirstCluster()
 	for range devices {

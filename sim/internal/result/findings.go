@@ -1,6 +1,10 @@
 package result
 
-import lin "parley/linearizability"
+import (
+	"strings"
+
+	lin "parley/linearizability"
+)
 
 // Gravest returns the finding to report first, which is the first one with the worst verdict. A finding that too little
 // was observed is chosen only if there is no other. The report must have at least one finding.
@@ -17,4 +21,16 @@ func Gravest(r *lin.Report) lin.Finding {
 // IsVacuous reports whether the linearizability checker has observed too little, and has found nothing else.
 func IsVacuous(r *lin.Report) bool {
 	return r.Verdict == lin.Unknown && Gravest(r).Rule == lin.RuleVacuous
+}
+
+// Explanation returns the linearizability checker's explanation of a violation as lines of the form "label: text".
+func Explanation(r *lin.Report) (lines []string) {
+	if r.Core == nil {
+		return nil
+	}
+	for _, line := range r.Core.Text {
+		label, text, _ := strings.Cut(line, " ")
+		lines = append(lines, label+": "+strings.TrimSpace(text))
+	}
+	return lines
 }

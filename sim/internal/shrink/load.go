@@ -9,7 +9,6 @@ func (s *shrinker) lightenLoad() {
 		func(l *plan.Load) { l.BusyRoom = 0 },
 		func(l *plan.Load) { l.Pages /= 2 },
 		func(l *plan.Load) { l.Messages /= 2 },
-		func(l *plan.Load) { l.OlderPages = 0 },
 		func(l *plan.Load) { l.Speeds = nil },
 	} {
 		for was := (*plan.Load)(nil); was != s.plan().Load; {

@@ -25,7 +25,6 @@ type World interface {
 	Members() []*Server // the servers in the committed configuration
 	Leader() *Server    // the running leader of the newest term, or nil
 	MembersMayChange() bool
-	Leaving(raft.ID) bool // an operator has asked to remove or replace the server
 
 	// LivenessPhase returns the number of the liveness phase. settled is true if that phase is active and all healthy
 	// servers follow one leader.
@@ -73,13 +72,11 @@ type Server struct {
 	Self       raft.Server     // its address and key
 	Moved      bool            // it has moved from its first address
 	Joined     *replica.Change // the request with which a spare server joined
-	Older      bool            // it runs the previous release
 	RolledBack bool            // its disk was replaced by an older copy
 	Forgetful  bool            // it was rolled back, and its disk has not yet regained what it lost
 
 	Stalled    int           // number of active disk stalls
 	StallAfter time.Duration // see replica.Config.StallAfter
-	Adaptive   bool          // raft.Config.Adaptive of this incarnation
 	SaveAt     time.Duration // when its last save began
 	WokeAt     time.Duration // when its last pause ended
 	// Troubled is the time until which the server counts as disturbed by a slowdown or a role change. It may be in the

@@ -56,7 +56,7 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// requestUpgrade simulates parleyd upgrade on a random server. No ordinary command activates the levels above Rooms.
+// requestUpgrade simulates parleyd upgrade on a random server.
 func requestUpgrade(w *world.World, r *plan.Roll) {
 	w.Servers[r.UpTo(len(w.Servers))].Require(r, w.WantedLevel())
 }

@@ -31,9 +31,9 @@ func botsFeature() world.Feature {
 		Mix:   addBotOps,
 		Marks: world.PostMarks(),
 		Ops: []world.Operation{
-			{Kind: doHook, Do: atLevelTeams(manageHook)},
-			{Kind: doBot, Do: atLevelTeams(manageBot)},
-			{Kind: doPost, Do: atLevelTeams(post)},
+			{Kind: doHook, Do: manageHook},
+			{Kind: doBot, Do: manageBot},
+			{Kind: doPost, Do: post},
 		},
 	}
 }
@@ -132,7 +132,7 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(5) == 0 && c.PostAgain(r) {
 		return
 	}
-	if c.World.Checks.Level() >= chat.Upkeep && r.UpTo(2) == 0 {
+	if r.UpTo(2) == 0 {
 		commandByToken(c, r, op)
 		readByToken(c, c.Roll("read by token", op.ID), tokens)
 		postWithinWindow(c, c.Roll("repeat window", op.ID), op)
@@ -202,7 +202,7 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	name := world.AccountName(firstBot)
 	token := model(c).TokenOf(model(c).Named(name, chatmodel.Now))
-	if c.World.Checks.Level() < chat.Continuity || token == (chat.InviteHash{}) {
+	if token == (chat.InviteHash{}) {
 		return
 	}
 	c.World.AskServer(r, chat.SetBotOption{Name: name, Option: chat.BotRepeatWindow, Value: uint64(r.UpTo(3))})
@@ -219,9 +219,6 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 // noteDeliveries makes servers record the unacknowledged envelopes of each bot's device. It sends two records
 // concurrently, as two sockets would.
 func noteDeliveries(c *world.Client, r *plan.Roll) {
-	if c.World.Checks.Level() < chat.Everyday {
-		return
-	}
 	for _, a := range model(c).Accounts() {
 		for i := 0; i < 2 && a.IsProgram() && len(a.Devices) > 0; i++ {
 			c.World.AskServer(r, chatmodel.DrawDelivery(pick(r, a.Devices...), r.Next()))

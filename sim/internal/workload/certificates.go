@@ -35,10 +35,7 @@ func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
 		if w.Healed() {
 			return
 		}
-		switch s := w.Servers[r.UpTo(len(w.Servers))]; {
-		case w.Checks.Level() < chat.Teams:
-			requestUpgrade(w, r)
-		case s.Up && s.Machine.Settings() != chat.Settings{}:
+		if s := w.Servers[r.UpTo(len(w.Servers))]; s.Up && s.Machine.Settings() != (chat.Settings{}) {
 			cmd := nextCertificateCommand(w, s, r, life)
 			s.Operate(r, cmd)
 			if r.UpTo(8) == 0 { // resend it, as if the response was lost

@@ -29,10 +29,10 @@ func conversationFeature() world.Feature {
 		Mix:        addConversation,
 		FinalReads: finalListReads,
 		Ops: []world.Operation{
-			{Kind: doReact, Do: atLevelTeams(react)},
-			{Kind: doReply, Do: atLevelTeams(reply)},
+			{Kind: doReact, Do: react},
+			{Kind: doReply, Do: reply},
 			{Kind: doThreadRead, Do: readThread},
-			{Kind: doConfigure, Do: atLevelTeams(configure)},
+			{Kind: doConfigure, Do: configure},
 		},
 	}
 }
@@ -51,22 +51,6 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	for i := range p.Ops {
 		if r.Ppm(500_000) && p.Ops[i].Kind != doCrowd {
 			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
-		}
-	}
-}
-
-// atLevelTeams wraps an operation so that it runs only once level chat.Teams is active, and occasionally requests that
-// level. Sometimes the operation runs early and must be rejected, except in plans with older servers, to which a real
-// client wouldn't send it.
-func atLevelTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
-	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		switch w := c.World; {
-		case model(c).Level() >= chat.Teams, len(w.Plan.Older) == 0 && r.UpTo(8) == 0:
-			do(c, r, op)
-		case r.UpTo(4) == 0:
-			requestUpgrade(w, r)
-		default:
-			sendToRoom(c, r, op)
 		}
 	}
 }

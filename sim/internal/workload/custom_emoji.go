@@ -64,10 +64,6 @@ func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
 
 func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 	m := model(c)
-	if m.Level() < chat.Everyday {
-		requestUpgrade(c.World, r)
-		return
-	}
 	all := m.CustomEmoji(chatmodel.Now)
 	kind := r.UpTo(12)
 	anyway := r.UpTo(8) == 0

@@ -13,7 +13,7 @@ const doDepart plan.OpKind = "depart"
 
 func departuresFeature() world.Feature {
 	return world.Feature{Name: "departures", Mix: addDepartures,
-		Ops: []world.Operation{{Kind: doDepart, Do: atLevelTeams(depart)}}}
+		Ops: []world.Operation{{Kind: doDepart, Do: depart}}}
 }
 
 // addDepartures replaces a quarter of the posts.
@@ -28,7 +28,7 @@ func addDepartures(p *plan.Plan, r *plan.Roll) {
 func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	m := model(c)
 	var p *chatmodel.Program
-	if tokens := m.Tokens(); len(tokens) > 0 && m.Level() >= chat.Upkeep {
+	if tokens := m.Tokens(); len(tokens) > 0 {
 		p = m.Holder(pick(r, tokens...), chatmodel.Now)
 	}
 	if p == nil || p.Maker() == nil {
@@ -37,12 +37,9 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	a := p.Maker()
 	cmd := chat.Offboard{Name: a.Name, UID: a.UID,
-		To: pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
-		// Keep tokens at older levels, because the linearizability checker doesn't model feature levels.
-		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: !m.KnowsHolders() || r.UpTo(4) == 0}
+		To:       pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
+		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: r.UpTo(4) == 0}
 	switch kind := r.UpTo(4); {
-	case kind == 0 && m.Level() >= chat.Safeguards && r.UpTo(3) == 0:
-		c.Send(chat.SetHookOption{ID: p.Account.UID, Option: chat.BotLegacyMentions, Value: uint64(r.UpTo(2))})
 	case kind == 0:
 		c.Send(chat.TakeHook{ID: p.Account.UID, Hash: pick(r, drawToken(c, r), chat.InviteHash{})})
 	case kind == 1:

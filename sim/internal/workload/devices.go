@@ -29,10 +29,10 @@ func devicesFeature() world.Feature {
 			coverage.ResetLinkRefused},
 		Ops: []world.Operation{
 			{Kind: doListAll, Do: listAll},
-			{Kind: doEndDevice, Do: upgradeToTeamsFirst(endDevice)},
-			{Kind: doResetLink, Do: upgradeToTeamsFirst(makeResetLink)},
-			{Kind: doUseReset, Do: upgradeToTeamsFirst(useReset)},
-			{Kind: doOwnerless, Do: upgradeToTeamsFirst(manageRoom)},
+			{Kind: doEndDevice, Do: endDevice},
+			{Kind: doResetLink, Do: makeResetLink},
+			{Kind: doUseReset, Do: useReset},
+			{Kind: doOwnerless, Do: manageRoom},
 		},
 	}
 }
@@ -58,21 +58,7 @@ func addDevices(p *plan.Plan, r *plan.Roll) {
 
 type action = func(*world.Client, *plan.Roll, plan.Op)
 
-// upgradeToTeamsFirst wraps an operation so that it requests an upgrade instead, until level chat.Teams is active.
-func upgradeToTeamsFirst(do action) action {
-	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		if c.World.Checks.Ledger.Model.Level() < chat.Teams {
-			requestUpgrade(c.World, r)
-			return
-		}
-		do(c, r, op)
-	}
-}
-
 func listAll(c *world.Client, r *plan.Roll, op plan.Op) {
-	if len(c.World.Plan.Older) > 0 { // a real client does not send these to an older server
-		return
-	}
 	queries := []replica.Query{replica.ListDevices{}, replica.ListDevices{Name: world.AccountName(op.To)},
 		replica.ListDevices{Name: world.AccountName(op.To)},
 		replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}}

@@ -47,8 +47,7 @@ func addEmail(p *plan.Plan, r *plan.Roll) {
 func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	a := account(c)
-	if model(c).Level() < chat.Safeguards || a == nil {
-		requestUpgrade(w, r)
+	if a == nil {
 		return
 	}
 	if !model(c).MailRelay(chatmodel.Now).IsOn() {
@@ -86,8 +85,6 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	default:
 		c.Send(chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
 		c.AskAside(r, replica.ShowEmail{})
-		if model(c).Level() >= chat.Oversight {
-			c.AskAside(r, replica.ListMailFailures{})
-		}
+		c.AskAside(r, replica.ListMailFailures{})
 	}
 }

@@ -29,10 +29,10 @@ func erasureFeature() world.Feature {
 		Name: "erasure",
 		Mix:  addErasure,
 		Ops: []world.Operation{
-			{Kind: doModerate, Do: editUntilTeams(moderate)},
-			{Kind: doErase, Do: editUntilTeams(erase)},
-			{Kind: doRetention, Do: editUntilTeams(setRetention)},
-			{Kind: doErasedRead, Do: editUntilTeams(readErased)},
+			{Kind: doModerate, Do: moderate},
+			{Kind: doErase, Do: erase},
+			{Kind: doRetention, Do: setRetention},
+			{Kind: doErasedRead, Do: readErased},
 		},
 	}
 }
@@ -56,18 +56,6 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 	}
 	if r.UpTo(5) == 0 && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == doCrowd }) {
 		p.Ops = append(p.Ops, plan.Op{ID: 1 << 29, Kind: doCrowd}, plan.Op{ID: 1<<29 + 1, Kind: doCrowd})
-	}
-}
-
-// editUntilTeams is like atLevelTeams, but edits a message half of the time before that level is active. The upgrade
-// must then erase the text that those edits replaced.
-func editUntilTeams(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
-	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		if model(c).Level() < chat.Teams && r.UpTo(2) == 0 {
-			edit(c, r, op)
-		} else {
-			atLevelTeams(do)(c, r, op)
-		}
 	}
 }
 

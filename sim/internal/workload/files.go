@@ -19,9 +19,9 @@ func filesFeature() world.Feature {
 		Name: "files",
 		Mix:  addFiles,
 		Ops: []world.Operation{
-			{Kind: world.DoUpload, Do: atLevelTeams(upload)},
-			{Kind: world.DoFileRead, Do: atLevelTeams(readFiles)},
-			{Kind: world.DoUnshare, Do: atLevelTeams(unshare)},
+			{Kind: world.DoUpload, Do: upload},
+			{Kind: world.DoFileRead, Do: readFiles},
+			{Kind: world.DoUnshare, Do: unshare},
 		},
 	}
 }
@@ -68,7 +68,7 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 	} else if r.UpTo(12) == 0 {
 		c.World.AskServer(r,
 			chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
-	} else if r.UpTo(12) == 0 && c.World.Checks.Ledger.Chat.Level() >= chat.Upkeep {
+	} else if r.UpTo(12) == 0 {
 		c.World.AskServer(r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
 		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Guest: true})
 	}

@@ -27,9 +27,9 @@ func importsFeature() world.Feature {
 		Mix:   addImports,
 		Marks: world.ImportMarks(),
 		Ops: []world.Operation{
-			{Kind: doImport, Do: atLevelTeams(beginImport)},
-			{Kind: doImportRead, Do: atLevelTeams(useImportedConversation)},
-			{Kind: doClaim, Do: atLevelTeams(claim)},
+			{Kind: doImport, Do: beginImport},
+			{Kind: doImportRead, Do: useImportedConversation},
+			{Kind: doClaim, Do: claim},
 		},
 	}
 }
@@ -255,7 +255,7 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 			pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
 		return
 	}
-	if c.World.Plan.HasErasure() && c.World.Checks.Level() >= chat.Upkeep && v.Last() > 0 && r.UpTo(3) == 0 {
+	if c.World.Plan.HasErasure() && v.Last() > 0 && r.UpTo(3) == 0 {
 		ageImports(c, r, v)
 		return
 	}

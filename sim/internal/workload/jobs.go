@@ -67,7 +67,7 @@ func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.
 func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
 	u := drawUpload(caller, c.Roll(), plan.Op{}, 0)
-	if model(caller).Level() >= chat.Everyday && c.Roll().UpTo(4) == 0 {
+	if c.Roll().UpTo(4) == 0 {
 		u = drawEmojiUpload(model(caller), c.Roll())
 	}
 	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
@@ -88,7 +88,7 @@ func (c jobCluster) Import(sameAgain bool) {
 // OrderCertificate makes each server take its next certificate step.
 func (c jobCluster) OrderCertificate() {
 	for _, s := range c.w.Servers {
-		if s.Up && s.Status.Level >= chat.Teams {
+		if s.Up {
 			s.Operate(c.Roll(), nextCertificateCommand(c.w, s, c.Roll(), 300*time.Millisecond))
 		}
 	}

@@ -37,8 +37,7 @@ func dailyLimitFeature() world.Feature {
 	}
 	mix := func(p *plan.Plan, r *plan.Roll) {
 		for i := range p.Ops {
-			isFirst := i == 0 || p.Ops[i-1].Client != p.Ops[i].Client // it may raise the feature level
-			if p.Ops[i].Kind == plan.DoLimit && !isFirst && r.UpTo(4) == 0 {
+			if p.Ops[i].Kind == plan.DoLimit && r.UpTo(4) == 0 {
 				p.Ops[i].Kind = doLiftDailyLimit
 			}
 		}
@@ -51,9 +50,8 @@ func addLimits(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(333_000) {
 		return
 	}
-	early := r.UpTo(4) > 0 // so that the feature level is active before any room exists
 	for i := range p.Ops {
-		if r.Ppm(333_000) || (early && (i == 0 || p.Ops[i-1].Client != p.Ops[i].Client)) {
+		if r.Ppm(333_000) {
 			p.Ops[i].Kind = plan.DoLimit
 		}
 	}
@@ -61,21 +59,12 @@ func addLimits(p *plan.Plan, r *plan.Roll) {
 
 func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 	k := c.World.Checks
-	if k.Ledger.Chat.Level() < chat.Teams {
-		for _, s := range c.World.Servers {
-			s.Require(r, chat.Teams)
-		}
-		return
-	}
-	// The linearizability checker assumes that the creator of every room and membership is known, but servers may not
-	// know it for those from an earlier level.
-	known := k.Ledger.Model.KnowsMakers()
 	if len(k.Ledger.Settings) < 4 || r.UpTo(4) == 0 {
-		sets := []chat.Set{drawLimit(r, known), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]},
-			drawLimit(r, known)}
+		sets := []chat.Set{drawLimit(r), {Name: "send-rate", Value: []string{"0", "1000"}[min(1, r.UpTo(6))]},
+			drawLimit(r)}
 		if r.UpTo(3) == 0 { // only briefly, because the linearizability checker doesn't model this limit
 			sets = append(sets, chat.Set{Name: "daily-bytes", Value: fmt.Sprint(130 * r.LogUpTo(16))},
-				drawLimit(r, known),
+				drawLimit(r),
 				chat.Set{Name: "daily-bytes", Value: "100000"})
 		}
 		// Space them out, because only one of several concurrent operator commands takes effect.
@@ -93,27 +82,24 @@ func approachLimits(c *world.Client, r *plan.Roll, op plan.Op) {
 		whom = made[r.UpTo(len(made))].Creator.Name
 	}
 	switch kind := r.UpTo(4); {
-	case kind > 1 || !known || len(made) == 0:
+	case kind > 1 || len(made) == 0:
 		createAndPopulateRoom(c, r, op)
 	case kind == 0:
 		c.Send(chat.LeaveRooms{InvitedBy: whom})
 	case isAdmin(c):
-		c.Send(chat.CleanRooms{Name: whom, Spam: model(c).Level() >= chat.Upkeep && r.UpTo(2) == 0})
+		c.Send(chat.CleanRooms{Name: whom, Spam: r.UpTo(2) == 0})
 	default:
 		c.World.AskServer(r, chat.CleanRooms{Name: whom, Deleted: r.UpTo(6) == 0})
 	}
 }
 
-// drawLimit returns a command that sets a random limit. It avoids max-rooms unless every room's creator is known.
-func drawLimit(r *plan.Roll, known bool) chat.Set {
+// drawLimit returns a command that sets a random limit.
+func drawLimit(r *plan.Roll) chat.Set {
 	choices := [][]string{
 		{"max-rooms", "2", "4"}, {"max-rooms", "1"}, {"max-created", "3", "100"}, {"max-joined", "2", "4"},
 		{"max-joined", "3"}, {"max-added", "2", "5"},
 		{"max-added-person", "1"}, {"max-added-room", "1"}, {"max-members", "2", "1000"}, {"cluster-rooms", "8", "100"},
 		{"cluster-memberships", "16", "100"}, {"daily-bytes", "100000"},
-	}
-	if !known {
-		choices = choices[2:]
 	}
 	choice := choices[r.UpTo(len(choices))]
 	return chat.Set{Name: choice[0], Value: choice[1+r.UpTo(len(choice)-1)]}

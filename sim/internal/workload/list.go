@@ -74,6 +74,7 @@ func Features() []world.Feature {
 		world.Focuses(),
 		userGroupsFeature(),
 		sizesFeature(),
+		world.FloorFaults(),
 		world.Upgrades(),
 		world.UnevenOutages(),
 		emojiFeature(),

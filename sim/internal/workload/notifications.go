@@ -30,12 +30,12 @@ func notificationsFeature() world.Feature {
 		Name: "notifications",
 		Mix:  addNotifications,
 		Ops: []world.Operation{
-			{Kind: plan.DoSubscribe, Do: atLevelTeams(subscribeFirst(resubscribe))},
-			{Kind: plan.DoAlert, Do: atLevelTeams(subscribeFirst(sendAlert))},
-			{Kind: doDismiss, Do: atLevelTeams(subscribeFirst(dismiss))},
-			{Kind: doRetract, Do: atLevelTeams(subscribeFirst(retract))},
-			{Kind: doNotifySetting, Do: atLevelTeams(subscribeFirst(changeNotifySetting))},
-			{Kind: doPushSetting, Do: atLevelTeams(changePushSetting)},
+			{Kind: plan.DoSubscribe, Do: subscribeFirst(resubscribe)},
+			{Kind: plan.DoAlert, Do: subscribeFirst(sendAlert)},
+			{Kind: doDismiss, Do: subscribeFirst(dismiss)},
+			{Kind: doRetract, Do: subscribeFirst(retract)},
+			{Kind: doNotifySetting, Do: subscribeFirst(changeNotifySetting)},
+			{Kind: doPushSetting, Do: changePushSetting},
 		},
 	}
 }
@@ -47,7 +47,7 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) != 0 {
 		return
 	}
-	p.Newest = len(p.Older) == 0
+	p.Newest = true
 	ending := []plan.OpKind{plan.DoLogout, plan.DoQuit, plan.DoDelete, plan.DoTakeover, plan.DoSquat,
 		plan.DoMistype, plan.DoJoin}
 	for i := range p.Ops {
@@ -80,7 +80,7 @@ func subscription(c *world.Client) *chatmodel.Subscription {
 func subscribeFirst(do action) action {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
 		m := model(c)
-		if m.Level() >= chat.Teams && m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
+		if m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
 			c.World.AskServer(r, chat.Set{Name: "push-delay", Value: "1s"})
 		}
 		switch {

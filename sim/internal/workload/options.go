@@ -30,8 +30,6 @@ func addOptions(p *plan.Plan, r *plan.Roll) {
 
 func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(8); {
-	case model(c).Level() < chat.Upkeep:
-		requestUpgrade(c.World, r)
 	case kind == 0:
 		c.Send(chat.SetChoice{Key: pick(r, "a", "b", "c"), Value: pick(r, "", "1", "2")})
 		c.AskAside(r, replica.ListChoices{})

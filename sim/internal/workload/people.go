@@ -24,9 +24,9 @@ func peopleFeature() world.Feature {
 		Name: "people",
 		// addConversation draws these operations.
 		Ops: []world.Operation{
-			{Kind: doGroup, Do: atLevelTeams(talkInGroup)},
-			{Kind: doPresence, Do: atLevelTeams(showPresence)},
-			{Kind: doGuest, Do: atLevelTeams(guestOps{searchByDate: true}.act)},
+			{Kind: doGroup, Do: talkInGroup},
+			{Kind: doPresence, Do: showPresence},
+			{Kind: doGuest, Do: guestOps{searchByDate: true}.act},
 		},
 	}
 }
@@ -34,7 +34,7 @@ func peopleFeature() world.Feature {
 // GuestsWithoutDates is the guest operation without the date filter in its searches, for comparing runs whose wall
 // clocks differ. A feature that contains it replaces the usual operation when it is appended to Features.
 func GuestsWithoutDates() world.Operation {
-	return world.Operation{Kind: doGuest, Do: atLevelTeams(guestOps{}.act)}
+	return world.Operation{Kind: doGuest, Do: guestOps{}.act}
 }
 
 // drawGroup returns a group name made of the first three accounts in varying order, with or without the caller, and

@@ -20,18 +20,18 @@ func scheduledFeature() world.Feature {
 		Name: "later",
 		Mix:  addScheduledOps,
 		Ops: []world.Operation{
-			{Kind: world.DoSchedule, Do: atLevelEveryday(schedule)},
-			{Kind: world.DoRemind, Do: atLevelEveryday(remind)},
-			{Kind: world.DoRevisit, Do: atLevelEveryday(revisit)},
-			{Kind: world.DoLoseRight, Do: atLevelEveryday(revokeItemPermission)},
+			{Kind: world.DoSchedule, Do: schedule},
+			{Kind: world.DoRemind, Do: remind},
+			{Kind: world.DoRevisit, Do: revisit},
+			{Kind: world.DoLoseRight, Do: revokeItemPermission},
 		},
 		FinalReads: finalItemReads,
 	}
 }
 
-// addScheduledOps replaces a third of the operations in two fifths of the plans that have rooms and no older servers.
+// addScheduledOps replaces a third of the operations in two fifths of the plans that have rooms.
 func addScheduledOps(p *plan.Plan, r *plan.Roll) {
-	if !p.HasRooms() || len(p.Older) > 0 || !r.Ppm(400_000) {
+	if !p.HasRooms() || !r.Ppm(400_000) {
 		return
 	}
 	p.Newest = true
@@ -40,21 +40,6 @@ func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule,
 				world.DoRemind, world.DoRemind,
 				world.DoRevisit, world.DoRevisit, world.DoLoseRight)
-		}
-	}
-}
-
-// atLevelEveryday wraps an operation so that it runs only once level chat.Everyday is active. Occasionally it runs
-// early, and must be rejected.
-func atLevelEveryday(do func(*world.Client, *plan.Roll, plan.Op)) func(*world.Client, *plan.Roll, plan.Op) {
-	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		switch w := c.World; {
-		case model(c).Level() >= chat.Everyday, len(w.Plan.Older) == 0 && r.UpTo(16) == 0:
-			do(c, r, op)
-		case r.UpTo(4) == 0:
-			requestUpgrade(w, r)
-		default:
-			sendToRoom(c, r, op)
 		}
 	}
 }
@@ -234,7 +219,7 @@ func revokeItemPermission(c *world.Client, r *plan.Roll, op plan.Op) {
 			Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
 		suspendBriefly(c, r, it.Writer)
-	case kind > 9 && model(c).Level() >= chat.Safeguards:
+	case kind > 9:
 		holdItems(c, r, it)
 	case kind == 2 && w.Plan.HasErasure():
 		w.AskServer(r, chat.EraseUser{Name: it.Writer.Name, UID: it.Writer.UID})

@@ -17,7 +17,7 @@ import (
 // is none.
 func drawAudience(c *world.Client, r *plan.Roll) string {
 	switch groups := model(c).UserGroups(chatmodel.Now); {
-	case model(c).Level() < chat.Everyday || r.UpTo(4) > 0:
+	case r.UpTo(4) > 0:
 	case len(groups) > 0:
 		return " @" + pick(r, groups...).Name()
 	default:
@@ -42,7 +42,7 @@ func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	items := slices.DeleteFunc(model(c).Items(), func(it *chatmodel.Item) bool {
 		return !it.BelongsToRoom(chatmodel.Now)
 	})
-	if len(items) == 0 || model(c).Level() < chat.Safeguards {
+	if len(items) == 0 {
 		return false
 	}
 	it := pick(r, items...)

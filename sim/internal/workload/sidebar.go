@@ -33,8 +33,7 @@ func addSidebars(p *plan.Plan, r *plan.Roll) {
 
 func changeSidebar(c *world.Client, r *plan.Roll, op plan.Op) {
 	a := account(c)
-	if model(c).Level() < chat.Safeguards || a == nil {
-		requestUpgrade(c.World, r)
+	if a == nil {
 		return
 	}
 	if own := c.Roll("section", op.ID); own.UpTo(2) == 0 {

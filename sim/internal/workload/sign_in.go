@@ -33,7 +33,7 @@ func signInFeature() world.Feature {
 // the sign-in epilogue. It skips plans with DaysPass, because the linearizability checker doesn't model sessions that
 // expire.
 func addSignIns(p *plan.Plan, r *plan.Roll) {
-	if r.UpTo(6) != 0 || len(p.Older) > 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool {
+	if r.UpTo(6) != 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool {
 		return f.Kind == plan.DaysPass
 	}) {
 		return
@@ -58,8 +58,6 @@ func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	a := account(c)
 	signInAgain := func() { c.Visit(c.Account, false, true) }
 	switch kind := r.UpTo(12); {
-	case m.Level() < chat.Upkeep:
-		requestUpgrade(w, r)
 	case m.Provider().Issuer == "": // configure no admission rules, so that a sign-in never creates an account
 		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients",
 			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})

@@ -18,13 +18,12 @@ func teamSettingsFeature() world.Feature {
 		Ops: []world.Operation{{Kind: doTeamSetting, Do: changeTeamSetting}}}
 }
 
-// addTeamSettings affects half of the plans that change other settings. Plans with older servers aren't founded with
-// these settings, because the older version can't open such a store.
+// addTeamSettings affects half of the plans that change other settings.
 func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(2) == 0 {
 		return
 	}
-	founded := r.UpTo(2) == 0 && len(p.Older) == 0
+	founded := r.UpTo(2) == 0
 	for i := range p.Ops {
 		if p.Ops[i].Kind == plan.DoSet && r.UpTo(2) == 0 {
 			p.Ops[i].Kind = doTeamSetting
@@ -34,13 +33,6 @@ func addTeamSettings(p *plan.Plan, r *plan.Roll) {
 }
 
 func changeTeamSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
-	// Otherwise send the command early, so that it must be rejected.
-	if c.World.Checks.Ledger.Chat.Level() < chat.Teams && r.UpTo(4) > 0 {
-		for _, s := range c.World.Servers {
-			s.Require(r, chat.Teams)
-		}
-		return
-	}
 	choices := [][]string{{"min-password", "0", "12", "128", "129"}, {"backup-every", "off", "90s", "6h", "366d"},
 		{"backup-keep", "1", "30", "0"}}
 	choices = append(choices, []string{"backup-recipient", "age1" + strings.Repeat("q", 58), "off", "age1"})

@@ -42,19 +42,15 @@ func addUserGroups(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// withUserGroup wraps an operation and passes it a random group. Until one exists, it requests the feature level and
-// then a group.
+// withUserGroup wraps an operation and passes it a random group. Until one exists, it requests one.
 func withUserGroup(
 	do func(*world.Client, *plan.Roll, plan.Op, *chatmodel.UserGroup),
 ) func(*world.Client, *plan.Roll, plan.Op) {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		switch groups := model(c).UserGroups(chatmodel.Now); {
-		case model(c).Level() < chat.Everyday:
-			requestUpgrade(c.World, r)
-		case len(groups) == 0:
+		if groups := model(c).UserGroups(chatmodel.Now); len(groups) == 0 {
 			c.World.AskServer(r,
 				chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawPeople(c, r)})
-		default:
+		} else {
 			do(c, r, op, pick(r, groups...))
 		}
 	}

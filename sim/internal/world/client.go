@@ -136,8 +136,7 @@ func (c *Client) begin() {
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows(),
-		Adaptive: w.Plan.Knobs.Adaptive}
+		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows()}
 	c.up = true
 	c.tickAt = noTick
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life)})
@@ -348,12 +347,6 @@ func (c *Client) send(s *session.ClientSend) {
 	}
 	if c.overconfirms && in.Through+1 == in.DSeq {
 		c.overconfirms, in.Through = false, in.DSeq+s.ID%100
-	}
-	if t.server.Older && replica.NeedsRooms(in.Command, in.Query) { // the real client knows that from the server's hello
-		c.Later(0, "older", func() {
-			c.answered(t, replica.Reply{ID: s.ID, Class: session.NotApplied, Code: string(replica.OlderServer)})
-		})
-		return
 	}
 	typed := c.typed(&in, nil)
 	t.toServer(func() replica.Input {

@@ -93,7 +93,7 @@ func (c *Client) maybeReuseOldCall(op plan.Op) bool {
 	case !c.reusesValues():
 	case n < 2 && len(p.commands) > 0:
 		return c.resendOldCommand(r, fmt.Sprintf("m%d.%d.0", c.Number, op.ID))
-	case n == 2 && len(p.queries) > 0 && len(c.World.Plan.Older) == 0:
+	case n == 2 && len(p.queries) > 0:
 		dev := c.drawDevice(c.dev.count + 1 - uint64(r.LogUpTo(int(c.dev.count))))
 		c.World.MarkIf(dev != c.dev, oldDevice, c.Name)
 		c.sendUnmanaged(r.UpTo(len(c.World.Servers)), replica.Call{Device: dev.id, Token: dev.token, Stale: r.UpTo(2) == 0,

@@ -103,7 +103,7 @@ func EmailDrill() *Epilogue {
 }
 
 func (w *World) runEmailScenario() {
-	if w.model().Level() < chat.Safeguards || w.atlas.excused() {
+	if w.atlas.excused() {
 		return
 	}
 	saved := w.Plan

@@ -169,7 +169,7 @@ func (w *World) rejectEveryone(d *difficultRelay, devices []*chatmodel.Device, r
 	}
 	w.requireAccepted(d, batch)
 	for _, uid := range d.rejected {
-		if a := w.model().Account(uid); a.Email(chatmodel.Now).Bounced && w.model().Level() >= chat.Oversight {
+		if a := w.model().Account(uid); a.Email(chatmodel.Now).Bounced {
 			w.fail("email", "a user gets no more emails after the relay rejected everyone\n%s is marked as bounced", a.Name)
 		}
 	}

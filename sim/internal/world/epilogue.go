@@ -75,9 +75,6 @@ func plainReplicaKnobs(k *plan.Knobs) plan.Knobs {
 	plain.DigestEvery = k.DigestEvery
 	plain.PurgeAfter = k.PurgeAfter
 	plain.Sizes = k.Sizes
-	plain.TrackLost = k.TrackLost
-	plain.CountQueued = k.CountQueued
-	plain.Adaptive = k.Adaptive
 	plain.SurveyWait = k.SurveyWait
 	return plain
 }

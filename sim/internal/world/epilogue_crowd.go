@@ -171,7 +171,7 @@ func (c *crowdCluster) await(lead *Server) {
 	if c.r.UpTo(4) == 0 { // this check is expensive, because it hashes the whole state
 		w.Checks.AllFlushed()
 	}
-	if (w.Plan.AllRules || (c.comparesState && w.model().Level() >= chat.Rooms)) && !c.Over() {
+	if (w.Plan.AllRules || c.comparesState) && !c.Over() {
 		w.model().CompareState(w.Checks.Ledger.Chat)
 	}
 }

@@ -42,7 +42,7 @@ func TimedRestarts() Feature {
 }
 
 func (w *World) timeRestarts() {
-	if slices.ContainsFunc(w.members(), func(s *Server) bool { return w.atlas.damaged(s) || s.levelsBehind() > 0 }) {
+	if slices.ContainsFunc(w.members(), w.atlas.damaged) {
 		return
 	}
 	saved := w.Plan
@@ -50,7 +50,6 @@ func (w *World) timeRestarts() {
 	w.Plan.Network = plan.PlainNetwork()
 	w.Plan.Network.Streams = true
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
-	w.Plan.Knobs.TrackLost = true
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
 	w.absentAfter = absentAfter
 	w.restartAll()

@@ -60,7 +60,7 @@ func (s *Server) restoreImage(m machineImage) {
 
 // rollBackAll copies all disks, runs the cluster for a while, and then restores the copies.
 func (w *World) rollBackAll() {
-	w.requestNewestLevel(0) // rollback detection needs the newest feature level
+	w.requestNewestLevel(0)
 	stored := func() bool {
 		return w.describeOldLevel() == "" && w.allCaughtUp() &&
 			!slices.ContainsFunc(w.standing(), func(s *Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })

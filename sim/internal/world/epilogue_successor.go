@@ -166,11 +166,9 @@ func (sc *successorScene) testRestoreAtAddress() {
 	sc.restart(sc.signer.peers())
 }
 
-// cloneOfRunningMember recovers a clone of a running member. Only that member can tell that it isn't a real recovery,
-// and its version may be too old to object.
+// cloneOfRunningMember recovers a clone of a running member. Only that member can tell that it isn't a real recovery.
 func (sc *successorScene) cloneOfRunningMember() {
 	sc.proof.InPlace = new(sc.signer.server.kept)
-	sc.signer.older = sc.coin()
 	sc.startOtherCluster(false)
 }
 
@@ -256,7 +254,7 @@ func (sc *successorScene) startOtherCluster(atAddress bool) {
 
 func (sc *successorScene) call(o *oldServer, after time.Duration) {
 	sc.w.After(after, "successor", uint64(o.server.ID), func() {
-		if o.machine != nil && !o.cutOffFromSuccessor && !o.older {
+		if o.machine != nil && !o.cutOffFromSuccessor {
 			o.handleProof(false, func() {})
 		}
 		sc.call(o, successor.CallEvery+sc.delay())

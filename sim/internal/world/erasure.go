@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
@@ -127,7 +126,7 @@ const erasureLimit = 45 * time.Second
 
 // settleErasure waits until all due messages have expired and no running server holds erased data.
 func (w *World) settleErasure() {
-	if !w.Plan.HasErasure() || w.Checks.Level() < chat.Teams {
+	if !w.Plan.HasErasure() {
 		return
 	}
 	end := w.now + erasureLimit

@@ -65,7 +65,7 @@ func (w *World) corruptAndRead(f plan.Fault) {
 	there := int(s.ID) - 1
 	uid := l.Devices[c.dev.id].UID
 	n := 1 + r.Next()%c.cursor
-	if !c.finished && l.Model.Level() >= chat.Teams && w.Roll("rot root", f.ID).UpTo(3) == 0 {
+	if !c.finished && w.Roll("rot root", f.ID).UpTo(3) == 0 {
 		w.corruptEditedRoot(c, f)
 		return
 	}

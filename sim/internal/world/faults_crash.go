@@ -154,7 +154,7 @@ func (w *World) stop(s *Server, down time.Duration) {
 	s.downtime = down
 	s.pausedTerm = s.Leads()
 	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
-	if w.Plan.Knobs.DrainEvery != 0 && !s.Older {
+	if w.Plan.Knobs.DrainEvery != 0 {
 		s.take(replica.Drain{})
 	} else {
 		s.take(replica.Resign{})

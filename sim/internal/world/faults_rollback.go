@@ -209,11 +209,11 @@ const longestSilence = 9400 * time.Millisecond
 
 // couldHaveAskedVoter reports whether a current voter was reachable for the last second, or has been running since the server's
 // start and the wait for it has not expired. The server must know of the voter, but its snapshot may list it as a
-// learner. Servers of older releases can neither ask nor respond.
+// learner.
 func (s *Server) couldHaveAskedVoter(o *Server) bool {
 	w := s.w
 	isKnownVoter := s.InForce().Has(o.ID) && w.Checks.Members().Votes(o.ID)
-	if !o.Up || s.levelsBehind() > 0 || o.levelsBehind() > 0 || !isKnownVoter {
+	if !o.Up || !isKnownVoter {
 		return false
 	}
 	since := w.now - time.Second

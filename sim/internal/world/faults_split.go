@@ -63,7 +63,7 @@ func (w *World) readOnSide(lead *Server, side check.Group) {
 			o.ask(replica.Call{Query: replica.Barrier{}})
 		}
 	}
-	if lead.Up && !lead.Older {
+	if lead.Up {
 		lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{lead.ID}}})
 	}
 }

@@ -17,7 +17,10 @@ import (
 // comparing is a calm world in which replicas compare their rows often.
 func comparing(t *testing.T, seed uint64) *World {
 	t.Helper()
-	return underWay(t, seed, func(p *plan.Plan) { p.Knobs.DigestEvery = 16 })
+	return underWay(t, seed, func(p *plan.Plan) {
+		p.Knobs.DigestEvery = 16
+		p.Knobs.PurgeAfter = 0 // after a purge, a server that returns would get a snapshot and have no rows of its own
+	})
 }
 
 // A replica that holds other rows than the log makes finds out at the next comparison, whoever it is and

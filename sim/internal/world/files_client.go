@@ -173,7 +173,7 @@ func (t *transfer) tryAnotherServer() {
 	t.tries++
 	c.Later(pause+c.remainingStall()+t.r.Between(0, time.Millisecond), "transfer", func() {
 		reached := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool {
-			servesFiles := s.Up && !s.Paused && !s.Older
+			servesFiles := s.Up && !s.Paused
 			return !servesFiles || (!w.healed && c.cut[s.ID-1] > 0)
 		})
 		if len(reached) == 0 {

@@ -133,7 +133,7 @@ func addFileFaults(p *plan.Plan, r *plan.Roll) {
 	if has(setBucket) && !has(plan.BackupRestore) && r.UpTo(2) == 0 {
 		p.Faults = append(p.Faults, plan.Fault{Kind: plan.BackupRestore, On: "n1", At: p.Chaos * 7 / 8})
 	}
-	if p.Spares == 0 && len(p.Older) == 0 && p.Voters <= 3 && r.UpTo(3) > 0 {
+	if p.Spares == 0 && p.Voters <= 3 && r.UpTo(3) > 0 {
 		p.Spares = p.Voters
 		for i := range plan.Span(p.Voters) {
 			on := plan.Target(fmt.Sprintf("n%d", i+1))
@@ -244,9 +244,7 @@ func (w *World) chooseBucket(f plan.Fault) {
 		if w.now > until || w.files.settling || w.model().Bucket(chatmodel.Now).URL == cmd.URL {
 			return
 		}
-		if w.Checks.Level() >= chat.Teams {
-			w.operate(cmd)
-		}
+		w.operate(cmd)
 		w.After(4*changeRetryInterval, "set-bucket", f.ID, again)
 	}
 	again()

@@ -97,7 +97,7 @@ func (w *World) settleFiles() {
 // filesWork requires healthy members to serve some files and accept an upload. This applies even while a minority stays
 // faulty.
 func (w *World) filesWork() {
-	if !w.files.enabled || w.Checks.Level() < chat.Teams || w.atlas.excused() {
+	if !w.files.enabled || w.atlas.excused() {
 		return
 	}
 	m := w.model()

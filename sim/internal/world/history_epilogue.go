@@ -282,7 +282,6 @@ func (w *World) certify(h *lin.History) {
 		return
 	}
 	f := result.Gravest(&report)
-	core := cmp.Or(report.Core, &lin.Core{})
-	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(core.Text, "\n"))
+	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(result.Explanation(&report), "\n"))
 	w.failure.Rule = f.Rule
 }

@@ -16,7 +16,7 @@ import (
 // hasUpdates reports whether a finished conversation is missing messages from the later export.
 func (im *importer) hasUpdates() bool {
 	w := im.c.World
-	return im == w.importers[0] && w.Checks.Level() >= chat.Upkeep &&
+	return im == w.importers[0] &&
 		slices.ContainsFunc(im.channels, func(ch *importedChannel) bool { return im.stepsFor(ch) != nil })
 }
 

@@ -140,14 +140,12 @@ func (im *importer) newTransfer(refused func(chat.Result) bool) *transfer {
 	return t
 }
 
-// readImportState starts an attempt by reading the cluster's import state. The importer stops if the feature level is too low,
-// or if max-body is too small for its messages.
+// readImportState starts an attempt by reading the cluster's import state. The importer stops if max-body is too
+// small for its messages.
 func (im *importer) readImportState() {
 	const longestText = 60
 	w := im.c.World
-	if im.running = w.Checks.Level() >= chat.Teams; !im.running {
-		return
-	}
+	im.running = true
 	im.ask(replica.Barrier{}, func(t *transfer, _ *replica.Reply) {
 		if t.s.Status.Quarantine != "" || t.s.Status.Mending != "" {
 			t.tryAnotherServer()
@@ -332,7 +330,7 @@ func (im *importer) maybeAsRestore(cmd chat.FinishImport, ch *importedChannel) c
 	k := im.c.World.Checks
 	all := k.Ledger.Model.Conversations()
 	i := slices.IndexFunc(all, func(v *chatmodel.Conversation) bool { return v.Deleted(chatmodel.Now) && v.ID < ch.ID })
-	mayRestore := i >= 0 && k.Level() >= chat.Continuity && cmd.Name != "" && ch.Begin.Private
+	mayRestore := i >= 0 && cmd.Name != "" && ch.Begin.Private
 	if !mayRestore || im.r.UpTo(4) == 0 {
 		return cmd
 	}

@@ -123,9 +123,6 @@ func (d *degradedScenario) configure() {
 	p.Network = plan.PlainNetwork()
 	p.Network.Streams = true
 	p.Knobs = plainReplicaKnobs(&p.Knobs)
-	p.Knobs.Adaptive = true
-	p.Knobs.Distant = true
-	p.Knobs.TrackLost = true
 	p.Knobs.Effects = plan.Span(500 * time.Millisecond)
 	p.Knobs.SlowSave = plan.Span(time.Second)
 	p.Knobs.StallAfter = plan.Span(replica.SaveLimit)
@@ -214,8 +211,7 @@ func (d *degradedScenario) cutOff(s *Server) {
 func (d *degradedScenario) fillDisks() {
 	w := d.w
 	free := int64(hardSpace - 1)
-	// Below feature level Teams, servers cannot tell each other that they are low on disk space.
-	if d.r.UpTo(2) == 0 && w.Checks.Level() >= chat.Teams {
+	if d.r.UpTo(2) == 0 {
 		free = softSpace - 1
 	}
 	for _, s := range w.members() {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -65,16 +64,15 @@ func aimBetweenChangeSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 
 // operators tracks the membership changes that operators have requested.
 type operators struct {
-	active    bool // this cluster's membership can change
-	timed     bool // a fault-free timed change, sent only to members that know a leader
-	open      []*changeRequest
-	joins     []replica.Change // every join that was requested
-	tokens    uint64           // the number of join tokens created
-	machines  int              // the number of machines that have asked to join
-	count     uint64           // the total number of requests
-	spares    int              // the number of spares that were given a token
-	removing  []raft.ID        // servers whose removal was requested
-	replacing []raft.ID        // servers whose replacement was requested
+	active   bool // this cluster's membership can change
+	timed    bool // a fault-free timed change, sent only to members that know a leader
+	open     []*changeRequest
+	joins    []replica.Change // every join that was requested
+	tokens   uint64           // the number of join tokens created
+	machines int              // the number of machines that have asked to join
+	count    uint64           // the total number of requests
+	spares   int              // the number of spares that were given a token
+	removing []raft.ID        // servers whose removal was requested
 }
 
 // changeRequest is a membership command that an operator retries.
@@ -108,7 +106,7 @@ func (w *World) requestMembershipChange(f plan.Fault, c replica.Change, then fun
 		}
 		w.After(changeRetryInterval, "change", f.ID, again)
 		running := w.those(func(s *Server) bool {
-			takesChanges := s.Up && !s.Older && !s.Paused
+			takesChanges := s.Up && !s.Paused
 			return takesChanges && (!o.timed || (s.member() && s.Status.Raft.Role.Leader != 0))
 		})
 		if running != 0 && w.living == nil {
@@ -139,7 +137,7 @@ func (w *World) probeDeposedLeaders(successor *Server) {
 		return
 	}
 	for _, s := range w.Servers {
-		if s != successor && s.Up && !s.Older && s.Leads() != 0 {
+		if s != successor && s.Up && s.Leads() != 0 {
 			s.later(0, "change", func() {
 				s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})
 			})
@@ -174,7 +172,6 @@ func (w *World) answerOperators(s *Server) {
 			}
 		case r.Why != "":
 			q.last = *r
-			w.MarkIf(r.Code == string(replica.OlderServer), coverage.ChangeWaitsForUpgrade, s.Name)
 		}
 	}
 }
@@ -219,7 +216,6 @@ func (w *World) replaceServer(f plan.Fault) {
 		s.Halted = "its machine is dead"
 		s.crash()
 	}
-	w.operators.replacing = append(w.operators.replacing, s.ID)
 	w.inviteSpareServers(f, s.ID, 1)
 }
 
@@ -265,7 +261,7 @@ func aimServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 func (w *World) moveServer(f plan.Fault) {
 	for i := range int(min(f.Arg, uint64(len(w.Servers)-1))) + 1 {
 		s := w.Servers[(int(w.serverOf(f).ID)-1+i)%len(w.Servers)]
-		if s.Halted != "" || s.Older {
+		if s.Halted != "" {
 			continue
 		}
 		w.kill(s, time.Duration(f.For))
@@ -297,13 +293,9 @@ func (w *World) finishChanges() {
 func (w *World) unfinishedChange() string {
 	c := w.Checks.Members()
 	working := slices.DeleteFunc(w.core(), func(s *Server) bool { return w.atlas.broken(s) })
-	mayWait := w.Checks.Level() < chat.Members && w.hasMixedVersions() && len(working) < len(c.Servers)
-	for _, q := range w.operators.open {
-		// A change may wait only for an absent member that hasn't reported its version.
-		if !mayWait || q.last.Code != string(replica.OlderServer) {
-			return fmt.Sprintf("an operator is still trying to %s; last response: %q",
-				describe.Change(&q.change), q.last.Why)
-		}
+	if open := w.operators.open; len(open) > 0 {
+		return fmt.Sprintf("an operator is still trying to %s; last response: %q",
+			describe.Change(&open[0].change), open[0].last.Why)
 	}
 	if c.Joint() {
 		return fmt.Sprintf("the configuration is still joint: %v", c)
@@ -321,7 +313,7 @@ func (w *World) unfinishedChange() string {
 		switch known := c.Server(s.ID); {
 		case !s.Up || s.Machine.Raft() == nil || s.Machine.Raft().Members().Index != c.Index || s.Joining():
 			return fmt.Sprintf("n%d has not caught up with the configuration of entry %d", s.ID, c.Index)
-		case known.Address != s.Self.Address && (c.Index > 0 || (s.Moved && !mayWait)):
+		case known.Address != s.Self.Address && (c.Index > 0 || s.Moved):
 			return fmt.Sprintf("n%d is at %s, but the configuration says %q", s.ID, s.Self.Address, known.Address)
 		case !c.Votes(s.ID):
 			learners++

@@ -186,9 +186,9 @@ func (w *World) joinOlder(f plan.Fault) {
 	w.requestMembershipChange(f, token, func(*raft.Members) {
 		join := w.newMachine(token)
 		older := join
-		older.Level = olderLevel(uint8(f.Arg%3)+uint8(f.ID%3), f.ID%6 == 3)
+		older.Level = previousLevel
 		w.After(0, "change", f.ID, func() {
-			if lead := w.leader(); f.Arg >= 3 && !w.healed && lead != nil && !lead.Older {
+			if lead := w.leader(); f.Arg >= 3 && !w.healed && lead != nil {
 				lead.ask(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})
 				if lead.Up {
 					lead.ask(replica.Call{Query: older})
@@ -248,7 +248,6 @@ func (w *World) makeOperatorMistake(f plan.Fault) {
 
 // replaceWith replaces a server with a machine at the address of member addressOf, or at a new address if that is 0.
 func (w *World) replaceWith(f plan.Fault, old *Server, addressOf raft.ID) {
-	w.operators.replacing = append(w.operators.replacing, old.ID)
 	token := w.newJoinToken(time.Hour, old.ID, 1)
 	w.requestMembershipChange(f, token, func(*raft.Members) {
 		join := w.newMachine(token)

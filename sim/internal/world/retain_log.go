@@ -6,7 +6,7 @@ import "parley/core/replica"
 // checks of log size and erasure apply unchanged, because replica.RetainLog must not defeat either.
 func (w *World) RetainLogs(isOn bool) {
 	for _, s := range w.Servers {
-		if !s.Up || s.Older {
+		if !s.Up {
 			continue
 		}
 		var request replica.RetainLog

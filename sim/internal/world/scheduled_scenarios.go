@@ -102,7 +102,7 @@ func (w *World) runScheduledScenarios() {
 			d.author = device
 		}
 	}
-	if d.author == nil || w.Checks.Level() < chat.Everyday || !w.isIntact() {
+	if d.author == nil || !w.isIntact() {
 		return
 	}
 	saved := w.Plan
@@ -235,9 +235,6 @@ func (d scheduledScenarios) changeWhenDue() {
 // returnFromFuture sets all clocks far beyond the next time of a repeating reminder, and then corrects them. The
 // reminder must return to its first time after the true date.
 func (d scheduledScenarios) returnFromFuture() {
-	if d.Checks.Level() < chat.Safeguards {
-		return
-	}
 	it := d.schedule(chat.Schedule{Kind: chat.Reminder, Repeat: d.model().DrawRepeat(d.r.UpTo)})
 	d.awaitItems(time.Second, failoverLimit, "it was scheduled")
 	if it == nil || it.At(chatmodel.Now).Due == 0 {

@@ -112,8 +112,7 @@ func (s *Server) start() {
 	s.clock = clock{start: r.Between(time.Second, time.Hour), since: w.now,
 		ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := w.config(s)
-	s.Adaptive = cfg.Raft.Adaptive
-	cfg.StaleFor = s.staleFor()
+	cfg.StaleFor = time.Duration(w.Plan.Knobs.StaleFor)
 	cfg.SurveyWait = s.surveyWait()
 	s.configureAbsent(&cfg)
 	s.configureRaise(&cfg)
@@ -181,39 +180,21 @@ func (w *World) config(s *Server) replica.Config {
 			ID: s.ID, Voters: w.Plan.VoterIDs(), Chain: w.chain, MaxAppendBytes: w.Plan.Knobs.MaxAppend,
 			MaxInflight: w.Plan.Knobs.MaxInflight, MaxUncommitted: w.Plan.Knobs.MaxUncommitted,
 			Seed:   w.dice.Draw(lifePurpose, uint64(s.ID), uint64(s.Life)),
-			Joined: s.Joined != nil, Prefer: w.Plan.Prefer && !s.Older,
+			Joined: s.Joined != nil, Prefer: w.Plan.Prefer, SlowSave: time.Duration(w.Plan.Knobs.SlowSave),
 		},
-		Self: s.Self, Moved: s.Moved && s.Joined == nil, NoLegacy: check.NoLegacy(&w.Plan),
+		Self: s.Self, Moved: s.Moved && s.Joined == nil,
 		Epoch: w.epoch, Fork: w.forkIndex(), KeepEntries: w.Plan.Knobs.KeepEntries,
 		EffectDelay: time.Duration(w.Plan.Knobs.Effects),
 		Chunk:       w.Plan.Knobs.SnapshotChunk, SoftSpace: softSpace, HardSpace: hardSpace, Older: s.levelsBehind(),
 		DigestEvery: w.Plan.Knobs.DigestEvery, ScrubEvery: w.scrubEvery(),
-		CutWithRows: w.Plan.Knobs.CutWithRows && !s.Older,
-		OpenCalls:   maxOpenCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
+		OpenCalls: maxOpenCalls, AnswerBytes: answerMemory, TakeWithin: 300 * time.Millisecond, Share: 2,
 		KeepAway: time.Duration(w.Plan.Knobs.KeepAway), Level: s.foundedLevel(), Sizes: w.Plan.Knobs.Sizes,
 		FileGrace: fileGrace, FileWait: w.fileWait(), FileCache: w.fileCache(),
 		PurgeAfter: time.Duration(w.Plan.Knobs.PurgeAfter),
-	}
-	if !s.Older {
-		cfg.BusyDelay = time.Duration(w.Plan.Knobs.BusyDelay)
-		cfg.Raft.SlowSave = time.Duration(w.Plan.Knobs.SlowSave)
-		cfg.Raft.EagerReads = w.Plan.Knobs.Distant
-		cfg.Raft.GiveWay = w.Plan.Knobs.Distant
-		cfg.Raft.Adaptive = w.Plan.Knobs.Adaptive && (s.levelsBehind() == 0 || w.degradation != nil)
-		cfg.UseReserve = true
-		cfg.GuardBallast = true
-		cfg.RetryOnSpace = true
-		cfg.ExpectDuplicates = true
-		cfg.CheckResetLinks = true
-		cfg.CompareRenewals = true
-		cfg.BroadcastBytes = w.Plan.Knobs.BroadcastBytes
-		cfg.TakeBursts = w.Plan.Knobs.TakeBursts
-		cfg.TrackLost = w.Plan.Knobs.TrackLost
-		cfg.CountQueued = w.Plan.Knobs.CountQueued
-		cfg.ShortDelay = time.Duration(w.Plan.Knobs.ShortDelay)
-		cfg.StallAfter = time.Duration(w.Plan.Knobs.StallAfter)
-		cfg.DrainAbove = 1
-		cfg.DrainEvery = time.Duration(w.Plan.Knobs.DrainEvery)
+		BusyDelay:  time.Duration(w.Plan.Knobs.BusyDelay), ShortDelay: time.Duration(w.Plan.Knobs.ShortDelay),
+		BroadcastBytes: w.Plan.Knobs.BroadcastBytes, TakeBursts: w.Plan.Knobs.TakeBursts,
+		StallAfter: time.Duration(w.Plan.Knobs.StallAfter),
+		DrainAbove: 1, DrainEvery: time.Duration(w.Plan.Knobs.DrainEvery),
 	}
 	s.StallAfter = cfg.StallAfter
 	if w.crowd != nil { // the epilogue sends many calls at once, so use the production limits
@@ -519,15 +500,6 @@ func verify(hash, password string) bool {
 	return false
 }
 
-// staleFor returns how long the server may serve stale reads without contact with a majority (replica.Config.StaleFor).
-// The older version has no such limit.
-func (s *Server) staleFor() time.Duration {
-	if s.Older {
-		return 0
-	}
-	return time.Duration(s.w.Plan.Knobs.StaleFor)
-}
-
 // saveContact records the time since the last majority contact when an incarnation ends.
 func (s *Server) saveContact() {
 	c := &s.contact
@@ -550,7 +522,7 @@ func (s *Server) ask(c replica.Call) {
 
 // Call makes a call without a connection.
 func (s *Server) Call(call replica.Call) {
-	if s.Up && !s.Older {
+	if s.Up {
 		s.later(0, "operate", func() { s.take(replica.Calls{List: []replica.Call{call}}) })
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/tape"
@@ -82,18 +81,17 @@ func (s *Server) hasAddressOf(o *Server) bool {
 // canDialByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
 func (s *Server) canDialByDetour(o *Server) bool {
 	return o.Moved && s.knownMembers.Has(o.ID) && slices.ContainsFunc(s.w.healthyMembers(), func(relay *Server) bool {
-		return relay.Up && !relay.Older && s.hasAddressOf(relay) && relay.hasAddressOf(o)
+		return relay.Up && s.hasAddressOf(relay) && relay.hasAddressOf(o)
 	})
 }
 
-// admitted reports whether membership, addresses and versions allow a link between two servers. It performs their
+// admitted reports whether membership and addresses allow a link between two servers. It performs their
 // handshake if one is due.
 func (w *World) admitted(a, b *Server) bool {
 	if !w.operators.active {
 		return true
 	}
-	tooOldFor := func(s, o *Server) bool { return s.Older && o.knownMembers.Level > s.supportedLevel() }
-	if (!a.canDial(b) && !b.canDial(a)) || tooOldFor(a, b) || tooOldFor(b, a) {
+	if !a.canDial(b) && !b.canDial(a) {
 		return false
 	}
 	apart := func() bool { return a.knownMembers.Removed(b.ID) || b.knownMembers.Removed(a.ID) }
@@ -122,21 +120,9 @@ func (s *Server) takes(p *packet) bool {
 		harmless := w.living == nil && p.which != tape.Late && r.Change.Kind != replica.Lead
 		return !w.healed || w.operators.timed || harmless
 	}
-	if m.Chunk != nil && w.Checks.LevelAt(m.Chunk.Mark.Index) > s.supportedLevel() {
-		return false // a server at that feature level would reject the link
-	}
-	if !w.operators.active || !s.Older {
-		return true
-	}
-	// A server on an older version closes the link when it receives a configuration entry, so the packet is dropped.
-	unknown := func(e raft.Entry) bool { return e.Kind == raft.Configuration }
-	return (m.Raft == nil || !slices.ContainsFunc(m.Raft.Entries, unknown)) &&
-		(m.Entries == nil || !slices.ContainsFunc(m.Entries.List, unknown))
+	// A server would reject the link to a peer at a feature level that it doesn't support.
+	return m.Chunk == nil || w.Checks.LevelAt(m.Chunk.Mark.Index) <= s.supportedLevel()
 }
-
-// levelsBehindFixedMembers is the number of feature levels between the newest and the last one without membership
-// changes.
-const levelsBehindFixedMembers = chat.NewestLevel - chat.Members + 1
 
 // keepFounders drops the spare machines before a restore. The restored cluster's membership doesn't change.
 func (w *World) keepFounders() {

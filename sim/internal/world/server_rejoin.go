@@ -12,12 +12,9 @@ import (
 )
 
 // surveyWait returns how long a restarted server waits for its peers to report their logs before it rejoins
-// (replica.Config.SurveyWait). It is 0 for older versions, which don't ask.
+// (replica.Config.SurveyWait).
 func (s *Server) surveyWait() time.Duration {
-	switch {
-	case s.levelsBehind() > 0:
-		return 0
-	case s.w.Plan.Expects(plan.OldImage):
+	if s.w.Plan.Expects(plan.OldImage) {
 		return replica.DefaultSurveyWait
 	}
 	return time.Duration(s.w.Plan.Knobs.SurveyWait)
@@ -108,9 +105,7 @@ func (s *Server) dialPeers() {
 			result = replica.DialRefused
 		case !o.Paused && w.linked(s, o, s.Life, s.opening()):
 			result = replica.DialLinked
-			if o.levelsBehind() == 0 {
-				s.contacts.accepted |= check.GroupOf(o.ID)
-			}
+			s.contacts.accepted |= check.GroupOf(o.ID)
 		}
 		if result != s.dials[o.ID] {
 			s.dials[o.ID] = result

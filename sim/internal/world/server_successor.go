@@ -19,7 +19,6 @@ type oldServer struct {
 	dismissed []string           // clusters recognised as test restores; survives a crash
 
 	silent              bool // its host is gone, so calls to it time out
-	older               bool // its version rejects successor calls as unknown
 	cutOffFromSuccessor bool // it and the successor can't reach each other
 }
 
@@ -105,7 +104,7 @@ func (o *oldServer) probePeer(p *oldServer) {
 			o.handleProof(true, done)
 			return
 		}
-		if met.Present = p.machine != nil; met.Present && !p.older {
+		if met.Present = p.machine != nil; met.Present {
 			met.Status = p.machine.Status()
 		}
 		o.later(o.scene.delay(), done)
@@ -139,7 +138,7 @@ func (o *oldServer) handleProof(atMember bool, then func()) {
 		d := p.answerDelay()
 		longest = max(longest, d)
 		p.later(d, func() {
-			objects := !p.older && p.step(successor.Asked(p.proof(atMember))).Objects
+			objects := p.step(successor.Asked(p.proof(atMember))).Objects
 			in.Answers = append(in.Answers, successor.Answer{Member: p.server.ID, Objects: objects})
 		})
 	}

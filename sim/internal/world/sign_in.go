@@ -227,7 +227,7 @@ func (c *Client) NextToken() chat.Token { return chat.Token(c.drawDevice(c.dev.c
 // old. The limit allows for the rest of an outage, a failed refresh and the next one.
 func (w *World) settleSignIns() {
 	m := w.model()
-	if w.failure != nil || w.atlas.excused() || m.Level() < chat.Upkeep {
+	if w.failure != nil || w.atlas.excused() {
 		return
 	}
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)

@@ -82,7 +82,6 @@ func (w *World) upgradeUnsupported() {
 	for _, s := range w.standing() {
 		if s.supportedLevel() < max(w.Checks.LevelProposed, w.Checks.Level()) {
 			s.crash()
-			s.Older = false
 			s.downgrade = downgrade{}
 			s.start()
 		}

@@ -12,7 +12,7 @@ import (
 // This file simulates an ordinary upgrade. The last release founds the cluster, and users exercise all its features.
 // During the fault phase, an operator restarts each server with the new version and raises the feature level. The code
 // names no specific level or feature, so a new one needs no change here. versions.go has the mechanism, and also
-// simulates much older versions.
+// simulates clusters that mix both versions for longer.
 
 const (
 	serverUpgraded plan.Mark = "server restarted by a rolling upgrade"
@@ -38,19 +38,15 @@ func Upgrades() Feature {
 	}}
 }
 
-// addUpgrade adds an upgrade to three in five of the plans that would start at the newest level. Some skip a release,
-// and a fifth raise the level only in the epilogue. The upgrade starts once part of the scripts has been applied, or at
-// the latest around the middle of the fault phase.
+// addUpgrade adds an upgrade to three in five of the plans that would start at the newest level. A fifth raise the
+// level only in the epilogue. The upgrade starts once part of the scripts has been applied, or at the latest
+// around the middle of the fault phase.
 func addUpgrade(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<20
 	if !p.Newest || r.UpTo(5) >= 3 {
 		return
 	}
-	level := chat.NewestLevel - 1
-	if r.UpTo(8) == 0 {
-		level--
-	}
-	p.Faults = append(p.Faults, plan.Fault{ID: firstID, Kind: plan.OldRelease, Arg: uint64(level)})
+	p.Faults = append(p.Faults, plan.Fault{ID: firstID, Kind: plan.OldRelease, Arg: uint64(previousLevel)})
 	if r.UpTo(5) == 0 {
 		return
 	}

@@ -12,36 +12,29 @@ import (
 	"parley/sim/plan"
 )
 
-// This file simulates a rolling upgrade. Some replicas start on an older version, which supports levels up to
-// chat.Rooms and doesn't report its level. Each restart installs the new version with a probability of one half, and
-// all servers get it when the fault phase ends. Meanwhile, an operator repeatedly requests the newest level on any
-// upgraded server. No replica may stop because of an entry that its version doesn't know.
+// This file simulates a rolling upgrade. Some replicas start on the previous release. Each restart installs the new
+// version with a probability of one half, and all servers get it when the fault phase ends. Meanwhile, an operator
+// repeatedly requests the newest level on any server. No replica may stop because of an entry that its version doesn't
+// know.
+
+// previousLevel is the highest feature level that the previous release supports. No older release can be a peer.
+const previousLevel = chat.NewestLevel - 1
 
 // hasMixedVersions reports whether servers run different versions in this run.
 func (w *World) hasMixedVersions() bool { return len(w.Plan.Older) > 0 || w.olderInstalled }
 
-// Downgrades returns the feature that installs older versions, which report the levels that they support.
+// Downgrades returns the feature that installs the previous release on a server.
 func Downgrades() Feature {
 	return Feature{Name: "downgrades", Mix: retireOlder, Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: nobody},
 			func(*World, plan.Fault) {}},
 		{plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: aimServerOrRole}, func(w *World, f plan.Fault) {
-			if s := w.serverOf(f); s.Up && !s.Older {
+			if s := w.serverOf(f); s.Up && s.levelsBehind() == 0 {
 				w.kill(s, time.Duration(f.For))
-				w.installOlder(s, chat.NewestLevel-olderLevel(uint8(f.ID%3), f.ID%6 == 3))
+				w.installOlder(s, chat.NewestLevel-previousLevel)
 			}
 		}},
 	}}
-}
-
-// olderLevel returns the feature level that is the given number of steps below chat.Upkeep. If steps is 0 and previous
-// is set, it returns the level before the newest instead. Using a fixed base means that a new level changes few of the
-// runs that find planted bugs.
-func olderLevel(steps uint8, previous bool) uint8 {
-	if steps == 0 && previous {
-		return chat.NewestLevel - 1
-	}
-	return chat.Upkeep - steps
 }
 
 // retireOlder makes some plans replace or remove their only older server, which must work without upgrading it first.
@@ -60,8 +53,8 @@ func retireOlder(p *plan.Plan, r *plan.Roll) {
 // (replica.Config.Level). It is 0 unless the plan has the FoundedWithRooms fault.
 func (s *Server) foundedLevel() uint8 {
 	p := &s.w.Plan
-	if len(p.Older) > 0 && !s.Older && p.Expects(plan.FoundedWithRooms) {
-		return chat.Rooms
+	if len(p.Older) > 0 && s.levelsBehind() == 0 && p.Expects(plan.FoundedWithRooms) {
+		return chat.NewestLevel
 	}
 	return 0
 }
@@ -103,7 +96,6 @@ func (s *Server) chooseVersion() {
 	getsNew := w.release.upgrading || w.dice.Draw(lifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
 	upgradesAll := w.healed && !w.unattended
 	if upgradesAll || (s.Life > s.downgrade.after && getsNew) {
-		s.Older = false
 		s.downgrade = downgrade{}
 	}
 	if w.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
@@ -111,15 +103,7 @@ func (s *Server) chooseVersion() {
 	}
 }
 
-func (s *Server) levelsBehind() uint8 {
-	if s.Older && s.w.operators.active {
-		return levelsBehindFixedMembers
-	}
-	if s.Older {
-		return chat.NewestLevel - chat.Rooms
-	}
-	return s.downgrade.levels
-}
+func (s *Server) levelsBehind() uint8 { return s.downgrade.levels }
 
 func (s *Server) supportedLevel() uint8 { return chat.NewestLevel - s.levelsBehind() }
 
@@ -131,7 +115,7 @@ func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.knows(from.ID)
 	now := said{s.Life, life}
 	knownForGood := !s.w.hasMixedVersions() && k.Level != 0
-	if knownForGood || s.Older || from.Life != life || k.said == now {
+	if knownForGood || from.Life != life || k.said == now {
 		return
 	}
 	k.said = now
@@ -145,9 +129,6 @@ func (s *Server) hearsLevel(from *Server, life int) {
 // restoreKnownLevels tells a restarted replica the feature levels that it had learned its peers support. If all servers
 // run one version, the founders' levels count as known.
 func (s *Server) restoreKnownLevels() {
-	if s.Older {
-		return
-	}
 	s.knows(s.ID).Level = s.supportedLevel()
 	for _, o := range s.w.Servers {
 		if !s.w.hasMixedVersions() && int(o.ID) <= s.w.Plan.Voters {
@@ -172,7 +153,7 @@ func (w *World) requestNewestLevel(nth uint64) {
 		if standing := w.standing(); w.healed && !s.Up && len(standing) > 0 { // most machines may be spares
 			s = standing[r.UpTo(len(standing))]
 		}
-		if s.Up && !s.Paused && !s.Older && !w.needsNoOperator() {
+		if s.Up && !s.Paused && !w.needsNoOperator() {
 			s.take(replica.Calls{List: []replica.Call{{ID: nth, Query: replica.Require{Level: chat.NewestLevel}}}})
 			for i := range s.Out.Replies {
 				if a := &s.Out.Replies[i]; a.Conn == 0 && a.ID == nth {
@@ -187,7 +168,7 @@ func (w *World) requestNewestLevel(nth uint64) {
 }
 
 // raiseAtBirth requests the newest level until it is active, as the servers of a new cluster do. A fifth of these
-// clusters start at an older level, to test its rules and the upgrade of data stored under it.
+// clusters start at the previous level, to test its rules and the upgrade of data stored under it.
 func (w *World) raiseAtBirth(nth uint64) {
 	w.After(200*time.Millisecond, "raise", 0, func() {
 		if w.healed || w.Checks.Ledger.Chat.Level() == chat.NewestLevel {
@@ -197,22 +178,28 @@ func (w *World) raiseAtBirth(nth uint64) {
 		level := chat.NewestLevel
 		if founder := w.dice.Roll(lifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 &&
 			nth < uint64(founder.UpTo(200)) {
-			level = olderLevel(uint8(founder.UpTo(2)), founder.UpTo(2) == 0)
+			level = previousLevel
 		}
 		w.Servers[r.UpTo(w.Plan.Voters)].Require(r, level)
 		w.raiseAtBirth(nth + 1)
 	})
 }
 
-// describeOutdated describes a server that should have the newest level active but doesn't, or returns "".
+// describeOutdated describes a server whose feature level is lower than it should be by now, or returns "".
 func (w *World) describeOutdated() string {
-	if !w.hasMixedVersions() || w.keepsOldLevel() || w.atlas.excused() {
+	if w.atlas.excused() {
+		return ""
+	}
+	if w.Checks.Level() < chat.FloorLevel {
+		return fmt.Sprintf("the cluster has not raised itself from feature level %d to the floor", w.Checks.Level())
+	}
+	if !w.hasMixedVersions() || w.keepsOldLevel() {
 		return ""
 	}
 	for _, s := range w.members() {
-		if s.Halted != "" && (s.Older || slices.ContainsFunc(w.standing(), func(o *Server) bool {
+		if s.Halted != "" && slices.ContainsFunc(w.standing(), func(o *Server) bool {
 			return o.knows(s.ID).Level < chat.NewestLevel
-		})) {
+		}) {
 			return "" // the halted server will never report support for the newest level
 		}
 	}

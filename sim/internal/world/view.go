@@ -63,10 +63,6 @@ func (o checkerView) Leader() *view.Server {
 	return nil
 }
 
-func (o checkerView) Leaving(id raft.ID) bool {
-	return slices.Contains(o.w.operators.removing, id) || slices.Contains(o.w.operators.replacing, id)
-}
-
 func (o checkerView) LivenessPhase() (nth int, settled bool) {
 	return len(o.w.exilesByPhase), o.w.living != nil && o.w.living.leader != 0
 }

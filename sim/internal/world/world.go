@@ -239,8 +239,10 @@ func (w *World) countChaosRequest() {
 // createParticipants creates the servers and clients, and schedules their starts.
 func (w *World) createParticipants() {
 	for n := 1; n <= w.Plan.Machines(); n++ {
-		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n)),
-			Older: slices.Contains(w.Plan.Older, n)}}
+		s := &Server{w: w, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n))}}
+		if slices.Contains(w.Plan.Older, n) {
+			s.downgrade.levels = 1
+		}
 		s.initDisk()
 		w.Servers = append(w.Servers, s)
 		w.views = append(w.views, &s.Server)

@@ -1,0 +1,54 @@
+package check
+
+import (
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+	"parley/sim/internal/view"
+	"parley/sim/plan"
+)
+
+// Every cluster starts below chat.FloorLevel. The "levels" checker verifies that it serves nothing there, and that the
+// first command in its log raises the level. The chat model relies on this, because it has no rules for lower levels.
+
+// FloorProposed is the coverage point at which a leader appends the raise to chat.FloorLevel. Faults wait for it.
+const FloorProposed plan.Mark = "leader proposes the lowest feature level that serves clients"
+
+const floorProposedAgain plan.Mark = "a later leader proposes the lowest feature level that serves clients"
+
+// checkServesNothingBelowFloor checks the output of a step after which the replica is still below the floor.
+func (k *Checks) checkServesNothingBelowFloor(s *view.Server) {
+	level := s.Status.Level
+	if s.Status.Quarantine != "" || level >= chat.FloorLevel {
+		return
+	}
+	k.Looked(ofLevels)
+	if len(s.Out.Attached)+len(s.Out.Pushes) > 0 {
+		k.fail(ofLevels, "n%d served a feed at feature level %d, which is below the floor", s.ID, level)
+	}
+	for i := range s.Out.Replies {
+		if r := &s.Out.Replies[i]; r.Class == session.Applied || r.Class == session.Rejected {
+			k.fail(ofLevels, "n%d gave a final response at feature level %d, which is below the floor\nresponse: %s",
+				s.ID, level, describe.Reply(r))
+		}
+	}
+}
+
+// checkFloorComesFirst checks a newly committed entry, before trackLevel has recorded its level.
+func (k *Checks) checkFloorComesFirst(e *raft.Entry) {
+	if e.Kind == raft.Noop || k.levels.at(e.Index) >= chat.FloorLevel {
+		return
+	}
+	req, _ := replica.DecodeRequest(e.Data) // any other entry fails the check
+	if raise, _ := req.Command.(chat.Raise); raise.Level < chat.FloorLevel {
+		k.fail(ofLevels, "entry %d was committed before the cluster had raised its feature level to the floor", e.Index)
+	}
+}
+
+// markFloorProposal records the coverage points of a raise to the floor that a leader has just appended.
+func (k *Checks) markFloorProposal(s *view.Server) {
+	k.markOn(k.LevelProposed != 0, floorProposedAgain, s.Name)
+	k.markOn(true, FloorProposed, s.Name)
+}
