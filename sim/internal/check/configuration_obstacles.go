@@ -28,8 +28,8 @@ type obstacle struct {
 const (
 	reasonDisksFull       = "disks are full"
 	reasonNoMajority      = "no majority without"
-	reasonUnavailable     = "is down, behind or out of room"
-	reasonTransferPending = "has not taken over"
+	reasonUnavailable     = "is down, behind or out of disk space"
+	reasonTransferPending = "did not become the leader"
 	reasonFilesMissing    = "must have all files first"
 	reasonFilesNotScanned = "has not read its folder"
 )
