@@ -17,10 +17,10 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// awaitLevel returns when feature level 7 is in force.
+// awaitLevel returns when a new cluster has activated its feature level. The second wording is the last release's.
 func (c *cluster) awaitLevel() {
 	c.t.Helper()
-	c.AwaitMatch(`(feature level activated).* level=(?:[7-9]|\d\d)`)
+	c.AwaitMatch(`feature level (activated|in force).* level=\d\d`)
 }
 
 // give gives a command as an operator. A new cluster refuses some until it has raised its feature level.

@@ -37,7 +37,7 @@ func openMade(t *testing.T, r proctest.Release, name string, create func(c *clus
 	dir := r.Made(t, name, func(t *testing.T, dir string) {
 		install(t, r)
 		dev := startProcess(t, "dev", "--data", dir, "--peers", "n1="+address, "--send-rate", "0")
-		dev.AwaitText("in a browser")
+		dev.AwaitMatch(servesPage)
 		dev.Interrupt()
 		c := serve(t, dir)
 		ada := open(t, c.url).signUp("ada")

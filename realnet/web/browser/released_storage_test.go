@@ -71,7 +71,7 @@ func startStoredServers(t *testing.T, r proctest.Release, lockPort int) (dir str
 	}
 	serve("n2")
 	serve("n4")
-	serve("n1").AwaitText("in a browser")
+	serve("n1").AwaitMatch(servesPage)
 	return dir
 }
 

@@ -66,9 +66,12 @@ func startCluster(t testing.TB, size int, flags ...string) *cluster {
 
 func (c *cluster) dir(node int) string { return filepath.Join(c.data, fmt.Sprint("n", node)) }
 
+// servesPage matches the log message with the web app's address, also in the last release's wording.
+const servesPage = `(?:serving the web app|in a browser)`
+
 // pageOf is the page of one server. c.url leads to the first that answers.
 func (c *cluster) pageOf(node int) string {
-	return c.AwaitMatch(fmt.Sprintf(`in a browser" node=n%d url=(\S+) `, node))
+	return c.AwaitMatch(fmt.Sprintf(servesPage+`" node=n%d url=(\S+) `, node))
 }
 
 func (c *cluster) pid(node int) int {
@@ -86,7 +89,7 @@ func (c *cluster) kill(node int) {
 
 func (c *cluster) restart(node int, flags ...string) *proctest.Process {
 	p := startProcess(c.t, append([]string{"serve", "--data", c.dir(node), "--ballast", "0"}, flags...)...)
-	p.AwaitText("in a browser")
+	p.AwaitMatch(servesPage)
 	return p
 }
 

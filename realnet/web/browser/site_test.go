@@ -63,7 +63,7 @@ func startSite(t testing.TB, l layout, relays bool) *site {
 		s.serve(node, "serve")
 	}
 	if s.url == "" {
-		s.url = s.servers[1].AwaitMatch(`in a browser" .*url=(\S+) `)
+		s.url = s.servers[1].AwaitMatch(servesPage + `" .*url=(\S+) `)
 	}
 	s.leader()
 	return s
@@ -85,7 +85,7 @@ func (s *site) serve(node int, args ...string) {
 	p := startProcess(s.t, append(args, s.layout.flags(s.data, node)...)...)
 	s.servers[node] = p
 	s.pids.Store(node, p.Pid())
-	p.AwaitText("in a browser")
+	p.AwaitMatch(servesPage)
 }
 
 // sourceOf gives the address of the server that ss names as a socket's process, or another one for all clients.
@@ -144,7 +144,7 @@ var (
 		return heal
 	}}
 	cutFromBrowser = fault{name: "cut off from the browser", cause: func(s *site, node int) func() {
-		host, port, _ := net.SplitHostPort(s.servers[node].AwaitMatch(`in a browser" .*listen=(\S+)`))
+		host, port, _ := net.SplitHostPort(s.servers[node].AwaitMatch(servesPage + `" .*listen=(\S+)`))
 		return dropPackets(s.t, "ip daddr "+host+" tcp dport "+port, "ip saddr "+host+" tcp sport "+port)
 	}}
 	cutFromServers = fault{name: "cut off from the servers", relays: true, cause: func(s *site, node int) func() {

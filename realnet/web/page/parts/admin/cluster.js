@@ -82,8 +82,8 @@ import { duration, showRows, tag } from './elements.js';
  * @property {number} [feature_level]
  * @property {string[] | null} [older]
  * @property {Server[]} [members]
- * @property {import('./files.js').Files} [files] missing below feature level 7
- * @property {WebPush} [web_push] missing below feature level 7
+ * @property {import('./files.js').Files} [files]
+ * @property {WebPush} [web_push]
  * @property {Certificate[]} [certificates]
  * @property {{records?: DNSRecord[] | null}} [domain]
  */
