@@ -184,7 +184,7 @@ func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	d.end(syscall.SIGINT)
 
 	d = startDev(t, data, addresses, "--team")
-	d.AwaitText("becomes the administrator if the team has none:")
+	d.AwaitText("becomes the administrator if the team has none.")
 	d.AwaitText("chat with  parley join")
 	d.end(syscall.SIGINT)
 }

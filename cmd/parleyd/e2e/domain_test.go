@@ -57,7 +57,7 @@ func TestDomainOfInit(t *testing.T) {
 	serve("Domain: chat.example.test, with certificates from https://127.0.0.1:1/dir")
 	says(t, cli.ExitOK, "n1.next.test", "domain", "set", "next.test", "--data", s.Dirs[0])
 	s.Kill(0)
-	serve("domain next.test, with certificates from https://127.0.0.1:1/dir")
+	serve("Domain: next.test, with certificates from https://127.0.0.1:1/dir")
 	s.Kill(0)
 	serve("has no domain", "--domain", "off")
 	says(t, cli.ExitNo, "parleyd domain set NAME", "domain", "renew", "--data", s.Dirs[0])

@@ -120,7 +120,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	}
 	o.sees("room delete plans --confirm plans", cli.ExitNo, "#plans is still being imported")
 	o.sees("room archive plans", cli.ExitNo, "#plans is still being imported")
-	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), cli.ExitOK, "#plans is deleted")
+	o.sees(fmt.Sprintf("room delete plans:%d --confirm plans", begun.Conversation), cli.ExitOK, "Deleted #plans")
 
 	o.sees("user delete eve --erase --yes", cli.ExitUsage, "--confirm eve")
 	o.sees("user delete eve --erase --confirm ada", cli.ExitUsage, "doesn't match the name")
@@ -131,7 +131,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 	firstEve := fmt.Sprint("eve:", whoami.Identity.UID)
-	o.sees("user delete eve --yes", cli.ExitOK, "eve is deleted")
+	o.sees("user delete eve --yes", cli.ExitOK, "eve has been deleted")
 	namesake := signUp(t, "eve", c.Addresses())
 	namesake.Say(t, chat.General, "a namesake")
 	o.sees("user delete eve --erase --confirm eve", cli.ExitUsage, "To erase the deleted one, pass --deleted")

@@ -92,7 +92,7 @@ func TestStoredFilesAreRestoredElsewhereOrLeftOut(t *testing.T) {
 	}
 
 	next := serversIn(t, t.TempDir())
-	says(t, cli.ExitOK, "left out 1 file", "backup", "restore", file, "--name", "n1", "--data", next.Dirs[0], "--peers",
+	says(t, cli.ExitOK, "Skipped 1 file", "backup", "restore", file, "--name", "n1", "--data", next.Dirs[0], "--peers",
 		"n1="+next.Addresses[0], "--without-files")
 	next.startAll()
 	a.moveTo(next)

@@ -319,7 +319,7 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 
 	remove := proctest.Start(t, parleyd("members", "remove", "n3", "--data", s.Dirs[0]))
 	remove.AwaitText("waiting: a majority of n1, n2 must have all files")
-	if members := a.until(1, "A membership change is waiting", "members"); !strings.Contains(members, "lacks 1 file") ||
+	if members := a.until(1, "A membership change is waiting", "members"); !strings.Contains(members, "missing 1 file") ||
 		!strings.Contains(members, "parleyd files lost ID --data") {
 		t.Errorf("members says:\n%s", members)
 	}

@@ -103,3 +103,17 @@ func TestPlantedHintsDoNotFitAPod(t *testing.T) {
 		}
 	}
 }
+
+// Every rewrite rule matches a text in the source code, so rewording a hint can't silently disable its rule.
+func TestEveryPodRuleIsUsed(t *testing.T) {
+	tier.Slow(t)
+	var texts []string
+	for _, text := range hinttest.Texts(t, "../../..") {
+		if text.Form == hinttest.Hint && !strings.Contains(text.Place, "pod_hints.go") {
+			texts = append(texts, text.Text)
+		}
+	}
+	for _, pattern := range cli.UnusedPodRules(texts) {
+		t.Errorf("no hint matches %s", pattern)
+	}
+}

@@ -154,7 +154,7 @@ func (m mailTeam) exchangeEveryKind(t *testing.T) {
 	m.receive(address, "changed or removed")
 	o.sees("user remove-email ada", cli.ExitOK, "no longer has an email address")
 	m.awaitEmptyQueue()
-	o.sees("status", cli.ExitOK, "email: 0 waiting, 6 accepted")
+	o.sees("status", cli.ExitOK, "Email: 0 waiting, 6 accepted")
 }
 
 // importBob checks that an import emails its invites only on request, only once, and only to unambiguous addresses.

@@ -66,7 +66,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	joined := operator{t, s.Dirs[1], "short\n"}
 	s.AwaitText(1, "backup made")
 	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps the latest 7")
-	first.sees("backup schedule", cli.ExitOK, "makes no backups")
+	first.sees("backup schedule", cli.ExitOK, "Backups are off")
 	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
 	ada := realnettest.NewPerson("ada", "short", s.Addresses[:1])
 	defer ada.Close()

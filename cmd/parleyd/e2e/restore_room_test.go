@@ -126,7 +126,7 @@ func TestRestoreRoomWithMembers(t *testing.T) {
 		"private room with 3 members: ada, owner bob, reads from message 3 dan, owner, new, reads only new messages "+
 			"Not restored: cy (--without), sue (suspended), 1 deleted or erased account.")
 	s.o.sees(restore+" --yes", cli.ExitOK, "as a private room with 3 members")
-	s.o.sees("room restore open --with-members --yes --from "+file, cli.ExitOK, "as a public room of 1 member")
+	s.o.sees("room restore open --with-members --yes --from "+file, cli.ExitOK, "as a public room with 1 member")
 	after := [3]string{ada.reads("#plans"), bob.reads("#plans"), bob.reads("#open")}
 	if after != before || strings.Contains(after[1], "before bob") || dan.reads("#plans") != "" {
 		t.Errorf("people read %q, and dan %q. Before, they read %q", after, dan.reads("#plans"), before)

@@ -41,6 +41,6 @@ func TestRetentionOfImportedMessages(t *testing.T) {
 	c.Until("the erasure", func() bool { return c.Status(0).GetErasure().GetLast() > 0 })
 	o.sees("room delete ops", cli.ExitUsage, "erases 1 message.")
 	o.sees("retention ops 70", cli.ExitUsage, "This erases 1 message now")
-	o.sees("retention --imported from-import", cli.ExitOK, "age from their import")
+	o.sees("retention --imported from-import", cli.ExitOK, "counted from the time of the import")
 	o.sees("retention ops 70", cli.ExitUsage, "1 imported message with an older date will stay")
 }

@@ -40,6 +40,6 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	o.sees("room clean --yes", cli.ExitUsage, "NAME|--abandoned")
 	o.sees("room clean eve", cli.ExitUsage, "add --yes")
 	o.sees("room clean nobody --yes", cli.ExitNo, `no account named "nobody"`)
-	o.sees("room clean eve --yes", cli.ExitOK, "Archived 1,")
-	o.sees("room clean eve --yes", cli.ExitOK, "Archived 0,")
+	o.sees("room clean eve --yes", cli.ExitOK, "Archived 1 room ")
+	o.sees("room clean eve --yes", cli.ExitOK, "Archived 0 rooms")
 }

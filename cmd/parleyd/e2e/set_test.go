@@ -66,7 +66,7 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	c.Until("the new policy in the status", func() bool { return c.Status(leader).GetPolicy().GetMultiLogin() })
 	o.sees("set auth open", cli.ExitUsage, "auth is fixed")
 	o.sees("set max-body 0", cli.ExitUsage, "expected 1 to 65536")
-	o.sees("set colour", cli.ExitUsage, "no setting")
+	o.sees("set colour", cli.ExitUsage, "unknown setting")
 
 	other.sees("user list", cli.ExitOK, "ada member online 2 0")
 	o.sees("user passwd ada", cli.ExitNo, "empty")
@@ -76,11 +76,11 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	device(login, "old", "E_BAD_PASSWORD")
 	twice("user suspend ada", "suspended")
 	device(login, "new", chat.Suspended)
-	twice("user resume ada", "can log in")
+	twice("user resume ada", "can sign in again")
 	device(login, "new", chat.OK)
 	o.sees("user delete ada", cli.ExitUsage, "--yes")
 	o.sees("user delete ad --yes", cli.ExitNo, "no account")
-	twice("user delete ada --yes", "ada is deleted")
+	twice("user delete ada --yes", "ada has been deleted")
 	other.sees("user list --json", cli.ExitOK, `"accounts":[]`)
 }
 

@@ -35,7 +35,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 	prints("", "upgrade")
 
 	prints("members 1     owners: none", "room", "list")
-	says(t, cli.ExitNo, "no room named \"#ops\"\nhint: to see all rooms, run parleyd room list --data ",
+	says(t, cli.ExitNo, "no room named \"#ops\" exists\nhint: to see all rooms, run parleyd room list --data ",
 		"room", "owner", "ops", "bob", "--data", dir)
 	prints("bob is now an owner of #general", "room", "owner", "general", "bob")
 	says(t, cli.ExitNo, "has an owner", "room", "archive", "#general", "--yes", "--data", dir)
@@ -47,7 +47,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 		t.Errorf("the device is told %s %q, %v", r.Code, r.Why, err)
 	}
 
-	says(t, cli.ExitUsage, "7d at most", "user", "reset", "bob", "--expires", "8d", "--data", dir)
+	says(t, cli.ExitUsage, "within 7 days", "user", "reset", "bob", "--expires", "8d", "--data", dir)
 	link, err := trust.ResolveResetLink(t.Context(), prints("/reset#", "user", "reset", "bob"))
 	if err != nil {
 		t.Fatal(err)

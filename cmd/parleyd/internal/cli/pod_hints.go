@@ -49,8 +49,8 @@ var podHints = []struct{ pattern, instead string }{
 		"no other server has the missing data. Both of these commands require a held pod, and keep " +
 			"the corrupt database.  {exec} parleyd recover --data {data}  continues with what is intact. With --from NAME, it restores " +
 			"one of the backups that  {exec} parleyd backup list  shows"},
-	{regexp.QuoteMeta(restoreCommand) + "( creates a new cluster from a backup)",
-		"{exec} parleyd recover --data {data} --from NAME$1 that parleyd backup list shows"},
+	{`(from a backup: )` + regexp.QuoteMeta(restoreCommand),
+		"$1 {exec} parleyd recover --data {data} --from NAME  with a name from parleyd backup list"},
 	{regexp.QuoteMeta(restoreCommand), "{exec} parleyd recover --data {data} --from - < FILE"},
 	{`parleyd backup create FILE((?: --data [^\s,"\\]+| --damaged)*)`, "parleyd backup create -$1 > FILE"},
 	{`files import SOURCE((?: --data [^\s,"\\]+)?)`, "files import$1 - < BACKUP"},
@@ -182,3 +182,15 @@ var needsShell = sync.OnceValue(func() *regexp.Regexp {
 		`Delete it, if no other server|uses that folder, delete|delete it yourself|delete its line|[Dd]elete (the )?damaged copies)` +
 		`(\.?[^.:,;"\\\n ]| \.?[^.:,;"\\\n ])*`)
 })
+
+// UnusedPodRules returns the patterns that match none of the texts, even after the earlier rules have been applied.
+func UnusedPodRules(texts []string) (unused []string) {
+	all := strings.Join(texts, "\n")
+	for i, pattern := range podPatterns() {
+		if !pattern.MatchString(all) {
+			unused = append(unused, pattern.String())
+		}
+		all = pattern.ReplaceAllString(all, podHints[i].instead)
+	}
+	return unused
+}
