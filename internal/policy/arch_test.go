@@ -268,8 +268,6 @@ var rooms = []room{
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},
-	{name: "cmd/internal/plaintext"},
-	{name: "cmd/internal/plaintext/plaintexttest", ours: "cmd/internal/plaintext"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
 	{name: "internal/junkfiles"},
@@ -468,7 +466,6 @@ func deterministic(name string) bool {
 
 // Nothing that a binary contains may reach these.
 var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
-	"cmd/internal/plaintext/plaintexttest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest internal/backup/objstore/bucket/buckettest core/replica/storagetest " +
