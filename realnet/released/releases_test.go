@@ -13,11 +13,11 @@ import (
 type release struct {
 	proctest.Release
 
-	port       int        // stored server nN listens on port+N. Tests hold port itself as a lock
-	servers    []int      // the stored servers
-	accounts   uint64     // that are not deleted
-	backupRows []string   // as parleyd backup counts them
-	logs       []int // how many inputs each input log of n1 has
+	port       int      // stored server nN listens on port+N. Tests hold port itself as a lock
+	servers    []int    // the stored servers
+	accounts   uint64   // that are not deleted
+	backupRows []string // as parleyd backup counts them
+	logs       []int    // how many inputs each input log of n1 has
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
 	warning string // part of a problem that parleyd status reports for the stored servers
@@ -25,7 +25,6 @@ type release struct {
 	scheduledFiles int    // in the scheduled backup
 	exported       string // what an import of its export prints
 }
-
 
 // named returns one of the releases that package proctest lists.
 func named(name string) (r release) {

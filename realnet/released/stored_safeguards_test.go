@@ -124,7 +124,7 @@ func TestReleasedPeerRemembersLaterStart(t *testing.T) {
 }
 
 // A server that was killed while it built the thread and search indexes lists threads correctly from the start, and
-// finishes both indexes. 
+// finishes both indexes.
 func TestReleasedUnfinishedIndexes(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {

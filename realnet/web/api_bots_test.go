@@ -85,5 +85,3 @@ func TestAPIFindsARestoredRoom(t *testing.T) {
 	b.ok("conversations.history", "channel", "plans").has("messages.*.text", "back|")
 	newAPIBot(t, room.c, "other").fails("channel_not_found", "conversations.info", "channel", id)
 }
-
-

@@ -63,18 +63,18 @@ const (
 
 // codesByExit holds the code of an error that has no more specific one.
 var codesByExit = map[int]string{
-	exit.Usage: badUsage,
-	exit.Data: badInput,
-	exit.NoInput: readFailed,
-	exit.NoSuch: notFound,
-	exit.NotApplied: notApplied,
-	exit.Bug: internalError,
-	exit.Taken: exists,
-	exit.IO: writeFailed,
-	exit.Unknown: isUnconfirmed,
-	exit.Protocol: mismatch,
-	exit.Refused: rejected,
-	exit.Config: badConfig,
+	exit.Usage:       badUsage,
+	exit.Data:        badInput,
+	exit.NoInput:     readFailed,
+	exit.NoSuch:      notFound,
+	exit.NotApplied:  notApplied,
+	exit.Bug:         internalError,
+	exit.Taken:       exists,
+	exit.IO:          writeFailed,
+	exit.Unknown:     isUnconfirmed,
+	exit.Protocol:    mismatch,
+	exit.Refused:     rejected,
+	exit.Config:      badConfig,
 	exit.Interrupted: interrupted,
 }
 

@@ -199,7 +199,7 @@ func (v *erasureView) print(w io.Writer, where string) {
 
 func (v *erasureView) printRetention(w io.Writer) {
 	if v.RetentionSec > 0 {
-		fmt.Fprintf(w, "Retention: %s\n", overview.RetentionIs("", v.RetentionSec))
+		fmt.Fprintln(w, overview.RetentionIs("", v.RetentionSec))
 	}
 }
 
