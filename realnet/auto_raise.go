@@ -117,7 +117,7 @@ func (s *Server) serveAutoRaise(ctx context.Context) {
 	if s.raise.after == 0 {
 		return
 	}
-	if level := s.level.Load(); level < uint32(s.knows()) && s.home.Level < s.knows() {
+	if level := s.levelInForce(); level < s.knows() && s.home.Level < s.knows() {
 		s.log.Info("the feature level will rise automatically once all servers have run this version long enough. "+
 			"After that, no server can be downgraded", "from", level, "to", s.knows(),
 			"earliest_in", max(s.raise.since+s.raise.after-s.now(), 0).Round(time.Second))

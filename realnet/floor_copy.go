@@ -56,6 +56,8 @@ func (s *Server) copyAndRecover() error {
 		return fmt.Errorf("close the store to copy it: %w", err)
 	}
 	s.isCopiedBeforeFloor = true
+	s.log.Info("this data is from an old version, so the server accepts clients only after a majority of the servers "+
+		"have started this version and raised the feature level", "to", chat.FloorLevel)
 	path, err := s.copyDataDirectory()
 	if err != nil {
 		s.log.Warn("cannot keep a copy of the old data, so only an earlier backup can undo this upgrade", "err", err)

@@ -10,7 +10,8 @@ import (
 
 // awaitsFloor reports whether a server rejects clients until its cluster has raised itself to chat.FloorLevel.
 func awaitsFloor(r *wire.StatusReply) bool {
-	return r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() > uint32(chat.Oversight)
+	hasState := r.GetQuarantine() == "" && r.GetMending() == "" // a server that is joining or under repair has no level
+	return hasState && r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() > uint32(chat.FloorLevel)
 }
 
 // predatesFloor reports whether a server is known to run a version older than 0.8.

@@ -63,13 +63,13 @@ func TestOldServerWithoutAMajority(t *testing.T) {
 	r := named("0.3")
 	dir := r.unpack(t)
 	s := r.storedServers(t, dir)
-	s.start(0, today)
+	s.start(0, today, "--backups", "off")
 	realnettest.Until(t, "the status to name the feature level", func() bool {
 		result := proctest.Run(t, today.command(t, "parleyd", "status", "--data", s.Dirs[0]))
-		return result.Code != 0 && strings.Contains(result.Stdout, "feature level 7")
+		return result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "from feature level 7 to 12")
 	})
 	backup := filepath.Join(t.TempDir(), "stuck.backup")
-	today.operate(t, "backup", "create", backup, "--data", s.Dirs[0])
+	today.operate(t, "backup", "create", backup, "--alone", "--data", s.Dirs[0])
 	today.operate(t, "backup", "verify", backup)
 	s.Stop(0, syscall.SIGTERM)
 
