@@ -120,7 +120,7 @@ func (l limit) allows(n int64) bool { return 1 <= n && n <= limitRules[l].most }
 func (l limit) parse(value string) (int64, error) {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || !l.allows(n) {
-		return 0, fmt.Errorf("%s cannot be %.40q, want 1 to %d", limitRules[l].name, value, limitRules[l].most)
+		return 0, fmt.Errorf("invalid value %.40q for %s; expected 1 to %d", value, limitRules[l].name, limitRules[l].most)
 	}
 	return n, nil
 }

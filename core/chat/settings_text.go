@@ -67,7 +67,7 @@ func (t *textSetting) check(text string) error {
 		return isControl || endsOrTurnsLine
 	}
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
-		return fmt.Errorf("%s cannot be %.40q, want one line of at most %d bytes", t.name, text, t.maxBytes)
+		return fmt.Errorf("invalid value %.40q for %s; expected one line of at most %d bytes", text, t.name, t.maxBytes)
 	}
 	if t.checkForm != nil {
 		return t.checkForm(text)

@@ -217,11 +217,11 @@ func (w WebPush) with(name, value string) (WebPush, error) {
 	switch name {
 	case pushName:
 		if w.Off = value == "off"; !w.Off && value != "on" {
-			err = fmt.Errorf("%s cannot be %.40q, want on or off", name, value)
+			err = fmt.Errorf("invalid value %.40q for %s; expected on or off", value, name)
 		}
 	case pushDelayName:
 		if w.delaySec, err = parsePeriod(value); err != nil || w.delaySec < 1 || w.delaySec > maxPushDelaySec {
-			err = fmt.Errorf("%s cannot be %.40q, want 1s to %s", name, value, formatPeriod(maxPushDelaySec))
+			err = fmt.Errorf("invalid value %.40q for %s; expected 1s to %s", value, name, formatPeriod(maxPushDelaySec))
 		}
 	case pushHostsName:
 		w.hosts, err = parsePushHosts(value)

@@ -170,9 +170,9 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	saidInAll := cfg.AnswerBytes / commandMemoryDivisor
 	switch {
 	case p.open >= min(cfg.OpenCalls, totalCallsFactor*cfg.OpenCalls-t.open):
-		why = fmt.Sprintf("%d of this account's requests wait for an answer, of %d in all (--requests)", p.open, t.open)
+		why = fmt.Sprintf("too many requests are pending: %d for this account and %d in total (--requests)", p.open, t.open)
 	case p.open > 0 && p.commandBytes+bytes > min(saidInAll/perUserMemoryDivisor, saidInAll-t.commandBytes):
-		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)",
+		why = fmt.Sprintf("too many messages are waiting to be stored: %d bytes for this account and %d in total (--answers)",
 			p.commandBytes, t.commandBytes)
 	default:
 		p.open++

@@ -147,7 +147,7 @@ func TestTooManyRequests(t *testing.T) {
 	for _, r := range a.replies {
 		if r.Code == string(replica.Busy) {
 			refused++
-			if r.AfterMs == 0 || !strings.Contains(r.Why, "1024 of this account's requests wait") {
+			if r.AfterMs == 0 || !strings.Contains(r.Why, "pending: 1024 for this account") {
 				t.Fatalf("refused with %+v", r)
 			}
 		}

@@ -218,9 +218,9 @@ func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
 		}
 		return
 	}
-	why := fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade on one of the servers", level)
+	why := fmt.Sprintf("this requires feature level %d. To enable it, run parleyd upgrade on one of the servers", level)
 	if blockers := m.upgradeBlockers(level); blockers != "" {
-		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade; %s", level, blockers)
+		why = fmt.Sprintf("this requires feature level %d, but parleyd upgrade cannot enable it yet: %s", level, blockers)
 	}
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
@@ -241,7 +241,7 @@ func (m *Machine) upgradeBlockers(level uint8) string {
 	case len(older) > 1:
 		return strings.Join(older, ", ") + " run an older version: upgrade them first"
 	case len(silent) > 0:
-		return strings.Join(silent, ", ") + " did not say yet which version runs there: start it first"
+		return strings.Join(silent, ", ") + " must be started first, because no version has been reported from there"
 	}
 	return ""
 }

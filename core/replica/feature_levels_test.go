@@ -49,8 +49,8 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 			level  uint8
 			why    string
 		}{
-			{0, 0, "n1, n2, n3 did not say yet which version runs there: start it first"},
-			{1, chat.NewestLevel, "n2, n3 did not say yet which version runs there: start it first"},
+			{0, 0, "n1, n2, n3 must be started first, because no version has been reported from there"},
+			{1, chat.NewestLevel, "n2, n3 must be started first, because no version has been reported from there"},
 			{2, chat.FloorLevel, "n2 runs an older version: upgrade it first"},
 			{3, chat.FloorLevel, "n2, n3 run an older version: upgrade them first"},
 			{3, chat.NewestLevel, "n2 runs an older version: upgrade it first"},
@@ -303,9 +303,9 @@ func TestCommandDoesNotRaiseTheLevel(t *testing.T) {
 			}
 		}
 	}
-	refused("waits for parleyd upgrade on one of the servers")
+	refused("run parleyd upgrade on one of the servers")
 	c.tell(3, chat.FloorLevel)
-	refused("waits for parleyd upgrade; n3 runs an older version: upgrade it first")
+	refused("cannot enable it yet: n3 runs an older version: upgrade it first")
 
 	c.tell(3, chat.NewestLevel)
 	ask(people.leader, replica.Call{Conn: 9, ID: 1, Query: replica.Require{Level: chat.NewestLevel}})

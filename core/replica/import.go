@@ -42,7 +42,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	case m.chat.ImportWaits():
 		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied),
 			AfterMs: time.Second.Milliseconds(),
-			Why:     "the import waits until the messages of an erased account are swept"}, a.out)
+			Why:     "the import will continue once the messages of an erased account have been deleted"}, a.out)
 	default:
 		m.relays.add(m, a.call, Relay{Messages: list})
 	}

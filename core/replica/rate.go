@@ -99,7 +99,7 @@ func (m *Machine) tooManyLoginsOf(uid chat.UID, now time.Duration, c *Call, out 
 	_, after := spend(now, m.door.rates[usage{uid, loggingIn}], cell, burst)
 	if after > 0 {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(Rate), Pos: m.pos(m.applied), AfterMs: max(1, after.Milliseconds()),
-			Why: fmt.Sprintf("this account has reached the limit max-logins of %d new devices a day", burst)}, out)
+			Why: fmt.Sprintf("this account has reached its limit of %d new devices a day (max-logins)", burst)}, out)
 	}
 	return after > 0
 }

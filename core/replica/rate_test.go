@@ -57,7 +57,7 @@ func TestLoginsOfOneAccountAreLimited(t *testing.T) {
 	}
 	r := a.firstLogins(1, "bob", "address 3")
 	a.want(r, session.NotApplied, string(replica.Rate))
-	if !strings.Contains(r.Why, "max-logins of 3") || r.AfterMs != (8*time.Hour).Milliseconds() {
+	if !strings.Contains(r.Why, "3 new devices a day (max-logins)") || r.AfterMs != (8*time.Hour).Milliseconds() {
 		t.Errorf("the refusal says %q, and to come again after %d ms", r.Why, r.AfterMs)
 	}
 	a.want(a.firstLogins(1, "ada", "address 3"), session.Applied, "")

@@ -176,7 +176,7 @@ func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code cha
 	for name := range strings.Lines(q.NotFrom) {
 		authors := s.AuthorsMeant(reader, strings.TrimSuffix(name, "\n"))
 		if len(authors) == 0 {
-			return BadSearch, "-from: names nobody who has or had an account"
+			return BadSearch, "-the from: filter matches no current or former account"
 		}
 		x.authors = append(x.authors, authors...)
 	}
@@ -226,7 +226,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		authors := m.chat.AuthorsMeant(uid, q.From)
 		if len(authors) == 0 {
 			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch),
-				Why: "from: names nobody who has or had an account", Pos: r.Pos}, out)
+				Why: "the from: filter matches no current or former account", Pos: r.Pos}, out)
 			return
 		}
 		f.filter.Author = authors[0]

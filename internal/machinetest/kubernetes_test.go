@@ -243,7 +243,7 @@ func (r *chartRun) grow() {
 		r.run(inRelease(r.manual.command("exec -i " + pod)))
 	}
 	admit("parley-1")
-	r.await("curl -sS $(kubectl get pod chat-1 -o jsonpath={.status.podIP}):2058/readyz?voter", "does not vote yet")
+	r.await("curl -sS $(kubectl get pod chat-1 -o jsonpath={.status.podIP}):2058/readyz?voter", "is not a voter yet")
 	admit("parley-2")
 	r.run(inRelease(r.manual.command("rollout status")))
 	r.terminal("send ada 'on three servers again'")

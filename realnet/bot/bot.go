@@ -77,16 +77,16 @@ func (e *RefusedError) Error() string {
 
 // errorHints maps the error codes that bots commonly encounter to advice on fixing them.
 var errorHints = map[string]string{
-	string(replica.BadPassword):    "this is not the bot's token; an administrator makes a new one with parley bot token NAME",
+	string(replica.BadPassword):    "this is not the bot's token. An administrator can create a new one with parley bot token NAME",
 	string(chat.NoSuchUser):        "no account with that name exists",
-	string(chat.Suspended):         "the bot is suspended; an administrator ends that with parley user resume NAME",
-	string(chat.Paused):            "the bot is paused; an administrator runs parley bot token NAME, or parley bot resume NAME",
+	string(chat.Suspended):         "the bot is suspended. An administrator can run parley user resume NAME",
+	string(chat.Paused):            "the bot is paused. An administrator can run parley bot token NAME or parley bot resume NAME",
 	string(chat.LoggedInElsewhere): "the bot runs elsewhere, or did within the last minute; stop that one, and try again",
-	string(chat.NotMember):         "a member adds the bot with parley room invite ROOM NAME",
+	string(chat.NotMember):         "a room member can add the bot with parley room invite ROOM NAME",
 	string(chat.NoSuchRoom):        "the room is archived, does not exist, or is private and has not invited the bot",
-	string(chat.TooLarge):          "the text is longer than the setting max-body allows; split it, or upload it as a file",
-	string(chat.DailyLimit):        "the bot has written as much as the setting daily-bytes allows in a day",
-	string(chat.QueueFull):         "the recipient has as many waiting messages as the setting max-queue allows",
+	string(chat.TooLarge):          "the text exceeds the max-body setting. Split it, or upload it as a file",
+	string(chat.DailyLimit):        "the bot has reached its daily-bytes limit",
+	string(chat.QueueFull):         "the recipient's queue of undelivered messages is full (max-queue)",
 }
 
 // Bot is one device of a bot's account. Its methods are safe for concurrent use.
@@ -286,7 +286,7 @@ func logClientEvents(news <-chan client.Note, stop <-chan struct{}) {
 				for _, server := range n.Unreachable {
 					reasons = append(reasons, server.Err)
 				}
-				text := "bot: the cluster does not answer; waiting for it"
+				text := "bot: the cluster is not responding; waiting for it"
 				reason := errors.Join(reasons...)
 				if errors.As(reason, new(*trust.TLSError)) {
 					text += ". If it has new keys, as after a restore, start the bot with a new invite as Config.Server"
@@ -294,9 +294,9 @@ func logClientEvents(news <-chan client.Note, stop <-chan struct{}) {
 				slog.Warn(text, "reason", reason)
 			case n.Kind == client.ServerBack && down:
 				down = false
-				slog.Info("bot: the cluster answers again", "server", n.Server)
+				slog.Info("bot: the cluster is responding again", "server", n.Server)
 			case n.Kind == client.FeedRefused:
-				slog.Warn("bot: a server refuses the feed; trying on", "reason", n.Cause)
+				slog.Warn("bot: a server rejected the feed; retrying", "reason", n.Cause)
 			}
 		}
 	}

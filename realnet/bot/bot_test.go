@@ -150,7 +150,7 @@ func TestOpenRefuses(t *testing.T) {
 	refuses(w.dir, Config{Server: w.login.Server}, "needs Config.Name and Config.Token")
 	refuses(w.dir, Config{Server: "parley://cut", Name: "echo", Token: "x"}, "invite is damaged")
 	refuses(w.dir, Config{Server: w.login.Server, Name: "echo", Token: "wrong"}, "not the bot's token")
-	refuses(w.dir, Config{Server: w.login.Server, Name: "bob", Token: "a password"}, "a person's account")
+	refuses(w.dir, Config{Server: w.login.Server, Name: "bob", Token: "a password"}, "a user's account")
 	b := w.open(w.dir, w.login)
 	refuses(w.dir, w.login, "another process has it open")
 	refuses(t.TempDir(), w.login, "the bot runs elsewhere")

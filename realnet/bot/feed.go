@@ -127,7 +127,7 @@ func (r *feedReader) handleFeedEnd(err error) error {
 	case ended == nil && !errors.As(err, new(*client.GapError)), r.state.Place == nil:
 		return err
 	}
-	slog.Warn("bot: the directory's place is not in the cluster's feed; going on from where the cluster has the bot",
+	slog.Warn("bot: the saved position is not in the cluster's feed; continuing from the cluster's position",
 		"reason", err)
 	next := r.state
 	next.Place = nil

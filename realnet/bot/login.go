@@ -155,7 +155,7 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 	next := b.state
 	if !me.Bot { // other bots would respond to a user's account, causing loops
 		_, _ = b.awaitReply(ctx, "log out", client.Request{Command: chat.Logout{}}) // on failure, the next run retries
-		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
+		return fmt.Errorf("%s is a user's account. An administrator can create a bot with parley bot create NAME", me.Name)
 	}
 	now := historyID{reply.Pos.Epoch, b.client.Crossings()}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch ||

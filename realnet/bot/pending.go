@@ -54,7 +54,7 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 		} else {
 			next.Pending = next.Pending[1:]
 			if no != nil {
-				slog.Warn("bot: a command is dropped", "error", no)
+				slog.Warn("bot: dropped a command", "error", no)
 				refused = errors.Join(refused, no)
 			}
 		}

@@ -59,7 +59,7 @@ func (d *stateDir) findServers(ctx context.Context, server string) (client.Confi
 		defer mu.Unlock()
 		change()
 		if err := d.write("servers", s); err != nil {
-			slog.Warn("bot: the servers cannot be remembered", "error", err)
+			slog.Warn("bot: cannot save the server addresses", "error", err)
 		}
 	}
 	cfg.Keys = trust.NewKeyring(s.Keys, func(keys trust.ClusterKeys) { keep(func() { s.Keys = keys }) })

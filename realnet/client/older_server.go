@@ -30,7 +30,7 @@ func (t *trunk) refuseUnknownCalls() {
 		}
 		t.owner.post(l.client, localRejection{l, &wire.Reply{
 			Id: w.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer),
-			Why: fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade",
+			Why: fmt.Sprintf("n%d runs an older version. Upgrade it, and then run parleyd upgrade",
 				t.hello.GetId()),
 		}})
 		return true

@@ -266,8 +266,9 @@ func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.NightlyUnlessLatest(t)
 		r.promisedData(t)
-		whole := func(what, out string, mayHaveNotices bool) {
+		whole := func(what, file string, mayHaveNotices bool) {
 			t.Helper()
+			out := " " + strings.Join(rowCounts(readBackupFile(t, file)), ", ") + ","
 			for _, want := range r.backupRows {
 				hasNotices := mayHaveNotices && messageRows(" "+want) > 0 && messageRows(out) > messageRows(" "+want)
 				if !strings.Contains(out, " "+want+",") && !hasNotices {
@@ -276,13 +277,11 @@ func TestReleasedBackup(t *testing.T) {
 			}
 		}
 		backup := filepath.Join(r.unpack(t), "backup.parley")
-		out := today.operate(t, "backup", "verify", backup)
-		whole("the backup", out, false)
-		if !strings.Contains(out, "verified") {
-			t.Errorf("the backup is not verified:\n%s", out)
-		}
+		contains(t, today.operate(t, "backup", "verify", backup), "Verified")
+		whole("the backup", backup, false)
 		s := found(t, today, 3, "backup restore "+backup)
-		whole("the restored server", today.operate(t, "backup", "create", backup+".restored", "--data", s.Dirs[0]), false)
+		today.operate(t, "backup", "create", backup+".restored", "--data", s.Dirs[0])
+		whole("the restored server", backup+".restored", false)
 		s.startAll(today)
 		s.level(today, 3)
 		if s.accounts() != r.accounts {
@@ -292,9 +291,8 @@ func TestReleasedBackup(t *testing.T) {
 			s.Stop(i, syscall.SIGTERM)
 		}
 		// Scheduled items follow the real date. The cluster holds those that are due, and sends their authors a notice.
-		hasScheduled := strings.Contains(out, " scheduled ")
-		out = today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0])
-		whole("the new cluster's backup", out, hasScheduled)
+		today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0])
+		whole("the new cluster's backup", backup+".again", r.Level >= chat.Everyday)
 	})
 }
 

@@ -51,7 +51,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 	parleyd("Created server n4", "join", token, "--no-serve", "--data", s.Dirs[2], "--listen", s.Addresses[2])
 	s.start(2, today)
 	s.AwaitText(2, `"voters [n1 n2 n4]"`)
-	parleyd("n4 leads", "lead", "n4", "--data", s.Dirs[0])
+	parleyd("n4 is now the leader", "lead", "n4", "--data", s.Dirs[0])
 	parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.Dirs[2])
 	parleyd("closed", "set", "registration", "closed", "--data", s.Dirs[1])
 	sent := adas.stop()

@@ -50,7 +50,11 @@ func TestReleasedStores(t *testing.T) {
 }
 
 func readBackup(t *testing.T, dir string) *backup.Backup {
-	file := strings.NewReader(textOf(t, dir, "backup.parley"))
+	return readBackupFile(t, filepath.Join(dir, "backup.parley"))
+}
+
+func readBackupFile(t *testing.T, path string) *backup.Backup {
+	file := strings.NewReader(textOf(t, path))
 	b, err := backup.Read(file, file.Size())
 	check(t, err)
 	return b
@@ -62,14 +66,19 @@ func TestReleasedBackupOpens(t *testing.T) {
 		r.promisedData(t)
 		b := readBackup(t, r.unpack(t))
 		check(t, b.Verify(t.TempDir()))
-		var rows []string
-		for i, n := range b.Rows {
-			rows = append(rows, fmt.Sprint(replica.Catalogue()[i].Name, " ", n))
-		}
+		rows := rowCounts(b)
 		if lost := without(r.backupRows, rows); len(lost) > 0 {
 			t.Errorf("the backup has %q, want %q", rows, lost)
 		}
 	})
+}
+
+// rowCounts returns each table's name with its number of rows, such as "message 49".
+func rowCounts(b *backup.Backup) (rows []string) {
+	for i, n := range b.Rows {
+		rows = append(rows, fmt.Sprint(replica.Catalogue()[i].Name, " ", n))
+	}
+	return rows
 }
 
 // A history that was recorded with a release gets the same verdict.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -131,8 +132,13 @@ func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
 	if name == "actions" {
 		varying = []string{"text"}
 	}
-	sameObjects(t, p.parley(append(args, "--json")...), textOf(t, dir, "expected", name+".json"), varying...)
+	want := legacySettings.ReplaceAllString(textOf(t, dir, "expected", name+".json"), "")
+	want = strings.NewReplacer("{,", "{", `,"settings":{}`, "").Replace(want)
+	sameObjects(t, p.parley(append(args, "--json")...), want, varying...)
 }
+
+// legacySettings matches the JSON fields of the settings that were removed in 0.9.
+var legacySettings = regexp.MustCompile(`,?"legacy_(api|mentions|retries)":(true|false)`)
 
 // downloadsAll compares each file of the conversations with its namesake in the directory sent, and counts them.
 func (p person) downloadsAll(sent string, conversations ...string) (n int) {

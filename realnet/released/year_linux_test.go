@@ -76,11 +76,10 @@ func (y *year) laterExport() string {
 	return slackFolder(y.t, trialRecord+","+laterRecord, laterRecord)
 }
 
-// The operator tries the second import too early.
+// The first start has raised the data to the floor. The operator doesn't wait a day for the newest level.
 func (y *year) upgrade() {
-	y.await("waits for parleyd upgrade", "status")
-	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops-slack",
-		"run parleyd upgrade first")
+	y.await(fmt.Sprint("Feature level: ", chat.FloorLevel), "status")
+	contains(y.t, y.operator(0, "import", "slack", y.laterExport(), "--dry-run"), "#ops")
 	want := fmt.Sprintf("Feature level %d is active.\n", chat.NewestLevel)
 	if told := y.operator(0, "upgrade"); told != want {
 		y.t.Errorf("the upgrade says %q", told)

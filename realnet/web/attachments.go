@@ -105,7 +105,7 @@ func refusalStatus(r *transfer.Refusal) int {
 func queryNumber(r *http.Request, name string, bits int) (uint64, error) {
 	n, err := strconv.ParseUint(r.URL.Query().Get(name), 10, bits)
 	if err != nil {
-		return 0, &transfer.Refusal{Code: codeBadRequest, Why: fmt.Sprintf("want %s=NUMBER in the URL", name)}
+		return 0, &transfer.Refusal{Code: codeBadRequest, Why: fmt.Sprintf("the URL must contain %s=NUMBER", name)}
 	}
 	return n, nil
 }
@@ -136,7 +136,7 @@ func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transf
 	}
 	if r.ContentLength < 0 {
 		return &transfer.Refusal{Code: codeBadRequest,
-			Why: "an upload needs a Content-Length, and a proxy must pass it on"}
+			Why: "an upload requires a Content-Length header, which any proxy must forward"}
 	}
 	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
 		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline,
@@ -228,7 +228,7 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	case errors.Is(err, media.ErrNoPreview):
 		return &transfer.Refusal{Code: codeNoPreview, Why: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &transfer.Refusal{Code: string(replica.Busy), Why: "the server is making other previews", Again: true}
+		return &transfer.Refusal{Code: string(replica.Busy), Why: "the server is busy creating other previews", Again: true}
 	case err != nil:
 		return err
 	}

@@ -144,7 +144,7 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	case !h.gateway.Ready(r.Context()):
 		err = errors.New(notReady)
 	case (query.Has("voter") || query.Has("reachable")) && !h.gateway.Votes():
-		err = errors.New("the server does not vote yet")
+		err = errors.New("the server is not a voter yet")
 	case query.Has("reachable"):
 		err = h.gateway.Reached(r.Context())
 	}
@@ -155,7 +155,7 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-const notReady = "the server does not reach a majority, or is still catching up"
+const notReady = "the server cannot reach a majority, or is still catching up"
 
 // DNSAdvice returns text that lists the DNS records to delete when a server is removed, or "" if there are none. dir is
 // the data directory of any member. Call it before the removal, which makes members forget the server's names.

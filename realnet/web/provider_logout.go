@@ -21,7 +21,7 @@ func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil || !form.Has("logout_token") {
 		writeJSON(w, http.StatusBadRequest,
-			object{"error": "invalid_request", "error_description": "want a form of at most 16 KiB with logout_token"})
+			object{"error": "invalid_request", "error_description": "expected a form of at most 16 KiB with logout_token"})
 		return
 	}
 	switch code := h.gateway.EndProviderSession(r.Context(), httpbase.ConnOf(r), form.Get("logout_token")); code {

@@ -66,7 +66,7 @@ func (s *Site) checkTransport(r *http.Request) error {
 		return nil
 	}
 	return errors.New(
-		"plain HTTP is served only as localhost: use https. A proxy must be named in --web-proxy, and send X-Forwarded-Proto",
+		"plain HTTP is served only on localhost, so use HTTPS. A proxy must be listed in --web-proxy and send X-Forwarded-Proto",
 	)
 }
 
@@ -77,7 +77,7 @@ func (h *handler) sameOriginOnly(next http.HandlerFunc) http.HandlerFunc {
 		if !h.hasTrustedOrigin(r) {
 			writeJSON(w, http.StatusForbidden,
 				badRequest(
-					errors.New("it comes from another site. A proxy must pass Host on, or --web-url must name it"),
+					errors.New("the request comes from another site. A proxy must forward the Host header, or --web-url must name that site"),
 				))
 			return
 		}

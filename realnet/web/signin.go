@@ -191,7 +191,7 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 	}
 	call := &wire.Call{}
 	if protojson.Unmarshal(text, call) != nil || !opensDevice(call) {
-		return nil, errors.New("want a signup or a login, or the use of a reset link, or a signIn, as JSON")
+		return nil, errors.New("expected JSON with a signup, login, useReset or signIn call")
 	}
 	call = &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: 1, Password: call.GetPassword(), Way: call.GetWay(),
 		Proof: call.GetProof(), What: call.GetWhat()}

@@ -36,7 +36,7 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInStepBytes)).Decode(&asked)
 	if err != nil || !base64Of32Bytes.MatchString(asked.State) || !base64Of32Bytes.MatchString(asked.Challenge) {
 		writeJSON(w, http.StatusBadRequest,
-			badRequest(errors.New("want JSON with a state and a challenge, each 32 bytes in base64url")))
+			badRequest(errors.New("expected JSON with a state and a challenge, each 32 bytes in base64url")))
 		return
 	}
 	if h.gateway.SignInPage() == "" {
@@ -59,7 +59,7 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	host := pages.Host(origin)
 	if !isDNSName(host) && host != "localhost" {
 		writeJSON(w, http.StatusBadRequest,
-			badRequest(errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")))
+			badRequest(errors.New("passkeys do not work at an IP address: open the web app by its host name, or as localhost")))
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
@@ -77,7 +77,7 @@ func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Name string }
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxSignInStepBytes)).Decode(&asked)
 	if err != nil || !accountName.MatchString(asked.Name) {
-		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("want JSON with the name of an account")))
+		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("expected JSON with an account name")))
 		return
 	}
 	label := onetime.Label(asked.Name, r.Header.Get("Origin"))

@@ -22,8 +22,8 @@ func TestSignInStepsRefuseBadRequests(t *testing.T) {
 		{"/api/provider", fmt.Sprintf(`{"state":"a&b","challenge":%q}`, random), "32 bytes"},
 		{"/api/provider", "", "32 bytes"},
 		{"/api/challenge", "", "IP address"},
-		{"/api/authenticator", `{"name":"a?b"}`, "name of an account"},
-		{"/api/authenticator", strings.Repeat(" ", maxSignInStepBytes) + `{"name":"ada"}`, "name of an account"},
+		{"/api/authenticator", `{"name":"a?b"}`, "an account name"},
+		{"/api/authenticator", strings.Repeat(" ", maxSignInStepBytes) + `{"name":"ada"}`, "an account name"},
 	} {
 		_, answer := v.request("POST", c.path, c.body)
 		contains(t, answer, c.want)

@@ -129,7 +129,7 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 		typed, want string
 		code        int
 	}{
-		{"before:lunch", "is not a date", exit.Data}, {"from:@eve", "from: names nobody", exit.Data},
+		{"before:lunch", "is not a date", exit.Data}, {"from:@eve", "from: filter matches no", exit.Data},
 		{"in:#none", "no such room #none", exit.NoSuch}, {"in:#ops --in ada", "not both", exit.Usage},
 	} {
 		if _, said := p.as("bob", c.code, "search "+c.typed); !strings.Contains(said, c.want) {

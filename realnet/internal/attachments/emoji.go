@@ -21,7 +21,7 @@ func validateEmojiUpload(u *transfer.Upload) error {
 		return &transfer.Refusal{Code: string(chat.BadEmojiName), Why: err.Error()}
 	case emoji.IsStandard(u.Name):
 		return &transfer.Refusal{Code: string(chat.EmojiTaken), Label: "standard",
-			Why: "a standard emoji has that name"}
+			Why: "a standard emoji already has that name"}
 	case u.Size > chat.MaxEmojiBytes:
 		return &transfer.Refusal{Code: string(chat.TooLarge),
 			Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}

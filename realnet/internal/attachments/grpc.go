@@ -267,7 +267,7 @@ func (s *Service) openAtOffset(ctx context.Context, c requester, r *wire.Downloa
 	case d.File.Key() != key:
 		err = &transfer.Refusal{Code: string(chat.NoSuchFile)}
 	case offset < 0 || offset > d.File.Size:
-		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has %d bytes, and no offset %d",
+		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has only %d bytes, so offset %d is out of range",
 			d.File.Size, offset)}
 	default:
 		_, _ = d.Seek(offset, io.SeekStart) // can't fail: the offset is not negative

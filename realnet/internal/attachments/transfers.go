@@ -152,7 +152,7 @@ func (s *Service) takeSlot(
 		what += " of one person"
 	}
 	return nil, &transfer.Refusal{Code: string(replica.Busy), Again: true,
-		Why: fmt.Sprintf("%s serves no more than %d %s at once", s.host.ID().String(), most, what)}
+		Why: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}
 }
 
 // receive writes an upload's data to a draft and syncs it. others is the value that was passed to mayUpload.

@@ -47,7 +47,7 @@ func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([
 	u, err := url.Parse(origin)
 	switch {
 	case net.ParseIP(strings.Trim(host, "[]")) != nil:
-		return nil, errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")
+		return nil, errors.New("passkeys do not work at an IP address: open the web app by its host name, or as localhost")
 	case err != nil || host == "" || len(host) > 253 || !strings.HasSuffix("."+u.Hostname(), "."+host):
 		return nil, fmt.Errorf("a page at %.80q cannot use the passkeys of %.80q", origin, host)
 	}

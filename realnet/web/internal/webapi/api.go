@@ -167,15 +167,15 @@ func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 
 func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []byte, err error) {
 	if apiMethods[method].run == nil {
-		return nil, slackError("unknown_method", "Parley has only the core of Slack's Web API")
+		return nil, slackError("unknown_method", "Parley supports only the core methods of Slack's Web API")
 	}
 	body, fits, err := readBoundedBody(r, held)
 	switch {
 	case !fits:
-		return nil, slackError("msg_too_long", fmt.Sprintf("a request has at most %d MiB", MaxPayload>>20))
+		return nil, slackError("msg_too_long", fmt.Sprintf("a request can be at most %d MiB", MaxPayload>>20))
 	case err != nil:
 		return nil, slackError("request_timeout",
-			fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin))
+			fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestWithin))
 	}
 	return body, nil
 }
@@ -240,7 +240,7 @@ func (c *apiCall) serializeIfLarge(turns chan struct{}, bytes int, work func() e
 		case turns <- struct{}{}:
 			defer func() { <-turns }()
 		case <-c.ctx.Done():
-			return busyError("the server is reading other large requests")
+			return busyError("the server is busy with other large requests")
 		}
 	}
 	return work()

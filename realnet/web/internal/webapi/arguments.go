@@ -43,7 +43,7 @@ func readArguments(query, contentType string, body []byte) (apiArguments, error)
 		return nil, slackError("invalid_form_data", "the body is neither a JSON object nor a form")
 	}
 	if len(args) > maxArguments {
-		return nil, slackError("invalid_arguments", fmt.Sprintf("a call has at most %d arguments", maxArguments))
+		return nil, slackError("invalid_arguments", fmt.Sprintf("a call can have at most %d arguments", maxArguments))
 	}
 	return args, nil
 }
@@ -126,7 +126,7 @@ func (args apiArguments) content() (slack.Content, error) {
 		mayBeListOrNull := list[0] == '[' || list[0] == 'n'
 		if !mayBeListOrNull || nestsTooDeeply(list) || !json.Valid(list) {
 			return slack.Content{},
-				slackError("invalid_"+name, fmt.Sprintf("want a JSON list that is nested at most %d deep", maxNesting))
+				slackError("invalid_"+name, fmt.Sprintf("expected a JSON list that is nested at most %d levels deep", maxNesting))
 		}
 	}
 	content := slack.Content{Body: slack.String(args["text"]), Blocks: []byte(args["blocks"]),

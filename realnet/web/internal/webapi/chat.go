@@ -283,7 +283,7 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
 	if err == nil && len(edit.Body) > c.maxBody {
-		err = slackError("msg_too_long", "the text is above the setting max-body")
+		err = slackError("msg_too_long", "the text exceeds the max-body setting")
 	}
 	return replica.Post{Command: edit, AttachmentsLine: uint64(parts.attachmentsLine())}, err
 }

@@ -83,7 +83,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		c.warn(partsLeftOut, "Parley cannot show: "+strings.Join(text.LeftOut, ", "))
 	}
 	if args["markdown_text"] != "" && !(isHarmless("text", args["text"]) && isHarmless("blocks", args["blocks"])) {
-		c.warn("markdown_text_conflict", "text and blocks are ignored beside markdown_text")
+		c.warn("markdown_text_conflict", "text and blocks are ignored when markdown_text is set")
 	}
 	if err != nil || ids.isEmpty() {
 		return text, err
@@ -100,7 +100,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	}
 	if id := ids.unknownGroupID(); id != "" {
 		c.warn(noSuchSubteam,
-			fmt.Sprintf("no user group has the id %.40s, so only a label beside it can mention one", id))
+			fmt.Sprintf("no user group has the ID %.40s, so only its label can mention a group", id))
 	}
 	return text, err
 }
@@ -120,7 +120,7 @@ func (c *apiCall) finalText(text slack.Post, in apiChannel, most int) (string, e
 			return whole, nil
 		}
 	}
-	c.warn(messageTruncated, fmt.Sprintf("the text is cut to %d bytes, for the setting max-body", most))
+	c.warn(messageTruncated, fmt.Sprintf("the text was truncated to %d bytes (max-body)", most))
 	return chat.Disarm(text.Text, text.Literals, most, mentions), nil
 }
 
@@ -184,7 +184,7 @@ func (c *apiCall) mergeUnchangedParts(m chat.Message, parts textParts) (textPart
 		return parts, errConcurrentEdit
 	case r.Result.Seq == 0:
 		c.warn("whole_text_replaced",
-			"the text was scheduled, or is from a device or from before feature level 9, so no part of it is kept")
+			"the whole text was replaced, because the message was scheduled, sent by a regular client or posted with a version before 0.5")
 	case namesOwn:
 		parts.attachments = old.attachments
 	default:

@@ -89,7 +89,7 @@ func errorOfReply(r replica.Reply) error {
 	case "":
 		return nil
 	case replica.Code(chat.NoSuchHook), replica.BadPassword:
-		return slackError("invalid_auth", "no bot has this token; parley bot token NAME makes a new one")
+		return slackError("invalid_auth", "no bot has this token. To create a new one, run parley bot token NAME")
 	case replica.OlderServer:
 		return slackError("access_denied", r.Code+": "+r.Why)
 	case replica.Rate, replica.Guesses:

@@ -150,7 +150,7 @@ func (c *apiCall) linkedFiles(in apiChannel, most int) (files []chat.File, _ err
 				files = append(files, f.File)
 			default:
 				c.warn("file_not_shared", fmt.Sprintf(
-					"a linked file is not attached: only a new message takes files, at most %d that no other has",
+					"a linked file was not attached: only a new message can attach files, at most %d, and none that another message already has",
 					chat.MaxFiles))
 			}
 		}

@@ -47,7 +47,7 @@ func botCaller(hash chat.InviteHash) transfer.Caller {
 func (c *apiCall) beginUpload() (object, error) {
 	size, err := strconv.ParseInt(c.args["length"], 10, 64)
 	if err != nil || size < 1 || c.args["filename"] == "" {
-		return nil, slackError("invalid_arguments", "want a filename, and a length above 0")
+		return nil, slackError("invalid_arguments", "expected a filename and a length greater than 0")
 	}
 	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
 	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.tokenHash), t.Key, size)
@@ -95,7 +95,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
 		return nil, &transfer.Refusal{Code: string(chat.BadFile),
-			Why: fmt.Sprintf("the body has %d bytes, and length was %d", r.ContentLength, size)}
+			Why: fmt.Sprintf("the body has %d bytes, but the declared length was %d", r.ContentLength, size)}
 	} else if err != nil {
 		return r.Body, nil
 	}
@@ -108,7 +108,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 			return part, nil
 		}
 	}
-	return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: "the form has no file"}
+	return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: "the form contains no file"}
 }
 
 // namedFile is one element of the "files" argument.
@@ -136,13 +136,13 @@ func (c *apiCall) completeUpload() (object, error) {
 	}
 	if one, list := c.args["channel_id"], c.args["channels"]; one != "" && one != list &&
 		!isHarmless("channels", list) {
-		c.warn("argument_ignored", "channels is ignored beside channel_id")
+		c.warn("argument_ignored", "channels is ignored when channel_id is set")
 	}
 	files, err := c.findUploads(named)
 	if channels := cmp.Or(c.args["channel_id"], c.args["channels"]); channels != "" {
 		err = c.shareFiles(channels, named, files, err)
 	} else if c.args.describesMessage() || titleLines(named, files) != "" {
-		c.warn("argument_ignored", "without a channel there is no message for a title, a comment or a thread")
+		c.warn("argument_ignored", "a title, comment or thread requires a channel")
 	}
 	shown := make([]object, len(named))
 	for i := range named {
@@ -174,7 +174,7 @@ func (c *apiCall) findUploads(named []namedFile) (files []chat.File, _ error) {
 		}
 	})
 	if len(files) < len(named) {
-		return nil, cmp.Or(err, slackError("file_not_found", "its bytes have not arrived, or it has been sent already"))
+		return nil, cmp.Or(err, slackError("file_not_found", "the file has not been uploaded, or has already been sent"))
 	}
 	return files, nil
 }
@@ -224,9 +224,9 @@ func (c *apiCall) channelsOfUpload(text string) (list []apiChannel, _ error) {
 		return nil, errNoChannel
 	case len(names) > maxShares:
 		return nil, slackError("channels_limit_exceeded",
-			fmt.Sprintf("an upload goes to at most %d channels", maxShares))
+			fmt.Sprintf("an upload can be shared in at most %d channels", maxShares))
 	case len(names) > 1 && c.args["thread_ts"] != "":
-		return nil, slackError("invalid_arguments", "with thread_ts, give only one channel")
+		return nil, slackError("invalid_arguments", "with thread_ts, pass only one channel")
 	}
 	for _, name := range names {
 		in, err := c.writableChannel(name)
@@ -263,7 +263,7 @@ func (c *apiCall) commentAboveBlocks(content apiArguments) (slack.Post, error) {
 	delete(content, "text")
 	rest, err := c.convertContent(content)
 	if hasErrorCode(err, "invalid_blocks") {
-		c.warn("argument_ignored", "blocks is ignored, because its JSON is broken or nested too deeply")
+		c.warn("argument_ignored", "blocks is ignored, because its JSON is invalid or nested too deeply")
 		delete(content, "blocks")
 		rest, err = c.convertContent(content)
 	}
@@ -295,7 +295,7 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 			copied, _ = v.findUpload(key)
 		})
 		if original.Conversation != 0 {
-			err = slackError("file_not_found", "it has been sent already")
+			err = slackError("file_not_found", "the message has already been sent")
 		}
 		if err == nil && copied.ID == 0 {
 			copied.File, err = c.copyFile(f, key)

@@ -92,7 +92,7 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	case !fits:
 		a.recordHookRejection(r, tooLarge).write(w, r, false)
 	case err != nil:
-		tryAgain(fmt.Sprintf("the request has not arrived whole within %v", httpbase.RequestWithin), 0).write(w,
+		tryAgain(fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestWithin), 0).write(w,
 			r, false)
 	default:
 		a.recordHookRejection(r, a.handleHookPost(r, data)).write(w, r, true)
@@ -145,7 +145,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 			return checked
 		}
 		if a.lookUpForHook(ctx, &ids) != nil {
-			return tryAgain("the server reaches no majority", 0)
+			return tryAgain("the server cannot reach a majority", 0)
 		}
 		m, err = a.convertPayload(ctx, len(body), read)
 	}
@@ -155,7 +155,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	case errors.Is(err, errInvalidPayload):
 		return invalidPayload
 	case err != nil:
-		return tryAgain("the server is reading other large payloads", 0)
+		return tryAgain("the server is busy with other large payloads", 0)
 	case text.Text == "":
 		return noText
 	}
@@ -165,7 +165,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 			return checked
 		}
 		if post.Body, err = a.cfg.Gateway.Disarm(ctx, post, text.Literals); err != nil {
-			return tryAgain("the server reaches no majority", 0)
+			return tryAgain("the server cannot reach a majority", 0)
 		}
 	}
 	if post.Key == (chat.PostKey{}) {
@@ -226,11 +226,11 @@ func retryResponse(r replica.Reply) hookResponse {
 
 func describeReplyError(r replica.Reply) string {
 	if replica.Code(r.Code) == replica.Rate {
-		return r.Code + ": this sender is above the setting send-rate"
+		return r.Code + ": this sender has exceeded the send-rate setting"
 	}
 	if replica.Code(r.Code) == replica.NoSpace {
 		return r.Code + ": " + cmp.Or(r.Why, "the server's disk is full") +
-			". An operator must free space or erase something; parleyd status says how"
+			". An operator must free disk space or erase data: see parleyd status"
 	}
 	return strings.TrimSuffix(r.Code+": "+cmp.Or(r.Why, r.Result.Label), ": ")
 }

@@ -17,7 +17,7 @@ func TestPassingRefusalsAre503(t *testing.T) {
 			Result: chat.Result{Label: "daily-bytes=1MiB"}}, ""),
 		"60 E_QUEUE_FULL": hookResponseFor(replica.Reply{Code: string(chat.QueueFull)}, "ada"),
 		"1 E_UNAVAILABLE": retryResponse(replica.Reply{Code: string(replica.Unavailable)}),
-		"10 E_RATE: this sender is above the setting send-rate": retryResponse(replica.Reply{Code: string(replica.Rate),
+		"10 E_RATE: this sender has exceeded the send-rate setting": retryResponse(replica.Reply{Code: string(replica.Rate),
 			AfterMs: 9001}),
 	} {
 		w := httptest.NewRecorder()

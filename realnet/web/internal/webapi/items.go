@@ -23,7 +23,7 @@ func (c *apiCall) reactionsOf() (object, error) {
 	}
 	lacksNames := func(r chat.Reaction) bool { return r.Count > chat.MaxShownReactors }
 	if c.args.flag("full") && m.Activity != nil && slices.ContainsFunc(m.Activity.Reactions, lacksNames) {
-		c.warn("argument_ignored", fmt.Sprintf("even with full, a reaction names only its first %d users",
+		c.warn("argument_ignored", fmt.Sprintf("even with full, a reaction lists only its first %d users",
 			chat.MaxShownReactors))
 	}
 	items, err := c.formatItems(in, m)

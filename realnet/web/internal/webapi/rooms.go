@@ -41,7 +41,7 @@ func (c *apiCall) changeRoom(change chat.ChangeRoom, refusal error) (object, err
 func (c *apiCall) joinRoom() (object, error) {
 	in, err := c.targetRoom()
 	if err == nil && in.Member && !in.Archived {
-		c.warn("already_in_channel", "the bot is a member already")
+		c.warn("already_in_channel", "the bot is already a member")
 		return object{"channel": c.formatChannel(in)}, nil
 	}
 	return c.changeRoom(chat.ChangeRoom{Op: chat.JoinRoom, Room: in.where()}, rejectIfArchived(in, err))
@@ -67,9 +67,9 @@ func (c *apiCall) setTopic() (object, error) {
 	given, ok := c.args["topic"]
 	topic, badTopic := c.convertContent(apiArguments{"text": given})
 	if !ok {
-		badTopic = slackError("invalid_arguments", "want a topic, which may be empty")
+		badTopic = slackError("invalid_arguments", "expected a topic, which may be empty")
 	} else if len(topic.Text) > chat.MaxTopic {
-		badTopic = slackError("too_long", fmt.Sprintf("a topic has at most %d bytes", chat.MaxTopic))
+		badTopic = slackError("too_long", fmt.Sprintf("a topic can be at most %d bytes", chat.MaxTopic))
 	}
 	change := chat.ChangeRoom{Op: chat.SetTopic, Room: in.where(), Topic: topic.Text}
 	return c.changeRoom(change, cmp.Or(rejectIfArchived(in, err), badTopic))
@@ -135,7 +135,7 @@ func (c *apiCall) resolveInvitees() (in apiChannel, people []invitee, err error)
 	case len(ids) == 0:
 		return in, nil, slackError("no_user", "")
 	case len(ids) > maxInvited:
-		return in, nil, slackError("too_many_users", fmt.Sprintf("a call invites at most %d people", maxInvited))
+		return in, nil, slackError("too_many_users", fmt.Sprintf("a call can invite at most %d users", maxInvited))
 	}
 	err = c.withView(func(v botView) {
 		for i, number := range v.resolveIDs(ids...) {
@@ -155,7 +155,7 @@ func (v botView) invitee(id string, number uint64, in apiChannel) invitee {
 	who := invitee{id: id, name: p.Name}
 	switch {
 	case !found:
-		who.refusal = slackError("user_not_found", fmt.Sprintf("nobody has the id %.40q", id))
+		who.refusal = slackError("user_not_found", fmt.Sprintf("no user has the ID %.40q", id))
 	case p.UID == v.bot:
 		who.refusal = slackError("cant_invite_self", "")
 	case v.isMember(p.UID, in):

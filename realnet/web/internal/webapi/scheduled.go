@@ -28,7 +28,7 @@ func (c *apiCall) scheduleMessage() (object, error) {
 	d, err := c.draftOfCall(c.args["channel"], c.args["thread_ts"], "")
 	due, wellFormed := dateArgument(c.args["post_at"])
 	if err == nil && !wellFormed {
-		err = slackError("invalid_time", "post_at takes seconds since 1970")
+		err = slackError("invalid_time", "post_at must be a Unix timestamp in seconds")
 	}
 	send := d.send
 	r, err := c.submit(c.idempotencyKey(),
@@ -70,7 +70,7 @@ func (c *apiCall) scheduledFilter() (scheduledFilter, error) {
 	oldest, oldestOK := dateArgument(cmp.Or(c.args["oldest"], "0"))
 	latest, latestOK := dateArgument(cmp.Or(c.args["latest"], "0"))
 	if !oldestOK || !latestOK {
-		return scheduledFilter{}, slackError("invalid_arguments", "oldest and latest take seconds since 1970")
+		return scheduledFilter{}, slackError("invalid_arguments", "oldest and latest must be Unix timestamps in seconds")
 	}
 	f := scheduledFilter{oldest: oldest, latest: cmp.Or(latest, math.MaxInt64)}
 	if c.args["channel"] == "" {

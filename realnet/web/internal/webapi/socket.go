@@ -120,10 +120,10 @@ type botSocket struct {
 }
 
 var (
-	errSignedOut  = errors.New("the bot's token or device has ended, or another device has taken over")
+	errSignedOut  = errors.New("the bot's token was revoked, its device was signed out, or another device has taken over")
 	errNoFeed     = errors.New("this server cannot serve the bot's feed now")
 	errSilent     = errors.New("a ping was not answered in time")
-	errFellBehind = errors.New("another socket of the bot has got further, so this one must begin anew")
+	errFellBehind = errors.New("another socket of this bot is further ahead, so this one must reconnect")
 )
 
 // silenceTimeout is how long a socket stays open without a pong or an acknowledgement.

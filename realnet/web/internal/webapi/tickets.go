@@ -51,7 +51,7 @@ func (a *API) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool)
 	t, ok := openAPITicket(a.cfg.Gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {
 		httpbase.AnswerEarly(w, r, http.StatusForbidden, httpbase.PlainText,
-			"this URL is not valid, or has expired: ask for a new one\n")
+			"this URL is invalid or has expired: request a new one\n")
 	}
 	return t, ok
 }
