@@ -215,7 +215,7 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 		t.Errorf("a long head: %v", err)
 	}
 	for why, send := range map[string]func(*realnettest.Uploading){
-		"another SHA-256":  func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
+		"match the SHA-256":  func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
 		"end after 99999":  func(u *realnettest.Uploading) { u.Write(data[1:]) },
 		"more than 100000": func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
 		"neither data":     func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },

@@ -92,7 +92,7 @@ func TestStopWhileASaveHangs(t *testing.T) {
 	go func() { ended <- server.Serve(context.Background()) }()
 	<-h.asked
 	server.Abort()
-	if err := <-ended; !errors.Is(err, ErrHung) || !strings.Contains(err.Error(), "has not answered") {
+	if err := <-ended; !errors.Is(err, ErrHung) || !strings.Contains(err.Error(), "has not responded") {
 		t.Errorf("it ended with %v", err)
 	}
 	h.comeBack(t)

@@ -64,7 +64,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		want := uint64(2)
 		if _, err := LoadHome(dir); done == 0 {
 			want = 3 // the old server may have run since
-		} else if err == nil || !strings.Contains(err.Error(), "recover again") {
+		} else if err == nil || !strings.Contains(err.Error(), "Run it again: parleyd recover") {
 			t.Errorf("after %d moves a server is told: %v", done, err)
 		}
 		kept, err := ReplaceHome(dir, func(next, _ string, hold func() error) error {

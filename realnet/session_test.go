@@ -127,7 +127,7 @@ func TestHostileSessions(t *testing.T) {
 		why    string
 	}{
 		"no hello":       {[]*wire.ClientFrame{{}}, codes.InvalidArgument, "must hold a hello"},
-		"other protocol": {[]*wire.ClientFrame{{Hello: &wire.ClientHello{Protocol: 99}}}, codes.FailedPrecondition, "the client 99"},
+		"other protocol": {[]*wire.ClientFrame{{Hello: &wire.ClientHello{Protocol: 99}}}, codes.FailedPrecondition, "the client uses 99"},
 		"other cluster": {[]*wire.ClientFrame{{Hello: &wire.ClientHello{Protocol: wire.Protocol, Cluster: []byte("0123456789abcdef")}}},
 			codes.FailedPrecondition, "the client expects"},
 		"second hello": {[]*wire.ClientFrame{{Hello: hello}, {Hello: hello}}, codes.InvalidArgument, "second hello"},

@@ -27,7 +27,7 @@ func TestForgot(t *testing.T) {
 		{Seen{Boot: 3, Life: *life}, &Life{}, "a different copy of it"},
 		{Seen{Boot: 5, Life: *life, Term: 10}, life, "in term 10, but its latest term is 9"},
 		{Seen{Boot: 5, Life: *life, Term: 9, Voted: 9}, life, "received its vote in term 9"},
-		{Seen{Boot: 5, Life: *life, Term: 9, In: 9, Acked: 101}, life, "acknowledged entry 101 to n2, and ends with 100"},
+		{Seen{Boot: 5, Life: *life, Term: 9, In: 9, Acked: 101}, life, "acknowledged entry 101 to n2, but its log ends at entry 100"},
 	} {
 		if why := kept.Forgot(2, &c.seen, c.then); (why == "") != (c.want == "") || !strings.Contains(why, c.want) {
 			t.Errorf("seen %+v: %q, want %q", c.seen, why, c.want)

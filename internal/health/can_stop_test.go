@@ -71,9 +71,9 @@ func TestCanStop(t *testing.T) {
 		{3, func(rs *Reports) { rs.Of(3).Term = 1 }, false, "n3 has no responding leader"},
 		{3, func(rs *Reports) { rs.Of(3).Applied = 7 }, false, "n3 is behind, at entry 7 of 100"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Match = 8 }, false, "n3 is behind, at entry 8 of 100"},
-		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Linked = false }, false, "n3 has no link to n1"},
-		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 1).Linked = false }, false, "n1 has no link to n3"},
-		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 has no link to n3"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Linked = false }, false, "n3 is not connected to n1"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 1).Linked = false }, false, "n1 is not connected to n3"},
+		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).LinkError = "routed through n2" }, false, "n1 is not connected to n3"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(3), 2).Linked = false }, true, "n1 and n3 form a majority"},
 		{3, func(rs *Reports) { rs.Of(3).WebPending = true }, false, "n3 is not serving the web app yet"},
 		{3, func(rs *Reports) {
@@ -84,7 +84,7 @@ func TestCanStop(t *testing.T) {
 			rs.Of(3).Crashes = 3
 			rs.Of(3).UptimeMs = 9000
 		}, false, "n3 keeps crashing"},
-		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "different data"},
+		{3, func(rs *Reports) { rs.Of(1).Diverged = true }, false, "data differs"},
 		{3, func(rs *Reports) { memberStatusIn(rs.Of(1), 3).Leaving = true }, false, "membership change"},
 		{3, func(rs *Reports) { rs.Of(1).MembersIndex = commit + 1 }, false, "membership change"},
 		{3, func(rs *Reports) { rs.Of(1).ShortOfSpace = true }, true, "form a majority"},

@@ -148,7 +148,7 @@ func TestOpenRefuses(t *testing.T) {
 	w.person("bob")
 	w.operate(chat.EndDevices{Name: "bob", All: true})
 	refuses(w.dir, Config{Server: w.login.Server}, "needs Config.Name and Config.Token")
-	refuses(w.dir, Config{Server: "parley://cut", Name: "echo", Token: "x"}, "invite is damaged")
+	refuses(w.dir, Config{Server: "parley://cut", Name: "echo", Token: "x"}, "incomplete or corrupt")
 	refuses(w.dir, Config{Server: w.login.Server, Name: "echo", Token: "wrong"}, "not the bot's token")
 	refuses(w.dir, Config{Server: w.login.Server, Name: "bob", Token: "a password"}, "a user's account")
 	b := w.open(w.dir, w.login)

@@ -119,7 +119,7 @@ func TestCertificateRefusalNamesTheCause(t *testing.T) {
 		{asPEM("PKCS7", []byte("x")), key, "PKCS#7"},
 		{asPEM("CERTIFICATE REQUEST", []byte("x")), key, "is a certificate request"},
 		{cert, asPEM("OPENSSH PRIVATE KEY", []byte("x")), "OPENSSH"},
-		{cert[:100], key, "cut off"},
+		{cert[:100], key, "is truncated"},
 		{cert[:40] + cert[44:], key, "damaged"},
 		{"\n", key, "is empty"},
 		{"<html>", key, "neither a certificate nor a key"},

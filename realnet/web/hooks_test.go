@@ -148,7 +148,7 @@ func TestHookAnswers(t *testing.T) {
 		v.posts(path, hello, "404 no_service")
 	}
 	contains(t, v.want(http.StatusMethodNotAllowed, "GET", room.path, ""), "POST")
-	contains(t, v.with("Host", "chat.test").want(http.StatusForbidden, "POST", room.path, hello), "use https")
+	contains(t, v.with("Host", "chat.test").want(http.StatusForbidden, "POST", room.path, hello), "use HTTPS")
 	v.with("Idempotency-Key", "1").with("Origin", "https://other.test").posts(room.path, hello, "200 ok")
 	v.with("Idempotency-Key", "2").posts(room.path,
 		`{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")

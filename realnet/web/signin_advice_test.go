@@ -98,7 +98,7 @@ func TestNewNameStrandsPasskeys(t *testing.T) {
 		`"onlyPasskeysAt":["old.test"]`)
 	for page, want := range map[string]string{
 		"https://old.test:8443": "",
-		"https://new.test":      "the passkeys of ada were made at old.test and don't work at new.test",
+		"https://new.test":      "the passkeys of ada were created for old.test and don't work at new.test",
 	} {
 		g.Announce(page)
 		if got := c.Status(0).GetStrandedPasskeys(); got != want {

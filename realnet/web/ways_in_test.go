@@ -150,7 +150,7 @@ func (v *visitor) wantEveryRouteRefused(device, secret string, file uploaded) {
 		requests[method] = "GET /api/" + method
 	}
 	refusal := regexp.MustCompile(
-		`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is not valid`,
+		`E_NO_SESSION|E_BAD_PASSWORD|invalid_auth|no_service|E_NO_SUCH_HOOK|this URL is invalid`,
 	)
 	for name, request := range requests {
 		if request == "" {
