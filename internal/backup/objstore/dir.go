@@ -38,9 +38,9 @@ func (d Dir) Put(ctx context.Context, name string, size int64, r io.Reader) erro
 	}
 	path := d.Path(name)
 	return durable.ReplaceShared(path, "."+filepath.Base(path)+tempFileMarker+"*", func(draft *os.File) error {
-		n, err := io.Copy(draft, contextReader{ctx, r})
+		n, err := io.Copy(draft, Interruptible(ctx, r))
 		if err == nil && n != size {
-			return fmt.Errorf("write %s: %d bytes came, want %d", path, n, size)
+			return fmt.Errorf("write %s: got %d bytes, want %d", path, n, size)
 		}
 		return err
 	})
@@ -110,7 +110,9 @@ func (d Dir) Rename(_ context.Context, from Entry, to string) error {
 // Traits implements Store.
 func (d Dir) Traits() Traits { return Traits{Directory: string(d)} }
 
-// contextReader is a reader that fails once ctx is done.
+// Interruptible returns a reader that fails once ctx is done.
+func Interruptible(ctx context.Context, r io.Reader) io.Reader { return contextReader{ctx, r} }
+
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

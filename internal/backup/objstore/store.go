@@ -2,9 +2,13 @@
 package objstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"io/fs"
+	"slices"
+	"sync"
 )
 
 // A Store stores files under slash-separated names. It is safe for concurrent use, including from several machines.
@@ -58,6 +62,18 @@ func (e *ServiceError) Unwrap() error { return e.Err }
 // IsServiceError reports whether err wraps a ServiceError.
 func IsServiceError(err error) bool { return errors.As(err, new(*ServiceError)) }
 
+// ErrArchived is the error for reading a file that a service has moved to an archive.
+var ErrArchived = errors.New("it is in an archive storage class")
+
+// IsDamage reports whether the error from reading a file means that the file is missing or unusable, rather than that
+// the attempt has failed.
+func IsDamage(err error) bool {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return false
+	}
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrArchived) || !IsServiceError(err)
+}
+
 // Copy copies a file within a Store.
 func Copy(ctx context.Context, s Store, from, to string, size int64) error {
 	r, err := s.Get(ctx, from)
@@ -81,4 +97,23 @@ type Entry struct {
 	Folder bool
 	// Version changes when the file is written. It is an ETag or a modification time, or empty if there is neither.
 	Version string
+	// IsArchived is true if the file is in a storage class from which it can't be read.
+	IsArchived bool
+}
+
+// ForEach calls do with each item, a few at a time, because a request mostly waits. It stops after an error.
+func ForEach[T any](ctx context.Context, items []T, do func(T) error) error {
+	const parallel = 8
+	for group := range slices.Chunk(items, parallel) {
+		var errs [parallel]error
+		var calls sync.WaitGroup
+		for i, item := range group {
+			calls.Go(func() { errs[i] = do(item) })
+		}
+		calls.Wait()
+		if err := cmp.Or(ctx.Err(), cmp.Or(errs[:]...)); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -10,9 +10,9 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -23,15 +23,16 @@ import (
 
 // Bucket is a prefix within an S3 bucket. It implements realnet.Bucket, which documents the methods' guarantees.
 type Bucket struct {
-	location       Location
-	credentials    Credentials
-	transport      http.RoundTripper
-	idleTimeout    time.Duration // longest wait without any bytes transferred
-	retryDelay     time.Duration // base delay for retry backoff
-	filePartSize   int64         // bytes per request, if the source is an io.ReaderAt
-	streamPartSize int64         // bytes per request otherwise; buffered in memory
+	location          Location
+	credentials       Credentials
+	transport         http.RoundTripper
+	idleTimeout       time.Duration // longest wait without any bytes transferred
+	completionTimeout time.Duration // the same while the service assembles a multipart upload
+	retryDelay        time.Duration // base delay for retry backoff
+	filePartSize      int64         // bytes per request, if the source is an io.ReaderAt
+	streamPartSize    int64         // bytes per request otherwise; buffered in memory
 
-	keepsDeleted atomic.Bool
+	versioning versioning
 
 	mu     sync.Mutex
 	keys   accessKeys  // most recently loaded credentials
@@ -41,7 +42,7 @@ type Bucket struct {
 // Open returns a Bucket without sending a request or reading the credentials.
 func Open(at Location, c Credentials) *Bucket {
 	b := &Bucket{location: at, credentials: c, idleTimeout: 15 * time.Second, retryDelay: 100 * time.Millisecond,
-		filePartSize:   128 << 20,
+		completionTimeout: 10 * time.Minute, filePartSize: 128 << 20,
 		streamPartSize: 8 << 20}
 	b.transport = b.newTransport()
 	return b
@@ -170,12 +171,11 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	})
 	if err = b.confirmMissing(ctx, name, err); errors.Is(err, fs.ErrNotExist) {
 		return nil
+	} else if err == nil {
+		b.lookForOldVersions(ctx)
 	}
 	return b.wrap("delete from", err)
 }
-
-// KeepsDeleted reports whether the last Remove only added a delete marker, because the bucket has versioning enabled.
-func (b *Bucket) KeepsDeleted() bool { return b.keepsDeleted.Load() }
 
 // confirmMissing converts a NoSuchKey error into fs.ErrNotExist, but only if a listing confirms it. The library reports
 // every 404 as NoSuchKey, including one from a misconfigured proxy, and a missing attachment may be declared lost.
@@ -188,7 +188,7 @@ func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) err
 		return err
 	}
 	if _, listed := objects[name]; listed {
-		return fmt.Errorf("it lists %s, but does not find it", name)
+		return fmt.Errorf("the service lists %s, but reports it as missing when it is requested", name)
 	}
 	return fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 }
@@ -220,7 +220,8 @@ func (b *Bucket) list(ctx context.Context, prefix string, recursive bool) (map[s
 			}
 			if name, inside := strings.CutPrefix(o.Key, b.location.key("")); inside &&
 				!(recursive && strings.HasSuffix(name, "/")) {
-				objects[name] = objstore.Entry{Size: o.Size, Version: strings.Trim(o.ETag, `"`)}
+				objects[name] = objstore.Entry{Size: o.Size, Version: strings.Trim(o.ETag, `"`),
+					IsArchived: slices.Contains(archiveClasses, o.StorageClass)}
 			}
 		}
 		return ctx.Err() // the library ends a cancelled listing without an error

@@ -39,7 +39,8 @@ func testEnvironment(name string) string {
 // fake is a bucket in memory. A fault sees each request first, and reports whether it has answered it.
 type fake struct {
 	*Bucket
-	fault atomic.Pointer[fault]
+	fault   atomic.Pointer[fault]
+	service http.Handler // without the fault
 }
 
 type fault func(w http.ResponseWriter, r *http.Request) bool
@@ -51,6 +52,7 @@ func newFake(t *testing.T, options ...gofakes3.Option) *fake {
 		t.Fatal(err)
 	}
 	s3 := gofakes3.New(store, options...).Server()
+	f.service = s3
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if fault := f.fault.Load(); fault == nil || !(*fault)(w, r) {
 			s3.ServeHTTP(w, r)
@@ -146,7 +148,8 @@ func TestPutGetListRemove(t *testing.T) {
 	if got, err := f.Store().List(ctx, ""); !slices.Equal(got, top) || err != nil {
 		t.Errorf("the top has %v, %v", got, err)
 	}
-	if got, err := f.Store().List(ctx, "stream"); !slices.Contains(got, objstore.Entry{Name: "4500", Size: 4500}) ||
+	if got, err := f.Store().List(ctx, "stream"); !slices.Contains(got, objstore.Entry{Name: "4500", Size: 4500,
+		Version: "eb77538c2241eebf953caac27cf11c3d"}) ||
 		err != nil {
 		t.Errorf("a folder has %v, %v", got, err)
 	}

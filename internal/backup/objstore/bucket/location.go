@@ -38,7 +38,7 @@ func IsURL(text string) bool { return schemePattern.MatchString(strings.TrimSpac
 // Parse parses a bucket URL. Its errors never quote the URL, because any part of a malformed one could be a secret.
 func Parse(text string) (Location, error) {
 	if strings.Contains(text, "@") {
-		return Location{}, errors.New("a bucket's URL must not hold credentials: put them into the file " +
+		return Location{}, errors.New("a bucket's URL must not contain credentials: put them in the file " +
 			CredentialsFile + " in each server's directory")
 	}
 	u, err := url.Parse(strings.TrimSpace(text))
@@ -100,7 +100,7 @@ func (l Location) check(hostname string) error {
 	case amazonHost.MatchString(hostname) && !strings.HasSuffix(hostname, ".vpce.amazonaws.com"):
 		return errors.New("write the bucket's name after the host: https://s3.REGION.amazonaws.com/BUCKET")
 	case l.bucket == "":
-		return errors.New("the URL names no bucket: write " + urlSyntax)
+		return errors.New("the URL does not include a bucket: write " + urlSyntax)
 	case s3utils.CheckValidBucketName(l.bucket) != nil:
 		return errors.New("a bucket's name has 3 to 63 letters, digits, dots and hyphens")
 	case l.scheme == "http" && !l.allowPlainHTTP && !l.IsLoopback():
@@ -164,3 +164,8 @@ func (l Location) Split() (folder Location, name string) {
 
 // key returns the full S3 key of the object called name under this prefix.
 func (l Location) key(name string) string { return strings.TrimPrefix(l.prefix+"/"+name, "/") }
+
+// IsSamePlace reports whether two locations differ at most in how they are accessed.
+func (l Location) IsSamePlace(other Location) bool {
+	return l.host == other.host && l.bucket == other.bucket && l.prefix == other.prefix
+}

@@ -71,6 +71,7 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *partSplitter) (err
 		}
 	}()
 	var done []minio.CompletePart
+	var sums []string
 	for number := 1; s.remaining > 0; number++ {
 		p, err := s.next()
 		if err != nil {
@@ -85,14 +86,39 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *partSplitter) (err
 			return err
 		}
 		done = append(done, minio.CompletePart{PartNumber: number, ETag: stored.ETag})
+		sums = append(sums, p.sha256)
 	}
-	if err = b.request(ctx, func(c *minio.Core) error {
+	err = b.request(ctx, func(c *minio.Core) error {
 		info, err := c.CompleteMultipartUpload(ctx, b.location.bucket, key, upload, done, minio.PutObjectOptions{})
 		return requireETag(info.ETag, err)
-	}); err == nil {
-		b.abortAbandoned(ctx)
+	})
+	// The response may have been lost, after which a retry fails because the upload no longer exists.
+	if err != nil && !b.hasParts(ctx, key, s.partSize, sums) {
+		return err
 	}
-	return err
+	b.abortAbandoned(ctx)
+	return nil
+}
+
+// hasParts reports whether an object consists of parts with the given SHA-256 sums. It reads the object, because an
+// earlier one with the same name and size may be the corrupt copy that the upload replaces.
+func (b *Bucket) hasParts(ctx context.Context, key string, partSize int64, sums []string) bool {
+	var body io.ReadCloser
+	if b.request(ctx, func(c *minio.Core) (err error) {
+		body, _, _, err = c.GetObject(ctx, b.location.bucket, key, minio.GetObjectOptions{})
+		return err
+	}) != nil {
+		return false
+	}
+	defer body.Close()
+	for _, want := range sums {
+		sum := sha256.New()
+		if _, err := io.Copy(sum, io.LimitReader(body, partSize)); err != nil || hex.EncodeToString(sum.Sum(nil)) != want {
+			return false
+		}
+	}
+	extra, err := io.CopyN(io.Discard, body, 1)
+	return extra == 0 && err == io.EOF
 }
 
 // abort deletes the parts of a multipart upload, even if ctx is cancelled. If it fails, abortAbandoned cleans up later.
@@ -190,7 +216,7 @@ func sourceError(err error) error {
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("read what is uploaded: %w", err)
+	return fmt.Errorf("read the data to upload: %w", err)
 }
 
 // reader returns a new reader of the part. Each attempt needs its own, because net/http may still be reading from that

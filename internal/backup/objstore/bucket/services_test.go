@@ -6,11 +6,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parley/internal/backup/objstore"
 )
 
 // answering stands in for the network, so nothing is dialled.
@@ -119,5 +122,86 @@ func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
 		if AboutCredentials(remedies[code]+" ("+code+")") != want {
 			t.Errorf("%s is about credentials: %v", code, !want)
 		}
+	}
+}
+
+// A service may take longer to complete an upload than to respond to anything else. If its response is lost, the upload
+// has succeeded only if the object has the new contents.
+func TestSlowCompletion(t *testing.T) {
+	f := newFake(t)
+	isCompletion := func(r *http.Request) bool { return r.Method == http.MethodPost && r.URL.Query().Has("uploadId") }
+	var timeouts []time.Duration
+	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+		timeouts = append(timeouts, info.Conn.(idleTimeoutConn).idleTimeout)
+	}})
+	put := func(letter string) error {
+		return f.Put(ctx, "x", 2500, strings.NewReader(strings.Repeat(letter, 2500)))
+	}
+	// The requests are the start, two parts, the completion and the search for abandoned uploads.
+	if err := put("a"); err != nil || fmt.Sprint(timeouts) != "[15s 15s 15s 10m0s 15s]" {
+		t.Errorf("the requests had the timeouts %v: %v", timeouts, err)
+	}
+	for letter, isStored := range map[string]bool{"b": true, "c": false} {
+		f.set(func(w http.ResponseWriter, r *http.Request) bool {
+			if !isCompletion(r) {
+				return false
+			} else if isStored {
+				f.service.ServeHTTP(httptest.NewRecorder(), r)
+			}
+			w.WriteHeader(http.StatusGatewayTimeout)
+			return true
+		})
+		if err := put(letter); (err == nil) != isStored {
+			t.Errorf("an upload that was stored (%t) ended with %v", isStored, err)
+		}
+	}
+}
+
+// After versioning is suspended, deleted data counts as kept unless a listing shows that no old version is left.
+func TestSuspendedVersioningKeepsOldVersions(t *testing.T) {
+	const version = "<Version><Key>team/a/y</Key><VersionId>%s</VersionId><IsLatest>%t</IsLatest></Version>"
+	for listing, want := range map[string]bool{
+		"forbidden":                         true,
+		fmt.Sprintf(version, "null", false): true,
+		fmt.Sprintf(version, "4711", true):  true,
+		fmt.Sprintf(version, "null", true):  false,
+	} {
+		f := newFake(t)
+		f.set(func(w http.ResponseWriter, r *http.Request) bool {
+			switch {
+			case r.Method == http.MethodDelete:
+				w.Header().Set("X-Amz-Delete-Marker", "true")
+				w.Header().Set("X-Amz-Version-Id", "null")
+				w.WriteHeader(http.StatusNoContent)
+			case listing == "forbidden":
+				w.WriteHeader(http.StatusForbidden)
+			default:
+				fmt.Fprintf(w, "<ListVersionsResult>%s</ListVersionsResult>", listing)
+			}
+			return true
+		})
+		if err := f.Remove(t.Context(), "x"); err != nil || f.KeepsDeleted() != want {
+			t.Errorf("with %s: %t, %v", listing, f.KeepsDeleted(), err)
+		}
+	}
+}
+
+// An archived object is recognised in a listing and when it is read.
+func TestArchivedObjectIsDamage(t *testing.T) {
+	f := newFake(t)
+	f.set(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Query().Has("list-type") {
+			fmt.Fprint(w, "<ListBucketResult><Contents><Key>team/a/x</Key><StorageClass>GLACIER</StorageClass></Contents></ListBucketResult>")
+		} else {
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprint(w, "<Error><Code>InvalidObjectState</Code></Error>")
+		}
+		return true
+	})
+	if list, err := f.Store().List(t.Context(), ""); err != nil || len(list) != 1 || !list[0].IsArchived {
+		t.Errorf("the listing is %+v: %v", list, err)
+	}
+	if _, err := f.Get(t.Context(), "x"); !objstore.IsDamage(err) {
+		t.Errorf("reading it: %v", err)
 	}
 }

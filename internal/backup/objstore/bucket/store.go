@@ -60,5 +60,14 @@ func (s store) entries(ctx context.Context, folder string, recursive bool) (entr
 	return entries, s.wrap("list", err)
 }
 
-// KeptVersionsRemedy is the advice for a bucket that keeps deleted objects.
-const KeptVersionsRemedy = "Turn off versioning for the bucket, or add a lifecycle rule that deletes old versions"
+// KeptVersionsRemedy is the advice for a bucket that keeps deleted objects. Suspending versioning would keep them too.
+const KeptVersionsRemedy = "Add a lifecycle rule to the bucket that expires noncurrent versions"
+
+// archiveClasses are the storage classes whose objects can't be read until they are restored. Other classes may be
+// archived too, which shows only when an object is read.
+var archiveClasses = []string{"GLACIER", "DEEP_ARCHIVE"}
+
+// Is makes the service's error for an archived object match objstore.ErrArchived.
+func (f *requestError) Is(target error) bool {
+	return target == objstore.ErrArchived && f.code == "InvalidObjectState"
+}

@@ -13,22 +13,38 @@ import (
 	"parley/internal/host"
 )
 
-// newTransport returns an HTTP/1.1 transport. Each connection then carries one request at a time, so an idle timeout on
-// the connection detects a stalled request.
 func (b *Bucket) newTransport() http.RoundTripper {
-	return listingCheckTransport{deleteMarkerTransport{b, &http.Transport{
+	byPatience := completionTransport{b.newIdleTransport(&b.idleTimeout), b.newIdleTransport(&b.completionTimeout)}
+	return listingCheckTransport{deleteMarkerTransport{&b.versioning, byPatience}}
+}
+
+// newIdleTransport returns an HTTP/1.1 transport. Each connection then carries one request at a time, so an idle timeout
+// on the connection detects a stalled request.
+func (b *Bucket) newIdleTransport(timeout *time.Duration) http.RoundTripper {
+	return &http.Transport{
 		Proxy: proxyFor,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			c, err := b.dial(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			return idleTimeoutConn{c, b.idleTimeout}, nil
+			return idleTimeoutConn{c, *timeout}, nil
 		},
 		MaxIdleConnsPerHost: 8,
 		IdleConnTimeout:     b.idleTimeout / 2,
 		DisableCompression:  true,
-	}}}
+	}
+}
+
+// completionTransport sends the request that completes a multipart upload over connections with a longer timeout,
+// because some services stay silent for minutes while they assemble the object.
+type completionTransport struct{ usual, patient http.RoundTripper }
+
+func (t completionTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") {
+		return t.patient.RoundTrip(r)
+	}
+	return t.usual.RoundTrip(r)
 }
 
 // proxyFor returns the proxy from the environment, unless the request's context supplies its own network.
@@ -47,22 +63,6 @@ func (b *Bucket) dial(ctx context.Context, network, address string) (net.Conn, e
 		return n.Dial(ctx, network, address, 0)
 	}
 	return new(net.Dialer).DialContext(ctx, network, address)
-}
-
-// deleteMarkerTransport records whether a deletion created a delete marker, which the library doesn't expose.
-type deleteMarkerTransport struct {
-	bucket *Bucket
-	http.RoundTripper
-}
-
-func (t deleteMarkerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := t.RoundTripper.RoundTrip(r)
-	if err == nil && r.Method == http.MethodDelete && response.StatusCode < 300 && !r.URL.Query().Has("uploadId") {
-		// While versioning is suspended, a marker with the version "null" replaces the object.
-		t.bucket.keepsDeleted.Store(response.Header.Get("X-Amz-Delete-Marker") == "true" &&
-			response.Header.Get("X-Amz-Version-Id") != "null")
-	}
-	return response, err
 }
 
 // idleTimeoutConn fails when no bytes have been transferred in either direction for idleTimeout. It doesn't limit the
