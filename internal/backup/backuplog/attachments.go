@@ -3,16 +3,19 @@ package backuplog
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/disk"
 )
 
 // An attachment is normally encrypted on its way from the server's disk to the backup location. Servers delete an
@@ -36,11 +39,15 @@ func (s *Shipper) copyAttachments(ctx context.Context) (err error) {
 	if err != nil || len(items) == 0 {
 		return err
 	}
+	origins, err := s.sweepOrigins()
+	if err != nil {
+		return err
+	}
 	from, done := s.sources(s.tap.Bucket())
 	defer done()
 	var unreadable error
 	for i, it := range items {
-		if err = s.copyAttachment(ctx, it, from); errors.Is(err, errUnreadable) {
+		if err = s.copyAttachment(ctx, it, origins[it.Seq], from); errors.Is(err, errUnreadable) {
 			unreadable = err
 			err = nil
 		} else if err != nil {
@@ -50,17 +57,44 @@ func (s *Shipper) copyAttachments(ctx context.Context) (err error) {
 			_, _ = s.listAttachments() // publish the progress so far
 		}
 	}
+	_, _ = s.sweepOrigins() // the next call tries again
 	_, unlisted := s.listAttachments()
 	return cmp.Or(err, unreadable, unlisted, s.attachments.disk.Sync(s.attachments.dir))
 }
 
-func (s *Shipper) copyAttachment(ctx context.Context, it item, from backupfiles.Sources) error {
+// sweepOrigins deletes the origins whose attachment has left the queue, and returns the others by their Seq.
+func (s *Shipper) sweepOrigins() (map[uint64][]item, error) {
+	items, err := s.attachments.listAll()
+	isQueued := map[uint64]bool{}
+	for _, it := range items {
+		isQueued[it.Seq] = isQueued[it.Seq] || it.State != origin
+	}
+	origins := map[uint64][]item{}
+	for _, it := range items {
+		if it.State == origin && isQueued[it.Seq] {
+			origins[it.Seq] = append(origins[it.Seq], it)
+		} else if it.State == origin && err == nil {
+			err = s.attachments.remove(it)
+		}
+	}
+	return origins, err
+}
+
+func (s *Shipper) copyAttachment(ctx context.Context, it item, origins []item, from backupfiles.Sources) error {
 	to, err := s.destination()
 	if err != nil {
 		return err
 	}
 	upload := func(it item, r io.Reader) error {
-		return to.Put(ctx, s.server.path(it.Subfolder, it.Object), it.Size, r)
+		sum := md5.New()
+		if err := to.Put(ctx, s.server.path(it.Subfolder, it.Object), it.Size, io.TeeReader(r, sum)); err != nil {
+			return err
+		}
+		s.receipts.add(to, it.Subfolder, receipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", sum.Sum(nil))})
+		if name, _ := parseAttachmentName(it.Object); name.IsMissing {
+			s.update(func(st *state) { st.doubts++ })
+		}
+		return nil
 	}
 	if it.State == wanted {
 		return s.encryptAttachment(ctx, it, from, upload)
@@ -69,10 +103,56 @@ func (s *Shipper) copyAttachment(ctx context.Context, it item, from backupfiles.
 	if err != nil {
 		return err
 	}
+	if want, isIntact := checkSpooled(f, it, origins); !isIntact {
+		return errors.Join(f.Close(), s.replaceSpooled(it, want))
+	}
 	if err := errors.Join(upload(it, io.NewSectionReader(f, 0, it.Size)), f.Close()); err != nil {
 		return err
 	}
 	return s.attachments.remove(it)
+}
+
+// checkSpooled compares a spooled attachment with its origins, and returns the item that it was made from. Version 0.8
+// recorded no origin, in which case only the size is checked and the result has no State.
+func checkSpooled(f disk.File, it item, origins []item) (want item, isIntact bool) {
+	sum := md5.New()
+	size, err := io.Copy(sum, io.NewSectionReader(f, 0, it.Size+1))
+	name, _ := parseAttachmentName(it.Object)
+	matches := false
+	for _, o := range origins {
+		text, recorded, _ := strings.Cut(o.Object, ".")
+		if key, _ := chat.ParseFileKey(text); key.ID == name.ID && o.Subfolder == it.Subfolder && !name.IsMissing {
+			want = item{o.Seq, o.Since, o.Size, o.Subfolder, text, wanted}
+			matches = matches || recorded == fmt.Sprintf("%x", sum.Sum(nil))
+		}
+	}
+	return want, err == nil && size == it.Size && (matches || want.State != wanted)
+}
+
+// replaceSpooled replaces a corrupt attachment in the spool with its origin, or else records that it is missing.
+func (s *Shipper) replaceSpooled(corrupt, want item) (err error) {
+	name, _ := parseAttachmentName(corrupt.Object)
+	s.log.Error("an attachment in the spool of continuous backup is corrupt: check the server's disk", "file", name.ID)
+	if want.State == wanted {
+		err = s.attachments.putEmpty(want)
+	} else if !name.IsMissing {
+		err = s.recordMissing(corrupt, name, backupfiles.NoCopy)
+	}
+	if err != nil {
+		return err
+	}
+	wake(s.attachmentsQueued)
+	return s.attachments.remove(corrupt)
+}
+
+// spool adds the ciphertext of a wanted attachment to the queue, together with its origin.
+func (s *Shipper) spool(want, object item, ciphertext io.Reader) error {
+	sum := md5.New()
+	return s.attachments.putThen(object, io.TeeReader(ciphertext, sum), func() error {
+		want.State = origin
+		want.Object += fmt.Sprintf(".%x", sum.Sum(nil))
+		return s.attachments.putEmpty(want)
+	})
 }
 
 var errUnreadable = errors.New("it cannot be read")
@@ -162,7 +242,7 @@ func (s *Shipper) spoolAttachments(ctx context.Context, before time.Time) {
 		isOld := it.State == wanted && it.Since <= before.UnixMilli()
 		if isOld && ctx.Err() == nil && s.attachments.fits(used, it.Size) {
 			used += it.Size
-			_ = s.encryptAttachment(ctx, it, from, s.attachments.put)
+			_ = s.encryptAttachment(ctx, it, from, func(object item, r io.Reader) error { return s.spool(it, object, r) })
 			wake(s.attachmentsQueued)
 		}
 	}

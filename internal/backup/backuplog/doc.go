@@ -8,6 +8,7 @@
 //	names.go segment.go                  the names of the objects, and the encoding of a segment
 //	sealer.go spool.go                   what to ship, and the local queue of ciphertext
 //	shipper.go attachments.go            the uploads, and their status
+//	receipts.go checker.go               what was uploaded, and whether it is still there
 //	survey.go prune.go                   what a folder contains, and what to delete
 //	points.go archive.go replay.go       what can be restored, reading it, and applying it
 //	unshipped.go                         restoring what a stopped server had not uploaded

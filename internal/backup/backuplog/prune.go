@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 
 	"parley/internal/backup/objstore"
 )
@@ -246,7 +245,7 @@ func removeObjects(
 	if err := setMarkers(ctx, p, server, SubfolderSummary{Subfolder: r, markers: l.markers}, nil); err != nil {
 		return false, err
 	}
-	if _, isDir := p.(objstore.Dir); isDir {
+	if p.Traits().Directory != "" {
 		// These fail unless the directories are empty.
 		_ = p.Remove(ctx, server.path(r, ""))
 		_ = p.Remove(ctx, server.Folder())
@@ -256,19 +255,7 @@ func removeObjects(
 
 // removeAll deletes objects in parallel, because a day has thousands of segments.
 func removeAll(ctx context.Context, p objstore.Store, server ServerID, r Subfolder, names []string) error {
-	const parallel = 8
-	for group := range slices.Chunk(names, parallel) {
-		var errs [parallel]error
-		var removals sync.WaitGroup
-		for i, name := range group {
-			removals.Go(func() { errs[i] = p.Remove(ctx, server.path(r, name)) })
-		}
-		removals.Wait()
-		if err := cmp.Or(ctx.Err(), cmp.Or(errs[:]...)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return objstore.ForEach(ctx, names, func(name string) error { return p.Remove(ctx, server.path(r, name)) })
 }
 
 // HasAbandoned reports whether any segments are marked as abandoned.

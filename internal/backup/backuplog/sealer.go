@@ -29,6 +29,9 @@ type sealer struct {
 	seq       uint64 // of the last segment
 	subfolder Subfolder
 	objects   int // in the subfolder
+
+	// These carry the age of the oldest change that can't be restored over a crash, which would otherwise reset the lag.
+	unsealed, unprotected stamp
 }
 
 // draft is the segment that is being collected.
@@ -36,6 +39,7 @@ type draft struct {
 	segment
 	recipients  string
 	bytes       int
+	isBacklog   bool      // it has entries from before the server started
 	since       time.Time // when its first entry was captured
 	urgentSince time.Time // the same for its first entry that is not a lease renewal; zero if there is none
 }
@@ -64,6 +68,7 @@ func (d *draft) add(b *logtap.Batch) {
 		d.Digests = logtap.AddDigest(d.Digests, digest)
 	}
 	d.bytes += b.Bytes
+	d.isBacklog = d.isBacklog || b.IsBacklog
 	if b.Recipients != "" {
 		d.Level = b.Level
 		d.recipients = b.Recipients
@@ -84,7 +89,7 @@ func (d *draft) isDue(now time.Time) bool {
 	switch {
 	case len(d.Entries) == 0:
 		return false
-	case d.bytes >= logtap.BatchBytes:
+	case d.bytes >= logtap.BatchBytes || d.isBacklog:
 		return true
 	case d.urgentSince.IsZero():
 		return now.Sub(d.since) >= sealRenewalsAfter
@@ -94,6 +99,24 @@ func (d *draft) isDue(now time.Time) bool {
 
 // step takes batches and seals segments until nothing is due. If isFinal is set, it also seals an incomplete segment.
 func (s *sealer) step(now time.Time, isFinal bool) error {
+	hadBacklog := s.tap.HasBacklog() // read first, because the tap queues the backlog before it clears this
+	err := s.sealDue(now, isFinal)
+	if !hadBacklog && err == nil {
+		s.update(func(st *state) { st.backlogSince = time.Time{} })
+	}
+	s.saveStamps()
+	return err
+}
+
+func (s *sealer) saveStamps() {
+	st := s.snapshot()
+	s.unsealed.set(earliest(st.backlogSince, st.draftSince))
+	if st.lacksBase || st.unprotectedSince.IsZero() {
+		s.unprotected.set(st.unprotectedSince)
+	}
+}
+
+func (s *sealer) sealDue(now time.Time, isFinal bool) error {
 	for {
 		if s.held == nil {
 			s.held = s.next()
@@ -132,6 +155,9 @@ func (s *sealer) take(b *logtap.Batch) {
 		s.objects = 0
 		s.tap.Sealed(s.subfolder.After)
 		s.beginSeries(Head{Series: s.subfolder.Series, Link: logtap.LinkOf(b.After.Index, b.After.Chain)})
+	}
+	if b.IsBacklog {
+		b.Since = earliest(b.Since, s.snapshot().backlogSince)
 	}
 	s.draft.add(b)
 	for _, f := range b.Files {

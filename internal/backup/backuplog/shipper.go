@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/md5"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -22,7 +24,7 @@ import (
 // copying attachments run in separate goroutines, so that none waits for another.
 type Shipper struct {
 	server     ServerID
-	tap        *logtap.Tap
+	tap        Tap
 	log        *slog.Logger
 	sources    func(bucket string) (from backupfiles.Sources, done func())
 	maxObjects int
@@ -30,6 +32,7 @@ type Shipper struct {
 
 	segments, attachments             *queue
 	segmentsQueued, attachmentsQueued chan struct{}
+	receipts                          *receipts
 	listing                           disk.Mutex // makes listing a queue and publishing its backlog atomic
 
 	mu    sync.Mutex
@@ -41,10 +44,21 @@ type Config struct {
 	Disk    disk.Disk
 	DataDir string
 	Server  ServerID
-	Tap     *logtap.Tap
+	Tap     Tap
 	Log     *slog.Logger
 	// Sources returns where to look for attachments, given the URL of the cluster's attachment bucket.
 	Sources func(bucket string) (from backupfiles.Sources, done func())
+}
+
+// Tap is the side of a logtap.Tap that a Shipper uses.
+type Tap interface {
+	ResumeAt(Link)
+	HasBacklog() bool
+	Next() *logtap.Batch
+	Full() <-chan struct{}
+	Oldest() time.Time
+	Sealed(index uint64)
+	Bucket() string
 }
 
 // state is what a Shipper's goroutines share.
@@ -58,9 +72,15 @@ type state struct {
 
 	// unprotectedSince is when the series began, or was found to have no full backup. It is zero if it has one.
 	unprotectedSince      time.Time
+	lacksBase             bool      // a survey has confirmed that there is no such backup
+	backlogSince          time.Time // the age of the entries from before the start, until they are in the draft
 	draftSince            time.Time // see draft.urgentSince
 	segments, attachments backlog
 	missing               int64 // attachments that could not be copied
+
+	// doubts counts the uploads that a Checker must look at soon, and settledDoubts those that it has looked at.
+	doubts, settledDoubts int
+	unreadSince           time.Time // the age of the oldest segment that could not be read back
 
 	sealErr, uploadErr, copyErr error
 }
@@ -97,7 +117,7 @@ func Open(c Config) *Shipper {
 		segmentsQueued: make(chan struct{}, 1), attachmentsQueued: make(chan struct{}, 1)}
 	s.segments, s.attachments = queuesOf(c.Disk, root, c.Server)
 	s.sealer = sealer{Shipper: s, next: c.Tap.Next}
-	s.state.noStore = errors.New("the backup location has not been checked yet")
+	s.state.noStore = errUnchecked
 	// A recovered server belongs to a new cluster, which must not extend the old cluster's history.
 	servers, _ := c.Disk.Names(root)
 	for _, name := range servers {
@@ -108,9 +128,21 @@ func Open(c Config) *Shipper {
 	}
 	s.segments.removeDrafts()
 	s.attachments.removeDrafts()
+	dir := filepath.Dir(s.segments.dir)
+	s.receipts = &receipts{folder: queue{disk: c.Disk, dir: filepath.Join(dir, "receipts")},
+		highestByPath: map[string]uint64{}}
+	s.sealer.unsealed = loadStamp(c.Disk, dir, "unsealed-since-")
+	s.sealer.unprotected = loadStamp(c.Disk, dir, "unprotected-since-")
+	s.state.unprotectedSince = s.sealer.unprotected.at
 	c.Tap.ResumeAt(s.spoolEnd())
+	if c.Tap.HasBacklog() {
+		s.state.backlogSince = cmp.Or(s.sealer.unsealed.at, time.Now())
+		s.sealer.saveStamps()
+	}
 	return s
 }
+
+var errUnchecked = errors.New("the backup location has not been checked yet")
 
 // spoolEnd returns the last entry that was sealed, or the zero Link if it is unknown, which causes a full backup.
 func (s *Shipper) spoolEnd() Link {
@@ -131,7 +163,8 @@ const (
 	maxRetryDelay = 4 * time.Second
 )
 
-// Run ships until ctx is done, and then ships the remaining entries. The event loop should have ended by then.
+// Run ships until ctx is done, and then ships the remaining entries and attachments. The event loop should have ended by
+// then.
 func (s *Shipper) Run(ctx context.Context) {
 	uploading, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -142,9 +175,13 @@ func (s *Shipper) Run(ctx context.Context) {
 		if s.snapshot().segments.Count > 0 {
 			_ = s.uploadSegments(uploading) // it logs its error
 		}
-		stop()
 	})
-	workers.Go(func() { repeat(ctx.Done(), s.attachmentsQueued, func() error { return s.copyAttachments(ctx) }) })
+	workers.Go(func() {
+		repeat(sealed, s.attachmentsQueued, func() error { return s.copyAttachments(uploading) })
+		if s.snapshot().attachments.Count > 0 {
+			_ = s.copyAttachments(uploading) // it logs its error
+		}
+	})
 	workers.Go(func() { s.keepSpoolingAttachments(ctx) })
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -161,6 +198,22 @@ func (s *Shipper) Run(ctx context.Context) {
 	close(sealed)
 	defer time.AfterFunc(finalUploadTimeout, stop).Stop()
 	workers.Wait()
+	s.logUnshipped()
+}
+
+// logUnshipped tells the operator what a stopped server has left out of its backup.
+func (s *Shipper) logUnshipped() {
+	st := s.snapshot()
+	since := earliest(st.draftSince, st.segments.Oldest)
+	if st.attachments.Count == 0 && since.IsZero() {
+		return
+	}
+	details := []any{"attachments", st.attachments.Count}
+	if !since.IsZero() {
+		details = append(details, "changes-since", since.UTC().Format(time.RFC3339))
+	}
+	s.log.Warn("continuous backup is incomplete: the latest changes may exist only on this server's disk. "+
+		"Keep the disk, and start the server again to upload them", details...)
 }
 
 // repeat calls work once, and then whenever it is woken or has failed, until done is closed.
@@ -168,7 +221,7 @@ func repeat(done, woken <-chan struct{}, work func() error) {
 	for delay := time.Duration(0); ; {
 		next := woken
 		var retry <-chan time.Time
-		if work() == nil {
+		if err := work(); err == nil || errors.Is(err, errUnchecked) { // SetDestination wakes the worker
 			delay = 0
 		} else {
 			delay = min(max(2*delay, time.Second/2), maxRetryDelay)
@@ -253,7 +306,7 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 	if corrupt != nil {
 		s.log.Error("continuous backup has lost a segment from its spool, and will take a full backup. Check the disk",
 			"segment", it.Object, "err", corrupt)
-	} else if err := to.Put(ctx, s.server.path(it.Subfolder, it.Object), int64(len(data)), bytes.NewReader(data)); err != nil {
+	} else if err := s.putAndReadBack(ctx, to, it, data); err != nil {
 		return err
 	}
 	s.update(func(st *state) {
@@ -267,6 +320,34 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 	done := it
 	done.State = shipped
 	return s.segments.disk.Rename(s.segments.path(it), s.segments.path(done))
+}
+
+// putAndReadBack uploads a segment and checks that the location returns it. A service that accepts writes but fails to
+// read must not stop the uploads, so the segment is then left to the Checker, and its age counts as lag.
+func (s *Shipper) putAndReadBack(ctx context.Context, to objstore.Store, it item, data []byte) error {
+	name := s.server.path(it.Subfolder, it.Object)
+	if err := to.Put(ctx, name, it.Size, bytes.NewReader(data)); err != nil {
+		return err
+	}
+	r := receipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", md5.Sum(data))}
+	sum, err := readMD5(ctx, to, name, io.Discard)
+	if err == nil && sum != r.MD5 {
+		err = ErrCorrupt
+	}
+	if objstore.IsDamage(err) {
+		return fmt.Errorf("read back %s: %w", to.Path(name), err)
+	}
+	r.IsUnread = err != nil
+	s.receipts.add(to, it.Subfolder, r)
+	if r.IsUnread {
+		s.update(func(st *state) {
+			st.doubts++
+			if it.Since != 0 {
+				st.unreadSince = earliest(st.unreadSince, time.UnixMilli(it.Since))
+			}
+		})
+	}
+	return nil
 }
 
 func (s *Shipper) listSegments() ([]item, error) {
@@ -287,7 +368,7 @@ func (s *Shipper) list(q *queue, field func(*state) *backlog) ([]item, error) {
 
 // report records the result of an activity, and logs when it starts or stops failing.
 func (s *Shipper) report(activity string, err error, field func(*state) *error) {
-	if errors.Is(err, context.Canceled) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, errUnchecked) {
 		return
 	}
 	if err != nil {
@@ -340,10 +421,16 @@ func (s *Shipper) destination() (objstore.Store, error) {
 
 // SetDestination sets the backup location. If unusable is not nil, uploads wait, for example for a disk to be mounted.
 func (s *Shipper) SetDestination(p objstore.Store, unusable error) {
+	var isFirst bool
 	s.update(func(st *state) {
+		isFirst = errors.Is(st.noStore, errUnchecked)
 		st.dest = p
 		st.noStore = unusable
 	})
+	if isFirst {
+		wake(s.segmentsQueued)
+		wake(s.attachmentsQueued)
+	}
 }
 
 // Head returns the end of the uploaded history. ok is false until it is known and all earlier series are uploaded,
@@ -356,11 +443,13 @@ func (s *Shipper) Head() (head Head, ok bool) {
 // SetProtected records whether the location has a full backup from which the segments of a series can be reached.
 func (s *Shipper) SetProtected(series string, is bool) {
 	s.update(func(st *state) {
-		switch {
-		case series != st.head.Series:
-		case is:
+		if series != st.head.Series {
+			return
+		}
+		st.lacksBase = !is
+		if is {
 			st.unprotectedSince = time.Time{}
-		case st.unprotectedSince.IsZero():
+		} else if st.unprotectedSince.IsZero() {
 			st.unprotectedSince = time.Now()
 		}
 	})
@@ -371,7 +460,8 @@ func (s *Shipper) Status(now time.Time) (status Status, isOn bool) {
 	st := s.snapshot()
 	age := func(since time.Time) time.Duration { return max(now.Sub(cmp.Or(since, now)), 0) }
 	status = Status{
-		Lag:         age(earliest(s.tap.Oldest(), st.draftSince, st.segments.Oldest, st.unprotectedSince)),
+		Lag: age(earliest(s.tap.Oldest(), st.backlogSince, st.draftSince, st.segments.Oldest, st.unreadSince,
+			st.unprotectedSince)),
 		IsProtected: st.unprotectedSince.IsZero(), Index: st.head.Link.Index, SpoolBytes: st.segments.Bytes + st.attachments.Bytes,
 		WaitingFiles: int64(st.attachments.Count), FileLag: age(st.attachments.Oldest), MissingFiles: st.missing,
 	}
@@ -379,6 +469,8 @@ func (s *Shipper) Status(now time.Time) (status Status, isOn bool) {
 		status.Reason = err.Error()
 	} else if !st.unprotectedSince.IsZero() {
 		status.Reason = "it is waiting for a full backup"
+	} else if !st.unreadSince.IsZero() {
+		status.Reason = "the uploaded segments cannot be read back"
 	}
 	if st.copyErr != nil {
 		status.FileReason = st.copyErr.Error()

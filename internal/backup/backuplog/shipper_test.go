@@ -26,6 +26,7 @@ type fakeServer struct {
 	batches    chan *logtap.Batch
 	last       raft.Mark
 	recipients string
+	config     Config
 }
 
 // newFakeServer returns a server that has no attachments.
@@ -33,15 +34,22 @@ func newFakeServer(t testing.TB) *fakeServer {
 	to, _ := testKeys(t)
 	f := &fakeServer{dest: newMemoryStore(), batches: make(chan *logtap.Batch, 16), recipients: to.String()}
 	none := func(context.Context, chat.File) (io.ReadCloser, error) { return nil, fs.ErrNotExist }
-	f.Shipper = Open(Config{Disk: disk.System{}, DataDir: t.TempDir(), Server: testServer, Tap: logtap.New(),
+	f.config = Config{Disk: disk.System{}, DataDir: t.TempDir(), Server: testServer, Tap: logtap.New(),
 		Log:     slog.New(slog.DiscardHandler),
-		Sources: func(string) (backupfiles.Sources, func()) { return backupfiles.Sources{{Get: none}}, func() {} }})
+		Sources: func(string) (backupfiles.Sources, func()) { return backupfiles.Sources{{Get: none}}, func() {} }}
 	f.dest.before = func() error {
 		if f.isDown.Load() {
 			return errOutage
 		}
 		return nil
 	}
+	f.open()
+	return f
+}
+
+// open starts a new process with the same spool.
+func (f *fakeServer) open() {
+	f.Shipper = Open(f.config)
 	f.SetDestination(f.dest, nil)
 	f.sealer.next = func() *logtap.Batch {
 		select {
@@ -51,8 +59,7 @@ func newFakeServer(t testing.TB) *fakeServer {
 			return nil
 		}
 	}
-	f.batches <- &logtap.Batch{Kind: logtap.Begins}
-	return f
+	f.batches <- &logtap.Batch{Kind: logtap.Begins, After: f.last}
 }
 
 // run runs the shipper until stop is called or the test ends.

@@ -55,9 +55,12 @@ const (
 	shipped itemState = "shipped"
 	// wanted is an empty file that stands for an attachment on the server's disk. Its Object is the attachment's key.
 	wanted itemState = "wanted"
+	// origin is an empty file that accompanies a ready attachment, so that a corrupt one can be detected and taken from
+	// the server's disk again. It is the wanted item, with a dot and the MD5 of the ciphertext added to its Object.
+	origin itemState = "origin"
 )
 
-var itemPattern = regexp.MustCompile(`^(\d{1,19})_(\d{1,18})_(\d{1,18})_([^_]+)_([^_]+)\.(ready|shipped|wanted)$`)
+var itemPattern = regexp.MustCompile(`^(\d{1,19})_(\d{1,18})_(\d{1,18})_([^_]+)_([^_]+)\.(ready|shipped|wanted|origin)$`)
 
 func (it item) fileName() string {
 	return fmt.Sprintf("%d_%d_%d_%v_%s.%s", it.Seq, it.Since, it.Size, it.Subfolder, it.Object, it.State)
@@ -75,8 +78,13 @@ func parseItem(name string) (it item, ok bool) {
 
 func (q *queue) path(it item) string { return filepath.Join(q.dir, it.fileName()) }
 
-// list returns the items in upload order.
+// list returns the items in upload order, without their origins.
 func (q *queue) list() ([]item, error) {
+	items, err := q.listAll()
+	return slices.DeleteFunc(items, func(it item) bool { return it.State == origin }), err
+}
+
+func (q *queue) listAll() ([]item, error) {
 	names, err := q.disk.Names(q.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -111,12 +119,19 @@ func (q *queue) create() error {
 
 // put durably adds an item with the contents of r.
 func (q *queue) put(it item, r io.Reader) error {
+	return q.putThen(it, r, func() error { return nil })
+}
+
+// putThen is like put, but calls written before the item appears.
+func (q *queue) putThen(it item, r io.Reader, written func() error) error {
 	if err := q.create(); err != nil {
 		return err
 	}
 	return durable.ReplaceOn(q.disk, q.path(it), func(draft disk.File, _ string) error {
-		_, err := io.Copy(io.NewOffsetWriter(draft, 0), r)
-		return err
+		if _, err := io.Copy(io.NewOffsetWriter(draft, 0), r); err != nil {
+			return err
+		}
+		return written()
 	})
 }
 
@@ -211,4 +226,16 @@ func (q *queue) fits(used, size int64) bool {
 		free = size + reservedBytes // the free space is unknown
 	}
 	return fitsSpool(used, size, free)
+}
+
+// LastShipped returns the last log index that the server in a data directory has uploaded, or 0 if that is unknown.
+func LastShipped(dataDir string, server ServerID) (index uint64) {
+	segments, _ := queuesOf(disk.System{}, filepath.Join(dataDir, SpoolName), server)
+	items, _ := segments.list()
+	for _, it := range items {
+		if n, ok := parseSegmentName(it.Object); ok && it.State == shipped {
+			index = n.To.Index
+		}
+	}
+	return index
 }

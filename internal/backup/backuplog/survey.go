@@ -46,6 +46,14 @@ func Servers(ctx context.Context, p objstore.Store) (servers []ServerID, err err
 // TakeSurvey lists a server's folder, one subfolder at a time. It ignores the segments that the head's series uploads
 // meanwhile, of which a listing could miss some.
 func TakeSurvey(ctx context.Context, p objstore.Store, server ServerID, head Head) (*Survey, error) {
+	return takeSurvey(ctx, p, server, head, func(r Subfolder) (subfolderListing, error) {
+		return listSubfolder(ctx, p, server, r)
+	})
+}
+
+func takeSurvey(
+	ctx context.Context, p objstore.Store, server ServerID, head Head, list func(Subfolder) (subfolderListing, error),
+) (*Survey, error) {
 	subfolders, err := listSubfolders(ctx, p, server)
 	if err != nil {
 		return nil, err
@@ -56,7 +64,7 @@ func TakeSurvey(ctx context.Context, p objstore.Store, server ServerID, head Hea
 	}
 	s := &Survey{Server: server}
 	for _, r := range subfolders {
-		l, err := listSubfolder(ctx, p, server, r)
+		l, err := list(r)
 		if err != nil {
 			return nil, err
 		}
@@ -139,6 +147,7 @@ type subfolderListing struct {
 	attachments []attachmentName
 	objects     []listedObject // segments, attachments and their unfinished copies, in log order
 	markers     []marker
+	entries     []objstore.Entry // of the segments and attachments
 }
 
 // abandoned returns the segments that the markers cover.
@@ -177,11 +186,13 @@ func listSubfolder(ctx context.Context, p objstore.Store, server ServerID, r Sub
 			l.objects = append(l.objects, listedObject{e.Name, n.To.Index})
 			if !isDraft {
 				l.segments = append(l.segments, listedSegment{n, e.Size})
+				l.entries = append(l.entries, e)
 			}
 		} else if n, ok := parseAttachmentName(name); ok {
 			l.objects = append(l.objects, listedObject{e.Name, n.Index})
 			if !isDraft {
 				l.attachments = append(l.attachments, n)
+				l.entries = append(l.entries, e)
 			}
 		} else if m, ok := parseMarker(e.Name); ok {
 			l.markers = append(l.markers, m)

@@ -20,18 +20,20 @@ import (
 
 // Tap is a queue of batches. The event loop calls Observe, and any goroutine may call the other methods.
 type Tap struct {
-	full   chan struct{} // see Full
-	sealed atomic.Uint64 // see Sealed
-	bucket atomic.Value  // see Bucket
+	full       chan struct{} // see Full
+	sealed     atomic.Uint64 // see Sealed
+	bucket     atomic.Value  // see Bucket
+	hasBacklog atomic.Bool   // see HasBacklog
 
 	mu    sync.Mutex
 	queue []*Batch // at most maxBatches with entries; only the last one grows
 
 	// The remaining fields belong to the event loop.
 	phase        phase
-	resumeAt     Link      // while starting: the end of the spool, if its index is not 0
-	waitingSince time.Time // while starting: since when a leader has been known although resumeAt was not applied
-	start, last  raft.Mark // while capturing: the entry before the series, and the last one queued
+	resumeAt     Link       // while starting: the end of the spool, if its index is not 0
+	waitingSince time.Time  // while starting: since when a leader has been known although resumeAt was not applied
+	start, last  raft.Mark  // while capturing: the entry before the series, and the last one queued
+	backlogEnd   raft.Index // the last entry that was in the log at the start; 0 until that is known
 	durable      raft.Index
 	lastFile     chat.FileID   // the newest attachment seen
 	reserved     []chat.FileID // attachments that are not stored yet
@@ -53,6 +55,9 @@ type Batch struct {
 	Bytes   int      // the approximate size of Entries
 	Digests []Digest // may refer to entries of earlier batches
 	Files   []File   // each is reported no later than the entry that stored it
+
+	// IsBacklog is true if some of the entries were already in the log when the server started.
+	IsBacklog bool
 
 	Level      uint8     // the feature level after the last entry
 	Recipients string    // the backup-recipient setting after the last entry
@@ -120,12 +125,26 @@ func New() *Tap { return &Tap{full: make(chan struct{}, 1)} }
 
 // ResumeAt makes the first series continue after the given entry, if the log still contains it. It must be called
 // before the event loop starts.
-func (t *Tap) ResumeAt(end Link) { t.resumeAt = end }
+func (t *Tap) ResumeAt(end Link) {
+	t.resumeAt = end
+	t.hasBacklog.Store(end.Index != 0)
+}
+
+// HasBacklog reports whether entries from before the start may still have to be queued. After a crash they are older
+// than their batch shows, and a server in a crash loop may not live until they would normally be due.
+func (t *Tap) HasBacklog() bool { return t.hasBacklog.Load() }
 
 // Observe queues the entries that m has applied since the last call. It returns the value for replica.RetainLog.
 func (t *Tap) Observe(m *replica.Machine, date func() int64) raft.Index {
 	if applied, durable, digest, ok := m.Progress(); ok {
+		if t.backlogEnd == 0 {
+			t.backlogEnd = lastIndex(m.Raft(), applied)
+		}
 		t.follow(m, applied, date)
+		if t.HasBacklog() && t.phase != starting {
+			_, hasNext := m.Raft().Mark(t.last.Index + 1) // a new leader may have truncated the log
+			t.hasBacklog.Store(t.phase == capturing && t.last.Index < t.backlogEnd && hasNext)
+		}
 		if t.phase == capturing && durable != t.durable {
 			t.durable = durable
 			t.edit(m, func(b *Batch) { b.Digests = AddDigest(b.Digests, Digest{uint64(durable), digest}) })
@@ -138,6 +157,15 @@ func (t *Tap) Observe(m *replica.Machine, date func() int64) raft.Index {
 		return min(max(raft.Index(t.sealed.Load()), t.start.Index), t.last.Index)
 	}
 	return 0
+}
+
+// lastIndex returns the index of the last entry in a log that has the entry from.
+func lastIndex(log *raft.Machine, from raft.Index) raft.Index {
+	for ; ; from++ {
+		if _, exists := log.Mark(from + 1); !exists {
+			return from
+		}
+	}
 }
 
 func (t *Tap) follow(m *replica.Machine, applied raft.Index, date func() int64) {
@@ -220,6 +248,7 @@ func (t *Tap) capture(m *replica.Machine, applied raft.Index, date int64) {
 		entries = entries[:min(len(entries), int(applied-t.last.Index))]
 		fits = len(entries) > 0 && t.edit(m, func(b *Batch) {
 			t.findStoredFiles(m.Chat(), b)
+			b.IsBacklog = b.IsBacklog || (t.HasBacklog() && t.last.Index < t.backlogEnd)
 			for _, e := range entries {
 				b.Entries = append(b.Entries, Entry{e, date})
 				b.Bytes += len(e.Data) + EntryOverhead
@@ -272,7 +301,7 @@ func (t *Tap) edit(m *replica.Machine, change func(*Batch)) bool {
 	change(b)
 	b.Level = m.Level()
 	b.Recipients = m.Chat().BackupRecipient()
-	if b.Bytes >= BatchBytes {
+	if b.Bytes >= BatchBytes || b.IsBacklog {
 		select {
 		case t.full <- struct{}{}:
 		default:
@@ -316,7 +345,7 @@ func (t *Tap) Oldest() time.Time {
 	return time.Time{}
 }
 
-// Full receives a value when a batch is complete. The consumer must poll for smaller batches.
+// Full receives a value when a batch is complete or has a backlog. The consumer must poll for other batches.
 func (t *Tap) Full() <-chan struct{} { return t.full }
 
 // Sealed records that the entries up to index are durable in the spool, so that the log may drop them.

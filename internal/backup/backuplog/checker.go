@@ -1,0 +1,141 @@
+package backuplog
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"parley/internal/backup/objstore"
+)
+
+// Checker compares the objects in a backup location with a Shipper's receipts. It needs no key. A listing shows that an
+// object is missing, truncated, overwritten or archived, whereas only reading it shows decay. One goroutine may use it.
+type Checker struct {
+	shipper *Shipper
+	store   objstore.Store
+
+	damage map[Subfolder][]Damage
+}
+
+// Damage is an object that a restore could not use.
+type Damage struct {
+	Path      string // relative to the backup location
+	Why       string
+	Index     uint64 // a full backup at this log index makes the object unnecessary for later points
+	IsSegment bool
+	// Since is when the changes in a segment began, as far as that is known. It is zero for an attachment.
+	Since time.Time
+}
+
+// Reread selects the objects that a check reads, besides those that a listing shows to have changed.
+type Reread uint8
+
+// The values of Reread.
+const (
+	RereadNothing Reread = iota
+	RereadSample
+	RereadSegments
+	RereadAll
+)
+
+// A sample has one object in sampleRatio, within these limits.
+const (
+	sampleRatio    = 32
+	minSample      = 4
+	maxSample      = 256
+	maxSampleBytes = 8 << 20
+)
+
+// Check describes one pass over a server's objects.
+type Check struct {
+	Head           Head
+	Oldest, Latest uint64 // the log indexes of the server's full backups
+	Reread         Reread
+}
+
+// NewChecker returns a Checker for the objects that s has uploaded to store.
+func (s *Shipper) NewChecker(store objstore.Store) *Checker {
+	return &Checker{shipper: s, store: store, damage: map[Subfolder][]Damage{}}
+}
+
+// Damage returns the damaged objects that are needed for the points after a log index, in log order.
+func (c *Checker) Damage(after uint64) (list []Damage) {
+	for _, found := range c.damage {
+		for _, d := range found {
+			if d.Index > after {
+				list = append(list, d)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Damage) int { return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Path, b.Path)) })
+	return list
+}
+
+// HasDoubts reports whether an upload since the last check needs to be looked at.
+func (c *Checker) HasDoubts() bool {
+	st := c.shipper.snapshot()
+	return st.doubts != st.settledDoubts
+}
+
+// settleDoubts records that a check has covered the given number of doubts.
+func (c *Checker) settleDoubts(doubts int) {
+	c.shipper.update(func(st *state) {
+		st.settledDoubts = doubts
+		if st.doubts == doubts {
+			st.unreadSince = time.Time{}
+		}
+	})
+}
+
+// CheckRecent checks the objects that follow the latest full backup.
+func (c *Checker) CheckRecent(ctx context.Context, check Check) error {
+	doubts := c.shipper.snapshot().doubts
+	p := &pass{Checker: c, Check: check, after: check.Latest}
+	for _, in := range c.shipper.receipts.subfolders(c.store) {
+		if c.shipper.receipts.highest(c.store, in) <= check.Latest {
+			continue
+		}
+		if _, err := p.list(ctx, in); err != nil {
+			return err
+		}
+	}
+	c.settleDoubts(doubts)
+	return nil
+}
+
+// Survey is like TakeSurvey, but also checks all objects, with the same listings. If hasSampleFailed is true, the
+// caller should repeat it with RereadAll.
+func (c *Checker) Survey(ctx context.Context, check Check) (s *Survey, hasSampleFailed bool, err error) {
+	doubts := c.shipper.snapshot().doubts
+	p := &pass{Checker: c, Check: check, after: check.Oldest}
+	unlisted := c.shipper.receipts.subfolders(c.store)
+	s, err = takeSurvey(ctx, c.store, c.shipper.server, check.Head, func(in Subfolder) (subfolderListing, error) {
+		unlisted = slices.DeleteFunc(unlisted, func(other Subfolder) bool { return other == in })
+		return p.list(ctx, in)
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	for _, in := range unlisted {
+		if c.shipper.receipts.removeUpTo(c.store, in, check.Oldest) {
+			delete(c.damage, in)
+		} else if _, err := p.list(ctx, in); err != nil {
+			return nil, false, err
+		}
+	}
+	if hasSampleFailed, err = p.readSample(ctx); err != nil {
+		return nil, false, err
+	}
+	c.settleDoubts(doubts)
+	return s, hasSampleFailed, nil
+}
+
+// Expect voids the receipts for the objects that a Pruning is about to delete.
+func (c *Checker) Expect(p Pruning, s *Survey) {
+	for _, r := range s.Subfolders {
+		if floor, has := p.floors[r.Subfolder]; has && r.Lowest <= floor {
+			c.shipper.receipts.add(c.store, r.Subfolder, receipt{Pruned: floor})
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package backuplog
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/disk"
+)
+
+// stamp is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only
+// makes the lag start again at zero.
+type stamp struct {
+	disk        disk.Disk
+	dir, prefix string
+	at          time.Time // zero if there is no file
+}
+
+// loadStamp reads a stamp. A crash can leave two files, of which it keeps the later one.
+func loadStamp(d disk.Disk, dir, prefix string) stamp {
+	s := stamp{disk: d, dir: dir, prefix: prefix}
+	names, _ := d.Names(dir)
+	slices.Sort(names)
+	for _, name := range names {
+		if digits, is := strings.CutPrefix(name, prefix); is {
+			s.remove()
+			s.at = time.UnixMilli(int64(parseNumber(digits)))
+		}
+	}
+	return s
+}
+
+func (s *stamp) path(at time.Time) string {
+	return filepath.Join(s.dir, fmt.Sprint(s.prefix, at.UnixMilli()))
+}
+
+// set replaces the time. The zero time removes it.
+func (s *stamp) set(at time.Time) {
+	if at.UnixMilli() == s.at.UnixMilli() {
+		return
+	}
+	if !at.IsZero() {
+		f, err := s.disk.Open(s.path(at), os.O_CREATE|os.O_WRONLY)
+		if err != nil || f.Close() != nil {
+			return
+		}
+		_ = s.disk.Sync(s.dir)
+	}
+	s.remove()
+	s.at = at
+}
+
+func (s *stamp) remove() {
+	if !s.at.IsZero() {
+		_ = s.disk.Remove(s.path(s.at))
+	}
+}
