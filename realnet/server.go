@@ -92,6 +92,9 @@ type ServerConfig struct {
 	// LeftoverBackups describes the backups in folders that the server no longer uses, for its status. It must not wait, and may be nil.
 	LeftoverBackups func() []string
 
+	// OffSiteBackup returns the values for the status fields has_off_site_backup and expects_off_site_backup. It must not wait, and may be nil.
+	OffSiteBackup func() (has, expects bool)
+
 	// PaceLargeRooms makes an account pause after each command to a large room, even within send-burst.
 	// Setting Tuning.BroadcastBytes does so too.
 	PaceLargeRooms bool

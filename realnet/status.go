@@ -47,6 +47,9 @@ func (l *loop) status() *wire.StatusReply {
 	if l.cfg.Backups != nil {
 		reply.Backups = l.cfg.Backups()
 	}
+	if l.cfg.OffSiteBackup != nil {
+		reply.HasOffSiteBackup, reply.ExpectsOffSiteBackup = l.cfg.OffSiteBackup()
+	}
 	if l.cfg.LeftoverBackups != nil {
 		reply.LeftoverBackups = l.cfg.LeftoverBackups()
 	}

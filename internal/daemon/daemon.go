@@ -77,6 +77,7 @@ func (c *Config) runOnce(ctx context.Context, cfg realnet.ServerConfig) error {
 	cfg.Backups = c.Backups.Status
 	cfg.BackUpNow = c.Backups.BackUpNow
 	cfg.LeftoverBackups = c.Backups.LeftoverBackups
+	cfg.OffSiteBackup = c.Backups.OffSiteBackup
 	server, err := open(ctx, cfg)
 	if server == nil {
 		return err

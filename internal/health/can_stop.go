@@ -8,6 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/internal/latency"
+	"parley/internal/textformat"
 	"parley/realnet/wire"
 )
 
@@ -45,7 +46,7 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 		return Answer{IsFinal: true, Reason: "a server runs a version older than 0.8, which cannot be upgraded one server at a time. " +
 			"Take a backup, stop all servers, install this version on each, and start them"}
 	case len(others) == 0:
-		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back"}
+		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}
 	case len(others) < need:
 		return denyStop("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
@@ -159,4 +160,21 @@ func (v *Verdict) HasTurn(id raft.ID) bool {
 	turnMs := uint64(TurnLasts.Milliseconds())
 	inCycle := uint64(date) % (turnMs * uint64(len(voters)))
 	return inCycle/turnMs == uint64(place) && inCycle%turnMs < turnOpenMs
+}
+
+// unshippedClause says what would exist only on the disk of a cluster's only server, if it stopped without uploading it.
+func (rs Reports) unshippedClause(id raft.ID) string {
+	const usualLag = 15 * time.Second // a stopping server uploads that much
+	c := rs.Of(id).GetBackups().GetContinuous()
+	var unshipped []string
+	if lag := time.Duration(c.GetLagMs()) * time.Millisecond; lag > usualLag {
+		unshipped = append(unshipped, fmt.Sprint("the changes of the last ", lag.Round(time.Second)))
+	}
+	if n := c.GetWaitingFiles(); n > 0 {
+		unshipped = append(unshipped, textformat.Files(n))
+	}
+	if len(unshipped) == 0 || len(rs.Members()) > 1 {
+		return ""
+	}
+	return ". Its disk has the only copy of " + strings.Join(unshipped, " and ") + ", because continuous backup is behind"
 }

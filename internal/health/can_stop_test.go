@@ -195,3 +195,13 @@ func TestCanStopRecognizesSlowDisks(t *testing.T) {
 		}
 	}
 }
+
+// Stopping a cluster's only server is allowed, but the answer says what continuous backup has not copied.
+func TestCanStopNamesWhatIsNotBackedUp(t *testing.T) {
+	rs := healthy(1)
+	rs[0].Backups = &wire.BackupStatus{Continuous: &wire.ContinuousBackupStatus{LagMs: 90_000, WaitingFiles: 2}}
+	const want = "the only copy of the changes of the last 1m30s and 2 files"
+	if got := judged(rs).CanStop(1, commit); !got.Yes || !strings.Contains(got.Reason, want) {
+		t.Errorf("the answer is %+v", got)
+	}
+}

@@ -281,19 +281,22 @@ var rooms = []room{
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "internal/backup/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
-	{name: "internal/backup/backupfiles", ours: "internal/backup/backupcrypt internal/backup/objstore core/chat internal/disk realnet/backup realnet/progress", tests: "filippo.io/age"},
-	{name: "internal/backup/backuplog", ours: "internal/backup/backupcrypt internal/backup/backupfiles internal/backup/objstore " +
-		"core/chat core/raft core/replica core/row internal/disk internal/durable internal/backup/logtap " +
-		"realnet/backup realnet/progress realnet/sqlite",
-		tests: "filippo.io/age internal/disk/platter realnet realnet/realnettest " + rapid},
+	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/disk realnet/backup " +
+		"realnet/progress",
+		tests: "filippo.io/age"},
+	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/row internal/backup/backupcrypt internal/backup/backupfiles " +
+		"internal/backup/logtap internal/backup/objstore internal/disk internal/durable realnet/backup " +
+		"realnet/progress realnet/sqlite",
+		tests: "internal/disk/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
 	{name: "internal/remembered", ours: "internal/durable"},
 	{name: "internal/textformat"},
 	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/host realnet"},
 	{name: "internal/backup/schedule", ours: "core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
-		"internal/backup/objstore/bucket internal/health internal/host internal/remembered " +
+		"internal/backup/objstore/bucket internal/durable internal/health internal/host internal/remembered " +
 		"internal/textformat realnet realnet/backup realnet/trust realnet/wire",
-		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest pgregory.net/rapid"},
+		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/disk " +
+			"internal/disk/platter pgregory.net/rapid"},
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/remembered realnet/sqlite"},
 	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
@@ -363,7 +366,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "internal/textformat cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
 		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "internal/health", ours: "core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
+	{name: "internal/health", ours: "internal/textformat core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
@@ -376,13 +379,13 @@ var rooms = []room{
 		"internal/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
-		"core/chat core/raft core/replica core/row internal/adminsocket internal/backup/backupcrypt " +
-		"internal/backup/backupfiles internal/backup/backuplog internal/backup/localdisk " +
-		"internal/backup/logtap internal/backup/objstore internal/backup/objstore/bucket " +
-		"internal/backup/schedule internal/disk internal/durable internal/host internal/longtask internal/remembered " +
-		"cmd/internal/overview internal/textformat realnet realnet/backup realnet/client realnet/progress realnet/sqlite " +
-		"realnet/trust realnet/web realnet/wire",
+	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/overview cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
+		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/adminsocket " +
+		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
+		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
+		"internal/backup/objstore/bucket internal/backup/schedule internal/disk internal/durable " +
+		"internal/host internal/longtask internal/remembered internal/textformat realnet realnet/backup " +
+		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +

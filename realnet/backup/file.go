@@ -58,6 +58,8 @@ type Backup struct {
 	FileRows
 	Contents Contents // whether the bytes of Files are in this file
 
+	Recipient string // the setting backup-recipient; empty if it is off
+
 	Level uint8 // the feature level of its rows. Only a version that knows it can restore them
 
 	ancestors []realnet.Ancestor // of the cluster it was taken from
@@ -287,6 +289,9 @@ func (b *Backup) check() error {
 		}
 		b.Rows[at]++
 		settings.Take(r)
+		if r.Table.Name == "backup_recipient" {
+			b.Recipient = r.Values[1].Str
+		}
 		b.Level = max(b.Level, chat.StoredLevel([]row.Row{r}))
 		if b.Level > chat.NewestLevel {
 			return errNewerLevel

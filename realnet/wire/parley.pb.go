@@ -14504,86 +14504,88 @@ func (x *StatusRequest) GetTestDisk() bool {
 
 // StatusReply describes one replica. PublicStatus in status.go says which fields everybody gets.
 type StatusReply struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	ClusterName      string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Cluster          []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Id               uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
-	Address          string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
-	Version          string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
-	Boot             uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
-	UptimeMs         int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
-	Page             string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"`                                  // the URL of its page for browsers; empty: it serves none
-	PageAddress      string                 `protobuf:"bytes,71,opt,name=page_address,json=pageAddress,proto3" json:"page_address,omitempty"` // as PageNote.address
-	PageTaken        string                 `protobuf:"bytes,72,opt,name=page_taken,json=pageTaken,proto3" json:"page_taken,omitempty"`       // the page's usual host:port, if that was in use at the start
-	Role             Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
-	Term             uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
-	Leader           uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
-	LeaderForMs      int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
-	Epoch            uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Applied          uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
-	Durable          uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
-	Commit           uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
-	Last             uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
-	Compact          uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
-	Digest           []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
-	FsyncP99Us       uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
-	Members          []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
-	Policy           *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
-	Feeds            uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
-	Accounts         uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	Sessions         uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
-	Resigning        bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
-	Saves            uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                               // since it started; each is one transaction and one sync
-	Free             int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                                 // bytes on its disk, beyond the reserve
-	ShortOfSpace     bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`           // it refuses commands for that …
-	Full             bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                                 // … and takes no entries
-	Quarantine       string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                      // why its rows are of no use; empty: they are good
-	Diverged         bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                         // replicas differ and none is known to be right: no writes
-	Mending          string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                            // why it waits for entries of its log; empty: it does not
-	Level            uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                               // the feature level in force
-	Behind           []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                      // members that are not known to know the newest level that this server knows
-	Aside            bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                               // it keeps its database as it was before damage in it was repaired
-	ClearClients     []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`              // other machines that have a session in clear text; 20 at most
-	MembersIndex     uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`             // of the configuration that members are taken from
-	Backups          *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                            // none: it makes none by itself
-	Tasks            []*Task                `protobuf:"bytes,1240,rep,name=tasks,proto3" json:"tasks,omitempty"`                                              // long operations in progress
-	LeftoverBackups  []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`    // about those in folders that it no longer uses, also if it makes none
-	Warnings         []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                          // what else is wrong with it, as sentences for operators
-	DateMs           int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                               // its wall clock, in Unix milliseconds; 0: it does not say
-	RollbackReports  []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`     // newest first
-	DetailsHidden    bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`          // the request had no valid proof
-	Domain           *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                             // none: the cluster has none
-	Certificates     []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                                 // of its page
-	NoAdministrator  bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"`   // the cluster has accounts, and no person who can sign in as an administrator
-	StrandedPasskeys string                 `protobuf:"bytes,103,opt,name=stranded_passkeys,json=strandedPasskeys,proto3" json:"stranded_passkeys,omitempty"` // leader: a sentence about passkeys that were made under another name of the page
-	WarningTopics    []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`          // one for each of warnings; it stays the same while the text changes
-	ToldWarnings     []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`             // the topics of the problems that administrators know of
-	WrongPasswords   uint64                 `protobuf:"varint,110,opt,name=wrong_passwords,json=wrongPasswords,proto3" json:"wrong_passwords,omitempty"`      // since this server started
-	RefusedGuesses   uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
-	Files            *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
-	WebPush          *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
-	Mail             *MailStatus            `protobuf:"bytes,1250,opt,name=mail,proto3" json:"mail,omitempty"` // absent if email is off
-	Scheduled        *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
-	Erasure          *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
-	IndexBuild       *IndexBuild            `protobuf:"bytes,1230,opt,name=index_build,json=indexBuild,proto3" json:"index_build,omitempty"` // none: the search index is complete or unavailable
-	Posts            *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
-	NewestLevel      uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: details are hidden
-	PaceLargeRooms   bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"`    // it was started with that flag
-	Connections      uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
-	HeldBytes        int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
-	StalledMs        int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
-	DiskTestOverdue  bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // a sync for test_disk has needed over a second, and none has been quick since
-	MedianSyncUs     uint64                 `protobuf:"varint,1210,opt,name=median_sync_us,json=medianSyncUs,proto3" json:"median_sync_us,omitempty"`         // of the last minute, or 1 if there were too few syncs; 0: the server is 0.6 or older
-	ProbeStalledMs   int64                  `protobuf:"varint,1211,opt,name=probe_stalled_ms,json=probeStalledMs,proto3" json:"probe_stalled_ms,omitempty"`   // how long a test sync has been hanging; 0: that is no stall
-	Crashes          uint32                 `protobuf:"varint,1212,opt,name=crashes,proto3" json:"crashes,omitempty"`                                         // starts in the last ten minutes that followed an unclean exit
-	WebPending       bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet
-	AwaitedPeers     []uint64               `protobuf:"varint,1260,rep,packed,name=awaited_peers,json=awaitedPeers,proto3" json:"awaited_peers,omitempty"`    // it is delaying an election for these, which may have entries that it lacks
-	PeersAhead       []uint64               `protobuf:"varint,1261,rep,packed,name=peers_ahead,json=peersAhead,proto3" json:"peers_ahead,omitempty"`          // those of them that are known to have such entries committed
-	SafeDefaults     []string               `protobuf:"bytes,1450,rep,name=safe_defaults,json=safeDefaults,proto3" json:"safe_defaults,omitempty"`            // settings whose stored value nobody chose, and which this server overrides
-	Machine          []byte                 `protobuf:"bytes,1380,opt,name=machine,proto3" json:"machine,omitempty"`                                          // equal for servers of this cluster that run on the same kernel; empty: unknown
-	Raise            *RaiseStatus           `protobuf:"bytes,1400,opt,name=raise,proto3" json:"raise,omitempty"`                                              // absent if its newest feature level is in effect, or it is 0.8 or older
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	ClusterName          string                 `protobuf:"bytes,1,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Cluster              []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Id                   uint64                 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
+	Address              string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	Version              string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Boot                 uint64                 `protobuf:"varint,6,opt,name=boot,proto3" json:"boot,omitempty"`
+	UptimeMs             int64                  `protobuf:"varint,7,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	Page                 string                 `protobuf:"bytes,70,opt,name=page,proto3" json:"page,omitempty"`                                  // the URL of its page for browsers; empty: it serves none
+	PageAddress          string                 `protobuf:"bytes,71,opt,name=page_address,json=pageAddress,proto3" json:"page_address,omitempty"` // as PageNote.address
+	PageTaken            string                 `protobuf:"bytes,72,opt,name=page_taken,json=pageTaken,proto3" json:"page_taken,omitempty"`       // the page's usual host:port, if that was in use at the start
+	Role                 Role                   `protobuf:"varint,8,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
+	Term                 uint64                 `protobuf:"varint,9,opt,name=term,proto3" json:"term,omitempty"`
+	Leader               uint64                 `protobuf:"varint,10,opt,name=leader,proto3" json:"leader,omitempty"`
+	LeaderForMs          int64                  `protobuf:"varint,11,opt,name=leader_for_ms,json=leaderForMs,proto3" json:"leader_for_ms,omitempty"` // since this replica has known this leader in this term
+	Epoch                uint64                 `protobuf:"varint,12,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Applied              uint64                 `protobuf:"varint,13,opt,name=applied,proto3" json:"applied,omitempty"` // in memory
+	Durable              uint64                 `protobuf:"varint,14,opt,name=durable,proto3" json:"durable,omitempty"` // applied index in the store
+	Commit               uint64                 `protobuf:"varint,15,opt,name=commit,proto3" json:"commit,omitempty"`
+	Last                 uint64                 `protobuf:"varint,16,opt,name=last,proto3" json:"last,omitempty"`
+	Compact              uint64                 `protobuf:"varint,17,opt,name=compact,proto3" json:"compact,omitempty"`
+	Digest               []uint64               `protobuf:"fixed64,18,rep,packed,name=digest,proto3" json:"digest,omitempty"`                     // of the rows at durable, 2 lanes
+	FsyncP99Us           uint64                 `protobuf:"varint,19,opt,name=fsync_p99_us,json=fsyncP99Us,proto3" json:"fsync_p99_us,omitempty"` // of the last saves
+	Members              []*MemberStatus        `protobuf:"bytes,20,rep,name=members,proto3" json:"members,omitempty"`
+	Policy               *Policy                `protobuf:"bytes,21,opt,name=policy,proto3" json:"policy,omitempty"`
+	Feeds                uint64                 `protobuf:"varint,22,opt,name=feeds,proto3" json:"feeds,omitempty"`
+	Accounts             uint64                 `protobuf:"varint,23,opt,name=accounts,proto3" json:"accounts,omitempty"`
+	Sessions             uint64                 `protobuf:"varint,24,opt,name=sessions,proto3" json:"sessions,omitempty"` // streams of clients; several may share one
+	Resigning            bool                   `protobuf:"varint,25,opt,name=resigning,proto3" json:"resigning,omitempty"`
+	Saves                uint64                 `protobuf:"varint,26,opt,name=saves,proto3" json:"saves,omitempty"`                                                                 // since it started; each is one transaction and one sync
+	Free                 int64                  `protobuf:"varint,27,opt,name=free,proto3" json:"free,omitempty"`                                                                   // bytes on its disk, beyond the reserve
+	ShortOfSpace         bool                   `protobuf:"varint,28,opt,name=short_of_space,json=shortOfSpace,proto3" json:"short_of_space,omitempty"`                             // it refuses commands for that …
+	Full                 bool                   `protobuf:"varint,29,opt,name=full,proto3" json:"full,omitempty"`                                                                   // … and takes no entries
+	Quarantine           string                 `protobuf:"bytes,30,opt,name=quarantine,proto3" json:"quarantine,omitempty"`                                                        // why its rows are of no use; empty: they are good
+	Diverged             bool                   `protobuf:"varint,31,opt,name=diverged,proto3" json:"diverged,omitempty"`                                                           // replicas differ and none is known to be right: no writes
+	Mending              string                 `protobuf:"bytes,32,opt,name=mending,proto3" json:"mending,omitempty"`                                                              // why it waits for entries of its log; empty: it does not
+	Level                uint32                 `protobuf:"varint,33,opt,name=level,proto3" json:"level,omitempty"`                                                                 // the feature level in force
+	Behind               []uint64               `protobuf:"varint,34,rep,packed,name=behind,proto3" json:"behind,omitempty"`                                                        // members that are not known to know the newest level that this server knows
+	Aside                bool                   `protobuf:"varint,35,opt,name=aside,proto3" json:"aside,omitempty"`                                                                 // it keeps its database as it was before damage in it was repaired
+	ClearClients         []string               `protobuf:"bytes,36,rep,name=clear_clients,json=clearClients,proto3" json:"clear_clients,omitempty"`                                // other machines that have a session in clear text; 20 at most
+	MembersIndex         uint64                 `protobuf:"varint,80,opt,name=members_index,json=membersIndex,proto3" json:"members_index,omitempty"`                               // of the configuration that members are taken from
+	Backups              *BackupStatus          `protobuf:"bytes,81,opt,name=backups,proto3" json:"backups,omitempty"`                                                              // none: it makes none by itself
+	Tasks                []*Task                `protobuf:"bytes,1240,rep,name=tasks,proto3" json:"tasks,omitempty"`                                                                // long operations in progress
+	HasOffSiteBackup     bool                   `protobuf:"varint,1500,opt,name=has_off_site_backup,json=hasOffSiteBackup,proto3" json:"has_off_site_backup,omitempty"`             // it writes its backups to a location outside its default folder
+	ExpectsOffSiteBackup bool                   `protobuf:"varint,1501,opt,name=expects_off_site_backup,json=expectsOffSiteBackup,proto3" json:"expects_off_site_backup,omitempty"` // the cluster is unhealthy unless some server has one
+	LeftoverBackups      []string               `protobuf:"bytes,120,rep,name=leftover_backups,json=leftoverBackups,proto3" json:"leftover_backups,omitempty"`                      // about those in folders that it no longer uses, also if it makes none
+	Warnings             []string               `protobuf:"bytes,82,rep,name=warnings,proto3" json:"warnings,omitempty"`                                                            // what else is wrong with it, as sentences for operators
+	DateMs               int64                  `protobuf:"varint,83,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`                                                 // its wall clock, in Unix milliseconds; 0: it does not say
+	RollbackReports      []*RollbackReport      `protobuf:"bytes,90,rep,name=rollback_reports,json=rollbackReports,proto3" json:"rollback_reports,omitempty"`                       // newest first
+	DetailsHidden        bool                   `protobuf:"varint,91,opt,name=details_hidden,json=detailsHidden,proto3" json:"details_hidden,omitempty"`                            // the request had no valid proof
+	Domain               *DomainStatus          `protobuf:"bytes,100,opt,name=domain,proto3" json:"domain,omitempty"`                                                               // none: the cluster has none
+	Certificates         []*CertificateStatus   `protobuf:"bytes,101,rep,name=certificates,proto3" json:"certificates,omitempty"`                                                   // of its page
+	NoAdministrator      bool                   `protobuf:"varint,102,opt,name=no_administrator,json=noAdministrator,proto3" json:"no_administrator,omitempty"`                     // the cluster has accounts, and no person who can sign in as an administrator
+	StrandedPasskeys     string                 `protobuf:"bytes,103,opt,name=stranded_passkeys,json=strandedPasskeys,proto3" json:"stranded_passkeys,omitempty"`                   // leader: a sentence about passkeys that were made under another name of the page
+	WarningTopics        []string               `protobuf:"bytes,190,rep,name=warning_topics,json=warningTopics,proto3" json:"warning_topics,omitempty"`                            // one for each of warnings; it stays the same while the text changes
+	ToldWarnings         []string               `protobuf:"bytes,191,rep,name=told_warnings,json=toldWarnings,proto3" json:"told_warnings,omitempty"`                               // the topics of the problems that administrators know of
+	WrongPasswords       uint64                 `protobuf:"varint,110,opt,name=wrong_passwords,json=wrongPasswords,proto3" json:"wrong_passwords,omitempty"`                        // since this server started
+	RefusedGuesses       uint64                 `protobuf:"varint,111,opt,name=refused_guesses,json=refusedGuesses,proto3" json:"refused_guesses,omitempty"`
+	Files                *FileStatus            `protobuf:"bytes,230,opt,name=files,proto3" json:"files,omitempty"`
+	WebPush              *WebPushStatus         `protobuf:"bytes,250,opt,name=web_push,json=webPush,proto3" json:"web_push,omitempty"`
+	Mail                 *MailStatus            `protobuf:"bytes,1250,opt,name=mail,proto3" json:"mail,omitempty"` // absent if email is off
+	Scheduled            *ScheduledStatus       `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
+	Erasure              *ErasureStatus         `protobuf:"bytes,270,opt,name=erasure,proto3" json:"erasure,omitempty"`
+	IndexBuild           *IndexBuild            `protobuf:"bytes,1230,opt,name=index_build,json=indexBuild,proto3" json:"index_build,omitempty"` // none: the search index is complete or unavailable
+	Posts                *PostCounts            `protobuf:"bytes,290,opt,name=posts,proto3" json:"posts,omitempty"`
+	NewestLevel          uint32                 `protobuf:"varint,104,opt,name=newest_level,json=newestLevel,proto3" json:"newest_level,omitempty"`               // the newest feature level that it knows; 0: details are hidden
+	PaceLargeRooms       bool                   `protobuf:"varint,105,opt,name=pace_large_rooms,json=paceLargeRooms,proto3" json:"pace_large_rooms,omitempty"`    // it was started with that flag
+	Connections          uint64                 `protobuf:"varint,106,opt,name=connections,proto3" json:"connections,omitempty"`                                  // of clients and browsers
+	HeldBytes            int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
+	StalledMs            int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
+	DiskTestOverdue      bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // a sync for test_disk has needed over a second, and none has been quick since
+	MedianSyncUs         uint64                 `protobuf:"varint,1210,opt,name=median_sync_us,json=medianSyncUs,proto3" json:"median_sync_us,omitempty"`         // of the last minute, or 1 if there were too few syncs; 0: the server is 0.6 or older
+	ProbeStalledMs       int64                  `protobuf:"varint,1211,opt,name=probe_stalled_ms,json=probeStalledMs,proto3" json:"probe_stalled_ms,omitempty"`   // how long a test sync has been hanging; 0: that is no stall
+	Crashes              uint32                 `protobuf:"varint,1212,opt,name=crashes,proto3" json:"crashes,omitempty"`                                         // starts in the last ten minutes that followed an unclean exit
+	WebPending           bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet
+	AwaitedPeers         []uint64               `protobuf:"varint,1260,rep,packed,name=awaited_peers,json=awaitedPeers,proto3" json:"awaited_peers,omitempty"`    // it is delaying an election for these, which may have entries that it lacks
+	PeersAhead           []uint64               `protobuf:"varint,1261,rep,packed,name=peers_ahead,json=peersAhead,proto3" json:"peers_ahead,omitempty"`          // those of them that are known to have such entries committed
+	SafeDefaults         []string               `protobuf:"bytes,1450,rep,name=safe_defaults,json=safeDefaults,proto3" json:"safe_defaults,omitempty"`            // settings whose stored value nobody chose, and which this server overrides
+	Machine              []byte                 `protobuf:"bytes,1380,opt,name=machine,proto3" json:"machine,omitempty"`                                          // equal for servers of this cluster that run on the same kernel; empty: unknown
+	Raise                *RaiseStatus           `protobuf:"bytes,1400,opt,name=raise,proto3" json:"raise,omitempty"`                                              // absent if its newest feature level is in effect, or it is 0.8 or older
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -14908,6 +14910,20 @@ func (x *StatusReply) GetTasks() []*Task {
 		return x.Tasks
 	}
 	return nil
+}
+
+func (x *StatusReply) GetHasOffSiteBackup() bool {
+	if x != nil {
+		return x.HasOffSiteBackup
+	}
+	return false
+}
+
+func (x *StatusReply) GetExpectsOffSiteBackup() bool {
+	if x != nil {
+		return x.ExpectsOffSiteBackup
+	}
+	return false
 }
 
 func (x *StatusReply) GetLeftoverBackups() []string {
@@ -25850,7 +25866,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\x88\x15\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xf0\x15\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -25898,7 +25914,9 @@ const file_parley_proto_rawDesc = "" +
 	"\rclear_clients\x18$ \x03(\tR\fclearClients\x12#\n" +
 	"\rmembers_index\x18P \x01(\x04R\fmembersIndex\x121\n" +
 	"\abackups\x18Q \x01(\v2\x17.parley.v1.BackupStatusR\abackups\x12&\n" +
-	"\x05tasks\x18\xd8\t \x03(\v2\x0f.parley.v1.TaskR\x05tasks\x12)\n" +
+	"\x05tasks\x18\xd8\t \x03(\v2\x0f.parley.v1.TaskR\x05tasks\x12.\n" +
+	"\x13has_off_site_backup\x18\xdc\v \x01(\bR\x10hasOffSiteBackup\x126\n" +
+	"\x17expects_off_site_backup\x18\xdd\v \x01(\bR\x14expectsOffSiteBackup\x12)\n" +
 	"\x10leftover_backups\x18x \x03(\tR\x0fleftoverBackups\x12\x1a\n" +
 	"\bwarnings\x18R \x03(\tR\bwarnings\x12\x17\n" +
 	"\adate_ms\x18S \x01(\x03R\x06dateMs\x12D\n" +

@@ -39,7 +39,7 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	o.sees(deletion, cli.ExitNo, "never delete them during a test restore")
 	o.sees("backup delete --before-restore", cli.ExitOK, live)
 	s.Kill(0)
-	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	o.sees(deletion, cli.ExitOK, live)
 	if cli.Exists(folder, live) {
 		t.Errorf("%s stays after the confirmation", live)

@@ -76,11 +76,11 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 		{"checksums of 2 files", "backup", "verify", file},
 		{"imported 1 file", "files", "import", file, "--data", data},
 		{"The database matches", "verify", "--since", file, "--data", data},
-		{"restored 2 files", "backup", "restore", file, "--name", "n1", "--data", next},
+		{"Restored 2 files", "backup", "restore", file, "--name", "n1", "--data", next},
 		{"kept 2 files", "recover", "--files", file, "--data", data},
 	} {
 		says(t, cli.ExitNo, "needs --identity FILE", c[1:]...)
-		says(t, cli.ExitNo, "for another key", append(c[1:], "--identity", wrong)...)
+		says(t, cli.ExitNo, "not encrypted for any key", append(c[1:], "--identity", wrong)...)
 		if kept, _ := filepath.Glob(filepath.Join(data, "before-recover-*")); kept != nil || cli.Exists(next, "") {
 			t.Errorf("%s has changed something", c[1:])
 		}

@@ -32,7 +32,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 	realnettest.Until(t, "no leader", func() bool {
 		return status.AskOne(t.Context(), s.Addresses[0], trust.ClusterKeys{}).Health == "no leader"
 	})
-	for _, why := range []string{"reaches no majority", "does not answer"} {
+	for _, why := range []string{"cannot reach a majority", "does not answer"} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "ada's $backup")
 		code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])

@@ -59,7 +59,7 @@ func TestBackupNowToS3(t *testing.T) {
 	s3 := buckettest.NewFakeS3(t)
 	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
 	a.restartWith("--backups", s3.URL+"/backups?region=test", "--backup-keep", "1")
-	a.s.AwaitText(0, "backup made")
+	a.s.AwaitText(0, "backup created")
 	says(t, cli.ExitOK, "", "backup", "now", "--data", data)
 	before := s3.Requests.Load()
 	_, out, stderr := outcome(t, "backup", "now", "--data", data)

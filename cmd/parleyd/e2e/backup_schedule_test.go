@@ -35,18 +35,18 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 		files, _ := filepath.Glob(filepath.Join(here, "b", "parley-*"))
 		return files
 	}
-	serve(here, "backup made", "--backups", "b", "--backup-keep", "1")
+	serve(here, "backup created", "--backups", "b", "--backup-keep", "1")
 	says(t, cli.ExitConfig, "", "serve", "--data", data, "--backups", "off")
 	says(t, cli.ExitOK, "every day in ", "backup", "schedule", "--data", data)
 	first := backups()
 	s.Kill(0)
 	says(t, cli.ExitOK, "", "recover", "--data", data)
-	serve(t.TempDir(), "backup made")
+	serve(t.TempDir(), "backup created")
 	s.AwaitText(0, "backups are scheduled")
 	if left := backups(); len(first) != 1 || len(left) != 1 || left[0] == first[0] {
 		t.Errorf("before the recover there was %q, and after it %q", first, left)
 	}
-	serve(here, "makes no backups", "--backups", "off")
+	serve(here, "backups are off", "--backups", "off")
 	says(t, cli.ExitOK, "Backups are off on n1", "backup", "schedule", "--data", data)
 	realnettest.Until(t, "status to say so", func() bool {
 		code, out, _ := outcome(t, "status", "--data", data)

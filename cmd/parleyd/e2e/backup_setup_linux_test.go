@@ -109,7 +109,7 @@ func TestBackupSetupFromOneCommandToRestore(t *testing.T) {
 	c.compare()
 	before := len(objectsAt(t, c.location))
 	mustEnd(t, cli.ExitNo, "confirm-restore", withAccessKey(parleyd("backup", "setup", "--data", data)))
-	says(t, cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", data)
+	says(t, cli.ExitOK, "Confirmed", "confirm-restore", "--yes", "--data", data)
 	c.until(0, "there are no credentials", "status")
 	if len(objectsAt(t, c.location)) != before {
 		t.Error("the restored server has written to the location without the access key")
@@ -140,7 +140,7 @@ func TestFailedBackupSetupChangesNothing(t *testing.T) {
 		cmd     *exec.Cmd
 	}{
 		{"", cli.ExitUsage, "no backup location yet", setup()},
-		{"", cli.ExitUsage, "must not hold credentials", setup("https://id:secret@s3.test/chat")},
+		{"", cli.ExitUsage, "must not contain credentials", setup("https://id:secret@s3.test/chat")},
 		{"", cli.ExitConfig, "there is no access key", setup(location)},
 		{"", cli.ExitConfig, "it is larger than", setup(location, "--credentials", "/dev/zero")},
 		{"", cli.ExitNo, "mount the disk", setup(filepath.Join(t.TempDir(), "unmounted", "backups"))},

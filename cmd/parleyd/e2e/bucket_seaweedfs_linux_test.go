@@ -314,7 +314,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	})
 	r.Kill(0)
 	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
-	r.AwaitText(0, "backup made and verified")
+	r.AwaitText(0, "backup created and verified")
 	if now := s3.objects("backups"); len(now) != len(backupsBefore)+2 { // a backup, and one new file
 		t.Errorf("the backups were %v, and are %v", backupsBefore, now)
 	}

@@ -178,8 +178,8 @@ func TestPointInTimeErrorsChangeNothing(t *testing.T) {
 		}
 	}
 	_, wrong := newBackupKey(t)
-	refused(cli.ExitNo, "for another key", "latest", wrong)
-	says(t, cli.ExitNo, "for another key", "backup", "history", c.location, "--identity", wrong)
+	refused(cli.ExitNo, "not encrypted for any key", "latest", wrong)
+	says(t, cli.ExitNo, "not encrypted for any key", "backup", "history", c.location, "--identity", wrong)
 	says(t, cli.ExitNo, "--at latest", "backup", "verify", c.location, "--identity", c.key)
 	backups, _ := filepath.Glob(filepath.Join(c.location, "*.backup"))
 	says(t, cli.ExitOK, "continuous backup has later changes",
@@ -256,7 +256,7 @@ func TestLatestPointNeedsTheNewestBackup(t *testing.T) {
 	c.say("say one")
 	c.until(0, "parley-", "backup", "now")
 	c.s.Stop(0, syscall.SIGTERM)
-	says(t, cli.ExitNo, "for another key", "backup", "verify", c.location, "--at", "latest", "--identity", c.key)
+	says(t, cli.ExitNo, "not encrypted for any key", "backup", "verify", c.location, "--at", "latest", "--identity", c.key)
 	says(t, cli.ExitOK, "replayed to", "backup", "verify", c.location, "--at", "latest", "--identity", newKey)
 }
 
@@ -340,6 +340,6 @@ func TestContinuousBackupOfACluster(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "point.backup")
 	c.must(os.WriteFile(file, []byte(out), 0o600))
-	says(t, cli.ExitOK, "index "+last+",", "backup", "verify", file, "--identity", c.key)
+	says(t, cli.ExitOK, "log entry "+last+" ", "backup", "verify", file, "--identity", c.key)
 	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", file, "--identity", c.key)
 }

@@ -180,7 +180,7 @@ func TestDevTeamLeadsToTheInvite(t *testing.T) {
 	d := startDev(t, data, addresses, "--team")
 	d.AwaitText("becomes the administrator.")
 	d.AwaitText("chat with  parley join")
-	d.AwaitText("backup made")
+	d.AwaitText("backup created")
 	d.end(syscall.SIGINT)
 
 	d = startDev(t, data, addresses, "--team")

@@ -233,7 +233,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	dropped := a.upload(6000)
 	s.Kill(0)
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "1"))
-	s.AwaitText(0, "backup made")
+	s.AwaitText(0, "backup created")
 	first, err := os.Stat(copyIn(shared, kept))
 	a.must(err)
 	if !cli.Exists(copyIn(shared, dropped), "") {

@@ -97,7 +97,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	p := newPod(t, a.s)
 	data := a.s.Dirs[0]
 	p.restart("--backups", filepath.Join(data, "backups"))
-	p.AwaitText(0, "backup made")
+	p.AwaitText(0, "backup created")
 	for _, command := range []string{"recover --from -", "recover", "condemn", "verify --deep"} {
 		p.exec(command+" --data DIR", "", cli.ExitConfig, "annotate --overwrite pod chat-0 parley/hold=true")
 	}
@@ -179,7 +179,7 @@ func TestEncryptedBackupThroughStreams(t *testing.T) {
 	a.s.on(0, "set", "backup-recipient", recipient)
 	p := newPod(t, a.s)
 	p.restart("--backups", t.TempDir())
-	p.AwaitText(0, "backup made")
+	p.AwaitText(0, "backup created")
 	p.Kill(0)
 	p.exec("backup cat", "", cli.ExitNo, "--identity - < FILE")
 	whole := p.exec("backup cat --identity -", string(key), cli.ExitOK, "age-encryption.org/v1")

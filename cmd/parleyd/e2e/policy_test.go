@@ -64,7 +64,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	s.join(token)
 	first := operator{t, s.Dirs[0], "short\n"}
 	joined := operator{t, s.Dirs[1], "short\n"}
-	s.AwaitText(1, "backup made")
+	s.AwaitText(1, "backup created")
 	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps the latest 7")
 	first.sees("backup schedule", cli.ExitOK, "Backups are off")
 	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
@@ -77,8 +77,8 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	first.sees("set backup-every off", cli.ExitOK, "backup-every is off")
 	s.AwaitText(1, "no more backups go to this folder")
 	late := s.join(token)
-	s.AwaitText(late, "this server makes no backups")
-	if strings.Contains(s.Servers[late].Log.String(), "backup made") {
+	s.AwaitText(late, "backups are off")
+	if strings.Contains(s.Servers[late].Log.String(), "backup created") {
 		t.Error("a server that joins makes a backup, although the cluster has turned them off")
 	}
 }

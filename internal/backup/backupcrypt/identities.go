@@ -22,7 +22,7 @@ func IsEncrypted(start []byte) bool { return bytes.HasPrefix(start, []byte(Magic
 // Errors for an encrypted file that can't be decrypted with the supplied keys.
 var (
 	ErrNoKey    = errors.New("it is encrypted, and needs --identity FILE")
-	errWrongKey = errors.New("it is encrypted for another key than --identity has")
+	errWrongKey = errors.New("it is not encrypted for any key in --identity")
 )
 
 // LacksKey reports whether decryption failed because no key, or the wrong key, was supplied.
@@ -69,11 +69,11 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 func explainIdentity(line string) string {
 	switch {
 	case IsSecret(line) && strings.ContainsAny(line, " \t\"'=:,;\\"):
-		return "has other text beside the key, such as quotes or a name. Put the key alone on its line"
+		return "has other text next to the key, such as quotes or a name. Put the key alone on its line"
 	case strings.Contains(line, "PRIVATE KEY-----"):
-		return "begins a key of SSH or TLS, which is no secret key of age"
+		return "begins an SSH or TLS key, not an age secret key"
 	}
-	return "is no secret key of age, or is mistyped"
+	return "is not an age secret key, or is mistyped"
 }
 
 // Decrypt returns a reader of the plaintext of r. The reader fails when it reaches corrupt or truncated data.
@@ -101,5 +101,5 @@ func (keys Identities) explainError(err error) error {
 	case wrong:
 		return errWrongKey
 	}
-	return fmt.Errorf("it is damaged or cut short: %w", err)
+	return fmt.Errorf("it is corrupt or truncated: %w", err)
 }

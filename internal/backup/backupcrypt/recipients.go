@@ -35,18 +35,18 @@ type Recipients struct {
 func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
 		return nil, errors.New(
-			"that is the secret key, which no server may hold. Give the public key: age-keygen -y FILE prints it",
+			"that is the secret key, which must not be stored on a server. Pass the public key: age-keygen -y FILE prints it",
 		)
 	}
 	text = strings.ReplaceAll(text, "\ufeff", "")
 	words := strings.Fields(separators.Replace(commentPattern.ReplaceAllString(text, " ")))
 	if (len(words) == 0 && strings.Contains(text, "age1")) || keyInTrailingComment.MatchString(text) {
 		return nil, errors.New(
-			"a key is inside a comment, which lasts from # to the end of the line. Give only the keys, age1…",
+			"a key is inside a comment, which extends from # to the end of the line. Pass only the keys, age1…",
 		)
 	}
 	if len(words) == 0 {
-		return nil, errors.New("it is empty. Give a public key: age-keygen -y FILE prints it")
+		return nil, errors.New("it is empty. Pass a public key: age-keygen -y FILE prints it")
 	}
 	words = slices.Compact(slices.Sorted(slices.Values(words)))
 	r := &Recipients{text: strings.Join(words, ",")}
@@ -81,13 +81,13 @@ func explainRecipient(text, word string) error {
 	_, statErr := os.Stat(word)
 	switch {
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
-		return errors.New("that is an SSH key, and only keys of age work. " + form)
+		return errors.New("that is an SSH key, and only age keys are supported. " + form)
 	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) ||
 		strings.Contains(word, "/"):
 		return errors.New(`that is the path of a file, not a key. ` +
 			`Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
 	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):
-		return errors.New("there is other text beside the key, such as a label. Give only the key, age1…")
+		return errors.New("there is other text next to the key, such as a label. Pass only the key, age1…")
 	}
 	return errors.New("a key is mistyped, or of another kind. " + form)
 }

@@ -23,7 +23,7 @@ func encrypting(t testing.TB, m memory) (Folder, backupcrypt.Identities) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Folder{Store: m, Prefix: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File]},
+	return Folder{Store: m, Prefix: "a-", Recipients: to, Recheck: slices.Clone[[]chat.File], Versions: new(Versions)},
 		backupcrypt.Identities{key}
 }
 

@@ -2,6 +2,7 @@ package backupfiles
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,13 +50,18 @@ type Folder struct {
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
 	Fits func(size int64) bool
-	// Recheck selects the existing copies that Add and Lacking read to detect corruption. If it is nil, none are read.
+	// Recheck selects the copies that Lacking reads to detect decay, and those that Add replaces among the encrypted
+	// copies whose checksum is unknown. If it is nil, it selects none.
 	Recheck func([]chat.File) []chat.File
+	// Versions is what earlier calls of Lacking have found. It may be nil.
+	Versions *Versions
+	// Widening is called before Lacking reads all copies, because a selected one was damaged. It may be nil.
+	Widening func()
 	// Removed reports whether the server that wrote a claim or notice was removed from the cluster. It may be nil.
 	Removed func(note string) bool
 
 	// Base optionally names an earlier backup whose attachments are known to be in the folder. If it has all that the
-	// new backup needs, Add neither lists nor rechecks the folder.
+	// new backup needs, Add doesn't list the folder.
 	Base string
 
 	// Recipients are the keys for which Add encrypts. If it is nil, Add doesn't encrypt.
@@ -91,13 +97,11 @@ func (d Folder) Add(
 	if err := d.writeNote(ctx, claim, keys); err != nil {
 		return nil, err
 	}
-	if err := d.clearNotes(ctx, claim); err != nil {
-		return nil, err
-	}
+	_ = d.clearNotes(ctx, claim) // a location that refuses deletions must still get backups, and Sweep reports the error
 	err := d.readNotes(ctx, noticeSuffix, func(note string, key chat.FileKey) error {
-		if keys[key] {
+		if keys[key] && path.Base(note) != d.Prefix+noticeSuffix { // this server's own notice is obsolete
 			return fmt.Errorf(
-				"another server is deleting file %d, which this backup needs. If that server is gone for good, delete %s in the folder of backups",
+				"another server is deleting file %d, which this backup needs. If that server is permanently lost, delete %s in the backup location",
 				key.ID, note,
 			)
 		}
@@ -135,16 +139,7 @@ func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File,
 	if err != nil {
 		return nil, err
 	}
-	var old []chat.File
-	for _, f := range files {
-		if c := d.storedForm(f); have.has(c) {
-			old = append(old, c)
-		}
-	}
-	decayed, err := d.recheck(ctx, old, have, known)
-	if err != nil {
-		return nil, err
-	}
+	decayed := d.findUnusable(files, have, known)
 	wanted := slices.DeleteFunc(slices.Clone(files), func(f chat.File) bool {
 		c := d.storedForm(f)
 		return have.has(c) && !decayed[c.Key()]
@@ -170,7 +165,7 @@ func (d Folder) copyWhatFits(
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		large = append(large, Missing{File: f, Why: "the disk of the backups has no room for it"})
+		large = append(large, Missing{File: f, Why: "the backup disk does not have enough space for it"})
 		return false
 	}
 	var fitting []chat.File
@@ -192,27 +187,6 @@ func (d Folder) copyWhatFits(
 	return sortByID(append(missing, large...)), err
 }
 
-// recheck reads the copies that Recheck selects and returns those that fail verification.
-func (d Folder) recheck(ctx context.Context, copies []chat.File, have folderListing, known *crcTable) (keySet, error) {
-	if d.Recheck == nil {
-		return nil, nil
-	}
-	bad := keySet{}
-	plain := []chat.File(nil)
-	for _, c := range d.Recheck(copies) {
-		if key := c.Key(); !have.encrypted[key] {
-			plain = append(plain, c)
-		} else if !d.matchesCRC(ctx, have.name(key), known.byKey[key]) {
-			bad[key] = true
-		}
-	}
-	decayed, err := Copy(ctx, "checking earlier copies", plain, Sources{InFolder("", d.Store, FolderName)}, Discard)
-	for _, m := range decayed {
-		bad[m.Key()] = true
-	}
-	return bad, err
-}
-
 // Sweep deletes unreferenced attachments and anything left by crashes. It must not run concurrently with this server's
 // Add.
 func (d Folder) Sweep(ctx context.Context) (err error) {
@@ -220,16 +194,16 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		return err
 	}
 	have, err := d.list(ctx)
-	if err != nil || len(have.sizes)+len(have.drafts) == 0 {
+	if err != nil || len(have.entries)+len(have.drafts) == 0 {
 		return err
 	}
 	doomed := keySet{}
 	read := map[objstore.Entry]bool{}
-	for key := range have.sizes {
+	for key := range have.entries {
 		doomed[key] = true
 	}
-	var unsure error // why possibly unreferenced encrypted copies were kept
-	defer func() { err = errors.Join(err, unsure) }()
+	var unsure error // why possibly unreferenced copies were kept
+	defer func() { err = cmp.Or(err, unsure) }()
 	spare := func() error {
 		err := d.readNotes(ctx, claimSuffix, func(_ string, key chat.FileKey) error {
 			delete(doomed, key)
@@ -241,9 +215,9 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		}
 		unread, err := d.keepReferenced(ctx, doomed, have, read)
 		for key := range doomed {
-			if unread != "" && have.encrypted[key] {
+			if unread != nil && (have.encrypted[key] || !errors.Is(unread, ErrNoManifest)) {
 				delete(doomed, key)
-				unsure = fmt.Errorf("%s may need them: %w. Put its manifest there, or delete it", unread, ErrNoManifest)
+				unsure = unread
 			}
 		}
 		return err
@@ -255,7 +229,12 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	if err := d.writeNote(ctx, notice, doomed); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, d.Store.Remove(ctx, path.Join(notesFolder, notice))) }()
+	defer func() {
+		if failed := d.Store.Remove(ctx, path.Join(notesFolder, notice)); failed != nil {
+			// An empty notice doesn't block the other servers.
+			err = cmp.Or(err, errors.Join(failed, d.writeNote(ctx, notice, nil)))
+		}
+	}()
 	if err := spare(); err != nil {
 		return err
 	}
@@ -271,16 +250,28 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	return nil
 }
 
+// UnreadError means that Sweep has kept copies, because it cannot tell which ones a backup needs.
+type UnreadError struct {
+	Backup string
+	Err    error
+}
+
+func (e *UnreadError) Error() string {
+	return fmt.Sprintf("%s may need them, and cannot be read: %v. Repair or delete that backup", e.Backup, e.Err)
+}
+
+func (e *UnreadError) Unwrap() error { return e.Err }
+
 // keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
-// the ones it reads to that set. If an encrypted backup has no usable manifest, its name is returned as unread.
+// the ones it reads to that set. unread is an UnreadError if the references of a backup are unknown.
 func (d Folder) keepReferenced(
 	ctx context.Context, doomed keySet, have folderListing, read map[objstore.Entry]bool,
-) (unread string, err error) {
+) (unread, err error) {
 	lacking := map[chat.FileID]bool{}
 	for again := true; again; {
 		entries, err := d.Store.List(ctx, "")
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		again = false
 		for _, e := range entries {
@@ -293,9 +284,11 @@ func (d Folder) keepReferenced(
 			case errors.Is(err, fs.ErrNotExist):
 				again = true // the backup may have been renamed
 			case errors.Is(err, ErrNoManifest):
-				unread = e.Name
+				unread = cmp.Or[error](unread, &UnreadError{e.Name, err})
+			case errors.Is(err, objstore.ErrArchived): // this takes precedence, because it may need unencrypted copies
+				unread = &UnreadError{e.Name, objstore.ErrArchived}
 			case err != nil:
-				return "", fmt.Errorf("find the files that %s needs: %w", e.Name, err)
+				return nil, fmt.Errorf("find the files that %s needs: %w", e.Name, err)
 			}
 			for _, f := range files {
 				delete(doomed, f.Key())
@@ -311,93 +304,16 @@ func (d Folder) keepReferenced(
 	return unread, nil
 }
 
-// Shortfall summarises the attachments of one backup that are missing or corrupt in the folder. It excludes attachments
-// that were already lost when the backup was taken.
-type Shortfall struct {
-	Files, Bytes int64
-	Example      string // description of one of the problems
-}
-
-// Lacking returns a Shortfall for each named backup with missing or corrupt attachments. It checks the size of every
-// copy, but reads only those that Recheck selects.
-func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortfall, error) {
-	have, err := d.list(ctx)
-	if err != nil {
-		return nil, err
-	}
-	damaged, err := d.findCorrupt(ctx, names, have)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]Shortfall{}
-	return found, d.forEachReferenced(ctx, names, func(name string, c chat.File) {
-		isCertain, isBad := damaged[c.Key()]
-		if have.has(c) && !isBad {
-			return
-		}
-		s := Shortfall{found[name].Files + 1, found[name].Bytes + c.Size, fmt.Sprintf("file %d is missing", c.ID)}
-		if _, there := have.sizes[c.Key()]; there {
-			s.Example = have.name(c.Key()) + " is damaged or cannot be read"
-		}
-		if isBad && !isCertain {
-			s.Example = have.name(c.Key()) + " cannot be verified while another server's backup is unfinished"
-		}
-		found[name] = s
-	})
-}
-
-// findCorrupt runs recheck on the copies that the named backups reference. It reads each copy once and skips encrypted
-// copies whose CRC is unknown.
-func (d Folder) findCorrupt(ctx context.Context, names []string, have folderListing) (keySet, error) {
-	if d.Recheck == nil {
-		return nil, nil
-	}
-	known, err := d.readCRCs(ctx, have)
-	if err != nil {
-		return nil, err
-	}
-	copies := map[chat.FileKey]chat.File{}
-	if err := d.forEachReferenced(ctx, names, func(_ string, c chat.File) {
-		if key := c.Key(); have.has(c) && (!have.encrypted[key] || known.byKey[key] != nil) {
-			copies[key] = c
-		}
-	}); err != nil {
-		return nil, err
-	}
-	bad, err := d.recheck(ctx, slices.Collect(maps.Values(copies)), have, known)
-	if err != nil || len(bad) == 0 {
-		return nil, err
-	}
-	return bad, d.dropRewritten(ctx, bad, have)
-}
-
-// forEachReferenced calls visit for each copy that the named backups reference, except lost attachments. It skips a
-// backup that has just been pruned.
-func (d Folder) forEachReferenced(ctx context.Context, names []string, visit func(name string, c chat.File)) error {
-	for _, name := range names {
-		copies, err := d.referencedCopies(ctx, name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("find the files that %s needs: %w", name, err)
-		}
-		for _, c := range copies {
-			if c.State != chat.FileLost {
-				visit(name, c)
-			}
-		}
-	}
-	return nil
-}
-
 // HasFiles reports whether the folder is known to contain at least one attachment.
 func (d Folder) HasFiles(ctx context.Context) bool {
 	have, _ := d.list(ctx)
-	return len(have.sizes) > 0
+	return len(have.entries) > 0
 }
 
 // folderListing indexes the contents of the attachment folder. Files whose names aren't attachment keys don't belong to
 // Parley and are ignored.
 type folderListing struct {
-	sizes     map[chat.FileKey]int64
+	entries   map[chat.FileKey]objstore.Entry
 	encrypted keySet
 	drafts    map[chat.FileKey][]string // paths of unfinished copies
 }
@@ -410,12 +326,12 @@ func (l folderListing) name(key chat.FileKey) string {
 }
 
 func (l folderListing) has(f chat.File) bool {
-	size, there := l.sizes[f.Key()]
-	return there && size == f.Size
+	e, there := l.entries[f.Key()]
+	return there && e.Size == f.Size && !e.IsArchived
 }
 
 // add records a finished or unfinished copy.
-func (l folderListing) add(folder, name string, size int64) {
+func (l folderListing) add(folder, name string, e objstore.Entry) {
 	whole := path.Join(folder, name)
 	if final, isDraft := objstore.Draft(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
@@ -428,19 +344,19 @@ func (l folderListing) add(folder, name string, size int64) {
 	if !ok || bare != attachmentPath(FolderName, key) { // a restore would not find it at this path
 		return
 	}
-	l.sizes[key] = size
+	l.entries[key] = e
 	if encrypted {
 		l.encrypted[key] = true
 	}
 }
 
 func (d Folder) list(ctx context.Context) (folderListing, error) {
-	l := folderListing{map[chat.FileKey]int64{}, keySet{}, map[chat.FileKey][]string{}}
+	l := folderListing{map[chat.FileKey]objstore.Entry{}, keySet{}, map[chat.FileKey][]string{}}
 	if tree, is := d.Store.(objstore.TreeLister); is {
 		entries, err := tree.ListTree(ctx, FolderName)
 		for _, e := range entries {
 			if part, name := path.Split(e.Name); len(part) == len("00/") {
-				l.add(path.Join(FolderName, part), name, e.Size)
+				l.add(path.Join(FolderName, part), name, e)
 			}
 		}
 		return l, err
@@ -459,7 +375,7 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 			return l, err
 		}
 		for _, e := range entries {
-			l.add(folder, e.Name, e.Size)
+			l.add(folder, e.Name, e)
 		}
 	}
 	return l, nil
@@ -519,7 +435,9 @@ func (d Folder) clearNotes(ctx context.Context, keep string) error {
 	for _, e := range entries {
 		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Prefix) && e.Name != keep) ||
 			(d.Removed != nil && d.Removed(name)) {
-			err = errors.Join(err, d.Store.Remove(ctx, path.Join(notesFolder, e.Name)))
+			if err := d.Store.Remove(ctx, path.Join(notesFolder, e.Name)); err != nil {
+				return err
+			}
 		}
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -279,16 +280,19 @@ func TestSweepBesideAnotherServersBackup(t *testing.T) {
 // A copy that has decayed or vanished is made again. One without room is reported, and the backup is made without it.
 func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	m := newMemory()
-	a := Folder{Store: m, Prefix: "a-", Recheck: func(files []chat.File) []chat.File { return files }}
+	a := Folder{Store: m, Prefix: "a-", Recheck: slices.Clone[[]chat.File], Versions: new(Versions)}
 	mustBackUp(t, a, "1", 1, 2)
 	m.files[attachmentPath(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, attachmentPath(FolderName, filesOf(2)[0].Key()))
 	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil ||
-		lacking["a-1.backup"] != (Shortfall{2, Bytes(filesOf(1, 2)), "file 2 is missing"}) {
+		!reflect.DeepEqual(lacking["a-1.backup"], Shortfall{2, Bytes(filesOf(1, 2)), []chat.FileID{1, 2}, "file 2 is missing"}) {
 		t.Errorf("lacking: %v %v", lacking, err)
 	}
 	mustBackUp(t, a, "2", 1, 2)
 	m.mustBeWhole(t, "after the next backup")
+	if lacking, err := a.Lacking(t.Context(), "a-2.backup"); err != nil || len(lacking) > 0 {
+		t.Errorf("after the next backup, lacking: %v %v", lacking, err)
+	}
 	a.Fits = func(size int64) bool { return size <= filesOf(3)[0].Size }
 	if missing, err := backUp(a, "3", cluster, 1, 3, 4); err != nil || len(missing) != 1 || missing[0].ID != 4 ||
 		m.files["a-3.backup"] == nil {
@@ -302,7 +306,7 @@ func TestWrongCopiesAreSkipped(t *testing.T) {
 		giving("long", func(s string) string { return s + "." }), giving("other", strings.ToUpper)}
 	m := newMemory()
 	missing, err := backUp(Folder{Store: m, Prefix: "a-"}, "1", bad, 1)
-	if err != nil || len(missing) != 1 || strings.Count(missing[0].Why, "damaged") != 3 || len(m.files) != 1 {
+	if err != nil || len(missing) != 1 || strings.Count(missing[0].Why, "corrupt") != 3 || len(m.files) != 1 {
 		t.Errorf("missing: %v %v; %d files", missing, err, len(m.files))
 	}
 	var out bytes.Buffer

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/objstore"
 	"parley/realnet/backup"
 )
 
@@ -85,9 +86,9 @@ func checksumOf(ctx context.Context, r io.Reader) (c Checksum, err error) {
 
 // Errors from verifying an encrypted backup.
 var (
-	ErrDamaged    = errors.New("its checksum does not match: it is damaged")
+	ErrDamaged    = errors.New("it is corrupt: its checksum does not match")
 	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix +
-		" file beside it is missing, damaged or another backup's")
+		" file next to it is missing, is corrupt or belongs to another backup")
 )
 
 func (m *Manifest) encode() []byte {
@@ -114,7 +115,7 @@ func decodeManifest(data []byte) (*Manifest, error) {
 
 func (d Folder) readManifest(ctx context.Context, name string) (*Manifest, error) {
 	data, err := d.readAll(ctx, name+ManifestSuffix)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, objstore.ErrArchived) {
 		return nil, ErrNoManifest
 	} else if err != nil {
 		return nil, err

@@ -1,9 +1,13 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -11,6 +15,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
+	"parley/internal/durable"
 	"parley/internal/textformat"
 	"parley/realnet"
 )
@@ -20,55 +25,158 @@ type attachmentCheck struct {
 	backupName string    // the latest backup at the time of the check
 	readAt     time.Time // when that backup had last been verified
 	problem    string
+	missing    int64 // how many attachments that backup lacked
+	// needsRepair is true if copies were lost or found to be corrupt after that backup had been taken.
+	needsRepair bool
 
-	retryAt time.Time // when the result expires
+	retryAt  time.Time // when the result expires
+	olderDue time.Time // when the attachments of the earlier backups must be checked again
 }
 
-// checkAttachments checks that the shared folder has the attachments of the backups. It runs whenever the latest backup
-// has been reread or the previous result has expired.
-func (s *scheduler) checkAttachments(ctx context.Context) {
+// copySelection selects the copies that a check reads, like backupfiles.Folder.Recheck.
+type copySelection func([]chat.File) []chat.File
+
+// checkAttachmentsIfDue runs checkAttachments if the latest backup has been reread or the previous result has expired.
+// On a disk, it also reads the next 24th of the copies every hour.
+func (s *scheduler) checkAttachmentsIfDue(ctx context.Context) {
 	last := s.folder.find(s.plan.last)
 	if !last.isIntact(s.now()) {
 		s.lastFileCheck = attachmentCheck{}
 		return
 	}
-	if last.name == s.lastFileCheck.backupName && last.readAt.Equal(s.lastFileCheck.readAt) &&
-		s.now().Before(s.lastFileCheck.retryAt) {
+	before := s.lastFileCheck
+	hour := s.now().Unix() / 3600
+	from := cmp.Or(s.copiesReadInHour, hour)
+	isFresh := last.name == before.backupName && last.readAt.Equal(before.readAt) && s.now().Before(before.retryAt)
+	isReadingDue := !s.folder.isMetered() && hour > from && (before.problem == "" || !isFresh)
+	if isFresh && !isReadingDue {
 		return
 	}
-	defer s.warnIfSlow(last.info.Size, s.plan.Dir+" does not answer")()
-	err := s.folder.checkFiles(ctx, nil, s.now())
-	if ctx.Err() != nil {
+	var selection copySelection
+	if isReadingDue || len(s.suspectFiles) > 0 {
+		selection = func(copies []chat.File) []chat.File {
+			return slices.DeleteFunc(copies, func(f chat.File) bool {
+				isItsTurn := isReadingDue && (int64(f.ID%24)+23-from%24)%24 < hour-from
+				return !isItsTurn && !s.suspectFiles[f.ID]
+			})
+		}
+	}
+	if !s.checkAttachments(ctx, selection) {
 		return
 	}
-	known := attachmentCheck{backupName: last.name, readAt: last.readAt, retryAt: s.now().Add(attachmentCheckInterval)}
-	if err != nil {
-		known.problem = "the files of the latest backup cannot be listed: " + err.Error()
-		known.retryAt = s.now().Add(bucketRetryInterval)
-	} else if l := last.missingFiles; l.Files > 0 {
-		known.problem = fmt.Sprintf("the latest backup lacks %s: %s",
-			textformat.FilesAndBytes(l.Files, l.Bytes), s.explainMissingFiles(l.Bytes))
+	s.copiesReadInHour = from
+	if isReadingDue || hour < from {
+		s.copiesReadInHour = hour
 	}
-	if known.problem != "" && known.problem != s.lastFileCheck.problem {
-		s.log.Warn(known.problem)
+	s.suspectFiles = nil
+	if s.lastFileCheck.missing > before.missing {
+		s.lastFileCheck.needsRepair = true
 	}
-	s.lastFileCheck = known
 }
 
-// explainMissingFiles returns the likely reason why attachments totalling the given size are missing from the folder,
-// and the remedy.
-func (s *scheduler) explainMissingFiles(bytes int64) string {
-	const elsewhere = "Make room, or start the server once with --backups DIR on another disk, or with --backups URL of a bucket"
+// checkAttachments checks that the shared folder has the attachments of the backups, and reports whether it could tell.
+// The latest backup must be intact.
+func (s *scheduler) checkAttachments(ctx context.Context, selection copySelection) bool {
+	last := s.folder.find(s.plan.last)
+	before := s.lastFileCheck
+	now := s.now()
+	next := attachmentCheck{backupName: last.name, readAt: last.readAt, olderDue: now.Add(attachmentCheckInterval)}
+	backups := s.folder.files
+	if s.folder.isMetered() && last.name == before.backupName && now.Before(before.olderDue) && selection == nil {
+		backups = []*backupFile{last}
+		next.olderDue = before.olderDue
+	}
+	findings := s.versions.Findings
+	err := s.findMissingFiles(ctx, backups, selection)
+	if ctx.Err() != nil {
+		return false
+	}
+	// A listing costs one request per thousand copies.
+	next.retryAt = now.Add(min(recentCheckInterval*time.Duration(1+s.versions.Len()/1000), attachmentCheckInterval))
+	if !s.folder.isMetered() {
+		next.retryAt = now.Add(diskCheckInterval)
+	}
+	next.missing = last.missingFiles.Files
+	next.needsRepair = (before.needsRepair && last.name == before.backupName) || s.versions.Findings > findings
+	if err != nil {
+		next.problem = "cannot check the attachments of the latest backup: " + err.Error()
+		next.retryAt = s.now().Add(bucketRetryInterval)
+		next.olderDue = time.Time{}
+		next.missing = before.missing
+	} else if l := last.missingFiles; l.Files > 0 {
+		next.problem = fmt.Sprintf("a restore of the latest backup would lack %s: %s",
+			textformat.FilesAndBytes(l.Files, l.Bytes), s.explainMissingFiles(l))
+	} else {
+		next.needsRepair = false
+	}
+	if next.problem != "" && next.problem != before.problem {
+		s.log.Warn(next.problem)
+	}
+	s.lastFileCheck = next
+	if objstore.IsDamage(err) { // a backup or its manifest has decayed
+		s.reverifyBackups()
+	}
+	return err == nil
+}
+
+// findMissingFiles runs Folder.checkFiles under a watchdog, and saves the versions of the copies.
+func (s *scheduler) findMissingFiles(ctx context.Context, backups []*backupFile, selection copySelection) error {
+	warning := s.plan.Dir + " did not respond"
+	done := s.warnIfSlow(backups[0].info.Size, warning)
+	defer func() { done() }()
+	allow := func(bytes int64) {
+		done()
+		done = s.warnIfSlow(backups[0].info.Size+bytes, warning)
+	}
+	var allBytes int64
+	shared := s.folder.attachmentFolder()
+	shared.Versions = s.versions
+	if selection != nil {
+		shared.Recheck = func(copies []chat.File) []chat.File {
+			allBytes = backupfiles.Bytes(copies)
+			copies = selection(copies)
+			allow(backupfiles.Bytes(copies))
+			return copies
+		}
+	}
+	shared.Widening = func() {
+		allow(allBytes)
+		s.lastFileCheck.problem = "an attachment in " + s.plan.Dir + " is corrupt, so the server is reading all of them"
+		s.publishStatus()
+	}
+	err := s.folder.checkFiles(ctx, shared, backups, s.now())
+	if s.versions.IsEdited {
+		data := s.versions.Encode()
+		// The next check tries again, and a corrupt copy is reported until the file has led to its replacement.
+		s.versions.IsEdited = durable.Replace(filepath.Join(s.data.Path, versionsFile), func(draft *os.File) error {
+			_, err := draft.Write(data)
+			return err
+		}) != nil
+	}
+	return err
+}
+
+// versionsFile is the file in the data directory with the backupfiles.Versions of the current location.
+const versionsFile = "backup-copies"
+
+func loadVersions(data string) *backupfiles.Versions {
+	text, _ := os.ReadFile(filepath.Join(data, versionsFile)) // without it, the next listing is trusted
+	return backupfiles.DecodeVersions(text)
+}
+
+// explainMissingFiles returns the likely reason why attachments are missing from the folder, and the remedy.
+func (s *scheduler) explainMissingFiles(l backupfiles.Shortfall) string {
+	const elsewhere = "Free up space, or move the backups to another disk or to S3"
 	free, known := s.freeSpace(s.plan.Dir)
 	reserved := localdisk.ReservedSpace(s.plan.Dir, s.data.Path, s.settings())
 	switch {
-	case s.folder.directory() == "" || !known || bytes <= free-reserved:
-		return s.plan.Dir +
-			" had no room or has lost them, or no server with a copy answered. The next backup tries again"
+	case s.folder.directory() == "" || !known || l.Bytes <= free-reserved:
+		return l.Example + textformat.AndMore(int(l.Files)-1) + " in " + s.plan.Dir +
+			". The next backup copies what a running server still has"
 	case localdisk.OnServersDisk(s.plan.Dir, s.data.Path):
-		return s.plan.Dir + " is on the server's own disk, and the chat needs the room that is left there. " + elsewhere
+		return s.plan.Dir + " is on the server's own disk, whose remaining space is reserved for the chat. " + elsewhere
 	}
-	return s.plan.Dir + " has no room for them. " + elsewhere
+	return s.plan.Dir + " does not have enough space for them. " + elsewhere
 }
 
 // sweepFiles deletes the attachments that only the pruned backups needed.
@@ -77,10 +185,14 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 	for _, b := range s.folder.files {
 		bytes += b.info.Size
 	}
-	defer s.warnIfSlow(bytes, s.plan.Dir+" does not answer")()
-	if err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
-		s.lastErr = fmt.Errorf("the files of old backups pile up: %w", err)
-		s.log.Error("the files of old backups cannot be deleted", "err", err)
+	defer s.warnIfSlow(bytes, s.plan.Dir+" did not respond")()
+	err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix)
+	s.sweepNote = ""
+	if errors.As(err, new(*backupfiles.UnreadError)) { // only a note, like every bad earlier backup
+		s.sweepNote = "unused attachments are kept, because " + err.Error()
+	} else if err != nil && ctx.Err() == nil {
+		s.lastErr = fmt.Errorf("cannot delete the attachments of old backups: %w", err)
+		s.log.Error("cannot delete the attachments of old backups", "err", err)
 	}
 }
 
@@ -95,28 +207,19 @@ func sampleForRecheck(copies []chat.File) []chat.File {
 	return copies[:n]
 }
 
-// recheckDays is the interval at which each attachment copy in a backup directory is hashed again. It is prime, so that
-// any schedule eventually covers every day of the cycle.
-const recheckDays = 31
-
 // SharedFolder returns the attachment folder to which a new backup of the server in data adds its copies. On a disk,
 // they leave enough free space for the next backup's rows, and for a server on the same disk.
 func SharedFolder(
 	store objstore.Store, data string, home *realnet.Home, settings chat.Settings, base string,
 ) backupfiles.Folder {
-	shared := backupfiles.Folder{Store: store, Prefix: Prefix(home), Base: base, Recheck: sampleForRecheck}
+	shared := backupfiles.Folder{Store: store, Prefix: Prefix(home), Base: base, Recheck: sampleForRecheck,
+		Versions: loadVersions(data)}
 	if dir := store.Traits().Directory; dir != "" {
 		reserved := localdisk.ReservedSpace(dir, data, settings)
 		shared.Fits = func(size int64) bool {
 			free, known := realnet.FreeSpace(dir)
 			return !known || size <= free-reserved
 		}
-		day := uint64(time.Now().Unix() / (24 * 60 * 60))
-		shared.Recheck = func(copies []chat.File) []chat.File {
-			return slices.DeleteFunc(copies, func(f chat.File) bool { return (uint64(f.ID)+day)%recheckDays != 0 })
-		}
-	} else if base != "" {
-		shared.Recheck = nil
 	}
 	return shared
 }

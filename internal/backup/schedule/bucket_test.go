@@ -100,7 +100,7 @@ func TestRefusingBucketLosesNoBackup(t *testing.T) {
 	n.s3.Refuses.Store("/chat")
 	n.pass(day)
 	if status := n.state.statusAt(n.clock); !strings.Contains(status.Error, "access is denied") ||
-		strings.Contains(status.Error+n.said.String(), "is lost") {
+		strings.Contains(status.Error+n.said.String(), "missing or corrupt") {
 		t.Errorf("status: %v\nlog: %s", status, n.said.String())
 	}
 	n.s3.Refuses.Store("")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore"
 	"parley/realnet"
@@ -15,10 +16,10 @@ import (
 
 // Verdict is the result of checking one backup.
 type Verdict struct {
-	Name       string
-	Problem    string // empty if the backup is good
-	Recipients string // their fingerprint; empty if the backup is not encrypted
-	LacksFiles bool
+	Name         string
+	Problem      string // empty if the backup is good
+	Recipients   string // their fingerprint; empty if the backup is not encrypted
+	MissingFiles []chat.FileID
 }
 
 // Check verifies the server's backups in the plan's location, newest first. hasGood is true if the current cluster has
@@ -30,7 +31,7 @@ func Check(ctx context.Context, data DataDir, home *realnet.Home, plan Plan) (li
 	}
 	now := time.Now()
 	for _, b := range f.files {
-		list = append(list, Verdict{b.name, b.problem(now), b.recipients, b.missingFiles.Files > 0})
+		list = append(list, Verdict{b.name, b.problem(now), b.recipients, b.missingFiles.IDs})
 	}
 	return list, f.newestGood(now) != nil, nil
 }

@@ -38,6 +38,8 @@ func (s *Service) LogTap() *logtap.Tap {
 func (s *Service) OpenShipper(ctx context.Context, tap *logtap.Tap, log *slog.Logger) (run func(context.Context)) {
 	data := s.cfg.Data.Path
 	s.shipper.Store(nil)
+	plan, _ := LoadPlan(s.cfg.Data, s.cfg.Flags)        // the scheduler reports the error
+	s.offSite.has.Store(s.cfg.Data.isOffSite(plan.Dir)) // before the first status
 	disk := host.From(ctx).Store()
 	home, err := realnet.LoadHome(data) // the scheduler reports the error
 	if tap == nil || err != nil {
@@ -80,7 +82,7 @@ type mountedDirectory struct {
 
 func (d mountedDirectory) Put(ctx context.Context, name string, size int64, r io.Reader) error {
 	if localdisk.MountPoint(string(d.Dir)) != d.mount {
-		return fmt.Errorf("the disk that held the backups is not mounted at %s", d.mount)
+		return fmt.Errorf("the backup disk is not mounted at %s", d.mount)
 	}
 	return d.Dir.Put(ctx, name, size, r)
 }
@@ -115,11 +117,7 @@ const logCheckInterval = 6 * time.Hour
 // s.folder.pinned and s.folder.needed are up to date.
 func (s *scheduler) pruneLog(ctx context.Context) bool {
 	f := s.folder
-	head := backuplog.Head{}
-	isSettled := true
-	if shipper := s.state.shipper.Load(); shipper != nil {
-		head, isSettled = shipper.Head()
-	}
+	head, isSettled := s.logHead()
 	hasSegments := slices.Contains(f.logServers, f.logServer())
 	if !isSettled || s.blockedBy != nil {
 		return !hasSegments
@@ -130,6 +128,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		f.needed = nil
 		return true
 	}
+	s.scheduleRereading()
 	inputs := fmt.Sprint(head.Series, head.Losses, f.inherited, hasSegments)
 	for _, b := range f.files {
 		inputs += fmt.Sprint(b.name, b.head.Index, b.readErr == nil)
@@ -156,7 +155,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		}
 	}
 	if err != nil && s.lastLogCheck.err == nil {
-		s.log.Error("the segments of continuous backup cannot be checked or pruned", "err", err)
+		s.log.Error("cannot check or prune the segments of continuous backup", "err", err)
 	}
 	s.lastLogCheck = logCheck{head.Series, inputs, start, err, pause, s.now().Add(pause)}
 	if start == unknownStart {
@@ -171,7 +170,7 @@ var errSeriesChanged = errors.New("a new series has begun")
 
 func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (start uint64, err error) {
 	f := s.folder
-	survey, err := backuplog.TakeSurvey(ctx, f.store, f.logServer(), head)
+	survey, err := s.surveyAndCheck(ctx, head)
 	if err != nil {
 		return unknownStart, err
 	}
@@ -188,6 +187,9 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 	isGap := head.Series != "" && last.isIntact(s.now()) && last.head.Index < plan.Start
 	if isGap && slices.ContainsFunc(survey.Spans, func(st backuplog.Span) bool { return st.To.Index < plan.Start }) {
 		s.log.Warn("continuous backup has a gap, so the server takes a full backup", "before index", plan.Start+1)
+	}
+	if checker := s.checker(); checker != nil {
+		checker.Expect(plan, survey)
 	}
 	err = plan.Apply(ctx, f.store, survey)
 	if f.hasAbandoned != survey.HasAbandoned() {
@@ -207,6 +209,9 @@ func (s *scheduler) logNeedsBackup(now time.Time) bool {
 	}
 	last := s.folder.find(s.plan.last)
 	isProtected := last.isIntact(now) && last.prefix == s.folder.prefix && last.head.Index >= s.lastLogCheck.start
+	if slices.ContainsFunc(s.recentDamage(), func(d backuplog.Damage) bool { return d.IsSegment }) {
+		isProtected = false
+	}
 	shipper.SetProtected(s.lastLogCheck.series, isProtected)
 	return !isProtected
 }

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore"
@@ -39,17 +38,18 @@ type Folder struct {
 	files []*backupFile // backups with a prefix in clusterByPrefix, newest first
 	// inherited lists other backups of the clusters that this one was restored from, and backups from before a
 	// rollback.
-	inherited     []string
-	names         []string         // all backups in the folder
-	manifestSizes map[string]int64 // by backup name
+	inherited []string
+	names     []string                  // all backups in the folder
+	manifests map[string]objstore.Entry // by backup name
 
 	Leftovers     []Leftover      // backups that no schedule will prune
 	isUnencrypted map[string]bool // cached by findLeftovers, by backup name
 
-	logServers   []backuplog.ServerID // the servers that have segments of continuous backup here
-	hasAbandoned bool                 // some of this server's segments were abandoned by a rollback
-	pinned       []string             // the backups that those segments start from
-	needed       []string             // see backuplog.Pruning.Needed
+	logServers       []backuplog.ServerID // the servers that have segments of continuous backup here
+	reusedLogServers int                  // how many listings in a row have not refreshed logServers
+	hasAbandoned     bool                 // some of this server's segments were abandoned by a rollback
+	pinned           []string             // the backups that those segments start from
+	needed           []string             // see backuplog.Pruning.Needed
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -62,6 +62,7 @@ type backupFile struct {
 	readAt    time.Time
 	head      backup.Head
 	readErr   error // why verification failed
+	isSuspect bool  // it must be verified again
 	isForeign bool  // may belong to another server, so it is never pruned
 
 	recipients   string                // fingerprint of the recipients; empty if unencrypted
@@ -127,27 +128,27 @@ func (f *Folder) list(ctx context.Context) error {
 	entries, err := f.store.List(ctx, "")
 	var owners []backuplog.ServerID
 	if slices.ContainsFunc(entries, func(e objstore.Entry) bool { return e.Name == backuplog.FolderName }) && err == nil {
-		owners, err = backuplog.Servers(ctx, f.store)
+		owners, err = f.listLogServers(ctx)
 	}
 	if objstore.IsServiceError(err) { // keep the old listing: an unreachable bucket has lost nothing
 		return err
 	}
 	known := map[string]*backupFile{}
-	manifests := map[string]int64{}
+	manifests := map[string]objstore.Entry{}
 	for _, e := range entries {
 		if name, is := strings.CutSuffix(e.Name, backupfiles.ManifestSuffix); is {
-			manifests[name] = e.Size
+			manifests[name] = e
 		}
 	}
 	for _, b := range f.files {
-		if manifests[b.name] == f.manifestSizes[b.name] { // a changed manifest requires verifying again
+		if manifests[b.name] == f.manifests[b.name] { // a changed manifest requires verifying again
 			known[b.name] = b
 		}
 	}
 	f.files = nil
 	f.inherited = nil
 	f.names = nil
-	f.manifestSizes = manifests
+	f.manifests = manifests
 	f.logServers = owners
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name, ".backup") {
@@ -157,6 +158,19 @@ func (f *Folder) list(ctx context.Context) error {
 	}
 	slices.SortFunc(f.files, f.newestFirst)
 	return err
+}
+
+// listLogServers returns the servers that have segments here. Where requests cost money, most listings skip that once
+// this server's are known, unless a leftover may have been deleted.
+func (f *Folder) listLogServers(ctx context.Context) ([]backuplog.ServerID, error) {
+	const maxReuses = 5
+	isSettled := slices.Contains(f.logServers, f.logServer()) && len(f.Leftovers) == 0
+	if f.isMetered() && isSettled && f.reusedLogServers < maxReuses {
+		f.reusedLogServers++
+		return f.logServers, nil
+	}
+	f.reusedLogServers = 0
+	return backuplog.Servers(ctx, f.store)
 }
 
 // classifyEntry uses a file's name to list it as one of this server's backups, or as one inherited from before a
@@ -200,14 +214,15 @@ func (f *Folder) ancestor(id string) (realnet.Ancestor, bool) {
 // repeat the test restore that ran when the backup was created.
 func (f *Folder) verify(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
+	b.isSuspect = false
 	b.isForeign = false
 	b.recipients = ""
-	if b.head, b.readErr = readHead(ctx, f.store, b.info); b.readErr != nil && !b.info.Folder &&
-		!objstore.IsServiceError(b.readErr) {
+	b.head, b.readErr = readHead(ctx, f.store, b.info)
+	if b.readErr != nil && !b.info.Folder && !b.info.IsArchived && !objstore.IsServiceError(b.readErr) {
 		f.verifyEncrypted(ctx, b)
 	}
 	if b.readErr != nil {
-		if objstore.IsServiceError(b.readErr) {
+		if objstore.IsServiceError(b.readErr) && !errors.Is(b.readErr, objstore.ErrArchived) {
 			b.readAt = time.Time{}
 		}
 		return
@@ -215,9 +230,9 @@ func (f *Folder) verify(ctx context.Context, b *backupFile, now time.Time) {
 	switch h := &b.head; {
 	case h.Cluster != f.clusterByPrefix[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
 		b.isForeign = true
-		b.readErr = fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
+		b.readErr = fmt.Errorf("it contains a backup of server %q of cluster %.8q", h.Node, h.Cluster)
 	case h.Taken.Before(b.nameTime):
-		b.readErr = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
+		b.readErr = fmt.Errorf("it contains an older backup, from %s", h.Taken.Format(time.RFC3339))
 	}
 }
 
@@ -237,21 +252,19 @@ func (f *Folder) verifyEncrypted(ctx context.Context, b *backupFile) {
 	}
 }
 
-// checkFiles records which attachments are missing for each intact backup. It reads the copies that recheck selects.
-func (f *Folder) checkFiles(ctx context.Context, recheck func([]chat.File) []chat.File, now time.Time) error {
+// checkFiles records which attachments are missing for each of the given backups that is intact.
+func (f *Folder) checkFiles(ctx context.Context, shared backupfiles.Folder, backups []*backupFile, now time.Time) error {
 	var names []string
-	for _, b := range f.files {
+	for _, b := range backups {
 		if b.isIntact(now) {
 			names = append(names, b.name)
 		}
 	}
-	shared := f.attachmentFolder()
-	shared.Recheck = recheck
 	lacking, err := shared.Lacking(ctx, names...)
 	if err != nil {
 		return err
 	}
-	for _, b := range f.files {
+	for _, b := range backups {
 		b.missingFiles = lacking[b.name]
 	}
 	return nil
@@ -266,13 +279,16 @@ func (f *Folder) listAndVerify(ctx context.Context, files bool) error {
 	for _, b := range f.files {
 		f.verify(ctx, b, time.Now())
 	}
-	switch {
-	case !files:
+	if !files {
 		return ctx.Err()
-	case f.isMetered():
-		return f.checkFiles(ctx, sampleForRecheck, time.Now())
 	}
-	return f.checkFiles(ctx, slices.Clone, time.Now())
+	shared := f.attachmentFolder()
+	shared.Versions = loadVersions(f.data.Path)
+	shared.Recheck = slices.Clone
+	if f.isMetered() {
+		shared.Recheck = sampleForRecheck
+	}
+	return f.checkFiles(ctx, shared, f.files, time.Now())
 }
 
 // problem returns the reason why a backup is not good, or "" if no problem is known. It defines "good" for the status
@@ -281,7 +297,7 @@ func (b *backupFile) problem(now time.Time) string {
 	if why := b.fileProblem(now); why != "" || b.missingFiles.Files == 0 {
 		return why
 	}
-	return fmt.Sprintf("it lacks %s: %s", textformat.FilesAndBytes(b.missingFiles.Files, b.missingFiles.Bytes),
+	return fmt.Sprintf("it is missing %s: %s", textformat.FilesAndBytes(b.missingFiles.Files, b.missingFiles.Bytes),
 		b.missingFiles.Example)
 }
 
@@ -289,7 +305,7 @@ func (b *backupFile) problem(now time.Time) string {
 func (b *backupFile) fileProblem(now time.Time) string {
 	switch {
 	case b == nil:
-		return "it is gone"
+		return "it no longer exists"
 	case b.readErr != nil:
 		return b.readErr.Error()
 	case b.nameTime.After(now):
@@ -338,9 +354,9 @@ func (f *Folder) protectedPrefixes() map[string]bool {
 
 // renameBackup renames a backup. It copies any manifest first, so that the backup is never without one.
 func (f *Folder) renameBackup(ctx context.Context, b *backupFile, to string) error {
-	if size, has := f.manifestSizes[b.name]; has {
+	if manifest, has := f.manifests[b.name]; has {
 		if err := objstore.Copy(
-			ctx, f.store, b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
+			ctx, f.store, b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, manifest.Size,
 		); err != nil {
 			return err
 		}
@@ -362,10 +378,10 @@ func (f *Folder) delete(ctx context.Context, name string) error {
 // removeManifest drops a deleted backup from f.names and deletes its manifest.
 func (f *Folder) removeManifest(ctx context.Context, name string) error {
 	f.names = slices.DeleteFunc(f.names, func(n string) bool { return n == name })
-	if _, has := f.manifestSizes[name]; !has {
+	if _, has := f.manifests[name]; !has {
 		return nil
 	}
-	delete(f.manifestSizes, name)
+	delete(f.manifests, name)
 	return f.store.Remove(ctx, name+backupfiles.ManifestSuffix)
 }
 
@@ -373,11 +389,11 @@ func (f *Folder) removeManifest(ctx context.Context, name string) error {
 // belong to a renamed backup.
 func (f *Folder) removeOrphanedManifests(ctx context.Context) {
 	if slices.ContainsFunc(f.names, func(name string) bool {
-		return !backupName.MatchString(name) && f.manifestSizes[name] == 0
+		return !backupName.MatchString(name) && f.manifests[name].Size == 0
 	}) {
 		return
 	}
-	for name := range f.manifestSizes {
+	for name := range f.manifests {
 		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.names, name) {
 			_ = f.removeManifest(ctx, name) // a leftover manifest is harmless
 		}
@@ -407,7 +423,7 @@ func (f *Folder) statusNotes(now time.Time) (notes []string) {
 	var bad []string
 	for _, b := range f.files {
 		if why := b.problem(now); why != "" {
-			bad = append(bad, fmt.Sprintf("%s does not count: %s", f.Path(b.name), why))
+			bad = append(bad, fmt.Sprintf("%s cannot be used: %s", f.Path(b.name), why))
 		}
 	}
 	if len(bad) > 0 {

@@ -1,28 +1,20 @@
 package schedule
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/objstore"
-	"parley/internal/backup/objstore/bucket"
 	"parley/internal/textformat"
 	"parley/realnet"
 )
 
 // Leftover is a backup that an operator may assume to be gone, but that still contains data erased since.
-// parleyd status reports it, and parleyd backup delete removes it. Servers never delete one automatically, because it
-// may hold the only copy of some data.
+// parleyd status reports it, and parleyd backup delete removes it. It may hold the only copy of some data, so a server
+// deletes only the kind LeftoverFormerFolder, once newer backups have replaced it.
 type Leftover struct {
 	Kind          *LeftoverKind
 	Name          string
@@ -124,119 +116,4 @@ func (f *Folder) leftoverNotes() (notes []string) {
 			text+". To list and delete them:  "+f.data.Command("parleyd backup delete")+" --"+kind.Flag)
 	}
 	return notes
-}
-
-// FormerFoldersFile is a file in the data directory that lists, one per line, the directories and buckets that the
-// server used to write backups to.
-const FormerFoldersFile = "former-backup-folders"
-
-// FormerLocations returns the directories and buckets that a server used to write backups to.
-func FormerLocations(data string) []string {
-	text, _ := os.ReadFile(filepath.Join(data, FormerFoldersFile)) // most servers have no such file
-	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
-}
-
-func saveFormerFolder(data DataDir, dir string) error {
-	dirs := FormerLocations(data.Path)
-	// Don't record the default folder, which is always checked and moves with the data directory.
-	if slices.Contains(dirs, dir) || dir == data.DefaultFolder {
-		return nil
-	}
-	text := strings.Join(append(dirs, dir), "\n") + "\n"
-	return objstore.Dir(data.Path).Put(context.Background(), FormerFoldersFile, int64(len(text)), strings.NewReader(text))
-}
-
-// formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning
-// for each folder that can't be read.
-func formerFolders(
-	ctx context.Context, data DataDir, home *realnet.Home, plan Plan,
-) (folders []*Folder, unlisted []string) {
-	// Until the new folder has a backup, the old backups are the only ones and don't count as leftovers.
-	if plan.Dir != "" && plan.last == "" {
-		return nil, nil
-	}
-	for i, dir := range append([]string{data.DefaultFolder}, FormerLocations(data.Path)...) {
-		if dir == plan.Dir {
-			continue
-		}
-		f := newFolder(dir, data, home)
-		if err := f.list(ctx); err != nil {
-			if i > 0 && !errors.Is(err, fs.ErrNotExist) {
-				unlisted = append(unlisted,
-					fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s",
-						dir, err, filepath.Join(f.data.Path, FormerFoldersFile)))
-			}
-			continue
-		}
-		inUse := func(b *backupFile) bool {
-			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
-				!f.differsFrom(ctx, newFolder(plan.Dir, data, home), b.name)
-		}
-		// This is the current backup folder under another path.
-		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) {
-			continue
-		}
-		f.isFormer = true
-		f.findLeftovers(ctx, plan.recipient != "")
-		folders = append(folders, f)
-	}
-	return folders, unlisted
-}
-
-// differsFrom reports whether two folders certainly hold different backups under the same name, which happens if both
-// were made in the same second. Paths and inodes are unreliable, because one folder may be mounted twice. It compares
-// the files' first bytes instead, since each backup starts with a random key.
-func (f *Folder) differsFrom(ctx context.Context, other *Folder, name string) bool {
-	var starts [2][]byte
-	for i, folder := range []*Folder{f, other} {
-		r, err := folder.store.Get(ctx, name)
-		if err != nil {
-			return false
-		}
-		starts[i], err = io.ReadAll(io.LimitReader(r, 16<<10))
-		if errors.Join(err, r.Close()) != nil {
-			return false
-		}
-	}
-	return !bytes.Equal(starts[0], starts[1])
-}
-
-// watchFormerFolders keeps LeftoverBackups up to date. It runs separately from the scheduler, so that a hung old disk
-// doesn't delay backups.
-func (s *Service) watchFormerFolders(ctx context.Context) {
-	data := s.cfg.Data
-	var lookedWith Plan
-	var lookAt time.Time
-	for home, err := realnet.LoadHome(data.Path); err == nil; {
-		select {
-		case <-time.After(2 * time.Second):
-		case <-ctx.Done():
-			return
-		}
-		plan, damaged := LoadPlan(data, nil)
-		if damaged != nil || (plan == lookedWith && time.Now().Before(lookAt)) {
-			continue
-		}
-		folders, notes := formerFolders(ctx, data, home, plan)
-		for _, f := range folders {
-			notes = append(notes, f.leftoverNotes()...)
-		}
-		notes = append(notes, withheldNotes(data, plan)...)
-		for i := range notes {
-			notes[i] = textformat.OneLine(notes[i])
-		}
-		s.leftovers.Store(&notes)
-		lookedWith = plan
-		if slices.ContainsFunc(FormerLocations(data.Path), bucket.IsURL) {
-			lookAt = time.Now().Add(bucketScanInterval)
-		}
-	}
-}
-
-// LeftoverBackups returns the status notes about backups in former folders. It implements ServerConfig.LeftoverBackups.
-func (s *Service) LeftoverBackups() []string {
-	if notes := s.leftovers.Load(); notes != nil {
-		return *notes
-	}
-	return nil
 }

@@ -70,15 +70,15 @@ func TestEncryptedBackupsArePrunedWithoutTheKey(t *testing.T) {
 		n.must(p.Put(t.Context(), n.plan.last, 200, io.LimitReader(r, 200)))
 		n.must(r.Close())
 		n.pass(time.Hour)
-		n.shows(0, "", "it is damaged")
+		n.shows(0, "", "it is corrupt")
 		n.must(p.Remove(t.Context(), n.plan.last))
 		n.pass(time.Hour)
-		n.shows(0, "", "it is gone")
+		n.shows(0, "", "it no longer exists")
 		n.must(p.Remove(t.Context(), n.plan.last+backupfiles.ManifestSuffix))
 		n.pass(time.Hour, day, day, day, day)
 		n.leftoversAre("before-restore unchecked")
-		if len(n.folder.names) != n.plan.Keep+2 || len(n.folder.manifestSizes) != n.plan.Keep+1 {
-			t.Errorf("left are %q, and the manifests %v", n.folder.names, n.folder.manifestSizes)
+		if len(n.folder.names) != n.plan.Keep+2 || len(n.folder.manifests) != n.plan.Keep+1 {
+			t.Errorf("left are %q, and the manifests %v", n.folder.names, n.folder.manifests)
 		}
 	}
 }
@@ -90,8 +90,8 @@ func TestBackupWithoutItsFilesIsNotGood(t *testing.T) {
 	n.encrypt(10, chat.File{ID: 1, Size: 1, State: chat.FileStored})
 	n.freeSpace = func(string) (int64, bool) { return 2*localdisk.MinServerFreeBytes + 1000, true }
 	n.pass(day, day, day, time.Hour, time.Hour)
-	n.shows(-1, "the chat needs the room that is left there. Make room, or start the server once with --backups",
-		"it lacks 1 file")
+	n.shows(-1, "reserved for the chat. Free up space, or move the backups",
+		"it is missing 1 file")
 	if n.tries != 5 || len(n.folder.names) != 3 {
 		t.Errorf("%d attempts have left %q", n.tries, n.folder.names)
 	}

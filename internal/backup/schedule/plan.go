@@ -31,6 +31,7 @@ type Plan struct {
 
 	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
 	last           string // name of the latest backup
+	lastIndex      uint64 // its log index; 0 if that is unknown
 	lastMountPoint string // mount point of the disk that holds it
 
 	// futureDated lists, separated by spaces, the backups whose date is later than that of a backup created after them.
@@ -86,6 +87,7 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 	}
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last = old["last-backup"]
+		p.lastIndex, _ = strconv.ParseUint(old["last-backup-index"], 10, 64)
 		p.lastMountPoint = old["backup-mount"]
 		p.futureDated = old["backups-ahead"]
 		p.extra = old["extra-backups"]
@@ -94,13 +96,13 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 		(p.Every.Set(text) != nil || time.Duration(p.Every) < time.Second) {
 		p.Every = DefaultPlan.Every
 		p.fromFlags.every = ""
-		err = fmt.Errorf("%s is damaged: backup-every is %q", remembered.File(data.Path), text)
+		err = fmt.Errorf("%s is corrupt: backup-every is %q", remembered.File(data.Path), text)
 	}
 	if text := cmp.Or(p.fromFlags.keep, p.fromCluster.keep); text != "" {
 		if p.Keep, _ = strconv.Atoi(text); p.Keep < 1 {
 			p.Keep = DefaultPlan.Keep
 			p.fromFlags.keep = ""
-			err = fmt.Errorf("%s is damaged: backup-keep is %q", remembered.File(data.Path), text)
+			err = fmt.Errorf("%s is corrupt: backup-keep is %q", remembered.File(data.Path), text)
 		}
 	}
 	if _, named := changes["backups"]; err != nil && !named {
@@ -123,7 +125,9 @@ func LastKnownPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 // Save persists the plan in a data directory.
 func (p Plan) Save(data string) error {
 	lastFolder := p.Dir
+	lastIndex := fmt.Sprint(p.lastIndex)
 	if p.last == "" {
+		lastIndex = ""
 		lastFolder = ""
 	}
 	return remembered.Update(data, remembered.Settings{
@@ -132,7 +136,7 @@ func (p Plan) Save(data string) error {
 		RecipientKey:  p.recipient,
 		LocationKey:   p.fromCluster.dir,
 		"last-backup": p.last, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
-		"backups-ahead": p.futureDated, "extra-backups": p.extra,
+		"last-backup-index": lastIndex, "backups-ahead": p.futureDated, "extra-backups": p.extra,
 	})
 }
 
@@ -140,13 +144,13 @@ func (p Plan) Save(data string) error {
 func (p Plan) origin() string {
 	switch {
 	case p.fromFlags.dir == remembered.Off:
-		return "--backups off is remembered; --backups DIR schedules them, and --backups default follows the cluster"
+		return "the server was started with --backups off. To turn them on, pass --backups DIR, or --backups default for the cluster's settings"
 	case p.Dir == "":
-		return "--backups DIR schedules them, and parleyd set backup-every 1d does for all servers"
+		return "to turn them on, run parleyd set backup-every 1d, or pass --backups DIR for this server only"
 	case p.fromFlags == scheduleSettings{}:
-		return "the cluster's settings say so; --backups off ends them here, and parleyd set backup-every off everywhere"
+		return "using the cluster's settings. To turn them off, run parleyd set backup-every off, or pass --backups off for this server only"
 	}
-	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
+	return "using this server's remembered flags. To change that, pass --backups off, or --backups default for the cluster's settings"
 }
 
 // ParseRecipients parses the backup-recipient setting. It returns nil if backups are not encrypted.

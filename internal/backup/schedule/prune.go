@@ -104,10 +104,10 @@ func (f *Folder) expire(ctx context.Context, b *backupFile) error {
 // inspectionInterval is the longest time between the integrity checks of a bucket, unless backups are less frequent.
 const inspectionInterval = 24 * time.Hour
 
-// trustedBase returns the backup whose attachments the next one may assume to be in the bucket. It returns "" if the
-// next backup must inspect the folder: list it, read a sample of the copies, replace those that are missing or corrupt,
-// and delete those that are unused. In a directory that costs nothing, so every backup does it.
-func (s *scheduler) trustedBase(isExtra bool) string {
+// isInspectionDue reports whether the next backup must inspect the attachment folder: list it, read a sample of the
+// copies, and delete those that are unused. Otherwise it may assume that the copies of the latest backup are there. On a
+// disk that costs nothing, so every backup does it.
+func (s *scheduler) isInspectionDue(isExtra bool) bool {
 	age := s.now().Sub(s.inspectedAt)
 	limit := inspectionInterval
 	if !isExtra {
@@ -115,54 +115,61 @@ func (s *scheduler) trustedBase(isExtra bool) string {
 	}
 	isComplete := s.lastFileCheck.backupName == s.plan.last && s.lastFileCheck.problem == ""
 	isRecent := age >= 0 && age < limit
-	if s.folder.isMetered() && isComplete && isRecent && s.lastErr == nil {
-		return s.plan.last
-	}
-	return ""
+	return !s.folder.isMetered() || !isComplete || !isRecent || s.lastErr != nil
 }
 
 // cleanUp prunes old backups and their attachments after a new backup, and checks the attachments of the new one. If
 // the backup had a trusted base, it skips the work whose result can't have changed.
-func (s *scheduler) cleanUp(ctx context.Context, base string) {
+func (s *scheduler) cleanUp(ctx context.Context, a attempt) {
 	latest := s.folder.find(s.plan.last)
 	shared := s.folder.attachmentFolder()
-	mustSweep := base == ""
+	mustSweep := a.isInspection
+	isChecked := false
 	beforeDelete := func(string) {}
-	if base == "" {
+	if a.isInspection {
 		s.inspectedAt = latest.nameTime
 	} else {
 		references := shared.ReferencesOf(ctx, latest.name)
-		if shared.ReferencesOf(ctx, base).Covers(references) {
-			s.lastFileCheck.backupName = latest.name
-			s.lastFileCheck.readAt = latest.readAt
-		}
+		isChecked = a.base != "" && shared.ReferencesOf(ctx, a.base).Covers(references)
 		beforeDelete = func(name string) { mustSweep = mustSweep || !references.Covers(shared.ReferencesOf(ctx, name)) }
 	}
 	if !s.pruneLog(ctx) {
-		s.log.Warn("old backups are kept until the next one, because their segments could not be checked")
+		s.log.Warn("old backups were not pruned, because their segments could not be checked or pruned")
 	} else if err := s.folder.prune(ctx, s.plan, s.now(), beforeDelete); err != nil {
-		s.lastErr = fmt.Errorf("old backups pile up: %w", err)
-		s.log.Error("an old backup cannot be deleted", "err", err)
+		s.lastErr = fmt.Errorf("cannot delete old backups: %w", err)
+		s.log.Error("cannot delete an old backup", "err", err)
 	}
 	s.expireOldDirectories()
 	s.folder.findLeftovers(ctx, s.recipients != nil)
-	if base == "" {
-		s.folder.probeDeletion(ctx)
+	if a.isInspection && s.folder.directory() == "" {
+		s.folder.probe(ctx)
 	}
 	if mustSweep {
 		s.sweepFiles(ctx)
 	}
-	s.checkAttachments(ctx)
+	switch {
+	case isChecked:
+		s.lastFileCheck.backupName = latest.name
+		s.lastFileCheck.readAt = latest.readAt
+	case s.folder.isMetered() && a.isInspection:
+		s.checkAttachments(ctx, sampleForRecheck)
+	case !s.folder.isMetered() && a.isRequested:
+		s.checkAttachments(ctx, slices.Clone)
+	default:
+		s.checkAttachments(ctx, nil)
+	}
 }
 
 // KeptBackupsWarning is the warning for a backup bucket that keeps deleted objects.
 const KeptBackupsWarning = "the bucket keeps old versions of deleted objects, so it still contains pruned backups. " + bucket.KeptVersionsRemedy
 
-// probeDeletion writes and deletes a small object to find out whether the bucket keeps deleted versions, long before
-// the first backup is pruned.
-func (f *Folder) probeDeletion(ctx context.Context) {
-	if name := "parley-probe-" + f.prefix + "delete"; f.directory() == "" &&
-		f.store.Put(ctx, name, 1, strings.NewReader("x")) == nil {
-		_ = f.store.Remove(ctx, name) // pruning will report a missing delete permission
+// probe writes and deletes a small object, and reports whether it could write. That also shows whether a bucket keeps
+// deleted versions, long before the first backup is pruned.
+func (f *Folder) probe(ctx context.Context) bool {
+	name := "parley-probe-" + f.prefix + "delete"
+	if f.store.Put(ctx, name, 1, strings.NewReader("x")) != nil {
+		return false
 	}
+	_ = f.store.Remove(ctx, name) // pruning will report a missing delete permission
+	return true
 }

@@ -13,6 +13,8 @@ import (
 func readHead(ctx context.Context, store objstore.Store, e objstore.Entry) (backup.Head, error) {
 	if e.Folder {
 		return backup.Head{}, errors.New("it is not a regular file")
+	} else if e.IsArchived {
+		return backup.Head{}, objstore.ErrArchived
 	}
 	r := &objectReader{ctx: ctx, open: func() (io.ReadCloser, error) { return store.Get(ctx, e.Name) }}
 	defer r.close()

@@ -174,7 +174,9 @@ func TestBucketIsRepairedDaily(t *testing.T) {
 		}
 		n.pass(slices.Repeat([]time.Duration{time.Hour}, within)...)
 		n.must(n.folder.listAndVerify(t.Context(), false))
-		n.must(n.folder.checkFiles(t.Context(), slices.Clone, n.clock))
+		shared := n.folder.attachmentFolder()
+		shared.Recheck = slices.Clone
+		n.must(n.folder.checkFiles(t.Context(), shared, n.folder.files, n.clock))
 		if why := n.folder.find(n.plan.last).problem(n.clock); why != "" {
 			t.Errorf("%d hours after a copy began to %s: %s", within, harm, why)
 		}

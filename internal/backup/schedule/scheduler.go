@@ -14,9 +14,9 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
-	"parley/internal/health"
 	"parley/internal/textformat"
 	"parley/realnet"
 )
@@ -36,9 +36,10 @@ type scheduler struct {
 	// catchUp fetches the cluster's latest settings, and ends the scheduler's context if they change the plan.
 	catchUp func(context.Context)
 
-	settings   func() chat.Settings
-	recipients *backupcrypt.Recipients // parsed from the plan; nil for no encryption
-	sameDisk   bool                    // the folder is on the server's own disk
+	settings          func() chat.Settings
+	isOffSiteExpected func() bool             // the setting backup-off-site
+	recipients        *backupcrypt.Recipients // parsed from the plan; nil for no encryption
+	sameDisk          bool                    // the folder is on the server's own disk
 
 	savedPlan Plan  // the plan as last persisted
 	saveErr   error // why the current plan couldn't be persisted
@@ -50,7 +51,15 @@ type scheduler struct {
 	lostBackup backupLoss
 
 	lastLogCheck  logCheck
+	segments      segmentChecks
 	lastFileCheck attachmentCheck
+	versions      *backupfiles.Versions
+	// copiesReadInHour is the hour, counted from 1970, whose share of the copies on a disk has been read; 0 at first.
+	copiesReadInHour int64
+	suspectFiles     map[chat.FileID]bool // the next check reads their copies
+	sweepNote        string               // why unused copies were kept
+	complaint        *Complaint           // nil unless one is being handled
+	lastComplaintAt  time.Time
 	// inspectedAt is the time of the latest backup that included the integrity checks of a bucket. It is zero if the
 	// next backup must include them.
 	inspectedAt time.Time
@@ -76,7 +85,9 @@ const (
 
 	bucketScanInterval      = 10 * time.Minute // time between bucket listings
 	bucketRetryInterval     = 30 * time.Second // time until the next listing after a failure
-	attachmentCheckInterval = 6 * time.Hour    // each check lists the attachments in the bucket
+	attachmentCheckInterval = 6 * time.Hour    // longest time between listings of the attachments in a bucket
+	recentCheckInterval     = 59 * time.Minute // time between listings of what the latest point needs from a bucket
+	diskCheckInterval       = time.Minute      // the same for a disk
 
 	minDiskRate     = 256 << 10        // bytes per second; a slower disk is reported as hung
 	diskTimeoutBase = 10 * time.Second // time allowed for any disk operation, regardless of size
@@ -87,9 +98,10 @@ const (
 
 func newScheduler(data DataDir, home *realnet.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newFolder(plan.Dir, data, home), state: state, log: log,
-		now: time.Now, freeSpace: realnet.FreeSpace}
+		now: time.Now, freeSpace: realnet.FreeSpace, versions: loadVersions(data.Path)}
 	s.catchUp = func(context.Context) {}
 	s.settings = chat.DefaultSettings
+	s.isOffSiteExpected = func() bool { return true }
 	s.recipients, _ = ParseRecipients(plan.recipient) // validated by runPlan
 	return s
 }
@@ -113,33 +125,58 @@ func (s *scheduler) step(ctx context.Context) {
 	if requests > 0 {
 		s.nextScanAt = time.Time{}
 	}
+	s.acceptComplaint()
 	if s.folder.isMetered() {
 		s.scanBucketIfDue(ctx)
 	} else {
 		s.scanFolder(ctx)
 	}
-	s.checkAttachments(ctx)
+	s.checkAttachmentsIfDue(ctx)
 	s.pruneLog(ctx)
+	s.checkRecentSegments(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	s.publishStatus()
 	now := s.now()
+	logNeedsBackup := s.logNeedsBackup(now)
+	s.publishStatus()
 	last := s.folder.find(s.plan.last)
 	name := s.folder.nameAt(now)
 	isExtra := s.isCurrent(s.latestRegular(now), now)
-	isDue := s.logNeedsBackup(now) || !isExtra || !s.isCurrent(last, now) || s.owesBackup
+	isRepair := s.lastFileCheck.needsRepair || len(s.recentDamage()) > 0 || s.complaint != nil
+	isDue := !isExtra || !s.isCurrent(last, now) || s.owesBackup || logNeedsBackup
 	switch {
 	case s.blockedBy != nil:
 		s.state.requests.finish(requests, failedBackup(s.blockedBy))
 	case name == s.plan.last || s.folder.find(name) != nil:
 		// The name is taken until the next second.
-	case requests > 0 || (isDue && !now.Before(s.retryAt)):
-		err := s.attemptBackup(ctx, name, isExtra)
+	case requests > 0 || ((isDue || isRepair) && !now.Before(s.retryAt)):
+		err := s.attemptBackup(ctx, attempt{name: name, isExtra: isExtra, isRequested: requests > 0, isRepair: isRepair})
 		s.owesBackup = err != nil && (requests > 0 || s.owesBackup)
-		if ctx.Err() == nil { // otherwise the next scheduler serves the requests
+		// If the check of the new backup has found damage, the requests wait for its repair.
+		awaitsRepair := err == nil && s.lastFileCheck.needsRepair && !isRepair
+		if ctx.Err() == nil && !awaitsRepair { // if ctx has ended, the next scheduler serves the requests
 			s.state.requests.finish(requests, s.describeAttempt(err))
 		}
+	}
+}
+
+// attempt describes a backup that is about to be taken.
+type attempt struct {
+	name        string
+	isExtra     bool // none is due
+	isRequested bool
+	isRepair    bool // it replaces something that is damaged
+
+	isInspection bool   // see isInspectionDue
+	base         string // see backupfiles.Folder
+}
+
+// reverifyBackups makes the next step read all full backups again.
+func (s *scheduler) reverifyBackups() {
+	s.nextScanAt = time.Time{}
+	for _, b := range s.folder.files {
+		b.isSuspect = true
 	}
 }
 
@@ -170,7 +207,9 @@ func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 	}
 	s.scanFolder(ctx)
 	pause := bucketScanInterval
-	if s.blockedBy != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool { return b.readAt.IsZero() }) {
+	if s.blockedBy != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool {
+		return b.readAt.IsZero() || b.isSuspect
+	}) {
 		pause = bucketRetryInterval
 	}
 	s.nextScanAt = s.now().Add(min(pause, time.Duration(s.plan.Every)))
@@ -179,7 +218,7 @@ func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 // scanFolder lists and verifies the folder's backups, and detects whether the latest one has been lost.
 func (s *scheduler) scanFolder(ctx context.Context) {
 	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.isIntact(s.now()) })
-	done := s.warnIfSlow(0, s.plan.Dir+" does not answer")
+	done := s.warnIfSlow(0, s.plan.Dir+" did not respond")
 	listed := s.folder.list(ctx)
 	done()
 	if objstore.IsServiceError(listed) && ctx.Err() == nil {
@@ -190,13 +229,13 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	defer s.warnIfSlow(0, s.plan.Dir+" does not answer")()
+	defer s.warnIfSlow(0, s.plan.Dir+" did not respond")()
 	s.folder.findLeftovers(ctx, s.recipients != nil)
 	s.sameDisk = localdisk.OnServersDisk(s.plan.Dir, s.data.Path)
 	now := s.now()
 	for _, b := range before {
 		if why := s.folder.find(b.name).fileProblem(now); why != "" && b.name != s.plan.last {
-			s.log.Warn("an earlier backup is lost", "file", s.folder.Path(b.name), "why", why)
+			s.log.Warn("an earlier backup is missing or corrupt", "file", s.folder.Path(b.name), "why", why)
 		}
 	}
 	if slices.Contains(s.folder.inherited, s.plan.last) { // it still exists, but predates a recover
@@ -210,6 +249,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	var blocked error
 	if why := s.folder.find(s.plan.last).fileProblem(now); why == "" {
 		s.plan.lastMountPoint = mount
+		s.plan.lastIndex = cmp.Or(s.folder.find(s.plan.last).head.Index, s.plan.lastIndex)
 		if s.lostBackup.name == s.plan.last { // the lost backup has reappeared
 			s.lostBackup = backupLoss{}
 			s.lastErr = nil
@@ -219,7 +259,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 		if s.plan.last != "" && s.lostBackup.name != s.plan.last {
 			s.lostBackup = backupLoss{s.plan.last, why,
 				s.lostBackup.wholeFolder || listed != nil || mount != s.plan.lastMountPoint}
-			s.log.Warn("the latest backup is lost", "file", s.folder.Path(s.plan.last), "why", why)
+			s.log.Warn("the latest backup is missing or corrupt", "file", s.folder.Path(s.plan.last), "why", why)
 		}
 	}
 	s.setBlocked(blocked)
@@ -228,7 +268,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 // setBlocked records and logs the reason why no backup can be attempted. nil clears it.
 func (s *scheduler) setBlocked(why error) {
 	if why != nil && fmt.Sprint(why) != fmt.Sprint(s.blockedBy) {
-		s.log.Error("the backup has failed", "err", why)
+		s.log.Error("the backup failed", "err", why)
 	}
 	s.blockedBy = why
 }
@@ -243,9 +283,9 @@ func (s *scheduler) verifyDueBackups(ctx context.Context) {
 	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
 	for _, b := range s.folder.files {
 		now := s.now()
-		if due := b.readAt.IsZero() || (!s.folder.isMetered() && now.Sub(b.readAt) > period); due &&
+		if due := b.readAt.IsZero() || b.isSuspect || (!s.folder.isMetered() && now.Sub(b.readAt) > period); due &&
 			(read < maxBytesPerScan || b.name == s.plan.last) {
-			done := s.warnIfSlow(b.info.Size, "reading "+s.folder.Path(b.name)+" does not end")
+			done := s.warnIfSlow(b.info.Size, "reading "+s.folder.Path(b.name)+" did not finish")
 			s.folder.verify(ctx, b, now)
 			done()
 			read += b.info.Size
@@ -257,14 +297,14 @@ func (s *scheduler) verifyDueBackups(ctx context.Context) {
 // listed is the error from listing the folder, and mount is its current mount point. Backups written under the mount
 // point of an unmounted disk would fill the wrong disk and be hidden by the next mount.
 func (s *scheduler) checkFolderUsable(listed error, mount string) error {
-	const otherwise = "or start the server with another --backups DIR"
+	const otherwise = "or choose another location with --backups DIR"
 	dir := s.plan.Dir
 	gone := errors.Is(listed, fs.ErrNotExist)
 	if listed != nil && !gone {
-		return fmt.Errorf("%w. Make that a folder which this server may use, %s", listed, otherwise)
+		return fmt.Errorf("%w. Make sure that it is a directory that this server can read and write, %s", listed, otherwise)
 	}
 	if below, err := filepath.Rel(mount, s.plan.lastMountPoint); err == nil && below != "." && filepath.IsLocal(below) {
-		return fmt.Errorf("the disk that held the backups is not mounted at %s. Mount it, %s",
+		return fmt.Errorf("the backup disk is not mounted at %s. Mount it, %s",
 			s.plan.lastMountPoint, otherwise)
 	}
 	if !gone {
@@ -276,13 +316,13 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 	for path := dir; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if to, err := os.Readlink(path); err == nil {
 			if _, err := os.Stat(path); err != nil {
-				return fmt.Errorf("%s is a link to %s, which is not there. Mount its disk, %s", path, to, otherwise)
+				return fmt.Errorf("%s is a link to %s, which does not exist. Mount its disk, %s", path, to, otherwise)
 			}
 		}
 	}
 	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
 		return fmt.Errorf(
-			"%s held backups, and is gone with the folder above it. Mount its disk, or make it again:  mkdir -p %s",
+			"the backup folder %s and its parent no longer exist. Mount their disk, or create the folder again:  mkdir -p %s",
 			dir, s.data.Quote(dir),
 		)
 	}
@@ -291,16 +331,21 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 
 // attemptBackup creates a backup, verifies it under its final name and only then prunes old backups. It returns
 // an error if there is no new backup.
-func (s *scheduler) attemptBackup(ctx context.Context, name string, isExtra bool) error {
+func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
+	name := a.name
 	replaces := s.plan.last != "" && !s.folder.find(s.plan.last).isIntact(s.now())
-	base := s.trustedBase(isExtra)
-	s.plan.extra = s.folder.extraNames(s.plan, name, isExtra)
+	a.isInspection = s.isInspectionDue(a.isExtra)
+	if !a.isInspection && !a.isRequested && !a.isRepair && !replaces {
+		a.base = s.plan.last
+	}
+	s.plan.extra = s.folder.extraNames(s.plan, name, a.isExtra)
 	s.savePlan() // after a crash, an extra backup must not count as a regular one
 	done := s.warnIfSlow(3*localdisk.DirSize(filepath.Join(s.data.Path, "store"))+localdisk.DirSize(filepath.Join(s.data.Path, "files")),
-		"the backup into "+s.plan.Dir+" does not end")
+		"the backup to "+s.plan.Dir+" did not finish")
 	err := s.checkFreeSpace()
 	if err == nil {
-		err = s.create(ctx, Order{Path: s.folder.Path(name), Base: base, Recipients: s.recipients})
+		s.announceOffSite(ctx)
+		err = s.create(ctx, Order{Path: s.folder.Path(name), Base: a.base, Recipients: s.recipients})
 	}
 	if err == nil {
 		err = s.verifyNewBackup(ctx, name)
@@ -316,26 +361,31 @@ func (s *scheduler) attemptBackup(ctx context.Context, name string, isExtra bool
 	}
 	s.retryAt = s.now().Add(s.retryDelay)
 	if err != nil {
-		s.lastErr = fmt.Errorf("the last attempt has failed: %w", err)
-		s.log.Error("the backup has failed", "err", err, "again in", s.retryDelay)
+		s.lastErr = fmt.Errorf("the last attempt failed: %w", err)
+		s.log.Error("the backup failed", "err", err, "again in", s.retryDelay)
 		s.inspectedAt = time.Time{} // the attempt may have left attachments behind
 		return err
 	}
 	if !replaces {
 		s.lostBackup = backupLoss{}
+	}
+	if !replaces && !a.isRepair { // recurring damage must not cause one backup after another
 		s.retryDelay = 0
 		s.retryAt = time.Time{}
 	}
-	defer s.warnIfSlow(0, s.plan.Dir+" does not answer")()
+	defer s.warnIfSlow(0, s.plan.Dir+" did not respond")()
 	s.plan.last = name
+	s.plan.lastIndex = s.folder.find(name).head.Index
 	s.plan.lastMountPoint = localdisk.MountPoint(s.plan.Dir)
 	s.lastErr = nil
 	s.plan.futureDated = s.folder.futureDatedNames(s.plan)
 	s.savePlan() // persist the new name before pruning the previous backup
 	s.directShipper()
-	s.cleanUp(ctx, base)
+	s.cleanUp(ctx, a)
+	s.closeComplaint()
+	s.logNeedsBackup(s.now())
 	s.publishStatus()
-	s.log.Info("backup made and verified", "file", s.folder.Path(name))
+	s.log.Info("backup created and verified", "file", s.folder.Path(name))
 	return nil
 }
 
@@ -346,17 +396,17 @@ func (s *scheduler) checkFreeSpace() error {
 	needed := 4*localdisk.DirSize(filepath.Join(s.data.Path, "store")) + localdisk.MinServerFreeBytes
 	nextStep := "is encrypted"
 	if s.folder.directory() == "" {
-		nextStep = "goes to the bucket"
+		nextStep = "is uploaded"
 	}
 	if (s.folder.directory() == "" || s.recipients != nil) && known && free < needed {
-		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Make room",
+		return fmt.Errorf("%s has about %s free; a backup needs about %s there before it %s. Free up space",
 			s.data.Path, textformat.Bytes(free), textformat.Bytes(needed), nextStep)
 	}
 	free, known = s.freeSpace(localdisk.MountPoint(s.plan.Dir))
 	if needed += localdisk.MinServerFreeBytes; !known || free >= needed || !s.sameDisk {
 		return nil
 	}
-	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Make room, "+
+	return fmt.Errorf("%s is on the server's own disk, which has about %s free; a backup needs about %s. Free up space, "+
 		"or start the server with --backups DIR on another disk", s.plan.Dir, textformat.Bytes(free),
 		textformat.Bytes(needed))
 }
@@ -383,7 +433,7 @@ func (s *scheduler) warnIfSlow(bytes int64, what string) (done func()) {
 		return func() {}
 	}
 	limit := diskTimeoutBase + time.Duration(bytes/minDiskRate)*time.Second
-	warning := fmt.Sprintf("%s within %v: is the machine slow, or does its disk hang?", what, limit)
+	warning := fmt.Sprintf("%s within %v: check the disk and the machine's load", what, limit)
 	wait := &diskWait{until: s.now().Add(limit), warning: warning}
 	s.state.waiting.Store(wait)
 	late := time.AfterFunc(limit, func() { s.log.Warn(wait.warning) })
@@ -412,77 +462,7 @@ func (s *scheduler) savePlan() {
 	if err == nil {
 		s.savedPlan = plan
 	} else if s.saveErr == nil {
-		s.log.Error("the backup schedule cannot be remembered", "err", err)
+		s.log.Error("cannot save the backup schedule", "err", err)
 	}
 	s.saveErr = err
-}
-
-// location classifies the folder by whether it would survive this machine. It returns "" before the first scan.
-func (s *scheduler) location() string {
-	switch traits := s.folder.Traits(); {
-	case traits.IsLoopback:
-		return health.BackupsOnThisMachine
-	case traits.Directory == "":
-		return health.BackupsInBucket
-	case s.sameDisk:
-		return health.BackupsOnDataDisk
-	case s.folder.manifestSizes == nil:
-		return ""
-	}
-	return health.BackupsOnOtherDisk
-}
-
-// publishStatus persists the backup plan and publishes the backup status.
-//
-// A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
-// corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
-func (s *scheduler) publishStatus() {
-	s.savePlan()
-	now := s.now()
-	r := &backupReport{every: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
-	last := s.folder.find(s.plan.last)
-	if last.isGood(now) && last.prefix == s.folder.prefix {
-		r.newest = last.nameTime
-	} else if b := s.folder.newestGood(now); b != nil {
-		r.newest = b.nameTime
-	}
-	if err := cmp.Or(s.blockedBy, s.lastErr); err != nil {
-		r.problems = append(r.problems, err.Error())
-		if s.newFolderFails() {
-			r.notes = append(r.notes,
-				"--backups "+s.data.Quote(s.plan.Dir)+" will be remembered after the first successful backup")
-		} else if s.plan.fromFlags.dir != "" {
-			r.notes = append(r.notes, "still using --backups "+s.data.Quote(s.plan.Dir)+" from an earlier start. To reset it, pass --backups default or --backups off")
-		}
-	}
-	switch lost := s.folder.Path(s.lostBackup.name) + " is lost: " + s.lostBackup.why; {
-	case s.lostBackup.name == "":
-	case !last.isIntact(now):
-		r.problems = append(r.problems, lost)
-	case s.lostBackup.wholeFolder:
-		r.problems = append(r.problems,
-			"the earlier backups in "+s.plan.Dir+
-				" are gone, and a new one was made. Check that this is the right disk. "+
-				"This warning ends with the next backup or restart")
-	case s.folder.find(s.lostBackup.name) == nil: // otherwise statusNotes already covers it
-		r.notes = append(r.notes, lost+". A new one was made")
-	}
-	// This also happens after a server is replaced or restored, because both forget --backups.
-	if s.sameDisk {
-		r.notes = append(r.notes,
-			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
-	} else if s.folder.directory() == "" && s.recipients == nil {
-		r.notes = append(r.notes,
-			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them: parleyd set backup-recipient KEY")
-	}
-	if s.lastFileCheck.problem != "" {
-		r.problems = append(r.problems, s.lastFileCheck.problem)
-	}
-	if err := s.lastLogCheck.err; err != nil {
-		r.problems = append(r.problems, "the segments of continuous backup cannot be checked or pruned: "+err.Error())
-	}
-	if s.saveErr != nil {
-		r.problems = append(r.problems, "the schedule cannot be remembered: "+s.saveErr.Error())
-	}
-	s.state.report.Store(r)
 }

@@ -135,14 +135,14 @@ func (n *nights) flip(file string) {
 func TestLostBackupIsReplaced(t *testing.T) {
 	t.Parallel()
 	for why, spoil := range map[string]func(n *nights){
-		"cut short":       func(n *nights) { n.must(os.Truncate(n.latest(), 0)) },
-		"it is gone":      func(n *nights) { n.must(os.Remove(n.latest())) },
-		"does not match":  func(n *nights) { n.flip(n.latest()) },
-		`cluster "02`:     func(n *nights) { n.write(n.latest(), homeOf(2, 1), n.clock, 10) },
-		`server "n2"`:     func(n *nights) { n.write(n.latest(), homeOf(1, 2), n.clock, 10) },
-		"an older backup": func(n *nights) { n.write(n.latest(), n.home, n.clock.Add(-day), 5) },
-		"not a regular":   func(n *nights) { n.must(errors.Join(os.Remove(n.latest()), os.Mkdir(n.latest(), 0o700))) },
-		"check the clock": func(n *nights) { n.clock = n.clock.Add(-365 * day) },
+		"cut short":           func(n *nights) { n.must(os.Truncate(n.latest(), 0)) },
+		"it no longer exists": func(n *nights) { n.must(os.Remove(n.latest())) },
+		"does not match":      func(n *nights) { n.flip(n.latest()) },
+		`cluster "02`:         func(n *nights) { n.write(n.latest(), homeOf(2, 1), n.clock, 10) },
+		`server "n2"`:         func(n *nights) { n.write(n.latest(), homeOf(1, 2), n.clock, 10) },
+		"an older backup":     func(n *nights) { n.write(n.latest(), n.home, n.clock.Add(-day), 5) },
+		"not a regular":       func(n *nights) { n.must(errors.Join(os.Remove(n.latest()), os.Mkdir(n.latest(), 0o700))) },
+		"check the clock":     func(n *nights) { n.clock = n.clock.Add(-365 * day) },
 	} {
 		for _, restart := range []bool{false, true} {
 			n := newNights(t)
@@ -157,7 +157,7 @@ func TestLostBackupIsReplaced(t *testing.T) {
 			n.fails = nil
 			n.pass(time.Second)
 			n.shows(0, "", why)
-			if got := strings.Count(n.said.String(), `level=WARN msg="the latest backup is lost"`); got != 1 {
+			if got := strings.Count(n.said.String(), `level=WARN msg="the latest backup is missing or corrupt"`); got != 1 {
 				t.Errorf("%s: %d warnings in\n%s", why, got, n.said.String())
 			}
 		}
@@ -199,7 +199,7 @@ func TestBackupFolderIsGone(t *testing.T) {
 	n := newNights(t)
 	n.must(os.RemoveAll(n.dir))
 	n.pass(time.Second, time.Hour)
-	n.shows(time.Hour, "the earlier backups in "+n.dir+" are gone", "")
+	n.shows(time.Hour, "the earlier backups in "+n.dir+" have disappeared", "")
 	n.pass(day)
 	n.shows(0, "", "")
 
@@ -290,7 +290,7 @@ func TestVanishingBackupsAreReplacedLessOften(t *testing.T) {
 		_ = os.Remove(n.latest())
 		n.pass(time.Second)
 	}
-	n.shows(-1, "it is gone", "")
+	n.shows(-1, "it no longer exists", "")
 	if n.tries != 8 {
 		t.Errorf("%d attempts in 100 s, want the first and 7 more", n.tries)
 	}
@@ -304,7 +304,7 @@ func TestHungBackupShowsInStatus(t *testing.T) {
 	n.create = func(ctx context.Context, o Order) error {
 		n.shows(day, "", "")
 		n.clock = n.clock.Add(time.Minute)
-		n.shows(day+time.Minute, "does not end within 10s: is the machine slow, or does its disk hang?", "")
+		n.shows(day+time.Minute, "did not finish within 10s: check the disk and the machine's load", "")
 		return write(ctx, o)
 	}
 	n.pass(day)

@@ -1,11 +1,13 @@
 // Package schedule takes, checks and prunes the backups of a running server.
 //
 //	plan.go service.go setup.go          what to do, from the flags and the cluster's settings, and when that changes
+//	off_site.go                          noticing that the cluster has lost its off-site backup
 //	scheduler.go requests.go status.go   the loop that follows a plan, backups on request, and what it reports
 //	folder.go names.go order.go          the full backups in a location
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
-//	provisional.go                       test restores and copies, which must leave the cluster's location alone
-//	prune.go leftovers.go                what expires, and what only an operator deletes
+//	segment_checks.go complaint.go       finding damage in those segments, and what commands have found
+//	prune.go former.go leftovers.go      what expires, and what only an operator deletes
+//	provisional.go                       keeping test restores and copies out of the live cluster's location
 package schedule
 
 import (
@@ -18,7 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/remembered"
@@ -30,7 +31,9 @@ import (
 type Service struct {
 	cfg Config
 	backupState
-	leftovers atomic.Pointer[[]string] // status notes about backups in former folders
+	isProvisional func(context.Context) bool
+	offSite       offSiteState
+	leftovers     atomic.Pointer[[]string] // status notes about backups in former folders
 }
 
 // Config describes the server that a Service works for.
@@ -69,7 +72,9 @@ func (e *NoMajorityError) Error() string { return e.Reason }
 func lacksMajority(err error) bool { return errors.As(err, new(*NoMajorityError)) }
 
 // New returns a Service that has not started.
-func New(cfg Config) *Service { return &Service{cfg: cfg} }
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, isProvisional: func(ctx context.Context) bool { return IsProvisional(ctx, cfg.Data.Path) }}
+}
 
 // settingsTimeout limits a read of the cluster's settings.
 const settingsTimeout = 20 * time.Second
@@ -87,8 +92,9 @@ func awaitSettings(ctx context.Context, data string) error {
 func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Logger) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	watching.Go(func() { s.watchFormerFolders(ctx) })
+	watching.Go(func() { s.watchFormerFolders(ctx, log) })
 	s.finishSetup(ctx, server, log)
+	watching.Go(func() { s.watchOffSite(ctx, server.ExpectsOffSiteBackup) })
 	wanted := func() remembered.Settings {
 		return clusterScheduleSettings(server.BackupSettings()).With(
 			remembered.Settings{RecipientKey: server.BackupRecipient(), LocationKey: server.BackupLocation()})
@@ -106,7 +112,7 @@ func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Log
 			_ = awaitSettings(ctx, s.cfg.Data.Path) // the backup itself reports a missing majority
 			endIfChanged()
 		}
-		following.Go(func() { s.runPlan(planned, s.cfg.Flags.With(cluster), server.Settings, catchUp, log) })
+		following.Go(func() { s.runPlan(planned, s.cfg.Flags.With(cluster), server, catchUp, log) })
 		for ; planned.Err() == nil; endIfChanged() {
 			select {
 			case <-time.After(time.Second):
@@ -120,7 +126,7 @@ func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Log
 
 // runPlan runs the scheduler for one plan until ctx is done.
 func (s *Service) runPlan(
-	ctx context.Context, changes remembered.Settings, settings func() chat.Settings, catchUp func(context.Context),
+	ctx context.Context, changes remembered.Settings, server *realnet.Server, catchUp func(context.Context),
 	log *slog.Logger,
 ) {
 	data := s.cfg.Data
@@ -131,24 +137,24 @@ func (s *Service) runPlan(
 	err = errors.Join(err, unknown, badKey, s.checkCopy(plan))
 	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
 		if err := saveFormerFolder(data, before.Dir); err != nil {
-			log.Error("status will not name the backups that stay in this folder", "folder", before.Dir, "err", err)
+			log.Error("cannot record the former backup location, so its backups will not expire", "folder", before.Dir, "err", err)
 		}
 	}
 	if err == nil && plan.Dir == "" {
 		if err = plan.Save(data.Path); err != nil {
-			err = fmt.Errorf("they are off only until the next start: %w", err)
+			err = fmt.Errorf("cannot save that backups are off, so they will resume at the next start: %w", err)
 		}
 	}
 	if before.Dir != "" && before.Dir != plan.Dir {
-		log.Warn("no more backups go to this folder; those in it stay", "folder", before.Dir)
+		log.Warn("this backup location is no longer used", "folder", before.Dir)
 	}
 	switch {
 	case err != nil:
-		log.Error("this server makes no backups", "err", err)
+		log.Error("cannot take backups", "err", err)
 		s.report.Store(&backupReport{every: plan.Every, problems: []string{err.Error()}})
 		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: err.Error()})
 	case plan.Dir == "":
-		log.Info("this server makes no backups: " + plan.origin())
+		log.Info("backups are off: " + plan.origin())
 		s.report.Store(nil)
 		var expiring sync.WaitGroup
 		defer expiring.Wait()
@@ -159,7 +165,8 @@ func (s *Service) runPlan(
 			plan.Every.String(), "keep", plan.Keep)
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
 		scheduler.create = s.cfg.Create
-		scheduler.settings = settings
+		scheduler.settings = server.Settings
+		scheduler.isOffSiteExpected = server.ExpectsOffSiteBackup
 		scheduler.catchUp = catchUp
 		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
 		if plan.fromFlags.dir == "" && plan.last == "" {

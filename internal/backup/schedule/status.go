@@ -1,12 +1,15 @@
 package schedule
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"parley/internal/backup/backuplog"
+	"parley/internal/health"
 	"parley/internal/textformat"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -23,8 +26,12 @@ type backupState struct {
 }
 
 type backupReport struct {
-	every  trust.Lifetime
-	newest time.Time // time of the newest good backup; zero if there is none
+	every       trust.Lifetime
+	newest      time.Time // time of the newest good backup; zero if there is none
+	dir         string
+	goodRegular int // how many good regular backups are there
+	// lostSince is the time after which damage prevents a restore, or zero.
+	lostSince time.Time
 	// location is one of the health.Backups… constants, or empty if the folder has not been examined yet.
 	location string
 	// problems make parleyd status exit with 1, and set the parley_backup_failed metric.
@@ -47,6 +54,10 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 		return nil
 	}
 	problems := r.problems
+	if !r.lostSince.IsZero() {
+		problems = append([]string{fmt.Sprintf("a restore would lose the changes of the last %v",
+			now.Sub(r.lostSince).Round(time.Second))}, problems...)
+	}
 	if w := s.waiting.Load(); w != nil && now.After(w.until) {
 		problems = append([]string{w.warning}, problems...)
 	}
@@ -54,6 +65,9 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 	if shipper := s.shipper.Load(); shipper != nil {
 		if status, isOn := shipper.Status(now); isOn {
 			problems = slices.Concat(problems, shippingProblems(status))
+			if !r.lostSince.IsZero() {
+				status.Lag = max(status.Lag, now.Sub(r.lostSince))
+			}
 			continuous = &wire.ContinuousBackupStatus{LagMs: status.Lag.Milliseconds(), Restorable: status.IsProtected,
 				Index: status.Index, SpoolBytes: status.SpoolBytes, WaitingFiles: status.WaitingFiles,
 				FileLagMs: status.FileLag.Milliseconds(), MissingFiles: status.MissingFiles}
@@ -68,4 +82,88 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 		b.Notes = append(b.Notes, textformat.OneLine(note))
 	}
 	return b
+}
+
+// location classifies the folder by whether it would survive this machine. It returns "" before the first scan.
+func (s *scheduler) location() string {
+	switch traits := s.folder.Traits(); {
+	case traits.IsLoopback:
+		return health.BackupsOnThisMachine
+	case traits.Directory == "":
+		return health.BackupsInBucket
+	case s.sameDisk:
+		return health.BackupsOnDataDisk
+	case s.folder.manifests == nil:
+		return ""
+	}
+	return health.BackupsOnOtherDisk
+}
+
+// publishStatus persists the backup plan and publishes the backup status.
+//
+// A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
+// corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
+func (s *scheduler) publishStatus() {
+	s.savePlan()
+	now := s.now()
+	r := &backupReport{every: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
+	last := s.folder.find(s.plan.last)
+	if last.isGood(now) && last.prefix == s.folder.prefix {
+		r.newest = last.nameTime
+	} else if b := s.folder.newestGood(now); b != nil {
+		r.newest = b.nameTime
+	}
+	if err := cmp.Or(s.blockedBy, s.lastErr); err != nil {
+		r.problems = append(r.problems, err.Error())
+		if s.newFolderFails() {
+			r.notes = append(r.notes,
+				"--backups "+s.data.Quote(s.plan.Dir)+" will be remembered after the first successful backup")
+		} else if s.plan.fromFlags.dir != "" {
+			r.notes = append(r.notes, "still using --backups "+s.data.Quote(s.plan.Dir)+
+				" from an earlier start. To reset it, pass --backups default or --backups off")
+		}
+	}
+	switch lost := s.folder.Path(s.lostBackup.name) + " cannot be used: " + s.lostBackup.why; {
+	case s.lostBackup.name == "":
+	case !last.isIntact(now):
+		r.problems = append(r.problems, lost)
+	case s.lostBackup.wholeFolder:
+		r.problems = append(r.problems,
+			"the earlier backups in "+s.plan.Dir+
+				" have disappeared, and a new one was created. Check that this is the right disk. "+
+				"This warning clears after the next backup or restart")
+	case s.folder.find(s.lostBackup.name) == nil: // otherwise statusNotes already covers it
+		r.notes = append(r.notes, lost+". It has been replaced")
+	}
+	// This also happens after a server is replaced or restored, because both forget --backups.
+	if s.sameDisk {
+		r.notes = append(r.notes,
+			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
+	} else if s.folder.directory() == "" && s.recipients == nil {
+		r.notes = append(r.notes,
+			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them: parleyd set backup-recipient KEY")
+	}
+	if s.lastFileCheck.problem != "" {
+		r.problems = append(r.problems, s.lastFileCheck.problem)
+	}
+	if err := cmp.Or(s.lastLogCheck.err, s.segments.err); err != nil {
+		r.problems = append(r.problems, "cannot check or prune the segments of continuous backup: "+err.Error())
+	}
+	s.reportSegments(r)
+	if s.complaint != nil {
+		r.problems = append(r.problems, s.complaint.problem())
+	}
+	if s.sweepNote != "" {
+		r.notes = append(r.notes, s.sweepNote)
+	}
+	if s.saveErr != nil {
+		r.problems = append(r.problems, "cannot save the backup schedule: "+s.saveErr.Error())
+	}
+	r.dir = s.plan.Dir
+	for _, b := range s.folder.files {
+		if b.prefix == s.folder.prefix && b.isGood(now) && !s.plan.isExtra(b.name) {
+			r.goodRegular++
+		}
+	}
+	s.state.report.Store(r)
 }

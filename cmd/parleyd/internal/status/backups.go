@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
 	"parley/realnet/wire"
 )
 
@@ -70,6 +71,17 @@ func (m *MemberView) backupProblems() []string {
 		return []string{"the backup of " + m.ID + " is overdue; check whether its disk is responding"}
 	}
 	return nil
+}
+
+const lostOffSiteBackup = "the cluster had a backup outside its servers' default folders, but no server writes one now. " +
+	"Choose a location with parleyd backup setup, or go without one: parleyd set " + chat.OffSiteBackupName + " off"
+
+// hasLostOffSiteBackup reports whether the cluster's off-site backup has stopped, for example because the server with
+// --backups was replaced. A server that is down may be the one that writes it.
+func (v *View) hasLostOffSiteBackup() bool {
+	mayHaveOne := func(m MemberView) bool { return m.hasOffSiteBackup || m.State == "down" }
+	return slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.expectsOffSiteBackup }) &&
+		!slices.ContainsFunc(v.Members, mayHaveOne)
 }
 
 // printBackups prints the state of each server's backups. It warns if no server makes backups, which can happen after a

@@ -160,7 +160,8 @@ type MemberView struct {
 	floorProblem string            // see health.FloorProblem
 	raise        *wire.RaiseStatus // nil unless the server supports a higher level than the active one
 
-	warningTopics, toldWarnings []string
+	warningTopics, toldWarnings            []string
+	hasOffSiteBackup, expectsOffSiteBackup bool
 
 	push   *pushView
 	copies []clonedServerView
@@ -268,6 +269,8 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	}
 	d.Tasks = tasksOf(r)
 	d.LeftoverBackups = r.GetLeftoverBackups()
+	d.hasOffSiteBackup = r.GetHasOffSiteBackup()
+	d.expectsOffSiteBackup = r.GetExpectsOffSiteBackup()
 	d.Files = memberFilesOf(r)
 	d.push = pushViewOf(d.ID, r)
 	d.IndexBuild = indexBuildOf(r)
@@ -421,6 +424,10 @@ func (v *View) computeHealth() {
 			v.Wrong = append(v.Wrong, p.text)
 			v.topics[p.text] = p.topic
 		}
+	}
+	if v.hasLostOffSiteBackup() {
+		v.Wrong = append(v.Wrong, lostOffSiteBackup)
+		v.topics[lostOffSiteBackup] = "cluster off-site backup"
 	}
 	switch {
 	case v.Leader == "":

@@ -71,8 +71,9 @@ type creation struct {
 	missing             []string  // from the backup of a damaged server
 	files               fileTally // of a backup that has them inside
 
-	recipients *backupcrypt.Recipients // nil: it is not encrypted
-	written    backupfiles.Checksum    // of the encrypted backup
+	recipients  *backupcrypt.Recipients // nil: it is not encrypted
+	unencrypted bool                    // the operator wants no encryption
+	written     backupfiles.Checksum    // of the encrypted backup
 }
 
 func newBackupCreate(io cli.Stdio) *cobra.Command {
@@ -92,13 +93,16 @@ Attachments are included. Any that are missing from this server are fetched from
 or from S3. If an attachment cannot be fetched and is not already known to be lost, the command
 writes the backup without it, reports it and exits with 1.
 
-With --recipient, the backup is verified and then encrypted with age. If you lose the secret key,
-you cannot restore the backup.`,
+The backup is verified and then encrypted with age for the keys in the cluster's backup-recipient
+setting, or for those in --recipient. If you lose the secret key, you cannot restore the backup.
+If the setting is off or you pass --unencrypted, the backup is not encrypted.`,
 		Example: "  parleyd backup create chat.backup --data DIR",
 		Args:    cli.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			c.file, c.err = args[0], io.Err
-			if cmd.Flags().Changed("recipient") {
+			if cmd.Flags().Changed("recipient") && c.unencrypted {
+				return cli.Usage("--recipient cannot be used with --unencrypted")
+			} else if cmd.Flags().Changed("recipient") {
 				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, "\n")); err != nil {
 					return cli.Usage("--recipient: %v", err)
 				}
@@ -116,7 +120,8 @@ you cannot restore the backup.`,
 	cmd.Flags().StringVar(&c.base, "base", "", "trust the attachments of this earlier scheduled backup")
 	_ = cmd.Flags().MarkHidden("base") // for serve
 	cmd.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt the backup with this age public `KEY` (repeatable)")
-	ScratchFlag(cmd, &c.scratch, "four times", "next to FILE, or the system's temporary directory with --recipient")
+	cmd.Flags().BoolVar(&c.unencrypted, "unencrypted", false, "don't encrypt the backup, even if backup-recipient is set")
+	ScratchFlag(cmd, &c.scratch, "four times", "next to FILE, or the system's temporary directory if it is encrypted")
 	return cmd
 }
 
@@ -157,7 +162,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(out string) error {
-		if c.recipients == nil {
+		if !c.willEncrypt() {
 			return c.toFile(ctx, io, home, out, out)
 		}
 		return InScratch(ctx, ScratchRemedy, []string{TempDir(c.scratch)}, func(own string) error { return c.toFile(ctx, io, home, own, out) })
@@ -189,7 +194,7 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 		err = c.inServerDirectory(create)
 	}
 	if realnet.DiskFull(err) {
-		return fmt.Errorf("%s is full: a backup needs about %s there while it is made. Make room, or delete the oldest backups", full,
+		return fmt.Errorf("%s is full: a backup temporarily needs about %s there. Free up space, or delete the oldest backups", full,
 			cli.Size(RoomForCopies(c.data, 4)).Rounded())
 	}
 	return err
@@ -239,6 +244,9 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 		return err
 	}
 	defer done()
+	if err := c.useClusterKeys(b); err != nil {
+		return err
+	}
 	if err := trialRestore(ctx, b, scratch); err != nil {
 		return scratchError(err, scratch, localdisk.DirSize(own)+roomToRestore(int64(b.Head.Size)))
 	}
@@ -247,7 +255,7 @@ func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home,
 	}
 	reportLevel(cli.Remarks(io), b)
 	fmt.Fprint(io.Err, end)
-	c.reportEncryption(io.Err, b)
+	c.reportEncryption(io.Err)
 	return nil
 }
 

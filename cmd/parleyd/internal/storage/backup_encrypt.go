@@ -14,6 +14,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
+	"parley/internal/remembered"
 	"parley/realnet/backup"
 )
 
@@ -32,7 +33,7 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	}
 	want, err := schedule.ParseRecipients(list[i].Value)
 	if err == nil && want.String() != c.recipients.String() {
-		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed; the next attempt follows it",
+		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed, so the backup will be retried with the new keys",
 			backupcrypt.Setting), "")
 	}
 	return err
@@ -72,17 +73,29 @@ func (c *creation) inServerDirectory(do func(work string) error) error {
 	return do(work)
 }
 
-// reportEncryption prints the encryption warnings for a manual backup.
-func (c *creation) reportEncryption(w io.Writer, b *backup.Backup) {
-	switch {
-	case c.scheduled:
-	case c.recipients != nil:
+// willEncrypt predicts whether a manual backup will be encrypted, from the setting that the server has last seen.
+func (c *creation) willEncrypt() bool {
+	known, _ := remembered.Load(c.data) // useClusterKeys has the last word
+	return c.recipients != nil || (!c.unencrypted && known[schedule.RecipientKey] != "")
+}
+
+// useClusterKeys encrypts a manual backup for the keys in its own rows, unless the operator has chosen otherwise.
+func (c *creation) useClusterKeys(b *backup.Backup) (err error) {
+	if c.scheduled || c.unencrypted || c.recipients != nil {
+		return nil
+	}
+	if c.recipients, err = schedule.ParseRecipients(b.Recipient); err != nil {
+		return cli.Misconfigured(err, "for this backup only, pass --recipient KEY or --unencrypted")
+	}
+	return nil
+}
+
+// reportEncryption names the keys of a manual backup.
+func (c *creation) reportEncryption(w io.Writer) {
+	if !c.scheduled && c.recipients != nil {
 		fmt.Fprintf(w, "encrypted for %v\n%s\n", c.recipients, backupcrypt.LostKeyWarning)
-	case encryptsBackups(b):
-		fmt.Fprintln(w,
-			"warning: this backup is not encrypted, although the scheduled ones are. --recipient KEY encrypts it")
 	}
 }
 
-// encryptsBackups reports whether the backed-up cluster encrypts its scheduled backups.
-func encryptsBackups(b *backup.Backup) bool { return hasRows(b, "backup_recipient") }
+// encryptsBackups reports whether the backed-up cluster encrypts its backups.
+func encryptsBackups(b *backup.Backup) bool { return b.Recipient != "" }

@@ -240,14 +240,14 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 		return err
 	}
 	t := fileTally{wanted: b.Files}
-	if t.missing, err = backupfiles.Copy(
+	if t.missing, err = backupfiles.CopyWithRetries(
 		ctx, "checking the files", b.Files, from.list, backupfiles.Discard,
 	); err != nil {
 		return err
 	}
 	describeFiles(io.Out, t)
 	fmt.Fprint(io.Out, t.list())
-	lacks := fmt.Errorf("%s is missing a valid copy of %s", file, cli.CountOfFiles(t.unexpected()))
+	lacks := &missingFilesError{file, t}
 	switch {
 	case b.Contents == backup.CutShort:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
@@ -256,11 +256,10 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 		return nil
 	case b.Contents == backup.Beside:
 		return cli.Fail(cli.ExitNo, lacks,
-			"its files are in the folder "+backupfiles.FolderName+" beside it; --files SOURCE names another place. "+
-				"Delete damaged copies there, and the next scheduled backup makes them again")
+			"its attachments should be in the folder "+backupfiles.FolderName+" next to it. To look elsewhere, pass --files SOURCE")
 	}
 	return cli.Fail(cli.ExitNo, lacks,
-		"all else can be restored. Make a new backup; --files SOURCE takes files from another one")
+		"everything else can be restored. Take a new backup, or pass --files SOURCE to use the attachments of another one")
 }
 
 func describeFiles(w io.Writer, t fileTally) {

@@ -162,13 +162,17 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		if b.Recipients != recipients.Fingerprint() {
 			good += cli.Either(b.Recipients == "", ", but unencrypted", ", but encrypted for earlier keys")
 		}
-		if b.LacksFiles {
-			remedy = "delete the damaged copies, if any. The next backup copies missing files again; parleyd status says if it has no room for them"
+		if len(b.MissingFiles) > 0 {
+			remedy = "the next backup copies the attachments again. If there is not enough space for them, parleyd status says so"
 		}
 		fmt.Fprintf(t, "%s\t%s\n", b.Name, cmp.Or(b.Problem, good))
 	}
 	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
 		return err
+	}
+	if len(list) > 0 && list[0].Problem != "" && realnet.Runs(data) {
+		writer{data: data, home: home, plan: plan}.complain(io, schedule.Complaint{Command: "parleyd backup schedule",
+			Reason: list[0].Name + ": " + list[0].Problem, Files: list[0].MissingFiles})
 	}
 	if !hasGood {
 		return cli.Fail(cli.ExitNo, errors.New("this server has no valid backup yet"), remedy)

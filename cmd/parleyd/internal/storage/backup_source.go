@@ -26,7 +26,7 @@ import (
 // majorityTimeout is how long a server may take to hear from a majority. It is longer than an election.
 const majorityTimeout = 5 * time.Second
 
-const aloneCaveat = "no majority was asked, so another server may have more: back up each one that is left\n"
+const aloneCaveat = "Another server may have newer data, because no majority was contacted. Back up each remaining server.\n"
 
 // fetch passes a snapshot of the server's rows to take. If the snapshot was read from the data directory, end describes
 // where its log ends.
@@ -59,7 +59,7 @@ func (c *creation) fetch(
 		}
 		return "", cli.Fail(cli.ExitNo,
 			fmt.Errorf("no backup was created: the disk of %s has no space for a copy of the database", c.data),
-			"make room there, or stop the server and give this command again: then it needs no room on that disk")
+			"free up space there, or stop the server and run this command again, which needs no space on that disk")
 	}
 	// A scheduled backup must not lock the store, because the server may be restarting.
 	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
@@ -121,14 +121,14 @@ func (c *creation) watchServer(ctx context.Context, home *realnet.Home, arriving
 		keys, _ := realnet.ReadKeys(c.data) // on error, any server key is accepted
 		switch v := status.AskOne(ctx, home.Address(home.ID), keys); {
 		case v.Health == "down":
-			return c.unavailableError(home, "runs, but does not answer: is its process stopped, or does its disk hang?")
+			return c.unavailableError(home, "is running but not responding. Its process may be suspended, or its disk may be hung")
 		case arriving.Load():
 		case v.Leader == "":
-			return c.unavailableError(home, "reaches no majority, so it cannot know all that was acknowledged")
+			return c.unavailableError(home, "cannot reach a majority, so it may be missing acknowledged writes")
 		case !told && !c.scheduled:
 			told = true
 			fmt.Fprintf(progress.From(ctx).Above(c.err),
-				"waiting for %s to catch up with its leader; --alone takes what it has now\n", v.Server.ID)
+				"waiting for %s to catch up with its leader; to back up its current data instead, pass --alone\n", v.Server.ID)
 		}
 	}
 }
@@ -140,7 +140,9 @@ func (c *creation) unavailableError(home *realnet.Home, why string) error {
 	}
 	if c.recipients != nil {
 		alone += " --recipient " + c.recipients.String()
+	} else if c.unencrypted {
+		alone += " --unencrypted"
 	}
-	return cli.Fail(cli.ExitNobody, fmt.Errorf("no backup was made: %s %s", realnet.NodeName(home.ID), why),
-		"to back up what this server alone has, while it runs:  "+alone+" --alone")
+	return cli.Fail(cli.ExitNobody, fmt.Errorf("no backup was created: %s %s", realnet.NodeName(home.ID), why),
+		"to back up only this server's data, without stopping it:  "+alone+" --alone")
 }

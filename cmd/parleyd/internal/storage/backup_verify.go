@@ -2,13 +2,22 @@ package storage
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/backup/schedule"
+	"parley/realnet"
 	"parley/realnet/backup"
 )
 
@@ -25,7 +34,11 @@ corrupt.
 FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input.
 
 With --at, the command verifies a point in time from continuous backup. FILE is then the directory
-or URL of the backups, and defaults to that of the server in --data.`,
+or URL of the backups, and defaults to that of the server in --data. --at latest fails unless it
+reaches the last change that this server has uploaded.
+
+If a scheduled backup of a server on this machine is damaged, the command tells that server, which
+checks its backups and takes a new one. Until then, parleyd status exits with 1.`,
 		Example: `  parleyd backup verify chat.backup
   parleyd backup verify chat.backup --identity key.txt
   parleyd backup verify /var/backups/parley --at latest --identity key.txt`,
@@ -51,6 +64,24 @@ or URL of the backups, and defaults to that of the server in --data.`,
 
 func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
 	ctx, file = locateBackup(ctx, file)
+	writers := findWriters(ctx, file)
+	err := restoreAsTest(ctx, io, file, scratch, sources, writers)
+	if ctx.Err() != nil || !indicatesDamage(ctx, err) {
+		return err
+	}
+	complaint := schedule.Complaint{Command: "parleyd backup verify", Reason: cli.OneLine(err.Error())}
+	if lacks, is := errors.AsType[*missingFilesError](err); is {
+		for _, m := range lacks.missing {
+			complaint.Files = append(complaint.Files, m.ID)
+		}
+	}
+	for _, w := range writers {
+		w.complain(io, complaint)
+	}
+	return err
+}
+
+func restoreAsTest(ctx context.Context, io cli.Stdio, file, scratch string, sources []string, writers []writer) error {
 	places := []string{TempDir(scratch)}
 	// Use the backup's directory only without --identity, so that no plaintext is written next to an encrypted backup.
 	if scratch == "" && accessOf(ctx).identities == nil {
@@ -64,9 +95,110 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 			if err := trialRestore(ctx, b, own); err != nil {
 				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
 			}
+			if err := checkIsLatest(ctx, b, writers); err != nil {
+				return err
+			}
 			describeBackup(io.Out, file, b)
 			reportLevel(cli.Remarks(io), b)
 			return verifyFiles(ctx, io, file, b, sources)
 		})
 	})
+}
+
+// missingFilesError means that a backup's rows are intact, but some of its attachments are not.
+type missingFilesError struct {
+	backup string
+	fileTally
+}
+
+func (e *missingFilesError) Error() string {
+	return fmt.Sprintf("%s is missing a valid copy of %s", e.backup, cli.CountOfFiles(e.unexpected()))
+}
+
+// writer is a server on this machine that writes its scheduled backups to the location that is being verified.
+type writer struct {
+	data       string
+	home       *realnet.Home
+	plan       schedule.Plan
+	lastCopied uint64 // read before the location is listed
+}
+
+// findWriters returns the servers whose location is file, or has the scheduled backup file.
+func findWriters(ctx context.Context, file string) (found []writer) {
+	access := accessOf(ctx)
+	location := file
+	if access.point == nil {
+		name := filepath.Base(file)
+		location = filepath.Dir(file)
+		if at, err := bucket.Parse(file); err == nil {
+			at, name = at.Split()
+			location = at.String()
+		}
+		if !schedule.IsBackupName(name) {
+			return nil
+		}
+	}
+	dirs := []string{access.dataDir}
+	if access.dataDir == "" {
+		dirs, _ = cli.ServerDirs() // a server that this user may not read can't be told
+	}
+	for _, data := range dirs {
+		home, plan, err := loadHomeAndPlan(data, "backup verify")
+		if err == nil && plan.Dir != "" && (location == "" || plan.IsLocation(location)) {
+			found = append(found, writer{data, home, plan, plan.LastCopied(data, home)})
+		}
+	}
+	return found
+}
+
+func (w writer) complain(io cli.Stdio, c schedule.Complaint) {
+	name := realnet.NodeName(w.home.ID)
+	if err := schedule.Complain(w.data, w.plan, c); err != nil {
+		fmt.Fprintf(io.Err, "warning: cannot tell %s that its backups are damaged: %v\n", name, err)
+	} else {
+		fmt.Fprintf(io.Err, "%s will check its backups and take a new one. To follow the repair, run parleyd status.\n", name)
+	}
+}
+
+// checkIsLatest fails if the result of --at latest lacks changes that are known to have been uploaded.
+func checkIsLatest(ctx context.Context, b *backup.Backup, writers []writer) error {
+	p := accessOf(ctx).point
+	if p == nil || !p.target.IsLatest() || p.target.Branch != "" {
+		return nil
+	}
+	var known uint64
+	for _, w := range writers {
+		if fmt.Sprintf("%x", w.home.Cluster) == b.Head.Cluster {
+			known = max(known, w.lastCopied)
+		}
+	}
+	for _, chain := range p.opened.Chains {
+		if strings.HasPrefix(b.Head.Cluster, chain.Server.Cluster()) && !chain.IsAbandoned {
+			known = max(known, chain.End.Index)
+		}
+	}
+	if b.Head.Index >= known {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo,
+		fmt.Errorf("a restore would end at index %d, although the changes up to index %d were uploaded", b.Head.Index, known),
+		"take a full backup with parleyd backup now, and check what deletes objects from the backup location")
+}
+
+// indicatesDamage reports whether a verification has failed because of the backups, rather than because of the
+// operator's input, this machine or the network.
+func indicatesDamage(ctx context.Context, err error) bool {
+	exit, hasCode := errors.AsType[*cli.Error](err)
+	switch point := accessOf(ctx).point; {
+	case errors.As(err, new(*missingFilesError)):
+		return true
+	case !objstore.IsDamage(err) || (hasCode && exit.Code != cli.ExitNo) || errors.Is(err, fs.ErrPermission):
+		return false
+	case backupcrypt.LacksKey(err) || errors.Is(err, backuplog.ErrNewer) || errors.As(err, new(*backuplog.ChoiceError)):
+		return false
+	case point == nil:
+		return !errors.Is(err, fs.ErrNotExist)
+	default:
+		return (point.target.IsLatest() && point.target.Branch == "") || errors.As(err, new(*backuplog.SegmentError))
+	}
 }

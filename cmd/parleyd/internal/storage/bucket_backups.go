@@ -26,8 +26,8 @@ func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Hom
 		return cli.Usage("%v", err)
 	}
 	if !c.scheduled {
-		return cli.Fail(cli.ExitUsage, errors.New("backup create writes a file"),
-			"only a schedule writes to a bucket: start the server once with --backups URL")
+		return cli.Fail(cli.ExitUsage, errors.New("backup create cannot write to a bucket"),
+			"to back up to a bucket, run parleyd backup setup URL")
 	}
 	folder, name := at.Split()
 	to := bucket.Open(folder, bucket.CredentialsOf(c.data))
@@ -47,7 +47,7 @@ func uploadBackup(ctx context.Context, to *bucket.Bucket, name, draft string) er
 		return err
 	}
 	if _, exists := there[name]; exists {
-		return fmt.Errorf("%s exists, and backups are never written over", to.Location().Join(name))
+		return fmt.Errorf("%s already exists, and backups are never overwritten", to.Location().Join(name))
 	}
 	f, err := os.Open(draft)
 	if err != nil {

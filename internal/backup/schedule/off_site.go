@@ -1,0 +1,89 @@
+package schedule
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"parley/core/chat"
+	"parley/internal/backup/objstore/bucket"
+	"parley/internal/remembered"
+	"parley/realnet"
+)
+
+// A location can be the flag of one server, which its replacement or a restored server doesn't have. The cluster
+// therefore records in the setting backup-off-site that it has had an off-site backup, and parleyd status fails while
+// the setting is on and no server writes one.
+
+// isOffSite reports whether a location is one that an operator has chosen, outside the data directory.
+func (d DataDir) isOffSite(location string) bool {
+	if bucket.IsURL(location) {
+		return true
+	}
+	data, _ := remembered.Absolute(d.Path) // on error, it contains nothing
+	inside, err := filepath.Rel(data, location)
+	return location != "" && location != d.DefaultFolder && (err != nil || !filepath.IsLocal(inside))
+}
+
+// offSiteState is what a server reports about off-site backups.
+type offSiteState struct{ has, expects atomic.Bool }
+
+// OffSiteBackup implements ServerConfig.OffSiteBackup.
+func (s *Service) OffSiteBackup() (has, expects bool) {
+	return s.offSite.has.Load(), s.offSite.expects.Load()
+}
+
+// offSiteSettleTime is how long a server has off-site backups before it turns the setting on again. The plan lags
+// behind the command that turns off both the backups and the setting.
+const offSiteSettleTime = 30 * time.Second
+
+// watchOffSite keeps OffSiteBackup and the setting up to date, until ctx is done.
+func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
+	var unrecordedSince time.Time
+	isConfirmed := false
+	for {
+		plan, _ := LoadPlan(s.cfg.Data, s.cfg.Flags) // the scheduler reports the error
+		has := s.cfg.Data.isOffSite(plan.Dir)
+		expects := isExpected() && !has && plan.FlagDir() != remembered.Off
+		isConfirmed = isConfirmed || (expects && !s.isProvisional(ctx)) // a test restore needs no backups
+		s.offSite.has.Store(has)
+		s.offSite.expects.Store(expects && isConfirmed)
+		switch {
+		case !has || plan.last == "" || isExpected():
+			unrecordedSince = time.Time{}
+		case unrecordedSince.IsZero():
+			unrecordedSince = time.Now()
+		case time.Since(unrecordedSince) >= offSiteSettleTime:
+			recordOffSite(ctx, s.cfg.Data.Path)
+			unrecordedSince = time.Time{}
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// recordOffSite turns the setting on. If that fails, for example below feature level 13, watchOffSite tries again.
+func recordOffSite(ctx context.Context, data string) {
+	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
+	defer cancel()
+	_, _ = realnet.Operate(ctx, data, chat.Set{Name: chat.OffSiteBackupName, Value: "on"})
+}
+
+// announceOffSite turns the setting on before the first backup in a location, so that a cluster that is restored from
+// that backup has it. A mistyped location must not turn it on, so it first tests that it can write there.
+func (s *scheduler) announceOffSite(ctx context.Context) {
+	if s.plan.last != "" || !s.data.isOffSite(s.plan.Dir) || s.isOffSiteExpected() {
+		return
+	}
+	if dir := s.folder.directory(); dir != "" {
+		_ = os.MkdirAll(dir, 0o700) // as the backup would
+	}
+	if s.folder.probe(ctx) {
+		recordOffSite(ctx, s.data.Path)
+	}
+}

@@ -1,0 +1,188 @@
+package schedule
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"parley/internal/backup/backuplog"
+	"parley/internal/textformat"
+)
+
+// "At most 15 seconds" is a claim about the backup location, so the scheduler keeps comparing the location with what the
+// shipper has uploaded. Damage after the latest full backup is a problem until another full backup makes the object
+// unnecessary. Earlier damage can't be repaired, and only removes some points in time.
+//
+//	                 bucket                  disk
+//	recent objects   listed hourly           listed every minute, and segments are read hourly
+//	all objects      listed every six hours  listed every six hours
+//	                 a sample is read daily  everything is read daily
+
+// segmentChecks is the state of the checks of continuous backup.
+type segmentChecks struct {
+	checker *backuplog.Checker // nil until there is a shipper
+	reread  backuplog.Reread   // what the next survey must read
+	// day and hour count from 1970, so that frequent restarts neither repeat nor prevent the reading.
+	day, hour int64
+	recentAt  time.Time // when the recent objects were last checked
+	err       error     // of that check
+	logged    string    // the last problem that was logged
+}
+
+func (s *scheduler) checker() *backuplog.Checker {
+	if shipper := s.state.shipper.Load(); shipper != nil && s.segments.checker == nil {
+		s.segments.checker = shipper.NewChecker(s.folder.store)
+	}
+	return s.segments.checker
+}
+
+// rereadSegments makes the next step survey all objects and read the selected ones.
+func (s *scheduler) rereadSegments(which backuplog.Reread) {
+	s.segments.reread = max(s.segments.reread, which)
+	s.lastLogCheck.inputs = ""
+}
+
+// scheduleRereading starts the daily reading.
+func (s *scheduler) scheduleRereading() {
+	day := s.now().Unix() / (24 * 3600)
+	switch {
+	case s.segments.day == 0 || s.segments.day == day:
+	case s.folder.isMetered():
+		s.rereadSegments(backuplog.RereadSample)
+	default:
+		s.rereadSegments(backuplog.RereadAll)
+	}
+	s.segments.day = day
+}
+
+// newCheck returns a check that is based on the intact full backups.
+func (s *scheduler) newCheck(head backuplog.Head, reread backuplog.Reread) backuplog.Check {
+	c := backuplog.Check{Head: head, Oldest: head.Link.Index, Latest: head.Link.Index, Reread: reread}
+	if last := s.folder.find(s.plan.last); last.isIntact(s.now()) {
+		c.Latest = last.head.Index
+	}
+	c.Oldest = min(c.Oldest, c.Latest, s.oldestIndex())
+	return c
+}
+
+func (s *scheduler) oldestIndex() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, b := range s.folder.files {
+		if s.folder.hasComparableIndex(b) {
+			oldest = min(oldest, b.head.Index)
+		}
+	}
+	return oldest
+}
+
+// surveyAndCheck surveys the server's segments, and checks them if continuous backup is on.
+func (s *scheduler) surveyAndCheck(ctx context.Context, head backuplog.Head) (*backuplog.Survey, error) {
+	checker := s.checker()
+	if checker == nil || head.Series == "" {
+		return backuplog.TakeSurvey(ctx, s.folder.store, s.folder.logServer(), head)
+	}
+	survey, hasSampleFailed, err := checker.Survey(ctx, s.newCheck(head, s.segments.reread))
+	if hasSampleFailed {
+		s.segments.reread = backuplog.RereadAll
+		s.logNeedsBackup(s.now())
+		s.publishStatus() // reading everything can take long
+		survey, _, err = checker.Survey(ctx, s.newCheck(head, s.segments.reread))
+	}
+	if err == nil {
+		s.segments.reread = backuplog.RereadNothing
+		s.segments.recentAt = s.now()
+		s.segments.err = nil
+	}
+	return survey, err
+}
+
+// checkRecentSegments checks the objects that follow the latest full backup, if that is due.
+func (s *scheduler) checkRecentSegments(ctx context.Context) {
+	c := &s.segments
+	head, isSettled := s.logHead()
+	if head.Series == "" || !isSettled || s.blockedBy != nil {
+		c.err = nil
+		return
+	}
+	interval := diskCheckInterval
+	if c.err != nil || s.checker().HasDoubts() {
+		interval = doubtInterval
+	} else if s.folder.isMetered() {
+		interval = recentCheckInterval
+	}
+	now := s.now()
+	if age := now.Sub(c.recentAt); age >= 0 && age < interval {
+		return
+	}
+	hour := now.Unix() / 3600
+	reread := backuplog.RereadNothing
+	if !s.folder.isMetered() && c.hour != 0 && c.hour != hour {
+		reread = backuplog.RereadSegments
+	}
+	err := s.checker().CheckRecent(ctx, s.newCheck(head, reread))
+	if ctx.Err() != nil {
+		return
+	} else if err == nil {
+		c.hour = hour
+	} else if c.err == nil {
+		s.log.Error("cannot check the segments of continuous backup", "err", err)
+	}
+	c.recentAt = now
+	c.err = err
+}
+
+// doubtInterval is the time between checks while uploads could not be verified.
+const doubtInterval = 15 * time.Second
+
+// logHead is like Shipper.Head, but also works without a shipper.
+func (s *scheduler) logHead() (head backuplog.Head, isSettled bool) {
+	if shipper := s.state.shipper.Load(); shipper != nil {
+		return shipper.Head()
+	}
+	return head, true
+}
+
+// recentDamage returns the damage that affects a restore of the latest point.
+func (s *scheduler) recentDamage() []backuplog.Damage {
+	last := s.folder.find(s.plan.last)
+	if head, _ := s.logHead(); head.Series == "" || !last.isIntact(s.now()) {
+		return nil
+	}
+	return s.checker().Damage(last.head.Index)
+}
+
+// reportSegments adds the damage to a status report.
+func (s *scheduler) reportSegments(r *backupReport) {
+	describe := func(list []backuplog.Damage) string {
+		return s.folder.Path(list[0].Path) + " " + list[0].Why + textformat.AndMore(len(list)-1)
+	}
+	recent := s.recentDamage()
+	if len(recent) == 0 {
+		s.segments.logged = ""
+	} else {
+		problem := "continuous backup is incomplete until the server has taken another full backup: " + describe(recent)
+		attachments := slices.DeleteFunc(slices.Clone(recent), func(d backuplog.Damage) bool { return d.IsSegment })
+		if len(attachments) > 0 {
+			problem += ". A restore may lack " + textformat.Files(int64(len(attachments)))
+		}
+		r.problems = append(r.problems, problem)
+		if problem != s.segments.logged {
+			s.log.Error(problem)
+			s.segments.logged = problem
+		}
+	}
+	if i := slices.IndexFunc(recent, func(d backuplog.Damage) bool { return d.IsSegment }); i >= 0 {
+		r.lostSince = s.folder.find(s.plan.last).head.Taken
+		if recent[i].Since.After(r.lostSince) {
+			r.lostSince = recent[i].Since
+		}
+	} else if s.segments.checker != nil {
+		earlier := slices.DeleteFunc(s.segments.checker.Damage(s.oldestIndex()),
+			func(d backuplog.Damage) bool { return !d.IsSegment })
+		if len(earlier) > 0 {
+			r.notes = append(r.notes, "some points in time before the latest full backup cannot be restored, because "+
+				describe(earlier))
+		}
+	}
+}
