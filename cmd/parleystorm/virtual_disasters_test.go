@@ -106,13 +106,16 @@ func (c *machines) recoverFromSurvivor(r *round) (func() error, error) {
 		return nil, err
 	}
 	return func() error {
-		args := []string{"recover"}
+		args := append([]string{"recover"}, exactlyThisData...)
 		for _, v := range d.old { // only a majority has a new file
 			args = append(args, "--files", v.dir)
 		}
 		return inOrder(c.command(survivor, "log", "inspect"), c.command(survivor, args...), d.resume, d.finish)
 	}, d.loseAllBut(survivor)
 }
+
+// exactlyThisData makes a restore use the data that a procedure has chosen, because the checks know what that contains.
+var exactlyThisData = []string{"--accept-loss", "--erasures", "undo"}
 
 // crashAfterWrite kills all servers when the leader has saved an acknowledged message, but not yet the fact that it
 // is committed.
@@ -184,7 +187,7 @@ func (c *machines) restoreInPlace(r *round) (func() error, error) {
 	}
 	b, err := d.backUpAndLose()
 	return func() error {
-		return inOrder(c.command(r.victim, c.withKeys("recover", "--from", b.Name)...), d.resume, d.finish)
+		return inOrder(c.command(r.victim, append(c.withKeys("recover", "--from", b.Name), exactlyThisData...)...), d.resume, d.finish)
 	}, err
 }
 
@@ -209,7 +212,7 @@ func (c *machines) restoreAsNewCluster(r *round) (func() error, error) {
 
 func (c *machines) restoreBackup(v *server, path string, flags ...string) func() error {
 	args := c.withKeys("backup", "restore", path, "--name", "n1", "--peers", "n1="+v.advertised)
-	return c.command(v, append(args, flags...)...)
+	return c.command(v, slices.Concat(args, exactlyThisData, flags)...)
 }
 
 // resume starts the only server of the new cluster.

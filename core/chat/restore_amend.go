@@ -49,7 +49,7 @@ const revokedPassword = "$revoked$"
 const signedOutByRestore = "a restore, because this device was signed out after the backup"
 
 func (AmendRestore) info() Info {
-	return Info{Kind: 79, Name: "restore", Level: SafeDefaults, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 79, Name: "amendrestore", Level: SafeDefaults, From: FromLeader, Rate: Unlimited}
 }
 
 func (c AmendRestore) appendTo(b []byte) []byte {

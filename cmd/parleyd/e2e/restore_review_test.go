@@ -70,10 +70,10 @@ func TestRestoreInPlaceKeepsRevocationsAndErasures(t *testing.T) {
 	wantOutput(t, cli.ExitUsage, append(restore, "--undo-erasure", "bob"), "no such account or room")
 	wantOutput(t, cli.ExitOK, append(restore, "--undo-erasure", "#plans"), "lea: suspended", "parleyd user resume lea")
 	a.s.start(0)
+	var list struct{ Accounts []chat.Account }
+	a.must(json.Unmarshal([]byte(a.until(0, `"lea"`, "user", "list", "--json")), &list))
 	var accounts []string
-	for line := range strings.Lines(a.until(0, `"lea"`, "user", "list", "--json")) {
-		var account chat.Account
-		a.must(json.Unmarshal([]byte(line), &account))
+	for _, account := range list.Accounts {
 		accounts = append(accounts, fmt.Sprint(account.Name, " ", account.Suspended, " ", account.Devices))
 	}
 	if want := []string{"ada false 1", "lea true 0"}; !slices.Equal(accounts, want) {
