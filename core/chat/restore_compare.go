@@ -2,6 +2,7 @@ package chat
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 )
@@ -88,9 +89,10 @@ func sortChanges(list []LaterChange) {
 }
 
 // CompareHistories returns what happened in later that restoring the other history would undo. shared is the last log
-// index that the two have in common. It is below restored.Index if later belongs to a cluster that was itself restored
-// from an earlier point. The function changes neither state, and fails only if rows can't be read.
+// index that the two can have in common. It is below restored.Index if later belongs to a cluster that was itself
+// restored from an earlier point. The function changes neither state, and fails only if rows can't be read.
 func CompareHistories(restored, later History, shared uint64) (Aftermath, error) {
+	shared = min(shared, lastBeforeRollback(restored.State.stretches, later.State.stretches))
 	c := &comparison{old: restored.State, later: later.State, shared: shared, hasDiverged: shared < restored.Index}
 	for _, a := range c.old.accounts {
 		if b := c.later.byUID(a.uid); b != nil && b.key == a.key && uint64(a.uid) <= shared {
@@ -104,6 +106,25 @@ func CompareHistories(restored, later History, shared uint64) (Aftermath, error)
 	c.Rooms = count(c.later.rooms.all, func(r *room) bool { return uint64(r.thread.id) > shared && !r.isDeleted() })
 	sortChanges(c.Changes)
 	return c.Aftermath, err
+}
+
+// lastBeforeRollback returns the last log index at which two log summaries agree, if a rollback has separated them
+// before the end of the first. Otherwise it returns the highest possible index.
+func lastBeforeRollback(old, later []stretch) uint64 {
+	for i, a := range slices.Backward(old) {
+		j, found := slices.BinarySearchFunc(later, a.first, compareStretch)
+		if !found || later[j].sum != a.sum {
+			continue
+		} else if i == len(old)-1 && later[j].last >= a.last {
+			return math.MaxUint64
+		}
+		return min(a.last, later[j].last)
+	}
+	// The later summary may have dropped its oldest stretches.
+	if len(old) == 0 || len(later) == 0 || later[0].first > old[len(old)-1].last {
+		return math.MaxUint64
+	}
+	return min(old[0].first, later[0].first) - 1
 }
 
 type comparison struct {

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -168,6 +169,24 @@ func TestRestoreComparesWithADivergedHistory(t *testing.T) {
 	other.signup("zed", "zoe")
 	other.operateAll(Suspend{"cy"}, Suspend{"zed"}, Suspend{"zoe"})
 	equal(t, "changes", describeChanges(w.compareWith(other, shared).Changes), "suspension cy")
+}
+
+// After a rollback, the same IDs can mean other accounts and rooms, so only the entries before it are compared.
+func TestRestoreFindsARollbackBetweenTheHistories(t *testing.T) {
+	first := stretch{first: 5, last: 20, sum: 1}
+	const none = math.MaxUint64
+	for name, c := range map[string]struct {
+		old, later []stretch
+		want       uint64
+	}{
+		"continued":         {[]stretch{first}, []stretch{{first: 5, last: 30, sum: 1}, {first: 31, last: 40, sum: 2}}, none},
+		"dropped":           {[]stretch{first}, []stretch{{first: 900, last: 950, sum: 2}}, none},
+		"within a stretch":  {[]stretch{first}, []stretch{{first: 5, last: 12, sum: 1}, {first: 14, last: 40, sum: 2}}, 12},
+		"between stretches": {[]stretch{first, {first: 22, last: 25, sum: 3}}, []stretch{first, {first: 22, last: 40, sum: 2}}, 20},
+		"from the start":    {[]stretch{first}, []stretch{{first: 5, last: 40, sum: 2}}, 4},
+	} {
+		equal(t, name, lastBeforeRollback(c.old, c.later), c.want)
+	}
 }
 
 // Whatever happens after a backup, the restored cluster grants nothing and shows nothing that the later one doesn't.

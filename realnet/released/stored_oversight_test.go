@@ -87,7 +87,7 @@ func TestReleasedContinuousBackups(t *testing.T) {
 			t.Errorf("bob has %d files at the latest position, want 5", n)
 		}
 
-		bob = b.restore("n1/backups", "bob", "--at", lineOf(t, b.dir, "index-earlier.txt"))
+		bob = b.restore("n1/backups", "bob", "--at", lineOf(t, b.dir, "index-earlier.txt"), "--erasures", "undo")
 		bob.printsExpected(t, b.dir, "ops-earlier", "history", "#ops", "--limit", "0")
 		if n := bob.downloadsAll(sent, "#ops"); n != 3 {
 			t.Errorf("#ops has %d files before the erasure of eve, want 3", n)
@@ -110,8 +110,8 @@ func TestReleasedBackupBranches(t *testing.T) {
 			if branch["abandoned"] == true {
 				has, lacks = lacks, has
 			}
-			ada := b.restore("rolled-back", "ada", "--at", "latest", "--branch", branch["id"].(string))
-			history := ada.parley("history", "#general")
+			una := b.restore("rolled-back", "una", "--at", "latest", "--branch", branch["id"].(string))
+			history := una.parley("history", "#general")
 			if !strings.Contains(history, has) || strings.Contains(history, lacks) {
 				t.Errorf("branch %s: want %q without %q in\n%s", branch["id"], has, lacks, history)
 			}
@@ -130,7 +130,7 @@ func TestReleasedBackupSpool(t *testing.T) {
 		s.startAll(today)
 		s.level(today, 3)
 		realnettest.Until(t, "the spool to be uploaded", func() bool {
-			left, _ := filepath.Glob(filepath.Join(s.Dirs[0], "backup-spool/*/*/*-00000000072*")) // it is well formed
+			left, _ := filepath.Glob(filepath.Join(s.Dirs[0], "backup-spool/*/*/*_00000000072*")) // it is well formed
 			return len(left) == 0
 		})
 		sue := b.restore("n1/backups", "sue", "--at", lineOf(t, b.dir, "index-spooled.txt"))

@@ -182,8 +182,9 @@ func TestPointInTimeErrorsChangeNothing(t *testing.T) {
 	says(t, cli.ExitNo, "not encrypted for any key", "backup", "history", c.location, "--identity", wrong)
 	says(t, cli.ExitNo, "--at latest", "backup", "verify", c.location, "--identity", c.key)
 	backups, _ := filepath.Glob(filepath.Join(c.location, "*.backup"))
-	says(t, cli.ExitOK, "continuous backup has later changes",
-		"backup", "restore", backups[len(backups)-1], "--name", "n1", "--data", t.TempDir(), "--identity", c.key)
+	byName := []string{"backup", "restore", backups[len(backups)-1], "--name", "n1", "--data", next, "--identity", c.key}
+	says(t, cli.ExitNo, "--at latest", byName...)
+	says(t, cli.ExitOK, "Left out:", append(byName, "--accept-loss", "--data", t.TempDir())...)
 	refused(cli.ExitUsage, "want latest", "yesterday", c.key)
 	for _, at := range []string{"2001-01-01 00:00", "2999-01-01T00:00:00Z", "999999"} {
 		refused(cli.ExitNo, "no backup covers that point", at, c.key)
@@ -298,7 +299,8 @@ func TestRollbackKeepsTheAbandonedBranch(t *testing.T) {
 	c.s.Stop(0, syscall.SIGTERM)
 	c.must(os.RemoveAll(data))
 	c.must(os.Rename(snapshot, data))
-	c.s.Launch(0, parleyd("serve", "--data", data, "--ballast", "0", "--backup-keep", "1", "--backup-every", "2s"))
+	c.s.Launch(0, parleyd("serve", "--data", data, "--ballast", "0", "--backup-keep", "1", "--backup-every", "2s",
+		"--backups", c.location)) // unlike a disk snapshot, the copy has another inode
 	c.moveTo(c.s)
 	c.say("say after")
 	c.until(0, "before-rollback.backup", "backup", "delete")
