@@ -67,8 +67,8 @@ func (c SetRoomOption) apply(s *State, x execution) {
 	}
 	s.putRoomOption(r, c.Option, c.On)
 	if c.Option == OwnersOnly {
-		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]},
-			x.out)
+		notice := [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]
+		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: s.noticeText(notice)}, x.out)
 	}
 	if c.Option == AutoJoin || !r.ownedBy(caller) {
 		x.out.Name = r.name

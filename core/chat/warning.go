@@ -169,7 +169,7 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	if r.archived { // the room was full of non-administrators, and was archived when they left
 		return s.notifyAdmins(at, text, out)
 	}
-	s.postToRoom(at, r, &account{}, Message{Body: text}, out) // UID 0 is shown as "system"
+	s.postToRoom(at, r, &account{}, Message{Body: s.noticeText(text)}, out) // UID 0 is shown as "system"
 	return true
 }
 

@@ -162,7 +162,9 @@ func (m *Machine) actionsFetched(f fetch, rows []row.Row, out *Output) {
 	limit := f.call.Query.(ListActions).limit()
 	r.Actions = &ActionList{}
 	for _, stored := range rows[:min(len(rows), limit)] {
-		r.Actions.Actions = append(r.Actions.Actions, chat.ActionOf(stored))
+		action := chat.ActionOf(stored)
+		action.Text = chat.Reworded(action.Text)
+		r.Actions.Actions = append(r.Actions.Actions, action)
 	}
 	if len(rows) > limit {
 		r.Actions.Next = r.Actions.Actions[limit-1].Index

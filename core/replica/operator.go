@@ -162,5 +162,5 @@ func (m *Machine) operationDeadline() time.Duration {
 
 // noteAdministered writes an operator's or administrator's action to the server's log.
 func (m *Machine) noteAdministered(who, did string, out *Output) {
-	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})
+	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + chat.Reworded(did), Index: m.applied})
 }

@@ -36,7 +36,7 @@ func TestOperatorOffboards(t *testing.T) {
 		}
 	}
 	o.sees("bot list", cli.ExitOK, "digest member offline yes 0 0 lea")
-	o.sees("user suspend lea", cli.ExitOK, "there is no administrator but lea")
+	o.sees("user suspend lea", cli.ExitOK, "The only administrator is lea")
 	o.sees("user suspend lea", cli.ExitOK, "paused the webhook alerts in #ops")
 	o.sees("user role lea member", cli.ExitOK, "paused the bot digest")
 	o.sees("user delete lea", cli.ExitUsage, "end for good with the account: alerts in #ops")
@@ -78,6 +78,6 @@ func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
 	do(bot, chat.CreateHook{Room: ops, Name: "news", Hash: chat.InviteHash{1}})
 	o.sees("user offboard lea --dry-run --json", cli.ExitOK, `"name":"news","conv":"#ops"}],"unchecked_bots":[]`)
 	for _, flags := range []string{"--dry-run", "--end-hooks --yes"} {
-		o.sees("user offboard lea "+flags, cli.ExitOK, "news in #ops (of digest). To replace one: parley hook take")
+		o.sees("user offboard lea "+flags, cli.ExitOK, "news in #ops (of digest). To replace a URL: parley hook take")
 	}
 }

@@ -84,7 +84,7 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	s.o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "")
 	for _, c := range []struct{ room, says, has string }{
 		{"plans", "uses the cluster's current retention period (30 days)", "30 days"},
-		{"contracts", "from the backup (off). To use the cluster's (30 days)", "keeps everything"},
+		{"contracts", "from the backup (off). To use the cluster's (30 days)", "kept forever"},
 	} {
 		restore := "room restore " + c.room + " --owner ada --from " + file
 		s.o.sees("room delete "+c.room+" --confirm "+c.room, cli.ExitOK, "")

@@ -456,7 +456,7 @@ func TestSuspendedNameIsExplained(t *testing.T) {
 	ada := realnettest.NewPerson("ada", "a password", c.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
-	o.sees("user offboard ada --yes", cli.ExitOK, "at the provider too")
+	o.sees("user offboard ada --yes", cli.ExitOK, "at the identity provider")
 	c.signIn(c.redirect(0, "ada"), chat.NotAdmitted)
 	c.AwaitText(0, "has the name or the blocked address of a suspended account")
 	c.trial("ada", cli.ExitNo, "the suspended account ada", "invite")

@@ -42,7 +42,7 @@ func TestOperatorManagesAccountsAndRooms(t *testing.T) {
 
 	id, _, _ := strings.Cut(prints(`"test"`, "user", "devices", "BOB"), " ")
 	says(t, cli.ExitNo, "no account with that name exists", "user", "devices", "eve", "--data", dir)
-	prints("devices logged out: 1", "user", "logout", "bob", id)
+	prints("Signed out 1 device", "user", "logout", "bob", id)
 	if r, err := bob.Query(patient(t), replica.Whoami{}); err != nil || r.Why != "an operator" {
 		t.Errorf("the device is told %s %q, %v", r.Code, r.Why, err)
 	}

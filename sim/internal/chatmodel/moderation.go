@@ -271,7 +271,9 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 			by = m.want.caller.Name
 		}
 		quotes := m.MessageOf(read.Index) != nil && a.Text != m.want.action
-		m.actions = append(m.actions, a)
+		listed := a
+		listed.Text = chat.Reworded(a.Text)
+		m.actions = append(m.actions, listed)
 		hasRightText := a.Text != "" && strings.HasPrefix(a.Text, m.want.action) && !quotes
 		if a.Index != m.at.Index || a.By != by || !hasRightText {
 			wrong(fields(&a))

@@ -83,5 +83,13 @@ func (m *Model) postWarning(text string) chat.Result {
 			m.removeMember(member, true)
 		}
 	}
-	return m.postToRoom(v, &Account{}, chat.Message{Body: text})
+	return m.postToRoom(v, &Account{}, chat.Message{Body: m.noticeText(text)})
+}
+
+// noticeText returns the wording in which a notice is stored, which changed at feature level SafeDefaults.
+func (m *Model) noticeText(text string) string {
+	if m.Level() < chat.SafeDefaults {
+		return text
+	}
+	return chat.Reworded(text)
 }

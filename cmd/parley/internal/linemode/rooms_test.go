@@ -29,7 +29,7 @@ func TestHashLineNeedsMembership(t *testing.T) {
 		{typed{line}, "findRoom {#ops hi}>", "busy"},
 		{roomFound{line: line, room: opsRoom}, `<send #ops "hi">`, "[#ops] "},
 	})
-	for _, err := range []error{nil, no("E_NO_SUCH_ROOM", problem.Details{}), no("E_OLDER_SERVER", problem.Details{}),
+	for _, err := range []error{nil, no("E_NO_SUCH_ROOM", problem.Details{}),
 		no("E_TIMEOUT", problem.Details{})} {
 		for _, terminal := range []bool{true, false} {
 			d := &Dialogue{mode: atWork, me: "ada", to: "bob", terminal: terminal}

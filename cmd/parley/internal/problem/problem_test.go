@@ -107,7 +107,6 @@ func TestAnOlderServerIsNamed(t *testing.T) {
 	}
 }
 
-
 // A wrong password is named as the cause, also if a slow server has left the first attempt without an answer.
 func TestWrongPasswordAfterAnUnansweredAttempt(t *testing.T) {
 	if p := From(&client.UnknownError{DSeq: 1, Code: "E_BAD_PASSWORD"}); p.Exit != exit.Unknown || !strings.Contains(p.Text, "the password was rejected") {

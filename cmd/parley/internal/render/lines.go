@@ -49,7 +49,7 @@ func (p Painter) Line(e *event.Event) string {
 	case e.Notice && e.Unsent():
 		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), p.body(e))
 	case e.Notice:
-		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), safe.Text(e.Body))
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), safe.Text(CurrentWording(e)))
 	case e.Mine():
 		return p.Sent(e.Peer(), "") + p.body(e)
 	case e.InRoom():
@@ -63,7 +63,7 @@ func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(" + Fate(e.AsQuote()) + ")"
 	}
-	body := e.Body
+	body := CurrentWording(e)
 	if p.People && e.FromServers() {
 		body = InPlainWords(e, format.Now().Location())
 	}

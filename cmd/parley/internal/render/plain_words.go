@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/event"
+	"parley/core/chat"
 )
 
 var (
@@ -18,7 +19,7 @@ var (
 // scripts, so it rewrites their reminders and notices to omit IDs and error codes and to use local time.
 func InPlainWords(e *event.Event, zone *time.Location) string {
 	if !e.FromServers() {
-		return e.Body
+		return CurrentWording(e)
 	}
 	if _, seq, rest := e.Subject(); seq != 0 {
 		subject := "a message"
@@ -38,4 +39,13 @@ func InPlainWords(e *event.Event, zone *time.Location) string {
 		}
 		return at.In(zone).Format("Mon 2 Jan 15:04")
 	})
+}
+
+// CurrentWording returns a message's body. A notice or a warning that the servers stored in an older wording gets the
+// current one.
+func CurrentWording(e *event.Event) string {
+	if e.Notice || (e.From == 0 && e.InRoom()) {
+		return chat.Reworded(e.Body)
+	}
+	return e.Body
 }

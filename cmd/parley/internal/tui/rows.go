@@ -215,7 +215,7 @@ func (m *model) body(e *event.Event) string {
 	case e.Unsent():
 		return faint("(" + render.Fate(e.AsQuote()) + ")")
 	case e.Notice:
-		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+e.Body)))
+		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+render.CurrentWording(e))))
 	}
 	var lines []string
 	if text, _ := event.CutFiles(render.InPlainWords(e, m.now.Location()), e.Files); text != "" {
