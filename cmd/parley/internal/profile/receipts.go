@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -135,12 +134,7 @@ const tornLine = "torn\n"
 // also leave the typed lines. Those come first, because only the receipts say which texts they are.
 func (p *Profile) rewriteReceipts(revisions []Receipt, erased func(Receipt) bool) error {
 	return p.locked("receipts", func() error {
-		f, err := os.Open(p.Path("receipts"))
-		var before []byte
-		if err == nil {
-			defer f.Close()
-			before, err = io.ReadAll(f)
-		}
+		before, err := os.ReadFile(p.Path("receipts"))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -148,14 +142,7 @@ func (p *Profile) rewriteReceipts(revisions []Receipt, erased func(Receipt) bool
 		if err != nil || bytes.Equal(before, after) {
 			return err
 		}
-		if err := errors.Join(p.dropTyped(gone), replaceCopies(p.Path("receipts"), after)); err != nil || f == nil {
-			return err
-		}
-		late, err := io.ReadAll(f) // released versions append without the lock
-		if len(late) == 0 {
-			return err
-		}
-		return p.appendReceipts(late)
+		return errors.Join(p.dropTyped(gone), replaceCopies(p.Path("receipts"), after))
 	})
 }
 
