@@ -80,7 +80,7 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com",
 		"This revokes 1 open invite")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"other_invites":\[\]`)
-	p.prints("bob", 0, "actions", "refusing their addresses")
+	p.prints("bob", 0, "actions", "blocking their addresses")
 }
 
 // The conversation with a deleted account opens by its name, but takes no more messages.
