@@ -227,6 +227,9 @@ func readBackup(content []byte, _ string) (*snapshot, error) {
 	sent := map[messageKey]string{}
 	edits := map[messageKey]chat.Revision{}
 	err = replica.ReadSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(r row.Row) error {
+		if r.Table.Name == "setting" && strings.HasPrefix(r.Values[0].Str, "suspended:") && r.Values[1].Int == 1 {
+			s.suspended++
+		}
 		switch r.Table {
 		case chat.MessageAt(1).Table:
 			m, err := chat.MessageOf(r)

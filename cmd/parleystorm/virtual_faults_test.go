@@ -71,6 +71,7 @@ var ownKinds = []kind{
 	{fault: fault{name: degradedFault}},    // a separate run instead of a round: see drawPlans
 	{fault: fault{name: singleServer}},     // a size of cluster instead of a round: see isSingle
 	{fault: fault{name: continuousBackup}}, // a setting and several rounds: see addContinuousBackup
+	{fault: fault{name: backupDamage}},     // a separate run: see backupDamagePlan
 }
 
 // allKinds lists the faults of the storm on processes, then those of virtual time, and then the operator's procedures.

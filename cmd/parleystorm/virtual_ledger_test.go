@@ -167,6 +167,7 @@ type snapshot struct {
 	keepsErased bool                // it may contain erased messages that the server has yet to sweep
 
 	listedFiles []chat.File // the attachments that a backup's rows refer to
+	suspended   int         // how many accounts are suspended in a backup
 }
 
 // compare requires each message once, with the text that it had at the snapshot's position, and no earlier or later

@@ -25,7 +25,7 @@ func TestPlan(t *testing.T) {
 		}
 		return text
 	}
-	drawn := map[string]bool{degradedFault: len(drawPlans(1, kinds)) == 2}
+	drawn := map[string]bool{degradedFault: len(drawPlans(1, kinds)) == 2, backupDamage: len(drawPlans(6, kinds)) == 3}
 	overlaps := map[string]bool{}
 	var lengths []time.Duration
 	for seed := range uint64(500) {

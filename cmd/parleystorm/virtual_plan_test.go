@@ -22,6 +22,8 @@ type plan struct {
 	backups    *backupPlan   // nil: none are scheduled
 	rounds     []plannedRound
 
+	damagesBackups bool // see backupDamagePlan
+
 	// A test may have a script in place of the team and the rounds.
 	script      func(*machines) error
 	begins      time.Time // zero: firstDate
@@ -50,6 +52,9 @@ const (
 
 func isDegraded(k kind) bool { return k.name == degradedFault }
 
+// isSeparateRun is true of the kinds that have a cluster of their own instead of a round.
+func isSeparateRun(k kind) bool { return isDegraded(k) || k.name == backupDamage }
+
 func findKind(kinds []kind, name string) (k kind, found bool) {
 	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == name }); i >= 0 {
 		return kinds[i], true
@@ -57,13 +62,17 @@ func findKind(kinds []kind, name string) (k kind, found bool) {
 	return kind{}, false
 }
 
-// drawPlans returns a seed's runs: one with rounds of faults and one with a degraded majority, if kinds selects them.
+// drawPlans returns a seed's runs: one with rounds of faults, one with a degraded majority and one with damaged
+// backups, if kinds selects them.
 func drawPlans(seed uint64, kinds []kind) (plans []plan) {
-	if slices.ContainsFunc(kinds, func(k kind) bool { return !isDegraded(k) }) {
+	if slices.ContainsFunc(kinds, func(k kind) bool { return !isSeparateRun(k) }) {
 		plans = append(plans, drawPlan(seed, kinds))
 	}
 	if slices.ContainsFunc(kinds, isDegraded) {
 		plans = append(plans, degradedPlan(drawConditions(seed)))
+	}
+	if hasBackupDamage(seed, kinds) {
+		plans = append(plans, backupDamagePlan(seed, *backupRoundsFlag))
 	}
 	return plans
 }
@@ -84,7 +93,7 @@ func drawPlan(seed uint64, kinds []kind) plan {
 	})
 	isRemove := func(k kind) bool { return k.name == removeFault }
 	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
-	drawn = slices.DeleteFunc(drawn, isDegraded)
+	drawn = slices.DeleteFunc(drawn, isSeparateRun)
 	drawn = slices.DeleteFunc(drawn, breaksConnections)
 	drawn = slices.DeleteFunc(drawn, isProcedure)
 	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })

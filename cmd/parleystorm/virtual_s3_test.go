@@ -42,6 +42,17 @@ func (c *machines) startS3() error {
 	if !c.plan.has(moveFilesProcedure) && (c.plan.backups == nil || !c.plan.backups.inBucket) {
 		return nil
 	}
+	return c.serveS3(func(s3 http.Handler) http.Handler {
+		if !c.plan.isContinuous() {
+			return s3
+		}
+		c.bucket = &backupBucket{c: c, indexes: map[string]uint64{}}
+		return c.bucket.intercept(s3)
+	})
+}
+
+// serveS3 serves the buckets through the handler that intercept returns.
+func (c *machines) serveS3(intercept func(s3 http.Handler) http.Handler) error {
 	c.s3 = s3mem.New()
 	m := c.net.Add(s3Name)
 	process := m.NewProcess()
@@ -50,11 +61,7 @@ func (c *machines) startS3() error {
 	if err := errors.Join(err, c.s3.CreateBucket(backupsBucket), c.s3.CreateBucket(filesBucket)); err != nil {
 		return notRunError{err}
 	}
-	handler := gofakes3.New(c.s3).Server()
-	if c.plan.isContinuous() {
-		c.bucket = &backupBucket{c: c, indexes: map[string]uint64{}}
-		handler = c.bucket.intercept(handler)
-	}
+	handler := intercept(gofakes3.New(c.s3).Server())
 	service := &http.Server{Handler: sometimesBusy(handler), ReadTimeout: s3Timeout, WriteTimeout: s3Timeout}
 	go func() { _ = service.Serve(listener) }() // ends with the process
 	return nil

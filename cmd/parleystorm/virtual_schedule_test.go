@@ -236,6 +236,9 @@ var backupComplaint = regexp.MustCompile(`the backup has failed|old backups? can
 
 // excusesBackup accepts a failed backup until shortly after the last fault. The status must still be clean after each.
 func (c *machines) excusesBackup(logged []byte) bool {
+	if c.plan.damagesBackups { // the oracle judges the backups
+		return strings.Contains(string(logged), "backup")
+	}
 	isCalm := !c.faultsEnded.IsZero() && time.Since(c.faultsEnded) > backupEvery
 	return c.plan.backups != nil && !isCalm && backupComplaint.Match(logged)
 }

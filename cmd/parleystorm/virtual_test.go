@@ -238,6 +238,9 @@ func virtualCommand(seed uint64) string {
 	if *faultsFlag != "" {
 		command += " -faults=" + *faultsFlag
 	}
+	if *backupRoundsFlag != "" {
+		command += " -backup-rounds='" + *backupRoundsFlag + "'"
+	}
 	return command
 }
 
