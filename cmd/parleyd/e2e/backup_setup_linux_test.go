@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -9,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"unsafe"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
@@ -169,6 +172,51 @@ func TestFailedBackupSetupChangesNothing(t *testing.T) {
 	}
 	a.restartWith("--backups", t.TempDir())
 	a.until(0, "would override the location", "backup", "setup", location)
+}
+
+// At a terminal, the command asks for the access key without echoing the secret, and changes no setting until the operator
+// has saved the encryption key. An interruption at that point changes nothing.
+func TestBackupSetupAtATerminal(t *testing.T) {
+	tier.Slow(t)
+	a := newAlbum(t, 1)
+	data := a.s.Dirs[0]
+	location := buckettest.NewFakeS3(t).URL + "/backups"
+	for _, isInterrupted := range []bool{true, false} {
+		screen, terminal := proctest.OpenPTY(t)
+		cmd := parleyd("backup", "setup", location, "--data", data)
+		cmd.Stdin = terminal
+		cmd.Stdout = terminal
+		cmd.Stderr = terminal
+		a.must(cmd.Start())
+		t.Cleanup(func() { _ = cmd.Process.Kill() })
+		var shown proctest.Log
+		go func() { _, _ = io.Copy(&shown, screen) }() // ends when the test closes the terminal
+		await := func(text string) {
+			realnettest.Until(t, text, func() bool { return strings.Contains(shown.String(), text) })
+		}
+		await("Access key ID: ")
+		fmt.Fprintln(screen, buckettest.BucketKey)
+		realnettest.Until(t, "echo to be off", func() bool {
+			var mode syscall.Termios
+			proctest.Ioctl(t, terminal, syscall.TCGETS, unsafe.Pointer(&mode))
+			return mode.Lflag&syscall.ECHO == 0
+		})
+		fmt.Fprintln(screen, buckettest.BucketSecret)
+		await("Press Enter when you have saved the key.")
+		says(t, cli.ExitOK, "off", "set", "backup-recipient", "--data", data)
+		if isInterrupted {
+			a.must(cmd.Process.Signal(os.Interrupt))
+			await("nothing was changed")
+		} else {
+			fmt.Fprintln(screen)
+			await("< parley-backups.key")
+		}
+		err := cmd.Wait()
+		isSaved := cli.Exists(data, bucket.CredentialsFile)
+		if (err != nil) != isInterrupted || isSaved == isInterrupted || strings.Contains(shown.String(), buckettest.BucketSecret) {
+			t.Fatalf("%v; the access key is saved: %t\n%s", err, isSaved, &shown)
+		}
+	}
 }
 
 // A server doesn't create the cluster's directory, but reports that it is missing.

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/backup/backuplog"
+	"parley/internal/backup/objstore/bucket"
 	"parley/internal/health"
 	"parley/internal/textformat"
 	"parley/realnet/trust"
@@ -114,6 +116,9 @@ func (s *scheduler) publishStatus() {
 		r.newest = b.nameTime
 	}
 	if err := cmp.Or(s.blockedBy, s.lastErr); err != nil {
+		if errors.Is(err, bucket.ErrNoCredentials) && s.plan.IsClusterLocation() {
+			err = fmt.Errorf("%w, or run:  %s", err, s.data.Command("parleyd backup setup"))
+		}
 		r.problems = append(r.problems, err.Error())
 		if s.newFolderFails() {
 			r.notes = append(r.notes,

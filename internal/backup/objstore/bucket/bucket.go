@@ -33,6 +33,7 @@ type Bucket struct {
 	streamPartSize    int64         // bytes per request otherwise; buffered in memory
 
 	versioning versioning
+	expiry     expiry
 
 	mu     sync.Mutex
 	keys   accessKeys  // most recently loaded credentials
@@ -173,6 +174,7 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 		return nil
 	} else if err == nil {
 		b.lookForOldVersions(ctx)
+		b.readLifecycle(ctx)
 	}
 	return b.wrap("delete from", err)
 }

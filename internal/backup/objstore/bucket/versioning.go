@@ -25,8 +25,10 @@ type versioning struct {
 // versionListingInterval is the time between listings of a bucket's versions, which cost as much as any listing.
 const versionListingInterval = 24 * time.Hour
 
-// KeepsDeleted reports whether deleted objects may remain as old versions, according to the last Remove.
-func (b *Bucket) KeepsDeleted() bool {
+// KeepsDeleted reports whether deleted objects may remain indefinitely as old versions, according to the last Remove.
+func (b *Bucket) KeepsDeleted() bool { return b.mayHaveOldVersions() && !b.expiresOldVersions() }
+
+func (b *Bucket) mayHaveOldVersions() bool {
 	v := &b.versioning
 	v.mu.Lock()
 	defer v.mu.Unlock()
