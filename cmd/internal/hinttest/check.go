@@ -93,7 +93,7 @@ func (p Program) checkFlagsAndDocPaths(t Text) (faults []string) {
 // otherCommand matches a command together with its flags, so that they aren't checked as standalone flags. checkCommand
 // covers those of parley and parleyd.
 var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z-]+){0,2}( (--[a-z-]+|[A-Z]\S*|%\S+|\{\S+|admin))+` +
-	`|annotate --overwrite|debug -it POD( --\S+)+`) // kubectl commands
+	`|annotate --overwrite|debug -it POD( --\S+)+|sudo --preserve-env`) // commands of kubectl and sudo
 
 func hasFlag(cmd *cobra.Command, name string) bool {
 	return lookUpFlag(cmd, "--"+name) != nil ||
@@ -136,7 +136,7 @@ func (p Program) checkCommand(words []string, form Form) (faults []string) {
 		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
 	}
 	isValue := func(w string) bool {
-		return !flagWord.MatchString(w) && (literal || argumentPattern.MatchString(w) || w == "off")
+		return !flagWord.MatchString(w) && (literal || argumentPattern.MatchString(w) || w == "off" || w == "latest")
 	}
 	for ; len(words) > 0; words = words[1:] {
 		w := strings.Trim(words[0], "[]")

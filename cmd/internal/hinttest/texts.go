@@ -83,6 +83,9 @@ func TextsOf(t testing.TB, path, source string) []Text {
 				return false
 			}
 			text, others, ok := stringValue(n)
+			if command, is := serverDirCommand(n); is {
+				text, ok = command, true
+			}
 			if ok {
 				texts = append(texts,
 					splitExamples(Text{fmt.Sprintf("%s:%d", path, files.Position(n.Pos()).Line), form, text})...)
@@ -95,6 +98,19 @@ func TextsOf(t testing.TB, path, source string) []Text {
 	}
 	visit(file, Hint)
 	return texts
+}
+
+// serverDirCommand returns the result of a call such as dir.Command("parleyd recover"), which appends --data.
+func serverDirCommand(n ast.Node) (command string, ok bool) {
+	call, isCall := n.(*ast.CallExpr)
+	if !isCall || len(call.Args) != 1 {
+		return "", false
+	}
+	if method, is := call.Fun.(*ast.SelectorExpr); !is || method.Sel.Name != "Command" {
+		return "", false
+	}
+	text, others, _ := stringValue(call.Args[0])
+	return text + " --data " + runtimeValue, len(others) == 0 && strings.HasPrefix(text, "parleyd ")
 }
 
 var helpName = regexp.MustCompile(`^(Long|Short|Example|Agent|short|help|\w*Usage|\w*Var|Bool)$`)

@@ -93,7 +93,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("retention --json", cli.ExitOK, `{"retention_sec":0,"rooms":[],"v":1}`)
 	o.sees("retention 30 --yes", cli.ExitUsage, "add --all-rooms")
 	o.sees("retention ops 30 --yes --all-rooms", cli.ExitUsage, "cannot be combined")
-	o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "Nothing is that old yet")
+	o.sees("retention 30 --yes --all-rooms", cli.ExitOK, "No messages are that old yet")
 	o.sees("retention 60", cli.ExitOK, "Messages and files are erased after 60 days")
 	o.sees("retention ops off", cli.ExitOK, "in #ops are kept forever")
 	o.sees("retention ops cluster", cli.ExitUsage, "erased after 60 days")
@@ -153,7 +153,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees("backup create "+file, cli.ExitOK, "Verified")
 	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 	next.sees("backup restore --name n1 "+file, cli.ExitOK,
-		"Erase them again; see docs/admin/retention.md warning: the backup's retention takes effect")
+		"and erasures once the server is running warning: the backup's retention periods apply")
 	c.Stop(0)
 	o.sees("backup create --damaged "+file+"2", cli.ExitOK,
 		"the retention of some rooms: the cluster's own is turned off")

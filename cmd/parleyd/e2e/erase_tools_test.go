@@ -64,8 +64,8 @@ func TestToolsDuringSweeps(t *testing.T) {
 	o := operator{t: t, dir: c.Dir(0)}
 	ada := writeForSweeps(t, c)
 	gate.shut.Store(true)
-	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "has been deleted")
-	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "is erased")
+	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "Deleted #doomed")
+	o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "have been erased")
 	all := c.Status(0).GetErasure().GetToDelete()
 	lastDeletion := uint64(0)
 	stages := []struct {

@@ -37,11 +37,13 @@ var (
 		`cmd/parleyd/internal/(program/|serve/(dev|init)|cli/(hint|pod|pod_hints)\.go))`)
 	// fitsAnyway matches single texts that no pod prints, or that work there.
 	fitsAnyway = regexp.MustCompile(`^(` + strings.Join([]string{
-		`create a data directory with parleyd init, .*`, // serve without --data
-		`%vparleyd join --no-serve.*`,                   // for the service
-		`parleyd join --data \S+$`,                      // part of a sentence that has a row
-		`chown\|sudo.*`,                                 // a pattern
-		`import SOURCE\.\.\.`,                           // a line of usage
+		`create a data directory with parleyd init, .*`,        // serve without --data
+		`%vparleyd join --no-serve.*`,                          // for the service
+		`parleyd join --data \S+$`,                             // part of a sentence that has a row
+		`chown\|sudo.*`,                                        // a pattern
+		`sudo (--preserve-env=\S+ )?$`,                         // for the service
+		`This directory has the data from before an upgrade.*`, // the content of a file
+		`import SOURCE\.\.\.`,                                  // a line of usage
 		`.*parleyd serve --help`,
 		// ServerDir.StartCommand follows
 		`(if they form a majority with this one, )?start it( with)?: `,
@@ -107,7 +109,7 @@ func TestPlantedHintsDoNotFitAPod(t *testing.T) {
 // Every rewrite rule matches a text in the source code, so rewording a hint can't silently disable its rule.
 func TestEveryPodRuleIsUsed(t *testing.T) {
 	tier.Slow(t)
-	var texts []string
+	texts := []string{"run  parleyd join --data DIR  on a new machine and paste"} // setup.TellToken assembles this
 	for _, text := range hinttest.Texts(t, "../../..") {
 		if text.Form == hinttest.Hint && !strings.Contains(text.Place, "pod_hints.go") {
 			texts = append(texts, text.Text)

@@ -75,7 +75,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	}
 	joined.sees("user passwd ada", cli.ExitNo, "at least 12 characters")
 	first.sees("set backup-every off", cli.ExitOK, "backup-every is off")
-	s.AwaitText(1, "no more backups go to this folder")
+	s.AwaitText(1, "this backup location is no longer used")
 	late := s.join(token)
 	s.AwaitText(late, "backups are off")
 	if strings.Contains(s.Servers[late].Log.String(), "backup created") {

@@ -29,7 +29,7 @@ func TestRetentionOfImportedMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	const stay = "2 imported messages with an older date will stay"
-	o.sees("retention 365 --yes --all-rooms", cli.ExitOK, "Nothing is that old yet")
+	o.sees("retention 365 --yes --all-rooms", cli.ExitOK, "No messages are that old yet")
 	o.sees("import slack "+export, cli.ExitOK, stay)
 	o.sees("retention ops 90 --yes", cli.ExitOK, stay)
 	o.sees("retention", cli.ExitOK, stay)

@@ -19,7 +19,7 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
 	o.sees("upgrade", cli.ExitOK, "is active")
 	o.sees("set", cli.ExitOK, "daily-bytes 67108864")
-	o.sees("set max-rooms 0", cli.ExitUsage, "want 1 to")
+	o.sees("set max-rooms 0", cli.ExitUsage, "expected 1 to")
 	o.sees("set daily-bytes 200", cli.ExitOK, "has no effect while send-rate is 0")
 	o.sees("set send-rate 5", cli.ExitOK, "send-rate is 5")
 	eve := realnettest.NewPerson("eve", "password of eve", c.Addresses())

@@ -50,6 +50,6 @@ func TestScheduledForOperators(t *testing.T) {
 	s.on(next, "set", "max-scheduled", "5") // waits for a leader
 	o.sees("status", cli.ExitNo, "scheduled messages and reminders are on hold")
 	o.sees("confirm-restore", cli.ExitUsage, "sends the backup's scheduled messages")
-	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	o.sees("status --json", cli.ExitOK, `"scheduled":{"waiting":1,"failed":0,"held":0,"unconfirmed":false`)
 }

@@ -31,7 +31,7 @@ func TestProviderMoves(t *testing.T) {
 	o.sees("set company-sign-in", cli.ExitOK, "required")
 
 	o.sees("invite --uses 50", cli.ExitOK, "parley://")
-	o.sees("user offboard ada --dry-run", cli.ExitOK, "will be revoked, with 50 uses left")
+	o.sees("user offboard ada --dry-run", cli.ExitOK, "will be revoked (50 uses left)")
 	o.sees("user offboard ada --yes --end-invites --refuse-address bob@example.com", cli.ExitOK, "Offboarded")
 	o.sees("user offboard ada --dry-run --json", cli.ExitOK, `"other_invites":[]`)
 	c.provider.Add("bob", nil)

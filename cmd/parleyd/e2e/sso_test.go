@@ -398,11 +398,11 @@ func TestRestoreRefreshesNothingUntilConfirmed(t *testing.T) {
 	c.awaitWarning(next, "n2 doesn't have the SSO client secret")
 	o.sees("sso set --client-secret-file - --refresh-every 1s", cli.ExitOK, "")
 	c.awaitWarning(next, "confirm-restore")
-	o.sees("confirm-restore", cli.ExitUsage, "renews company sign-ins")
+	o.sees("confirm-restore", cli.ExitUsage, "refreshes SSO sessions")
 	if n := c.provider.Requests(oidctest.TokenPath) - before; n != 0 {
 		t.Errorf("a drill has made %d requests", n)
 	}
-	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	c.awaitRefreshes(2)
 }
 

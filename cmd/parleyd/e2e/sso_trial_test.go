@@ -41,7 +41,7 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	unlisted := claims{"scopes_supported": []string{"openid"}}
 	for want, b := range map[string]oidctest.Behavior{
 		"sooner than --refresh-every 1h": {Tokens: claims{"refresh_expires_in": 1800}},
-		"lasts 24h":                      {Tokens: claims{"refresh_expires_in": 86400}},
+		"lifetime: 24h":                  {Tokens: claims{"refresh_expires_in": 86400}},
 		"ignores prompt=login":           {IDToken: claims{"auth_time": time.Now().Unix() - 120}},
 		"Reauthentication: unknown":      {IDToken: noTime},
 		"did not send it": {IDToken: noTime,
@@ -72,12 +72,12 @@ func TestTrialRemoval(t *testing.T) {
 		c.provider.Behave(oidctest.Behavior{})
 	}
 	remove := func() { c.provider.Remove("lea") }
-	try(remove, cli.ExitOK, "removal: seen", "within about 1h")
+	try(remove, cli.ExitOK, "Removal: detected", "within about 1h")
 	try(func() { c.provider.Add("lea", oidctest.Claims{"email": "lea@other.test"}) }, cli.ExitOK, "matches any more")
 	try(func() {}, cli.ExitNo, "stays signed in")
 	try(func() { c.fail(oidctest.TokenPath, oidctest.Refuse(503, "", "")) }, cli.ExitNo, "like an outage")
 	c.refuseWith(http.StatusBadRequest, "", "")
-	try(remove, cli.ExitOK, `gets "status 400"`, "within about 3h")
+	try(remove, cli.ExitOK, `responded "status 400"`, "within about 3h")
 	c.refuseWith(http.StatusBadRequest, "invalid_grant", "Token is not active")
 	try(remove, cli.ExitNo, "expired during")
 }

@@ -24,9 +24,9 @@ func TestWebPushForOperators(t *testing.T) {
 	s.leader()
 	o := operator{t: t, dir: s.Dirs[0]}
 	host := "http://" + realnettest.FreeAddresses(t, 1)[0]
-	o.sees("set push maybe", cli.ExitUsage, "want on or off")
+	o.sees("set push maybe", cli.ExitUsage, "expected on or off")
 	o.sees("set push-delay 0s", cli.ExitUsage, "1s to 1h")
-	o.sees("set push-hosts http://push.test", cli.ExitUsage, "want HOST, HOST:PORT")
+	o.sees("set push-hosts http://push.test", cli.ExitUsage, "HOST, HOST:PORT")
 	realnettest.Until(t, "the newest level", func() bool {
 		return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel)
 	})
@@ -60,11 +60,11 @@ func TestWebPushForOperators(t *testing.T) {
 	s.on(0, "backup", "create", file)
 	o.dir = s.Dirs[next]
 	o.sees("backup restore "+file+" --name n2 --peers n2="+s.Addresses[next], cli.ExitOK,
-		"the new cluster sends no notifications until you confirm")
+		"new cluster sends no notifications until you confirm")
 	s.start(next)
 	s.on(next, "set", "push-delay", "1m") // waits for a leader
-	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to the devices")
-	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
+	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to subscribed devices")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
 
 	if said := s.on(next, "set", "push-hosts", ""); said != "push-hosts is none\n" {

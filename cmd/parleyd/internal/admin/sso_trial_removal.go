@@ -29,7 +29,7 @@ func (t ssoTrial) checkRenewals(ctx context.Context, first *wire.ProviderReply, 
 	switch {
 	case renewed == nil:
 		fmt.Fprintln(t.io.Out,
-			"removal: the provider issued no refresh token, so users must sign in every day, and a removed user keeps access for up to a day. "+
+			"Removal: the provider issued no refresh token, so users must sign in every day, and a removed user keeps access for up to a day. "+
 				cmp.Or(t.scopeAdvice(), "Allow the offline_access scope at the provider"))
 		if removal {
 			return errors.New("cannot test a removal without a refresh token")
@@ -151,7 +151,7 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 			return errors.New("the refresh token expired during the test; run the test again")
 		}
 		text, seen := t.evaluateRemoval(ctx, first, dead, reply)
-		fmt.Fprintln(t.io.Out, "removal: "+text)
+		fmt.Fprintln(t.io.Out, "Removal: "+text)
 		if failure := failureOf(reply); seen && failure.IsRefusal() && failure != chat.TokenDisowned {
 			fmt.Fprintln(t.io.Err,
 				"note: this response doesn't say that the user was removed, so administrators are only told of a sign-out and must offboard the user themselves")

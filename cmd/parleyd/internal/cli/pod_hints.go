@@ -106,7 +106,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`start it, and run parleyd verify`, "end the hold with  {unhold}  and run parleyd verify"},
 	{`[,;]? then start the server again`, ". Kubernetes restarts the server automatically"},
 	{`then restart the server`, "then delete its pod, which keeps the volume"},
-	{`Restart each server with this version`, "Wait until the rollout of this version has ended"},
+	{`restart each server with this version`, "wait until the rollout of this version has ended"},
 	{`(restart it|(end it, and )?start it) with this (version|one)`,
 		"wait until the rollout of this version has ended"},
 	{`restart each full server with (--ballast 0)`, "{upgrade} with $1 in extraArgs"},
@@ -125,6 +125,8 @@ var podHints = []struct{ pattern, instead string }{
 	{`mount the file system read-write\. If it became read-only unexpectedly, its disk has failed: see dmesg`,
 		"a pod can write only to its volume and to /tmp. If the volume has become read-only, see the kernel log of its node"},
 	{`\. The service also needs its folder in ReadWritePaths`, ""},
+	{`the service may write only to the directories in its ReadWritePaths: see docs/operating/install\.md`,
+		"a pod can write only to its volumes"},
 	{"if the disk fails intermittently, copy the whole directory to another disk first",
 		"if the disk fails intermittently, first save a backup with  {exec} parleyd backup cat > FILE"},
 	{`delete other files on that disk, such as logs or old backups, or enlarge it`,
@@ -185,7 +187,7 @@ var needsShell = sync.OnceValue(func() *regexp.Regexp {
 
 // UnusedPodRules returns the patterns that match none of the texts, even after the earlier rules have been applied.
 func UnusedPodRules(texts []string) (unused []string) {
-	all := strings.Join(texts, "\n")
+	all := strings.Join(append([]string{damagedRemedy, missingRemedy.alone}, texts...), "\n") // not single literals
 	for i, pattern := range podPatterns() {
 		if !pattern.MatchString(all) {
 			unused = append(unused, pattern.String())

@@ -139,6 +139,7 @@ func addDataDirLookup(root *cobra.Command) {
 		"backup create":   cli.FindBackupSource,
 		"backup delete":   cli.FindServer,
 		"backup schedule": cli.FindServer,
+		"backup setup":    cli.FindServer,
 		"backup now":      cli.FindServer,
 		"backup history":  cli.FindServer,
 		"backup verify":   cli.FindServer,

@@ -67,6 +67,6 @@ func (l *backupLocation) describeBeyond(ancestor realnet.Ancestor) string {
 
 func onlyCopyError(list []string) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("these backups may be the only copy of newer data: %s", strings.Join(list, "; ")),
-		"nothing was deleted. To read that data, restore it into another directory with parleyd backup restore. "+
+		"nothing was deleted. To read that data, restore it into another directory (see parleyd backup restore --help). "+
 			"To delete it permanently, add --accept-loss")
 }

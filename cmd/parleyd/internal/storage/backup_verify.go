@@ -25,7 +25,7 @@ func newBackupVerify(io cli.Stdio) *cobra.Command {
 	var scratch string
 	var sources []string
 	cmd := &cobra.Command{
-		Use:   "verify FILE",
+		Use:   "verify [FILE]",
 		Short: "Check that a backup is intact and can be restored",
 		Long: `Check a backup by restoring it into a temporary directory and comparing the result with the
 original. The command also verifies the hash of every attachment and lists any that are missing or

@@ -106,7 +106,7 @@ func (r *recovery) reviewBackup(ctx context.Context, file string) error {
 func (r *recovery) checkBackup(ctx context.Context, old *realnet.Home, b *backup.Backup) error {
 	if !historyOf(r.data, old).has(b.Head.Cluster) {
 		return cli.Fail(cli.ExitNo, errors.New("the backup belongs to another cluster; nothing was changed"),
-			"parleyd backup list shows this server's backups. To restore any other, run parleyd backup restore with an empty directory")
+			"parleyd backup list shows this server's backups. Any other backup can only be restored into an empty directory: see parleyd backup restore --help")
 	}
 	if b.Contents == backup.CutShort && !r.damaged {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.from), errTruncatedBackup),
