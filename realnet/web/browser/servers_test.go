@@ -84,7 +84,7 @@ func (c *cluster) kill(node int) {
 	p, err := os.FindProcess(c.pid(node))
 	check(c.t, err)
 	check(c.t, p.Kill())
-	c.AwaitMatch(fmt.Sprintf(`(n%d)  has ended`, node))
+	c.AwaitMatch(fmt.Sprintf(`n%d  has (exited|ended)`, node))
 }
 
 func (c *cluster) restart(node int, flags ...string) *proctest.Process {
