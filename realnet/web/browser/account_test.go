@@ -47,7 +47,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	ada.sees(".health", "Healthy, but there is no backup")
 	ada.sees("td", "leader")
 	c.kill(3)
-	ada.sees(".health", "n3 does not answer")
+	ada.sees(".health", "n3 is not responding")
 	c.kill(2)
 	ada.sees(".health", "Unavailable: the cluster cannot accept messages")
 }
