@@ -120,7 +120,7 @@ func TestCertificateRefusalNamesTheCause(t *testing.T) {
 		{asPEM("CERTIFICATE REQUEST", []byte("x")), key, "is a certificate request"},
 		{cert, asPEM("OPENSSH PRIVATE KEY", []byte("x")), "OPENSSH"},
 		{cert[:100], key, "is truncated"},
-		{cert[:40] + cert[44:], key, "damaged"},
+		{cert[:40] + cert[44:], key, "cannot be parsed"},
 		{"\n", key, "is empty"},
 		{"<html>", key, "neither a certificate nor a key"},
 		{cert, cert, "no private key"},
