@@ -49,7 +49,7 @@
 // Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
 //
 //	peers.go detour.go tunnel.go handshake.go accept.go keys.go peer_keys.go feature_levels.go majority_contact.go
-//	auto_raise.go
+//	auto_raise.go floor_copy.go
 //
 // Members: which servers may link, and how they join and leave.
 //

@@ -28,7 +28,7 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 		s.serve(today, "--backup-every", "1s", "--backup-keep", "1000")
 		s.backupAfter(later)
 		for _, name := range []string{ahead, later} {
-			contains(t, today.operate(t, "backup", "verify", s.path("backups", name)), "verified")
+			contains(t, today.operate(t, "backup", "verify", s.path("backups", name)), "Verified")
 		}
 		if got := s.remembered("backups-ahead"); got != ahead {
 			t.Errorf("today's server remembers %q as dated ahead, want %s", got, ahead)

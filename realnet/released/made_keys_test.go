@@ -28,8 +28,8 @@ func TestReleasedKeysInARepeatWindow(t *testing.T) {
 	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
 		s := r.made(t, "derived-keys", 26350, createDerivedKeys)
 		stored := s.derivedKeySums()
-		if len(stored) != 4 {
-			t.Fatalf("the release has stored the keys %q, want four", stored)
+		if len(stored) != 5 { // conversations.join has a key too
+			t.Fatalf("the release has stored the keys %q, want five", stored)
 		}
 		bot := newBot(t, s.servePage(today), saved[string](s, "token"))
 		for _, level := range []string{"the release's level", "today's level"} {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -116,5 +117,7 @@ func (r release) program(t *testing.T, name string) string {
 
 // rowCounts returns the summary of a new backup, which counts the rows in each table.
 func (s *servers) rowCounts(version binaries) string {
-	return version.operate(s.t, "backup", "create", filepath.Join(s.t.TempDir(), "backup"), "--data", s.Dirs[0])
+	file := filepath.Join(s.t.TempDir(), "backup")
+	version.operate(s.t, "backup", "create", file, "--data", s.Dirs[0])
+	return " " + strings.Join(rowCounts(readBackupFile(s.t, file)), ", ") + ","
 }

@@ -52,7 +52,7 @@ func TestReplaceAfterUpgrade(t *testing.T) {
 	s.start(2, today)
 	s.AwaitText(2, `"voters [n1 n2 n4]"`)
 	parleyd("n4 is now the leader", "lead", "n4", "--data", s.Dirs[0])
-	parleyd("2 of 2 needed", "members", "remove", "n1", "--data", s.Dirs[2])
+	parleyd("needs 2 of its 2 voters", "members", "remove", "n1", "--data", s.Dirs[2])
 	parleyd("closed", "set", "registration", "closed", "--data", s.Dirs[1])
 	sent := adas.stop()
 	received(t, bob.parley("read", "--json"), "ada", sent)

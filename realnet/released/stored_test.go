@@ -53,7 +53,7 @@ func readBackup(t *testing.T, dir string) *backup.Backup {
 	return readBackupFile(t, filepath.Join(dir, "backup.parley"))
 }
 
-func readBackupFile(t *testing.T, path string) *backup.Backup {
+func readBackupFile(t testing.TB, path string) *backup.Backup {
 	file := strings.NewReader(textOf(t, path))
 	b, err := backup.Read(file, file.Size())
 	check(t, err)

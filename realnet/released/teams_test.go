@@ -170,7 +170,7 @@ func TestReleasedBackupsWithFilesAndExport(t *testing.T) {
 			key = []string{"--identity", filepath.Join(dir, "backup.key")}
 		}
 		verify := append([]string{"backup", "verify", awaitFile(t, dir, "scheduled", "*.backup")}, key...)
-		contains(t, today.operate(t, verify...), "verified", fmt.Sprint(r.scheduledFiles, " files"))
+		contains(t, today.operate(t, verify...), "Verified", fmt.Sprint(r.scheduledFiles, " files"))
 
 		bob := found(t, today, 1, "backup restore "+filepath.Join(dir, backup), key...).serve(today).person(today,
 			"bob")

@@ -17,6 +17,7 @@ import (
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
 )
 
 // A team follows the manual for a year, on one cluster's data. Each step checks what people are told. At the end, each
@@ -116,6 +117,9 @@ func (y *year) turnOnCompanySignIn() {
 
 	page := y.openPage("ada")
 	y.gives(page, chat.LinkProvider{}, chat.ByProvider, proofFrom(y.t, y.provider, y.data, "ada"))
+	const once = "for the terminal that the link has signed out"
+	y.gives(page, chat.CreateSinglePassword{Hash: trust.TokenHash(once)}, chat.ByPassword, "")
+	y.user(y.ada, 0, "login", "ada", "--password-file", newFile(y.t, "once", once))
 	contains(y.t, y.operator(0, "set", "company-sign-in", "required"), "until they link their account: bob, cy\n")
 	contains(y.t, y.user(y.bob, 0, "whoami"), "Link your account")
 	y.operator(0, "set", "company-sign-in", "optional")
@@ -165,7 +169,7 @@ func (y *year) losePhone() {
 	phone := y.openPage("cy")
 	app := onetime.New("Parley", "cy")
 	y.gives(phone, chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
-	contains(y.t, y.operator(0, "user", "reset-factors", "cy"), "logged out everywhere")
+	contains(y.t, y.operator(0, "user", "reset-factors", "cy"), "signed out")
 	phone.Secrets.Way = chat.ByPassword
 	phone.Secrets.Proof = ""
 	if reply, err := phone.Command(
@@ -181,7 +185,7 @@ func (y *year) losePhone() {
 func (y *year) loseAdministrator() {
 	y.Stop(2, syscall.SIGTERM)
 	realnettest.Until(y.t, "a warning for ada", func() bool {
-		return strings.Contains(y.ada.try("history", "#parley").Stdout, "Warning: n3 does not answer")
+		return strings.Contains(y.ada.try("history", "#parley").Stdout, "Warning: n3 is not responding")
 	})
 	contains(y.t, y.user(y.ada, refusedCode, "user", "offboard", "ada", "--to", "bob", "--yes"),
 		"appoint your successor")
@@ -191,9 +195,9 @@ func (y *year) loseAdministrator() {
 	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "last administrator",
 		"need a new token: echo", "the setting contact")
 	y.operator(0, "user", "role", "bob", "admin")
-	y.bobSees("Warning: n3 does not answer")
+	y.bobSees("Warning: n3 is not responding")
 	y.startServer(2)
-	y.bobSees("Resolved: n3 does not answer")
+	y.bobSees("Resolved: n3 is not responding")
 
 	y.alert(1, "alerts go on without ada")
 	y.user(y.bot, refusedCode, "whoami")
@@ -226,11 +230,11 @@ func (y *year) loseMachine() {
 	check(y.t, os.RemoveAll(y.Dirs[1]))
 	y.say(y.cy, "#ops", "while the leader is dead")
 	y.alert(2, "n2 is down")
-	y.bobSees("Warning: n2 does not answer")
+	y.bobSees("Warning: n2 is not responding")
 	contains(y.t, y.addServer(3, "--instead-of", "n2"), "store the SSO client secret")
 	y.await("3 of 3 up", "status")
 	y.giveSecret(3)
-	y.bobSees("Resolved: n2 does not answer")
+	y.bobSees("Resolved: n2 is not responding")
 }
 
 // All machines are lost. The backup lacks a message, which its author sends again, and the revocation of a token.
