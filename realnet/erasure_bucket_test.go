@@ -28,6 +28,7 @@ type memoryBucket struct {
 	mu      sync.Mutex
 	objects map[string][]byte
 	refuses atomic.Bool
+	lists   atomic.Int64
 }
 
 func (b *memoryBucket) Put(_ context.Context, name string, _ int64, r io.Reader) error {
@@ -62,6 +63,7 @@ func (b *memoryBucket) Remove(_ context.Context, name string) error {
 func (b *memoryBucket) List(_ context.Context, prefix string) (map[string]int64, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.lists.Add(1)
 	sizes := map[string]int64{}
 	for name, data := range b.objects {
 		if strings.HasPrefix(name, prefix) {
@@ -115,4 +117,40 @@ func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
 		t.Errorf("the bucket has %v", objects())
 	}
 	c.wantFile(c.ada, 0, stays, someBytes(9))
+}
+
+// An object that no row names is normally deleted. One that is newer than the server's log shows that the server is a
+// clone, so the object may be the original's only copy of an attachment.
+func TestCloneKeepsNewerObjectsInTheBucket(t *testing.T) {
+	tier.Slow(t)
+	bucket := &memoryBucket{objects: map[string][]byte{}}
+	tuning := soonPurged
+	tuning.FileGrace = 10 * time.Millisecond
+	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: tuning,
+		OpenBucket: func(string) (realnet.Bucket, error) { return bucket, nil }})
+	s := &erasureScene{fileCluster: c}
+	s.operate(chat.SetBucket{URL: "https://bucket.invalid/chat", Folder: "parley-test", Epoch: c.Birth.Epoch})
+	put := func(id chat.FileID) (exists func() bool) {
+		name := (&chat.File{ID: id}).Key().String()
+		_ = bucket.Put(t.Context(), name, 1, strings.NewReader("x")) // it can't fail
+		return func() bool {
+			_, err := bucket.Get(t.Context(), name)
+			return err == nil
+		}
+	}
+	hasLeftover := put(1)
+	c.Until("the removal of a leftover", func() bool { return !hasLeftover() })
+
+	const id = 40
+	hasNewer := put(id)
+	listed := bucket.lists.Load()
+	c.Until("two listings", func() bool { return bucket.lists.Load() >= listed+2 })
+	for range id { // the clone's own log passes the object's ID
+		s.do(c.ada, chat.Send{To: "ada", Body: "hello"})
+	}
+	listed = bucket.lists.Load()
+	c.Until("two more listings", func() bool { return bucket.lists.Load() >= listed+2 })
+	if !hasNewer() {
+		t.Error("the newer object was deleted")
+	}
 }

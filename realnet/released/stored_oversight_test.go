@@ -140,7 +140,8 @@ func TestReleasedBackupSpool(t *testing.T) {
 
 		beforeDeletion := regexp.MustCompile(`"restore_at":(\d+),"what":"[^"]*#gone`).FindStringSubmatch(
 			textOf(t, b.dir, "expected", "backup-history.json"))[1]
-		today.operate(t, "room", "restore", "gone", "--at", beforeDeletion, b.identity(), "--yes", "--data", s.Dirs[0])
+		today.operate(t, "room", "restore", "gone", "--at", beforeDeletion, b.identity(), "--with-members", "--yes",
+			"--data", s.Dirs[0])
 		contains(t, today.operate(t, "room", "list", "--data", s.Dirs[0]), "gone")
 	})
 }

@@ -77,7 +77,7 @@ func TestEncryptedBackupNeedsItsKey(t *testing.T) {
 		{"imported 1 file", "files", "import", file, "--data", data},
 		{"The database matches", "verify", "--since", file, "--data", data},
 		{"Restored 2 files", "backup", "restore", file, "--name", "n1", "--data", next},
-		{"kept 2 files", "recover", "--files", file, "--data", data},
+		{"Kept 2 files", "recover", "--files", file, "--data", data},
 	} {
 		says(t, cli.ExitNo, "needs --identity FILE", c[1:]...)
 		says(t, cli.ExitNo, "not encrypted for any key", append(c[1:], "--identity", wrong)...)
@@ -133,7 +133,7 @@ func (a *album) restoreFromBucket(url, key string) {
 	a.s.Kill(0)
 	data := a.t.TempDir()
 	buckettest.GiveCredentials(a.t, data, buckettest.BucketSecret)
-	says(a.t, cli.ExitOK, "new backups do not go to this bucket",
+	says(a.t, cli.ExitOK, "new backups are saved in the bucket only if",
 		"backup", "restore", url+"/"+latest, "--identity", key,
 		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)
 	a.s.Dirs[0] = data

@@ -35,7 +35,7 @@ func TestListedBackupNamesAreAccepted(t *testing.T) {
 
 	t.Setenv(cli.DataVariable, s.o.dir)
 	says(t, cli.ExitOK, "Verified", "backup", "verify", listed)
-	says(t, cli.ExitOK, "restored index", "backup", "restore", listed, "--name", "n1", "--data",
+	says(t, cli.ExitOK, "up to log entry", "backup", "restore", listed, "--name", "n1", "--data",
 		filepath.Join(t.TempDir(), "n1"))
 
 	t.Chdir(t.TempDir())

@@ -93,14 +93,14 @@ func follows(t *testing.T, dir, origin string, flags ...string) {
 }
 
 // restored makes the directories of a cluster of a backup, and starts nothing.
-func restored(t *testing.T, file string, n int) *servers {
+func restored(t *testing.T, file string, n int, options ...string) *servers {
 	t.Helper()
 	s := serversIn(t, proctest.ServerDirs(t, n)...)
 	s.Bootstrap(nil, func(i int, flags []string) string {
 		if i > 0 {
 			says(t, cli.ExitConfig, "was restored from a backup", append([]string{"init"}, flags...)...)
 		}
-		return proctest.Output(t, parleyd(append([]string{"backup", "restore", file}, flags...)...))
+		return proctest.Output(t, parleyd(append(append([]string{"backup", "restore", file}, options...), flags...)...))
 	})
 	return s
 }
@@ -179,7 +179,7 @@ func TestBackupRefusals(t *testing.T) {
 		says(t, cli.ExitNo, what, "backup", "verify", path)
 		says(t, cli.ExitNo, what, "backup", "restore", path, "--name", "n1", "--data", filepath.Join(dir, "home"))
 	}
-	says(t, cli.ExitConfig, "choose another --data", "backup", "restore", file, "--name", "n1", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "Pass another --data", "backup", "restore", file, "--name", "n1", "--data", s.Dirs[0])
 	says(t, cli.ExitOK, "", "backup", "verify", file)
 
 	// A founder of one restored cluster is not made of another backup.

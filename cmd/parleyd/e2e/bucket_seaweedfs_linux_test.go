@@ -288,7 +288,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	r := &bucketUser{servers: serversIn(t, proctest.ServerDirs(t, 1)...), said: u.said}
 	filesBefore := s3.objects("files")
 	backupsBefore := s3.objects("backups")
-	r.runs(cli.ExitOK, "restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers",
+	r.runs(cli.ExitOK, "Restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers",
 		"n1="+r.Addresses[0])
 	buckettest.GiveCredentials(t, r.Dirs[0], buckettest.BucketSecret)
 	r.serve(0)
@@ -308,10 +308,14 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("once confirmed it takes the files over, but leaves its ancestor's backups")
 	u.KillAll()
-	r.runs(cli.ExitOK, "confirmed", "confirm-restore", "--yes", "--data", r.Dirs[0])
+	r.runs(cli.ExitOK, "Confirmed", "confirm-restore", "--yes", "--data", r.Dirs[0])
 	realnettest.Until(t, "the bucket to follow", func() bool {
-		return s3.has("files", own) && !s3.has("files", unsent) && !s3.has("files", later)
+		return s3.has("files", own)
 	})
+	r.AwaitText(0, "objects in the bucket that no message refers to are kept")
+	if !s3.has("files", later) {
+		t.Error("the attachment from after the backup is gone")
+	}
 	r.Kill(0)
 	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
 	r.AwaitText(0, "backup created and verified")

@@ -54,7 +54,7 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees("files bucket", cli.ExitOK, "Files are stored on the servers' disks")
 	o.sees(choose, cli.ExitOK, "files are kept in the bucket")
 	o.sees("files bucket", cli.ExitOK, "in the folder parley-")
-	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
+	o.sees("confirm-restore", cli.ExitOK, "no restore to confirm")
 
 	inherit := func() {
 		if _, err := realnet.Operate(
@@ -65,9 +65,9 @@ func TestFilesBucketCommand(t *testing.T) {
 	}
 	inherit()
 	o.sees("files bucket", cli.ExitOK, "only reads there")
-	o.sees("confirm-restore", cli.ExitUsage, "DELETES each file")
-	o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
-	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
+	o.sees("confirm-restore", cli.ExitUsage, "after 30 days DELETES")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
+	o.sees("confirm-restore", cli.ExitOK, "no restore to confirm")
 	inherit()
 	o.sees("files bucket off", cli.ExitOK, "Files are stored on the servers' disks")
 	o.sees(choose, cli.ExitUsage, "add --replaces-old-cluster")

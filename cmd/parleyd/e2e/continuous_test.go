@@ -147,7 +147,7 @@ func TestContinuousBackupInABucket(t *testing.T) {
 	c.compare()
 	c.until(0, "parley-", "backup", "now")
 	c.until(0, "parley-log/", "backup", "delete", "--before-restore")
-	says(t, cli.ExitUsage, "2 different histories", "backup", "restore", c.location, "--at", "latest",
+	says(t, cli.ExitOK, "it is an unconfirmed restore", "backup", "restore", c.location, "--at", "latest",
 		"--identity", c.key, "--name", "n1", "--data", credentialsOnly(t))
 }
 

@@ -36,10 +36,10 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 		s.AwaitText(next, "server started")
 		o.sees("domain off --revoke", cli.ExitNo, "never revoke certificates during a test restore")
 		o.sees("domain set "+name, cli.ExitOK, "")
-		o.sees("confirm-restore", cli.ExitOK, "add --yes")
+		o.sees("confirm-restore", cli.ExitOK, "confirm-restore --yes")
 		o.sees("domain off --revoke", cli.ExitNo, "never revoke certificates during a test restore")
-		o.sees("confirm-restore --yes", cli.ExitOK, "confirmed")
-		o.sees("confirm-restore --yes", cli.ExitOK, "nothing waits")
+		o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
+		o.sees("confirm-restore --yes", cli.ExitOK, "no restore to confirm")
 		o.sees("domain set later."+name, cli.ExitOK, "")
 	}
 	o.sees("domain off --revoke", cli.ExitOK, "The domain is off")

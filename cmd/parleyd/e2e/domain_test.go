@@ -79,12 +79,12 @@ func TestDomainInADrill(t *testing.T) {
 	s.Kill(0)
 	o.sees("backup create "+file, cli.ExitOK, "")
 	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK,
-		"For a drill, start it with --web off")
+		"For a test restore, start it with --web off")
 
 	if err := setup.Remember(o.dir, setup.Remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {
 		t.Fatal(err)
 	}
-	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], cli.ExitOK, "--web off is remembered")
+	o.sees("recover --trial --advertise "+realnettest.FreeAddresses(t, 1)[0], cli.ExitOK, "The web app is off")
 	if r, err := setup.Recall(o.dir); r["web"] != setup.Off || r["metrics"] != "" {
 		t.Errorf("the drill remembers %v, %v", r, err)
 	}

@@ -141,7 +141,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	live.sees("verify", cli.ExitOK, "Verified the checksums")
 	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "Verified")
 	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
-		"live"), cli.ExitOK, "brings back")
+		"live"), cli.ExitOK, "nothing is known about changes after")
 	for i, how := range []string{"", "--damaged"} {
 		o := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}
 		address := realnettest.FreeAddresses(t, 1)
@@ -153,7 +153,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 		}
 		o.sees("backup create "+o.dir+".backup "+how, cli.ExitOK,
 			cli.Either(how == "", "Verified", "nothing is known to be missing"))
-		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "recovered: n1")
+		o.sees("recover --trial --advertise "+address[0]+" "+how, cli.ExitOK, "Its only server is n1")
 		s := serversAt(t, []string{o.dir}, address)
 		s.Launch(0, parleyd("serve", "--data", o.dir, "--purge-after", "100ms", "--metrics",
 			setup.Off, "--web", setup.Off))

@@ -61,7 +61,7 @@ func TestStoredFilesBelongToOneDirectory(t *testing.T) {
 
 	a.must(errors.Join(os.Remove(filepath.Join(copied, "files")),
 		os.CopyFS(filepath.Join(copied, "files"), os.DirFS(folder))))
-	says(t, cli.ExitOK, "kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
+	says(t, cli.ExitOK, "Kept 1 file", "recover", "--trial", "--advertise", address, "--data", copied)
 
 	a.must(os.Rename(s.Dirs[0], s.Dirs[0]+"-renamed"))
 	s.Dirs[0] += "-renamed"

@@ -161,7 +161,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	large := a.send(3 << 20)
 	last := a.send(70_000)
 	a.untilEverywhere(2)
-	a.until(2, "stored: 3 files (3.1 MiB)", "status")
+	a.until(2, "Attachments: 3 files (3.1 MiB)", "status")
 	good := filepath.Join(dir, "good")
 	stopped := filepath.Join(dir, "stopped")
 	says(t, cli.ExitOK, "checksums of 3 files (3.1 MiB)", "backup", "create", good, "--data", s.Dirs[1])
@@ -184,7 +184,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	says(t, cli.ExitOK, "checksums of 3 files", "backup", "verify", stopped)
 
 	s.start(2)
-	a.until(2, "n3 holds 3 files", "status", "--only")
+	a.until(2, "n3 has 3 files", "status", "--only")
 	outcome(t, "verify", "--data", s.Dirs[2]) // unless the server has found the damage itself
 	a.until(2, "checksums of 3 files", "verify")
 	a.untilEverywhere(2)
@@ -201,12 +201,16 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.must(os.WriteFile(filepath.Join(dir, "cut"), []byte(piped[:len(piped)-1000]), 0o600))
 	says(t, cli.ExitNo, "add --damaged", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
 		filepath.Join(dir, "n1"))
-	says(t, cli.ExitOK, "restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
+	says(t, cli.ExitOK, "Restored 2 files", "backup", "restore", filepath.Join(dir, "cut"), "--name", "n1", "--data",
 		filepath.Join(dir, "n1"), "--damaged")
 
 	a.spoil(stopped, large)
 	says(t, cli.ExitNo, "is missing a valid copy of 1 file", "backup", "verify", stopped)
-	next := restored(t, stopped, 3)
+	says(t, cli.ExitNo, "cannot restore 1 file", "backup", "restore", stopped, "--name", "n1", "--data", filepath.Join(dir, "n2"))
+	if cli.Exists(dir, "n2") {
+		t.Error("the failed restore has created its directory")
+	}
+	next := restored(t, stopped, 3, "--accept-loss")
 	next.startAll()
 	a.moveTo(next)
 	a.compare(large)
@@ -215,7 +219,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 		large.ID, large.Name), "files")
 	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"),
 		"--data", next.Dirs[0])
-	says(t, cli.ExitNo, "still lacks 1 file", "files", "import", stopped, "--data", next.Dirs[1])
+	says(t, cli.ExitNo, "is still missing 1 file", "files", "import", stopped, "--data", next.Dirs[1])
 	says(t, cli.ExitOK, "imported 1 file", "files", "import", stopped, good, "--data", next.Dirs[1])
 	a.untilEverywhere(0)
 	a.compare()
@@ -282,7 +286,7 @@ func TestStoredFilesAreKeptByRecover(t *testing.T) {
 	a.must(os.Remove(a.copyOn(1, gone)))
 	report := s.on(0, "recover", "--files", s.Dirs[1])
 	spared, _ := filepath.Glob(copyIn(filepath.Join(s.Dirs[0], "files-before-recover-*"), unnamed))
-	if !strings.Contains(report, "kept 2 files (300 B), 1 of them fetched") ||
+	if !strings.Contains(report, "Kept 2 files (300 B), including 1 copied") ||
 		!strings.Contains(report, missingLine(gone)) || len(spared) != 1 {
 		t.Errorf("%q are spared, and the report is\n%s", spared, report)
 	}

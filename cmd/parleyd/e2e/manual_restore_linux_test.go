@@ -208,7 +208,7 @@ func (r *restorer) followLine(machine int, line string) error {
 
 func (r *restorer) checkRestored() {
 	r.vote(restoredMachine, restoredMachine+1, restoredMachine+2)
-	r.sees(restoredMachine, "parleyd confirm-restore", "nothing waits")
+	r.sees(restoredMachine, "parleyd confirm-restore", "no restore to confirm")
 	r.sees(restoredMachine, "parleyd user list | grep ^eve", "suspended")
 	r.sees(restoredMachine, fmt.Sprintf("parley --profile ada join <<<%q", r.lastPrinted(`parley://\S+`)), "")
 	r.sees(restoredMachine, "parley --profile ada download '#general' last --output -", "the plan")

@@ -129,17 +129,17 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	p.exec("backup verify /dev/stdin", whole, cli.ExitOK, "checksums of 1 file")
 	p.exec("backup restore - --name n1 --data DIR", whole, cli.ExitConfig, "parleyd recover --data "+data+" --from -")
 	p.exec("recover --data DIR --from -", whole[:len(whole)-1], cli.ExitNo, "nothing was changed")
-	p.exec("recover --data DIR --from "+name, "", cli.ExitOK, "kept 1 file")
+	p.exec("recover --data DIR --from "+name, "", cli.ExitOK, "Kept 1 file")
 	p.exec("recover clean --yes --data DIR", "", cli.ExitNobody, "nothing was deleted")
 	kept, _ := filepath.Glob(filepath.Join(data, "before-recover-*", "store", "node.db"))
 	if old, err := os.ReadFile(append(kept, "")[0]); err != nil || !bytes.Equal(old, damaged) {
 		t.Fatalf("the damaged store is not kept: %v", err)
 	}
 	later := p.exec("backup create -", "", cli.ExitOK, "PARLBKUP")
-	p.exec("recover --data DIR --from -", whole, cli.ExitOK, "restored index") // it is of an earlier cluster by now
+	p.exec("recover --data DIR --from -", whole, cli.ExitOK, "up to log entry") // it is of an earlier cluster by now
 	// and this one of a cluster that was given up
-	p.exec("recover --data DIR --from -", later, cli.ExitOK, "restored index")
-	p.exec("recover --data DIR", "", cli.ExitOK, "recovered")
+	p.exec("recover --data DIR --from -", later, cli.ExitOK, "up to log entry")
+	p.exec("recover --data DIR", "", cli.ExitOK, "Recovered cluster")
 	a.must(os.Remove(a.copyOn(0, file)))
 	p.exec("files import -", whole, cli.ExitOK, "imported 1 file")
 

@@ -69,7 +69,7 @@ func TestRecoverAfterLosingTheMajority(t *testing.T) {
 	s.start(last)
 	await(inLog)
 	await(pending)
-	says(t, cli.ExitConfig, "recovered already", "recover", "--data", s.Dirs[lost[0]])
+	says(t, cli.ExitConfig, "has already been recovered", "recover", "--data", s.Dirs[lost[0]])
 
 	s.Kill(last)
 	s.start(lost[0])
@@ -166,7 +166,7 @@ func TestRecoverDamagedServer(t *testing.T) {
 	}
 	says(t, cli.ExitUsage, "--advertise", "recover", "--data", dir, "--advertise", "nowhere")
 	code, out, stderr := outcome(t, "recover", "--data", dir)
-	if code != 0 || !strings.Contains(out, "missing, or not certain") {
+	if code != 0 || !strings.Contains(out, "Possibly lost:") {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
 	}
 	t.Log(out)

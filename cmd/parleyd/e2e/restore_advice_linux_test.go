@@ -47,8 +47,8 @@ func TestRestoreAdviceWorks(t *testing.T) {
 
 	piped := t.TempDir()
 	_, token, told := outcome(t, restoreInto(piped)...)
-	hasWarning := strings.Contains(told, "start the server once with --backups "+c.location)
-	if !hasWarning || !strings.HasPrefix(token, "parley") || !strings.HasSuffix(told, "serve --data "+piped+"\n") {
+	hasWarning := strings.Contains(told, "Omit that flag for a test restore")
+	if !hasWarning || !strings.HasSuffix(told, "serve --data "+piped+" --backups "+c.location+"\n") {
 		t.Errorf("a pipe gets %q and:\n%s", token, told)
 	}
 
@@ -58,7 +58,8 @@ func TestRestoreAdviceWorks(t *testing.T) {
 		t.Fatalf("the output doesn't end with %q:\n%s", want, shown)
 	}
 	for text, want := range map[string]bool{
-		"Omit that flag for a test restore": true, "docs/admin/retention.md": true, "Cluster token": false, "-eyJ": false,
+		"Omit that flag for a test restore": true, "Repeat any later suspensions": true, "Cluster token": false,
+		"-eyJ": false,
 	} {
 		if strings.Contains(shown, text) != want {
 			t.Errorf("%q is shown: %v, want %v:\n%s", text, !want, want, shown)
@@ -69,13 +70,13 @@ func TestRestoreAdviceWorks(t *testing.T) {
 	c.until(0, "parley-", "backup", "now")
 
 	o := operator{t: t, dir: data}
-	o.sees("confirm-restore", cli.ExitOK, "nothing waits for a confirmation, except")
+	o.sees("confirm-restore", cli.ExitOK, "Everything works except")
 	o.sees("backup delete --before-restore --yes", cli.ExitNo, "parleyd confirm-restore --yes --data "+data)
 	shown = screenOf(t, "confirm-restore", "--data", data)
 	if !strings.HasPrefix(shown, "The restore is not confirmed") {
 		t.Fatalf("confirm-restore shows:\n%s", shown)
 	}
-	says(t, cli.ExitOK, "confirmed", lastCommand(shown)...)
+	says(t, cli.ExitOK, "Confirmed", lastCommand(shown)...)
 	o.sees("backup delete --before-restore --yes", cli.ExitOK, "deleted "+c.location)
 }
 
