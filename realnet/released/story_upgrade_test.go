@@ -36,7 +36,7 @@ var upgradeChapter = chapter{"upgrade", `
 	! start n2` + storyAwaitsHealth + `
 	! stop n3
 	! start n3` + storyAwaitsHealth + `
-	! await parleyd upgrade: --data n2 ~ in force` + integrationsWork("after")}
+	! await parleyd upgrade: --data n2 ~ is (in force|active)` + integrationsWork("after")}
 
 const storyAwaitsHealth = `
 	! await parleyd status: --json --data n1 ~ "health":"ok"`
