@@ -143,7 +143,7 @@ func (j *importJob) run(ctx context.Context, own *cluster) error {
 		return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER
 	})
 	var stdout, stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--json", "--data",
+	cmd := exec.CommandContext(ctx, j.parleyd, "import", "slack", j.export, "--skip-files", "--json", "--data",
 		own.replicas[max(at, 0)].dir)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr

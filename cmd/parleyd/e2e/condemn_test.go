@@ -24,7 +24,7 @@ func TestOperatorSettlesADraw(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3)
 	s.killWhenLevel()
-	says(t, cli.ExitNo, "nothing is condemned", "condemn", "--data", s.Dirs[0])
+	says(t, cli.ExitNo, "no data was discarded", "condemn", "--data", s.Dirs[0])
 	for i, dir := range s.Dirs {
 		goAstray(t, dir, uint64(i))
 	}

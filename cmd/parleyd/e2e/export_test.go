@@ -397,7 +397,7 @@ func (s *exportSite) describe(reader member, author string, m *chat.Message) str
 // importedFrom is a new cluster that has imported a zip.
 func importedFrom(t *testing.T, file string) *exportSite {
 	s := newExportSite(t, 1)
-	s.o.sees("import slack "+file, cli.ExitOK, "")
+	s.o.sees("import slack --skip-files "+file, cli.ExitOK, "")
 	return s
 }
 

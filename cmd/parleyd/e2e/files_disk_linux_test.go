@@ -85,7 +85,7 @@ func TestFilesDiskFillsUp(t *testing.T) {
 		a.must(os.WriteFile(filepath.Join(folder, name), make([]byte, free-bytes), 0o600))
 	}
 	leave("a", 6<<20)
-	a.until(0, "MiB free, and uploads stop", "status")
+	a.until(0, "MiB free, and uploads will stop", "status")
 	a.send(100)
 	leave("b", 1<<20)
 	a.until(0, "n1 has no space for attachments", "status")

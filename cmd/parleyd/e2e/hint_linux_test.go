@@ -165,7 +165,7 @@ func TestFrozenServerIsNamed(t *testing.T) {
 	}
 	asking.Wait()
 	for i, text := range printed {
-		if !strings.Contains(text, "runs, but does not answer") || strings.Contains(text, "majority") {
+		if !strings.Contains(text, "running but not responding") || strings.Contains(text, "majority") {
 			t.Errorf("%s says:\n%s", lines[i], text)
 		}
 	}

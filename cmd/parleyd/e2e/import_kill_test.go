@@ -48,7 +48,7 @@ func (s *exportSite) killImport(export string, due func(importProgress) bool) bo
 	if due(p) {
 		return false
 	}
-	importer := proctest.Start(s.t, parleyd("import", "slack", export, "--data", s.o.dir))
+	importer := proctest.Start(s.t, parleyd("import", "slack", export, "--skip-files", "--data", s.o.dir))
 	for !due(p) {
 		p = progress()
 	}
@@ -66,7 +66,8 @@ type importBalance struct{ Read, Imported, Skipped, Already int }
 func (s *exportSite) finishImport(export string) (b importBalance) {
 	var out, errs bytes.Buffer
 	if code := run(
-		[]string{"import", "slack", export, "--json", "--data", s.o.dir}, cli.Stdio{In: nil, Out: &out, Err: &errs},
+		[]string{"import", "slack", export, "--skip-files", "--json", "--data", s.o.dir},
+		cli.Stdio{In: nil, Out: &out, Err: &errs},
 	); code != cli.ExitOK {
 		s.t.Fatalf("import: exit %d:\n%s%s", code, &out, &errs)
 	}

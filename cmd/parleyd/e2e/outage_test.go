@@ -34,8 +34,8 @@ var occurrences = flag.Int("occurrences", 1,
 // words are how the errors of Linux read in a message. SQLite has its own for a full disk.
 var words = map[string]*regexp.Regexp{
 	"EIO":    regexp.MustCompile("cannot read or write its data.* input/output error"),
-	"ENOSPC": regexp.MustCompile("run out of room.* (no space left on device|disk is full)"),
-	"EDQUOT": regexp.MustCompile("run out of the quota.* disk quota exceeded"),
+	"ENOSPC": regexp.MustCompile("run out of disk space.* (no space left on device|disk is full)"),
+	"EDQUOT": regexp.MustCompile("run out of disk quota.* disk quota exceeded"),
 	"EMFILE": regexp.MustCompile("run out of file descriptors.* too many open files"),
 	"ENFILE": regexp.MustCompile("run out of file descriptors.* too many open files in system"),
 	"ENOMEM": regexp.MustCompile("run out of memory.* cannot allocate memory"),

@@ -123,7 +123,7 @@ func TestAnotherUsersDirectory(t *testing.T) {
 			cmd.Stderr = &said
 			_ = cmd.Run()
 			if code := cmd.ProcessState.ExitCode(); code != cli.ExitConfig ||
-				!strings.Contains(said.String(), want+" belongs to root, and this is nobody") ||
+				!strings.Contains(said.String(), want+" is owned by root, but parleyd is running as nobody") ||
 				!strings.Contains(said.String(), "chown -R nobody "+data) {
 				t.Errorf("%v: %d %s", args, code, said.String())
 			}
@@ -167,8 +167,8 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 	says(t, cli.ExitConfig, "is a file, not a directory", "serve", "--data", file)
 
 	tiny := proctest.SmallDisk(t, "64k")
-	says(t, cli.ExitDisk, "make room there", "init", "--name", "n1", "--data", filepath.Join(tiny, "n1"))
-	says(t, cli.ExitDisk, "make room there", "backup", "restore", file, "--name", "n1", "--data", tiny)
+	says(t, cli.ExitDisk, "free some space", "init", "--name", "n1", "--data", filepath.Join(tiny, "n1"))
+	says(t, cli.ExitDisk, "free some space", "backup", "restore", file, "--name", "n1", "--data", tiny)
 	nothingIn(t, tiny)
 }
 

@@ -162,7 +162,7 @@ func TestHeldPodIsCondemned(t *testing.T) {
 	p.restart()
 	p.awaitHeld()
 	p.exec("recover --data DIR", "", cli.ExitConfig, "hold")
-	p.exec("condemn --data DIR", "", cli.ExitOK, "n1 is condemned")
+	p.exec("condemn --data DIR", "", cli.ExitOK, "n1 will discard its data")
 	p.annotate("")
 	p.AwaitText(0, "server started")
 	s.level()

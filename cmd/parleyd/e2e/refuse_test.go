@@ -141,7 +141,7 @@ func TestRestoredDirectoryRefused(t *testing.T) {
 	s.start(victim)
 	s.refused(victim, "a different copy of it")
 	says(t, cli.ExitDisk, "restored from an older copy", "serve", "--data", dir)
-	says(t, cli.ExitDisk, "nothing is condemned, because this server must not run again", "condemn", "--data", dir)
+	says(t, cli.ExitDisk, "no data was discarded, because this server must not run again", "condemn", "--data", dir)
 	c.say(10)
 
 	move(dir, older)

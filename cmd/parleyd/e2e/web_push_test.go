@@ -65,7 +65,7 @@ func TestWebPushForOperators(t *testing.T) {
 	s.on(next, "set", "push-delay", "1m") // waits for a leader
 	o.sees("confirm-restore", cli.ExitUsage, "sends notifications to subscribed devices")
 	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
-	o.sees("confirm-restore", cli.ExitOK, "nothing waits")
+	o.sees("confirm-restore", cli.ExitOK, "no restore to confirm")
 
 	if said := s.on(next, "set", "push-hosts", ""); said != "push-hosts is none\n" {
 		t.Errorf("an empty list: %q", said)

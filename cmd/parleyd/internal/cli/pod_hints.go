@@ -63,7 +63,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`start this server again, or stop that one and recover there`,
 		"end this pod's hold, or hold that pod and recover there"},
 	{`(has a leader, so )start this server again`, "${1}end this pod's hold"},
-	{`start the server that is to be believed`, "end the hold of the pod that is to be believed"},
+	{`start the server whose data you want to keep`, "end the hold of the pod whose data you want to keep"},
 	{`parleyd condemn --help`, "hold the pods that are wrong, and see parleyd help condemn"},
 	{`parleyd join --data NEW_DIR here(, with an empty directory)?`,
 		"parleyd found join here, after  {empty}  has deleted all of this pod's data and the pod has been recreated"},
@@ -131,10 +131,10 @@ var podHints = []struct{ pattern, instead string }{
 		"if the disk fails intermittently, first save a backup with  {exec} parleyd backup cat > FILE"},
 	{`delete other files on that disk, such as logs or old backups, or enlarge it`,
 		"enlarge the volume as docs/operating/kubernetes.md says, or see parleyd backup delete"},
-	{`Make room, or delete the oldest backups`, "Enlarge the volume, or send the backups to a bucket"},
-	{`Mount its disk, or make it again:  mkdir -p [^\s"]+`,
-		"Mount its volume into the pod again, or name another folder with --backups"},
-	{`make it first:  mkdir -p [^"\n]*`, "write to standard output instead: FILE is -"},
+	{`Free up space, or delete the oldest backups`, "Enlarge the volume, or send the backups to a bucket"},
+	{`Mount their disk, or create the folder again:  mkdir -p [^\s"]+`,
+		"Mount their volume into the pod again, or name another folder with --backups"},
+	{`create it first:  mkdir -p [^"\n]*`, "write to standard output instead: FILE is -"},
 	{`(run parleyd as [^"\n]*)?as root[^"\n]*:  ?chown -R [^"\n]*`,
 		"the volume must belong to the pod's user: give the pod the user id that it had before, or have the volume's owner changed"},
 	{`Restrict it with chmod 600`, "The pod fixes that when it starts, so delete the pod, which keeps the volume"},
@@ -152,9 +152,10 @@ var podHints = []struct{ pattern, instead string }{
 	{`change to an accessible folder, for example with cd /tmp, or pass`, "use the folder /tmp, and pass"},
 
 	// Hints about individual files.
-	{`(from the old files here): delete them (once the new cluster has all that you need)`,
+	{`(to the old data here), so delete them (once the new cluster has all that you need)`,
 		"$1: $2, delete their volumes, and run  {exec} parleyd recover clean --data {data}"},
-	{`, and delete it (when nobody misses anything)`, ", which parleyd recover clean --data {data} deletes $1"},
+	{`Delete that folder (once you are sure that nothing is missing)`,
+		"Run  {exec} parleyd recover clean --data {data}  $1"},
 }
 
 var podPatterns = sync.OnceValue(func() (patterns []*regexp.Regexp) {

@@ -48,7 +48,7 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		return cli.ErrNoData
 	}
 	if err := realnet.MayServe(data); err != nil {
-		return cli.ExplainDataError(data, fmt.Errorf("nothing is condemned, because this server must not run again: %w", err))
+		return cli.ExplainDataError(data, fmt.Errorf("no data was discarded, because this server must not run again: %w", err))
 	}
 	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec replica.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
@@ -91,9 +91,9 @@ func findHeir(h *realnet.Home, v *status.View, compact raft.Index) (string, erro
 		}
 	}
 	if len(why) == 0 {
-		why = []string{"no other server answers"}
+		why = []string{"no other server is responding"}
 	}
 	return "", cli.Fail(cli.ExitNo, fmt.Errorf("no data was discarded, because no other server is known to have all messages: %s",
 		strings.Join(why, "; ")),
-		"start the server that is to be believed, and condemn the others while it runs")
+		"start the server whose data you want to keep, and condemn the others while it is running")
 }

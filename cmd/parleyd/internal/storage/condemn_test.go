@@ -30,9 +30,9 @@ func TestWhoIsAnHeir(t *testing.T) {
 		}, "n2 is mending itself"},
 		{"it is far behind", func(_ *status.View, m *status.MemberView) { m.Durable = 99 },
 			"n2 has the first 99 entries, and this log begins after 100"},
-		{"it is this one", func(_ *status.View, m *status.MemberView) { m.ID = "n1" }, "no other server answers"},
+		{"it is this one", func(_ *status.View, m *status.MemberView) { m.ID = "n1" }, "no other server is responding"},
 		{"it is of another cluster", func(v *status.View, _ *status.MemberView) { v.ID = "77" },
-			"no other server answers"},
+			"no other server is responding"},
 	} {
 		v := &status.View{ID: fmt.Sprintf("%x", h.Cluster)}
 		m := sound

@@ -161,7 +161,7 @@ func FolderFor(file string) (string, error) {
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, os.ErrNotExist):
 		return "", cli.Misconfigured(fmt.Errorf("cannot write %s: the directory %s doesn't exist", file, dir),
-			"make it first:  mkdir -p "+shell.Path(dir))
+			"create it first:  mkdir -p "+shell.Path(dir))
 	case err != nil:
 		return "", cli.Misconfigured(fmt.Errorf("write %s: %w", file, err), "")
 	case !info.IsDir():
