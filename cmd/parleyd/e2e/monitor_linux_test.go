@@ -39,7 +39,7 @@ func TestBackupSchedule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
 	wantNil(t, os.WriteFile(dir, nil, 0o600))
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backups", dir, "--backup-every", "1s", "--backup-keep", "2"))
-	s.AwaitText(0, "the backup failed")
+	s.AwaitText(0, "the backup has failed")
 	s.leader()
 	says(t, cli.ExitNo, "not a directory", "status", "--data", s.Dirs[0])
 	wantNil(t, os.Remove(dir))

@@ -268,7 +268,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 // setBlocked records and logs the reason why no backup can be attempted. nil clears it.
 func (s *scheduler) setBlocked(why error) {
 	if why != nil && fmt.Sprint(why) != fmt.Sprint(s.blockedBy) {
-		s.log.Error("the backup failed", "err", why)
+		s.log.Error("the backup has failed", "err", why)
 	}
 	s.blockedBy = why
 }
@@ -362,7 +362,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 	s.retryAt = s.now().Add(s.retryDelay)
 	if err != nil {
 		s.lastErr = fmt.Errorf("the last attempt failed: %w", err)
-		s.log.Error("the backup failed", "err", err, "again in", s.retryDelay)
+		s.log.Error("the backup has failed", "err", err, "again in", s.retryDelay)
 		s.inspectedAt = time.Time{} // the attempt may have left attachments behind
 		return err
 	}
