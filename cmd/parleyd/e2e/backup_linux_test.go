@@ -32,7 +32,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 	realnettest.Until(t, "no leader", func() bool {
 		return status.AskOne(t.Context(), s.Addresses[0], trust.ClusterKeys{}).Health == "no leader"
 	})
-	for _, why := range []string{"cannot reach a majority", "does not answer"} {
+	for _, why := range []string{"cannot reach a majority", "not responding"} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "ada's $backup")
 		code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])
@@ -45,7 +45,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 		hint := exec.Command("sh", "-c", `"$0" `+args, os.Args[0])
 		hint.Env = parleyd().Env
 		if said, err := hint.CombinedOutput(); err != nil || !strings.Contains(string(said), "message 1") ||
-			!strings.Contains(string(said), "may have more") {
+			!strings.Contains(string(said), "may have newer data") {
 			t.Errorf("%s: %v\n%s", remedy, err, said)
 		}
 		if _, err := os.Stat(file); err != nil {

@@ -108,7 +108,7 @@ func (c *creation) watchServer(ctx context.Context, home *realnet.Home, arriving
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityTimeout)
 		_, err := realnet.ReadSettings(probe, c.data)
-		// Only a slow failure counts, because version 0.1 rejects this request immediately.
+		// Only a slow failure counts, because the request for the backup reports an immediate one itself.
 		late := err != nil && time.Since(begin) > majorityTimeout/2
 		<-probe.Done()
 		cancel()
