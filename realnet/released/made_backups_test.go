@@ -25,7 +25,7 @@ func TestReleasedBackupDatedAhead(t *testing.T) {
 		s := r.made(t, "backup-dated-ahead", 26300, createBackupDatedAhead)
 		ahead := s.remembered("backups-ahead")
 		later := s.remembered("last-backup")
-		s.serve(today, "--backup-every", "1s", "--backup-keep", "1000")
+		s.serve(today, "--backups", s.remembered("backups"), "--backup-every", "1s", "--backup-keep", "1000")
 		s.backupAfter(later)
 		for _, name := range []string{ahead, later} {
 			contains(t, today.operate(t, "backup", "verify", s.path("backups", name)), "Verified")

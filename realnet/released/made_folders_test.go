@@ -77,13 +77,13 @@ func TestReleasedFormerBackupFolder(t *testing.T) {
 		})
 		former := awaitFile(t, s.dir, "former", "*.backup")
 		present := awaitFile(t, s.dir, "present", "*.backup")
-		s.serveUpgraded()
+		s.serveUpgraded("--backups", s.remembered("backups")) // the unpacked directory is a copy
 		contains(t, s.operate(today, "backup", "delete"), former)
 		s.operate(today, "backup", "delete", "--former-folders", "--yes")
 		if _, err := os.Stat(former); !os.IsNotExist(err) {
 			t.Errorf("%s is not deleted: %v", former, err)
 		}
-		contains(t, today.operate(t, "backup", "verify", present), "verified")
+		contains(t, today.operate(t, "backup", "verify", present), "Verified")
 	})
 }
 

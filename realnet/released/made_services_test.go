@@ -48,7 +48,7 @@ func TestReleasedBuckets(t *testing.T) {
 		contains(t, ada.parley(download...), "before the upgrade")
 		restored.Stop(0, syscall.SIGTERM)
 
-		s.serve(today)
+		s.serve(today, "--backups", s.remembered("backups")) // the unpacked directory is a copy
 		ada = s.user(today, "ada")
 		contains(t, ada.parley(download...), "before the upgrade")
 		s3.receiveFile(ada, "after the upgrade")

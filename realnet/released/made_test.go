@@ -86,8 +86,8 @@ func (s site) serveWithAda(version binaries) (ada person) {
 }
 
 // serveUpgraded starts today's server, and raises the feature level.
-func (s site) serveUpgraded() {
-	s.serve(today)
+func (s site) serveUpgraded(flags ...string) {
+	s.serve(today, flags...)
 	s.operate(today, "upgrade")
 }
 

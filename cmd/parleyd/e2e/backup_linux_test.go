@@ -44,12 +44,12 @@ func TestBackupWithoutMajority(t *testing.T) {
 		_, args, _ := strings.Cut(remedy, "  parleyd ")
 		hint := exec.Command("sh", "-c", `"$0" `+args, os.Args[0])
 		hint.Env = parleyd().Env
-		if said, err := hint.CombinedOutput(); err != nil || !strings.Contains(string(said), "message 1") ||
-			!strings.Contains(string(said), "may have newer data") {
+		if said, err := hint.CombinedOutput(); err != nil || !strings.Contains(string(said), "may have newer data") {
 			t.Errorf("%s: %v\n%s", remedy, err, said)
 		}
-		if _, err := os.Stat(file); err != nil {
-			t.Error(err)
+		data, err := os.ReadFile(file)
+		if err != nil || !strings.Contains(string(data), "the last word") {
+			t.Errorf("the backup lacks the last message: %v", err)
 		}
 		s.Signal(0, syscall.SIGSTOP)
 	}

@@ -50,7 +50,7 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}
-	place := regexp.MustCompile(`log entry (\d+) \(digest ([0-9a-f]{4} [0-9a-f]{4})`).FindStringSubmatch(said)
+	place := regexp.MustCompile(`log entry (\d+)`).FindStringSubmatch(said)
 	if place == nil {
 		t.Fatalf("backup create says no position: %s", said)
 	}
@@ -66,9 +66,9 @@ func TestABackupUnderLoadRestores(t *testing.T) {
 
 	next := restored(t, file, 3)
 	for i := range next.Dirs {
-		code, out, stderr := outcome(t, "verify", "--deep", "--data", next.Dirs[i])
-		if code != 0 || !strings.Contains(out, "applied up to "+place[1]+" ") || !strings.Contains(out, "rows (digest "+place[2]+")") {
-			t.Errorf("verify --deep of %s, want index %s and digest %s: %d %s%s", name(i), place[1], place[2], code, out, stderr)
+		code, out, stderr := outcome(t, "verify", "--since", file, "--data", next.Dirs[i]) // the restore adds an entry
+		if code != 0 || !strings.Contains(out, "The database matches") {
+			t.Errorf("verify of %s against the backup at index %s: %d %s%s", name(i), place[1], code, out, stderr)
 		}
 	}
 	next.startAll()

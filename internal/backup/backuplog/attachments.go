@@ -37,6 +37,7 @@ func (s *Shipper) copyAttachments(ctx context.Context) (err error) {
 	defer func() { s.report("copy an attachment", err, func(st *state) *error { return &st.copyErr }) }()
 	items, err := s.listAttachments()
 	if err != nil || len(items) == 0 {
+		clear(s.overtaken)
 		return err
 	}
 	origins, err := s.sweepOrigins()
@@ -97,7 +98,15 @@ func (s *Shipper) copyAttachment(ctx context.Context, it item, origins []item, f
 		return nil
 	}
 	if it.State == wanted {
-		return s.encryptAttachment(ctx, it, from, upload)
+		return s.encryptAttachment(ctx, it, from, func(object item, r io.Reader) error {
+			err := upload(object, r)
+			if err == nil && time.Since(time.UnixMilli(it.Since)) >= spoolAfter {
+				s.overtaken[s.server.path(object.Subfolder, object.Object)] = true
+			}
+			return err
+		})
+	} else if s.overtaken[s.server.path(it.Subfolder, it.Object)] {
+		return s.attachments.remove(it)
 	}
 	f, err := s.attachments.disk.Open(s.attachments.path(it), os.O_RDONLY)
 	if err != nil {

@@ -222,3 +222,33 @@ func TestSegmentsWithoutReceiptsAreChecked(t *testing.T) {
 		}
 	})
 }
+
+// slowStore takes two minutes for each attachment.
+type slowStore struct {
+	*memoryStore
+	uploads atomic.Int32
+}
+
+func (s *slowStore) Put(ctx context.Context, name string, size int64, r io.Reader) error {
+	if strings.HasSuffix(name, ".attachment") {
+		s.uploads.Add(1)
+		time.Sleep(2 * spoolAfter)
+	}
+	return s.memoryStore.Put(ctx, name, size, r)
+}
+
+// An attachment that is spooled during its slow upload is not uploaded again.
+func TestSlowAttachmentIsUploadedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeServer(t)
+		slow := &slowStore{memoryStore: f.dest}
+		f.SetDestination(slow, nil)
+		file, _ := f.storeFile("a video")
+		f.run(t)
+		f.commit([]byte("a file"), file)
+		advance(5 * spoolAfter)
+		if left, _ := f.attachments.listAll(); slow.uploads.Load() != 1 || len(left) > 0 {
+			t.Errorf("after %d uploads, the spool has %+v", slow.uploads.Load(), left)
+		}
+	})
+}

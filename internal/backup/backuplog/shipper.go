@@ -35,6 +35,10 @@ type Shipper struct {
 	receipts                          *receipts
 	listing                           disk.Mutex // makes listing a queue and publishing its backlog atomic
 
+	// overtaken has the attachments whose upload ended so late that they may also have been spooled. Only
+	// copyAttachments uses it.
+	overtaken map[string]bool
+
 	mu    sync.Mutex
 	state state
 }
@@ -114,6 +118,7 @@ type Status struct {
 func Open(c Config) *Shipper {
 	root := filepath.Join(c.DataDir, SpoolName)
 	s := &Shipper{server: c.Server, tap: c.Tap, log: c.Log, sources: c.Sources, maxObjects: maxObjects,
+		overtaken:      map[string]bool{},
 		segmentsQueued: make(chan struct{}, 1), attachmentsQueued: make(chan struct{}, 1)}
 	s.segments, s.attachments = queuesOf(c.Disk, root, c.Server)
 	s.sealer = sealer{Shipper: s, next: c.Tap.Next}
