@@ -63,7 +63,7 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		"", `{"backups": "/b", "backup-keep": "0"}`, `{"backups": "/b", "backup-every": "1ms"}`,
 	} {
 		write(text)
-		start("is damaged")
+		start("read the schedule")
 		start("<nil> ["+a+"] 1d 7", "--backups", a)
 	}
 }
