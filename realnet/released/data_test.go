@@ -165,11 +165,11 @@ func peopleOf01(t *testing.T, _ *servers, dir string, who func(home string) pers
 	}
 
 	// Dan deleted his account, and made another one on another device.
-	if r := who("home-dan").ends(77, "whoami"); !strings.Contains(r.Stderr, "not logged in") {
+	if r := who("home-dan").ends(77, "whoami"); !strings.Contains(r.Stderr, "not signed in") {
 		t.Errorf("dan's first device is told\n%s", r.Stderr)
 	}
 	dan := who("home-dan2")
-	if got := dan.parley("whoami"); !strings.HasPrefix(got, "dan on ") {
+	if got := dan.parley("whoami"); !strings.HasPrefix(got, "Signed in as dan on ") {
 		t.Errorf("dan's second device is %s", got)
 	}
 	if got := dan.parley("history", "ada"); strings.Count(got, "\n") != 1 ||
@@ -208,7 +208,7 @@ func peopleOf02(t *testing.T, s *servers, dir string, who func(home string) pers
 
 	// Cleo has her read marks and her block, and finds the edited message. The search index may follow
 	// the log with a delay.
-	sameObjects(t, cleo.parley("unread", "--json"), textOf(t, dir, "cleo-unread.json"))
+	sameObjects(t, cleo.parley("unread", "--json"), textOf(t, dir, "cleo-unread.json"), "unread")
 	sameObjects(t, cleo.parley("block", "--json"), `{"name":"dan","state":"blocked"}`)
 	sameObjects(t, cleo.search("typo"),
 		`{"conv":"#ops","seq":15,"body":"a *star*, an _underscore_ and a typo","edited":true} {"hits":1}`)
@@ -280,7 +280,7 @@ func TestReleasedBackup(t *testing.T) {
 		contains(t, today.operate(t, "backup", "verify", backup), "Verified")
 		whole("the backup", backup, false)
 		s := found(t, today, 3, "backup restore "+backup)
-		today.operate(t, "backup", "create", backup+".restored", "--data", s.Dirs[0])
+		today.operate(t, "backup", "create", backup+".restored", "--unencrypted", "--data", s.Dirs[0])
 		whole("the restored server", backup+".restored", false)
 		s.startAll(today)
 		s.level(today, 3)
@@ -291,7 +291,7 @@ func TestReleasedBackup(t *testing.T) {
 			s.Stop(i, syscall.SIGTERM)
 		}
 		// Scheduled items follow the real date. The cluster holds those that are due, and sends their authors a notice.
-		today.operate(t, "backup", "create", backup+".again", "--data", s.Dirs[0])
+		today.operate(t, "backup", "create", backup+".again", "--unencrypted", "--data", s.Dirs[0])
 		whole("the new cluster's backup", backup+".again", r.Level >= chat.Everyday)
 	})
 }

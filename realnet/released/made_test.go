@@ -118,6 +118,6 @@ func (r release) program(t *testing.T, name string) string {
 // rowCounts returns the summary of a new backup, which counts the rows in each table.
 func (s *servers) rowCounts(version binaries) string {
 	file := filepath.Join(s.t.TempDir(), "backup")
-	version.operate(s.t, "backup", "create", file, "--data", s.Dirs[0])
+	version.operate(s.t, "backup", "create", file, "--unencrypted", "--data", s.Dirs[0])
 	return " " + strings.Join(rowCounts(readBackupFile(s.t, file)), ", ") + ","
 }

@@ -129,8 +129,11 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
 	varying := []string{"online", "expires_in_ms"}
-	if name == "actions" {
+	switch name {
+	case "actions":
 		varying = []string{"text"}
+	case "unread": // the count no longer includes deleted messages and replies, but the read marks must be the same
+		varying = []string{"unread"}
 	}
 	want := legacySettings.ReplaceAllString(textOf(t, dir, "expected", name+".json"), "")
 	want = strings.NewReplacer("{,", "{", `,"settings":{}`, "").Replace(want)

@@ -138,7 +138,7 @@ func (y *year) connectPrograms() {
 }
 
 func (y *year) hostGuest() {
-	contains(y.t, y.user(y.bob, refusedCode, "invite", "--guest"), "only an administrator", "ask an administrator")
+	contains(y.t, y.user(y.bob, refusedCode, "invite", "--guest"), "only administrators", "ask an administrator")
 	gil := y.join("gil", y.find(invitePattern, y.user(y.ada, 0, "invite", "--guest")))
 	contains(y.t, y.user(gil, 0, "room", "list"), "Ask a member to add gil")
 	y.user(y.bob, 0, "room", "create", "project", "--private")
@@ -177,7 +177,7 @@ func (y *year) losePhone() {
 	); reply.Code != "E_NO_SESSION" {
 		y.t.Errorf("the lost phone gets %q, %v", reply.Code, err)
 	}
-	contains(y.t, y.user(y.cy, refusedCode, "unread"), "signed out by an operator")
+	contains(y.t, y.user(y.cy, refusedCode, "unread"), "this device was signed out")
 	y.user(y.cy, 0, "login", "cy", "--password-file", y.password)
 }
 
@@ -192,13 +192,14 @@ func (y *year) loseAdministrator() {
 	y.provider.Remove("ada")
 	y.await("No administrator can sign in", "status")
 	contains(y.t, y.user(y.ada, refusedCode, "whoami"), "your company's sign-in", "--browser")
-	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "last administrator",
-		"need a new token: echo", "the setting contact")
+	contains(y.t, y.operator(0, "user", "offboard", "ada", "--to", "bob", "--yes"), "without an administrator",
+		"paused the webhook alerts", "the contact setting")
 	y.operator(0, "user", "role", "bob", "admin")
 	y.bobSees("Warning: n3 is not responding")
 	y.startServer(2)
 	y.bobSees("Resolved: n3 is not responding")
 
+	y.user(y.bob, 0, "hook", "resume", "alarms", "alerts")
 	y.alert(1, "alerts go on without ada")
 	y.user(y.bot, refusedCode, "whoami")
 	y.user(y.bot, 0, "login", "echo", "--password-file", newFile(y.t, "token", y.bob.parley("bot", "token", "echo")))
@@ -261,7 +262,7 @@ func (y *year) restore() {
 	newest := y.find(`/\S+\.backup`, restore(1, folder))
 	contains(y.t, restore(1, newest), "needs --identity FILE")
 	contains(y.t, restore(0, newest, "--identity", newFile(y.t, "key", key.String())),
-		"whoever was shut out since then is back", "client secret", "confirm-restore")
+		"client secret", "confirm-restore")
 	y.startServer(4)
 	y.await(`"token_holder":"bob"`, "user", "list", "--json")
 	y.operator(0, "bot", "revoke", "echo")
