@@ -351,6 +351,11 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 		err = s.verifyNewBackup(ctx, name)
 	}
 	done()
+	if lacksMajority(err) { // it also means that the keys have just changed, which ends this plan and is no failure
+		brief, cancel := context.WithTimeout(ctx, time.Second)
+		s.catchUp(brief)
+		cancel()
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
