@@ -376,6 +376,10 @@ func (b *backupRun) slowCompletion() error {
 	if b.s3.change(func(f *bucketFailures) { f.completionTime = 0 }).completions == 0 {
 		return notRunError{errors.New("no upload had several parts")}
 	}
+	// Continuous backup may be in the middle of a slow upload, which delays later attachments.
+	if err := inOrder(func() error { return b.pause(delay) }, b.checkStatus); err != nil {
+		return err
+	}
 	b.x.letters = b.x.letters[:len(b.x.letters)-1] // the attachment would make every later restore costly
 	return b.awaitCall("its deletion", func() {
 		b.x.writer.must(client.Request{Command: chat.Unsend{In: chat.Where{Name: send.To}, Seq: l.seq}})
