@@ -327,13 +327,21 @@ func (b *backupRun) crashLoop() error {
 	return nil
 }
 
-// stopCleanly stops the server right after an upload. It must take the time to ship that.
+// stopCleanly stops the server right after an upload, at several phases of its timers. It must take the time to ship that.
 func (b *backupRun) stopCleanly() error {
-	return inOrder(
-		func() error { return b.x.write(1) },
-		func() error { return b.end(syscall.SIGTERM, b.server) },
-		func() error { return b.checkClaim(claimAll("the server has stopped cleanly")) },
-		func() error { return b.start(b.server) })
+	for range 5 {
+		err := inOrder(
+			func() error { return b.x.writeTexts(1) }, // the clients have reconnected
+			func() error { return b.pause(time.Duration(b.random.Int64N(int64(time.Second)))) },
+			func() error { return b.x.write(1) },
+			func() error { return b.end(syscall.SIGTERM, b.server) },
+			func() error { return b.checkClaim(claimAll("the server has stopped cleanly")) },
+			func() error { return b.start(b.server) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // outage has the bucket respond to the server with 503.
