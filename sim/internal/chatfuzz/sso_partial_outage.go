@@ -25,6 +25,9 @@ func (c *signInFuzzer) partialOutage() {
 	provider := c.sim.Provider()
 	c.commitAsOperator(chat.SetProvider{Provider: p})
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
+	// An earlier move may have set a session limit that would sign the colleagues out before their tokens are due.
+	c.commitAsOperator(chat.Set{Name: "session-max", Value: "off"})
+	c.commitAsOperator(chat.Set{Name: "session-idle", Value: "off"})
 	var colleagues []*proofs.Person
 	for range 4 + c.upTo(3) {
 		who := provider.Person(fmt.Sprint("v", c.next()))
