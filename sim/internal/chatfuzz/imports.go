@@ -63,6 +63,26 @@ func (c *fuzzer) importConversation(name string) {
 	c.readAll(reader, chat.Where{ID: v.ID})
 }
 
+// importWithLimitedHistory imports a private room whose members may read from different messages on.
+func (c *fuzzer) importWithLimitedHistory(string) {
+	owner, other := c.twoUsers()
+	begin := chat.BeginImport{Source: fmt.Sprint("S", c.next()), Name: fmt.Sprint("#r", c.next()), Private: true}
+	c.commitAsOperator(begin)
+	v := c.model.Imported(begin.Source)
+	if v == nil || c.account(owner) == nil || c.account(other) == nil {
+		return
+	}
+	members := []chat.UID{c.account(owner).UID, c.account(other).UID}
+	for range 3 {
+		c.importMessage(v, [2]chat.UID(members))
+	}
+	c.commitAsOperator(chat.FinishLimitedImport{
+		Finish: chat.FinishImport{Conversation: v.ID, Name: begin.Name, Members: members, Owners: members[:1]},
+		First:  []uint64{1, uint64(1 + c.upTo(int(v.Last())+1))},
+	})
+	c.readAll(other, chat.Where{ID: v.ID})
+}
+
 func (c *fuzzer) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 	msg := chat.ImportMessage{Conversation: v.ID, Seq: v.Last() + 1, Mark: fmt.Sprint(c.next()),
 		Author: c.anyAccount().UID,

@@ -129,8 +129,10 @@ func (s *swarm) administrationTopics() []topic {
 			reads:   s.adminQueries,
 		},
 		{ // imports
-			moves: s.byUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.ageImports, s.restoreRoom),
-			reads: s.adminQueries,
+			moves: s.byUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.ageImports,
+				s.restoreRoom, s.importWithLimitedHistory),
+			prepare: s.byUser(s.importWithLimitedHistory)[0],
+			reads:   s.adminQueries,
 		},
 		{ // certificates
 			moves: append(s.onSubject(job.orderCertificate, job.orderCertificate, job.orderCertificate, job.setDomain),
