@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"reflect"
+	"slices"
 	"testing"
 
 	"parley/core/chat"
@@ -13,6 +15,10 @@ const (
 	fewestSuccesses = 6
 	fewestRuns      = 3
 )
+
+// onlyForOldData lists the commands that can't succeed in a cluster that was founded at the floor. One has been removed
+// and occurs only in stored logs, and the other indexes threads from below feature level 11.
+var onlyForOldData = []string{"SetHookOption", "IndexThreads"}
 
 // Every command succeeds often in 100 consecutive seeds of the smallest profile. Other tests share most of these runs.
 // To print the counts for other seeds:
@@ -38,7 +44,11 @@ func TestEveryCommandSucceedsOften(t *testing.T) {
 		}
 		kind := chat.InfoOf(cmd).Kind
 		t.Logf("%T: %d times in %d runs", cmd, successes[kind], runs[kind])
-		if successes[kind] < fewestSuccesses || runs[kind] < fewestRuns {
+		if slices.Contains(onlyForOldData, reflect.TypeOf(cmd).Name()) {
+			if successes[kind] > 0 {
+				t.Errorf("%T succeeded %d times, although no run has data from below the floor", cmd, successes[kind])
+			}
+		} else if successes[kind] < fewestSuccesses || runs[kind] < fewestRuns {
 			t.Errorf("%T succeeded %d times in %d runs, want at least %d times in %d runs.\n"+
 				"Add a move that sends or causes it to a topic in sim/internal/chatfuzz/swarm_topics.go. "+
 				"swarm_moves.go has examples.", cmd, successes[kind], runs[kind], fewestSuccesses, fewestRuns)

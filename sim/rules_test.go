@@ -193,7 +193,7 @@ func unmet(met map[string]int) []string {
 		cluster-rooms cluster-memberships max-scheduled cluster-scheduled scheduled-bytes max-ahead reminder`)
 	for _, cmd := range chat.Commands() {
 		name := reflect.TypeOf(cmd).Name()
-		if !slices.Contains(beyondTheCrowd, name) {
+		if !slices.Contains(beyondTheCrowd, name) && !slices.Contains(onlyForOldData, name) {
 			wanted = append(wanted, outcomeName(name, chat.OK))
 		}
 		for _, code := range wantedRefusals[name] {
