@@ -99,7 +99,7 @@ func (s *storm) damageLeader() error {
 func (s *storm) backupPath() string { return filepath.Join(s.dir, "drill.backup") }
 
 func (s *storm) backUp() error {
-	if _, err := s.operate(s.members()[0], "", "backup", "create", s.backupPath()); err != nil {
+	if _, err := s.operate(s.members()[0], "", "backup", "create", s.backupPath(), "--unencrypted"); err != nil {
 		return err
 	}
 	info, err := os.Stat(s.backupPath())

@@ -64,7 +64,7 @@ type copyFormat struct {
 }
 
 var copyFormats = []copyFormat{
-	{"backup", "backup create FILE", readBackup},
+	{"backup", "backup create FILE --unencrypted", readBackup},
 	{"export", "export FILE --private --json", readExport},
 }
 

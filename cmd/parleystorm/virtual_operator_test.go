@@ -123,7 +123,8 @@ func (c *machines) probe(v *server, scheme, portAndPath string) error {
 var chores = []string{
 	"lead SERVER", "verify", "health", "members", "set", "retention", "files", "invite", "invite list",
 	"bot list", "room list",
-	"user list", "user devices ann", "backup create FILE", "backup verify FILE", "export FILE.zip --private",
+	"user list", "user devices ann", "backup create FILE --unencrypted", "backup verify FILE",
+	"export FILE.zip --private",
 }
 
 func (c *machines) doChores(r *round) (func() error, error) {
