@@ -67,7 +67,7 @@
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
-//	offboard.go invite_shared.go
+//	offboard.go invite_shared.go stored_text.go
 //
 // Revocation ends what an account created once its access has ended. It may use accounts, authentication,
 // administration, bots, email and scheduling, and the commands that end access call it.
@@ -143,5 +143,5 @@
 // The remaining files manage the cluster's domain and certificates, and handle restores. Only the files about restores
 // may use other features.
 //
-//	domain.go certificate.go restore.go restore_compare.go restore_erasures.go restore_amend.go
+//	domain.go certificate.go restore.go restore_compare.go restore_settings.go restore_erasures.go restore_amend.go
 package chat

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 )
@@ -13,13 +12,14 @@ import (
 // The comparison only ever takes access away. It never copies a later password, token or role, because the restore may
 // be undoing an attacker's work. For the same reason it prefers steps that an operator can undo.
 
-// LaterChange is a revocation or an erasure that happened after a backup. RestorePlan.Keep repeats it.
+// LaterChange is a revocation, a safer setting or an erasure from after a backup. RestorePlan.Keep repeats it.
 type LaterChange struct {
 	Kind LaterKind
-	// Name is the account, bot, webhook or room that changed, or an invite's ID.
+	// Name is the account, bot, webhook, room or setting that changed, or an invite's ID.
 	Name  string
-	Room  string // of a webhook or a membership
+	Room  string // of a webhook, a membership or a retention period
 	Count int    // of devices or messages
+	Was   string // a setting's value in the backup
 
 	commands []Command
 }
@@ -27,7 +27,7 @@ type LaterChange struct {
 // LaterKind classifies a LaterChange. Changes must be repeated in this order.
 type LaterKind uint8
 
-// The revocations, followed by the erasures.
+// The revocations, followed by the settings and the erasures.
 const (
 	LaterHold         LaterKind = iota + 1 // scheduled messages were held for review
 	LaterSignOut                           // devices were signed out
@@ -46,12 +46,17 @@ const (
 	LaterBotPause                          // a bot was paused
 	LaterHookPause                         // a webhook was paused, replaced or revoked
 	LaterHookEnd                           // the same, below the feature level that can pause a webhook
+	LaterSetting                           // sign-ups or sign-ins were restricted
+	LaterRetention                         // a retention period was extended or turned off
 	LaterRevisions                         // messages were deleted or edited
 	LaterExpiry                            // a retention period that the backup doesn't have erased messages
 	LaterRoomDeletion                      // a room was deleted
 	LaterDeletion                          // an account was deleted
 	LaterErasure                           // an account was erased with its messages
 )
+
+// IsSetting reports whether a change is to a setting.
+func (k LaterKind) IsSetting() bool { return k == LaterSetting || k == LaterRetention }
 
 // IsErasure reports whether repeating a change destroys data.
 func (k LaterKind) IsErasure() bool { return k >= LaterRevisions }
@@ -100,6 +105,10 @@ func CompareHistories(restored, later History, shared uint64) (Aftermath, error)
 		}
 	}
 	c.compareInvites()
+	if !c.hasDiverged {
+		c.compareSettings()
+		c.compareRetention()
+	}
 	c.compareConversations()
 	err := c.compareMessages(restored.Rows, later.Rows)
 	c.Accounts = count(c.later.byKey, func(a *account) bool { return uint64(a.uid) > shared })
@@ -108,21 +117,23 @@ func CompareHistories(restored, later History, shared uint64) (Aftermath, error)
 	return c.Aftermath, err
 }
 
+const noRollback = ^uint64(0)
+
 // lastBeforeRollback returns the last log index at which two log summaries agree, if a rollback has separated them
-// before the end of the first. Otherwise it returns the highest possible index.
+// before the end of the first. Otherwise it returns noRollback.
 func lastBeforeRollback(old, later []stretch) uint64 {
 	for i, a := range slices.Backward(old) {
 		j, found := slices.BinarySearchFunc(later, a.first, compareStretch)
 		if !found || later[j].sum != a.sum {
 			continue
 		} else if i == len(old)-1 && later[j].last >= a.last {
-			return math.MaxUint64
+			return noRollback
 		}
 		return min(a.last, later[j].last)
 	}
 	// The later summary may have dropped its oldest stretches.
 	if len(old) == 0 || len(later) == 0 || later[0].first > old[len(old)-1].last {
-		return math.MaxUint64
+		return noRollback
 	}
 	return min(old[0].first, later[0].first) - 1
 }

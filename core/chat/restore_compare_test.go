@@ -62,7 +62,7 @@ func everyKind(LaterKind) bool { return true }
 
 func describeChanges(changes []LaterChange) string {
 	names := strings.Fields(`- hold sign-out password unlink factors address links invite demotion guest removal suspension
-		departure token pause hook-pause hook-end revisions expiry room deletion erasure`)
+		departure token pause hook-pause hook-end setting retention revisions expiry room deletion erasure`)
 	var list []string
 	for _, c := range changes {
 		list = append(list, strings.TrimSpace(names[c.Kind]+" "+c.Name))
@@ -142,6 +142,26 @@ func TestRestoreRevokesARemovedFactor(t *testing.T) {
 	ada := restored.s.names["ada"]
 	equal(t, "needs 2FA", ada.hasFactors(), true)
 	equal(t, "methods", fmt.Sprint(restored.s.Factors(ada.uid)), fmt.Sprint(FactorList{}))
+}
+
+// A restore keeps the settings that became safer after the backup, and no others.
+func TestRestoreKeepsSaferSettings(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	month := SetRetention{Cluster: true, Seconds: 30 * daySec}
+	w.operateAll(month, Set{"registration", "invite"})
+	restored := w.backUp()
+	w.operateAll(SetRetention{Cluster: true, Seconds: daySec}, Set{"registration", "open"}, Set{"max-body", "100"})
+	equal(t, "less safe", describeChanges(restored.compareWith(w.world, restored.at.Index).Changes), "")
+
+	w.operateAll(SetRetention{Cluster: true, Seconds: 90 * daySec}, SetRetention{Room: w.board.ID, Seconds: KeepForever},
+		Set{"registration", "closed"}, Set{"second-factor", "required"})
+	changes := restored.compareWith(w.world, restored.at.Index).Changes
+	equal(t, "safer", describeChanges(changes), "setting registration, setting second-factor, retention, retention")
+	restored.repeat(changes, everyKind)
+	equal(t, "the cluster's retention", restored.s.RetentionSec(), 90*daySec)
+	equal(t, "the room's retention", restored.s.effectiveRetention(restored.s.roomByID(w.board.ID)), 0)
+	equal(t, "closed", restored.s.settings.ClosedRegistration, true)
+	equal(t, "2FA", restored.s.settings.RequireFactor, true)
 }
 
 // Undoing an erasure brings back the text and the room's webhook, but not the deleted user's access.

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"cmp"
+
 	"parley/cmd/internal/overview"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
@@ -52,8 +54,18 @@ func describeRevocation(c chat.LaterChange, server cli.ServerDir) string {
 			" --new-url"
 	case chat.LaterHookEnd:
 		return "the webhook " + name + " of " + c.Room + ": revoked. For a new one:  parley hook create " + room + " " + name
+	case chat.LaterSetting, chat.LaterRetention:
+		return describeSetting(c, server)
 	}
 	return describeErasure(c)
+}
+
+func describeSetting(c chat.LaterChange, server cli.ServerDir) string {
+	if c.Kind == chat.LaterSetting {
+		return c.Name + ". To undo:  " + server.Command("parleyd set "+c.Name+" "+c.Was)
+	}
+	return "the longer retention of " + cmp.Or(c.Room, "the cluster") + ". To review:  " +
+		server.Command("parleyd retention")
 }
 
 func describeErasure(c chat.LaterChange) string {

@@ -166,7 +166,11 @@ func (r *review) isKept(c chat.LaterChange) bool {
 }
 
 func (r *review) revocations() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return !c.Kind.IsErasure() && r.isKept(c) })
+	return r.changes(func(c chat.LaterChange) bool { return !c.Kind.IsErasure() && !c.Kind.IsSetting() && r.isKept(c) })
+}
+
+func (r *review) settings() []chat.LaterChange {
+	return r.changes(func(c chat.LaterChange) bool { return c.Kind.IsSetting() })
 }
 
 func (r *review) keptErasures() []chat.LaterChange {
@@ -207,6 +211,7 @@ func (r *review) summarise() (text string) {
 		changes    []chat.LaterChange
 	}{
 		{"keeping", "later revocation", r.revocations()},
+		{"keeping", "later setting", r.settings()},
 		{"keeping", "later erasure", r.keptErasures()},
 		{"undoing", "later erasure", r.undoneErasures()},
 	} {
@@ -233,6 +238,8 @@ func (r *review) report(w io.Writer, dir string) {
 	}
 	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(),
 		func(c chat.LaterChange) string { return describeRevocation(c, server) })
+	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(),
+		func(c chat.LaterChange) string { return describeSetting(c, server) })
 	text += r.listChanges("\nErased again:", r.keptErasures(), describeErasure)
 	text += r.listChanges("\nBrought back, although it was erased after the backup:", r.undoneErasures(), describeErasure)
 	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed,
