@@ -12,6 +12,7 @@ import { checkSame, grant } from '../../chat/namesake.js';
 import { signingIn } from '../../chat/on_demand.js';
 import { askAbout, authorOf, avatarOf, directory, labelOf, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
+import { offerBotSettings } from './bot_settings.js';
 import { renderGivenUp, renderRefusal } from './bots.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
@@ -195,7 +196,7 @@ async function manageAccount(name, uid) {
     a.paused && el('p.caution', `This bot is paused, because ${rows.pauseOf(a)}. Give it a new token, or resume it.`),
     renderRefusal(a),
     renderGivenUp(a),
-    a.bot && actions && el('div.buttons', rows.renderTokenActions(a), rows.offerBotSettings(a)),
+    a.bot && actions && el('div.buttons', rows.renderTokenActions(a), offerBotSettings(a)),
     actions?.everyday ??
       el('p.hint', 'This is your account. Only another administrator can change your role or suspend you.'),
     el('div.section', el('h3', 'Devices'), await rows.listDevices(name, uid, () => showAccount(name, uid))),

@@ -12,6 +12,7 @@ import { showLater } from '../../chat/activity_lists.js';
 import { loadConversations } from '../../chat/conversations.js';
 import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
+import { addressField, renderMembership, waysBack } from './departure.js';
 import { askForDeleted } from './erasure.js';
 import { renderReplacements } from './replacements.js';
 
@@ -284,7 +285,6 @@ export async function offboard(name, uid) {
     throw new Error(
       `An account named ${b.name} exists. To offboard it, choose it from the list. For the deleted account, check Webhooks and the bots’ accounts.`,
     );
-  const { addressField, renderMembership, waysBack } = await directory();
   const [botHooks, back] = await Promise.all([renderBotHooks(b), waysBack(b)]);
   if (!isShown()) return;
   dialog(

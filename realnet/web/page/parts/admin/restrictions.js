@@ -7,6 +7,7 @@ import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { directory, titleOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
+import { waysBack } from './departure.js';
 import { renderReplacements } from './replacements.js';
 
 /**
@@ -81,7 +82,7 @@ function tokenChoice(name, b, losesAccess) {
 export async function confirmRestriction(name, { kind, label, text, done, give }) {
   dialog(`${label}?`, el('p.hint', 'Loading…'));
   const isShown = thisDialog();
-  const { findStopped, renderConsequences, showStopped, tryBelongings, waysBack } = await directory();
+  const { findStopped, renderConsequences, showStopped, tryBelongings } = await directory();
   const b = await tryBelongings(name);
   const back = b && kind !== 'demote' ? await waysBack(b) : undefined;
   if (!isShown()) return;
