@@ -44,7 +44,7 @@ func (s *Session) levelInForce(ctx context.Context) (level uint8, hasSSO bool, _
 	return server.Level, server.Policy.SignInPage != "", err
 }
 
-// Belongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow or too old.
+// Belongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow.
 func (s *Session) Belongings(ctx context.Context, name string) *chat.Belongings {
 	ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(departure.AskWithin)))
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 // UserGroups lists the user groups visible to an account, sorted by name. It is immutable, so goroutines may share it.
 type UserGroups []chat.UserGroup
 
-// UserGroups fetches all user groups. It returns an error if the cluster is too old to support them.
+// UserGroups fetches all user groups.
 func (s *Session) UserGroups(ctx context.Context) (UserGroups, error) {
 	return readUserGroups(func(q replica.Query) (replica.Reply, error) { return s.Query(ctx, q, problem.Details{}) })
 }

@@ -285,7 +285,7 @@ var sentences = map[string]sentence{
 	"E_BAD_SUBSCRIPTION": {exit.Data, "the push subscription has an invalid {label} field",
 		"turn notifications off and on again on that device"},
 	"E_NOT_SUBSCRIBED": {exit.Refused, "push notifications are turned off on this device", "turn on notifications in the web app"},
-	"E_PUSH_FAILED": {exit.NotApplied, "the push service rejected the notification: {why}",
+	"E_PUSH_FAILED": {exit.Refused, "the push service rejected the notification: {why}",
 		"try again later, or contact the server operator"},
 
 	// These codes are returned only to operators and servers.

@@ -116,6 +116,7 @@ func Obstacle(err error) *Error {
 	switch {
 	case errors.As(err, &p.TLS):
 	case errors.Is(err, client.ErrOlderEpoch):
+		p.Exit = exit.Protocol
 		p.Text = err.Error()
 		p.Hint = "start the restored cluster, or run parley join with an invite to it. For another cluster, use another --profile"
 		return p

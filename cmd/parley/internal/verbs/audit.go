@@ -48,7 +48,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 	f, err := s.CompareReceipts(ctx, s.Link)
 	if err != nil {
 		// After a restore, the old servers may be gone permanently or have new keys.
-		if p := *problem.From(err); p.Exit == exit.NotApplied || p.TLS != nil {
+		if p := *problem.From(err); p.Exit == exit.NotApplied || p.Exit == exit.Protocol {
 			p.Hint = "if the cluster was restored, first run parley join with a new invite. Otherwise: " + p.Hint
 			return &p
 		}

@@ -106,8 +106,10 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 		if !hasReachableWebApp(server) {
 			continue
 		}
-		failure.Exit = exit.NotApplied // this server may recover
 		status, err := postResetRequest(ctx, server.Page, who, a.Settings.Timeout)
+		if err != nil || status >= http.StatusInternalServerError { // this server may recover
+			failure.Exit = exit.NotApplied
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()

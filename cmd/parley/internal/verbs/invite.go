@@ -52,8 +52,7 @@ for setting up another device, or when sign-up is open to everyone.`,
 				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest}
 				list := invites.SplitAddresses(addresses...)
 				if len(list) == 0 {
-					return &problem.Error{Exit: exit.Data, Code: string(chat.BadEmail),
-						Text: "--email requires at least one address"}
+					return problem.Usage("--email requires at least one address")
 				}
 				return runSingle(cmd.Context(), a, emailInvites(invite, list...))
 			}

@@ -93,7 +93,7 @@ func (r *searchRequest) runCommand(ctx context.Context, a *app.App) error {
 
 // job runs the search. If the search stops early, the next call continues it.
 func (r *searchRequest) job(ctx context.Context, s *cluster.Session) (result cluster.JobResult, _ error) {
-	r.partial = s.Painter().People && s.CanAsk()
+	r.mayStop = s.Painter().People && s.CanAsk()
 	found, err := r.run(ctx, s)
 	if err != nil {
 		return result, err
@@ -132,34 +132,34 @@ func (r *searchRequest) notesOn(found searchResult, s *cluster.Session) (notes [
 	return notes
 }
 
-// collectHits fetches pages until it has limit results or the server stops early. A limit of 0 means no limit.
-func collectHits(ctx context.Context, s *cluster.Session, q replica.Search, limit int) (searchResult, error) {
-	r := searchResult{query: q, end: render.SearchJSON{V: 1, T: "search", More: true}}
-	for stopped := false; r.end.More && (limit == 0 || len(r.hits) < limit); {
-		if stopped {
-			r.stoppedAt = q.Before
+// collectHits fetches pages until it has reached the limit, if there is one, or a slow search may stop.
+func (r *searchRequest) collectHits(ctx context.Context, s *cluster.Session, q replica.Search) (searchResult, error) {
+	found := searchResult{query: q, end: render.SearchJSON{V: 1, T: "search", More: true}}
+	for stopped := false; found.end.More && (r.limit == 0 || len(found.hits) < r.limit); {
+		if stopped && r.mayStop {
+			found.stoppedAt = q.Before
 			break
 		}
 		q.Limit = cluster.HistoryPage
-		if limit > 0 {
-			q.Limit = min(cluster.HistoryPage, limit-len(r.hits))
+		if r.limit > 0 {
+			q.Limit = min(cluster.HistoryPage, r.limit-len(found.hits))
 		}
 		reply, err := s.Query(ctx, q, problem.Details{Name: q.In})
 		if err != nil || reply.Found == nil {
-			return searchResult{query: r.query, end: r.end}, err
+			return searchResult{query: found.query, end: found.end}, err
 		}
-		if q.Before == r.query.Before || reply.Found.Building {
-			r.end.Indexed = uint64(reply.Found.Indexed)
-			r.end.Pos = uint64(reply.Pos.Index)
-			r.building = reply.Found.Building
+		if q.Before == found.query.Before || reply.Found.Building {
+			found.end.Indexed = uint64(reply.Found.Indexed)
+			found.end.Pos = uint64(reply.Pos.Index)
+			found.building = reply.Found.Building
 		}
 		for _, hit := range reply.Found.Hits {
-			r.hits = append(r.hits, s.HitEvent(hit, reply.Pos))
+			found.hits = append(found.hits, s.HitEvent(hit, reply.Pos))
 		}
 		q.Before = reply.Found.Next
 		stopped = reply.Found.Stopped
-		r.end.More = reply.Found.Next != 0
-		r.end.Hits = len(r.hits)
+		found.end.More = reply.Found.Next != 0
+		found.end.Hits = len(found.hits)
 	}
-	return r, nil
+	return found, nil
 }

@@ -26,7 +26,7 @@ type searchRequest struct {
 
 	isExact bool // match whole words, and treat a leading minus as text
 
-	partial bool   // the user can continue a slow search, so it may stop early
+	mayStop bool   // the user can continue a slow search, so it may stop early
 	before  uint64 // position to continue from, or 0 for the newest message
 }
 
@@ -60,12 +60,12 @@ func (r searchRequest) run(ctx context.Context, s *cluster.Session) (searchResul
 	if err != nil {
 		return searchResult{}, err
 	}
-	found, err := collectHits(ctx, s, q, r.limit)
+	found, err := r.collectHits(ctx, s, q)
 	if q.Forgiving && q.From+q.NotFrom+q.NotIn != "" && problem.HasCode(err, string(replica.BadSearch)) {
 		// Display names are resolved only after the server rejects a name, because the directory omits deleted accounts
 		// and webhooks.
 		if err = resolveFilterNames(people, &q.From, &q.NotFrom, &q.NotIn); err == nil {
-			found, err = collectHits(ctx, s, q, r.limit)
+			found, err = r.collectHits(ctx, s, q)
 		}
 	}
 	return found, err
@@ -89,7 +89,7 @@ func (r searchRequest) query(ctx context.Context, s *cluster.Session, people mar
 		return q, problem.Usage("use either %s or in:, not both", r.in)
 	}
 	q.In = cmp.Or(r.in, format.Bare(q.In))
-	q.Partial = r.partial
+	q.Partial = true // or the server would give up on a slow search
 	q.Before = r.before
 	q.Aliases = aliasesOf(people, q.Words)
 	q.ExcludeForms = q.Forgiving

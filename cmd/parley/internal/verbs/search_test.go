@@ -27,9 +27,19 @@ func TestStoppedSearchCanContinue(t *testing.T) {
 		limit        int
 		before, want uint64
 	}{{5, 30, 20}, {0, 30, 20}, {1, 30, 0}, {5, 10, 0}} {
-		found, err := collectHits(t.Context(), s, replica.Search{Before: c.before, Partial: true}, c.limit)
+		r := &searchRequest{limit: c.limit, mayStop: true}
+		found, err := r.collectHits(t.Context(), s, replica.Search{Before: c.before})
 		if err != nil || len(found.hits) != 1 || found.stoppedAt != c.want {
 			t.Errorf("%+v: %d hits, stopped at %d, %v", c, len(found.hits), found.stoppedAt, err)
 		}
+	}
+}
+
+// A script can't be asked whether to continue, so it gets all the results of a slow search.
+func TestSlowSearchIsCompleteInAScript(t *testing.T) {
+	s := &cluster.Session{App: &app.App{}, Profile: &profile.Profile{Device: &profile.Device{}}, Link: slowIndex{}}
+	found, err := new(searchRequest).collectHits(t.Context(), s, replica.Search{Before: 30})
+	if err != nil || len(found.hits) != 3 || found.stoppedAt != 0 {
+		t.Errorf("%d hits, stopped at %d, %v", len(found.hits), found.stoppedAt, err)
 	}
 }

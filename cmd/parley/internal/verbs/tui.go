@@ -86,7 +86,7 @@ func tuiJobs() tui.Jobs {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
 		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.Found, error) {
-			request := searchRequest{text: text, limit: limit, partial: true, before: before}
+			request := searchRequest{text: text, limit: limit, mayStop: true, before: before}
 			found, err := request.run(ctx, s)
 			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice(),
 				StoppedAt: found.stoppedAt, Building: found.building}, err
