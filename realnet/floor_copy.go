@@ -56,8 +56,8 @@ func (s *Server) copyAndRecover() error {
 		return fmt.Errorf("close the store to copy it: %w", err)
 	}
 	s.isCopiedBeforeFloor = true
-	s.log.Info("this data is from an old version, so the server accepts clients only after a majority of the servers "+
-		"have started this version and raised the feature level", "to", chat.FloorLevel)
+	s.log.Info("this data is from an old version, so the server accepts clients only after a leader with this "+
+		"version has raised the feature level", "to", chat.FloorLevel)
 	path, err := s.copyDataDirectory()
 	if err != nil {
 		s.log.Warn("cannot keep a copy of the old data, so only an earlier backup can undo this upgrade", "err", err)
@@ -115,7 +115,9 @@ func fillFloorCopy(dir, to string) error {
 	}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if err == nil && e.Type().IsRegular() && filepath.Ext(e.Name()) == ".json" {
+		// A backup needs the key to sign its claim on the old servers, and the credentials to read attachments.
+		isNeeded := filepath.Ext(e.Name()) == ".json" || e.Name() == keyName || e.Name() == bucketKeyName
+		if err == nil && e.Type().IsRegular() && isNeeded {
 			err = copySmallFile(filepath.Join(dir, e.Name()), filepath.Join(to, e.Name()))
 		}
 	}

@@ -25,8 +25,8 @@ func FloorProblem(r *wire.StatusReply) string {
 	switch {
 	case awaitsFloor(r):
 		return fmt.Sprintf("%v rejects clients until its data is upgraded from feature level %d to %d. "+
-			"That happens automatically once a majority of the servers run this version and have free disk space. "+
-			"If most servers are permanently lost, see docs/operating/troubleshooting.md",
+			"That happens automatically once the leader runs this version, and a majority of the servers are running and "+
+			"have free disk space. Upgrade any remaining servers. If most servers are permanently lost, see docs/operating/troubleshooting.md",
 			id, r.GetLevel(), chat.FloorLevel)
 	case predatesFloor(r):
 		return fmt.Sprintf("%v runs a version older than 0.8, which cannot join this cluster. Upgrade it", id)

@@ -1,6 +1,7 @@
 package released
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -43,6 +44,9 @@ func TestFirstStartRaisesToTheFloor(t *testing.T) {
 				t.Fatalf("%s has the copies %v, want one", s.Dirs[i], copies)
 			}
 			contains(t, s.Log(i), copies[0])
+			if _, err := os.Stat(filepath.Join(copies[0], "key.pem")); err != nil && r.Level >= chat.Rooms {
+				t.Errorf("the copy lacks the server's key: %v", err)
+			}
 			if level := storedLevel(t, copies[0]); level > r.Level {
 				t.Errorf("the copy is at level %d, which release %s can't open", level, r.Name)
 			}
