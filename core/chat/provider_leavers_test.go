@@ -39,7 +39,7 @@ func TestAdministratorsHearOfNewAccounts(t *testing.T) {
 	w.operated(DeleteUser{Name: "gone", UID: w.uid("gone"), Date: 7}, OK)
 	joins(employee("gone"), none, "A deleted account had that name")
 	w.operated(Offboard{Name: "lea", UID: w.uid("lea")}, OK)
-	joins(employee("lea.berg"), none, "system to root: lea.berg has joined")
+	joins(employee("lea.berg"), none, "system to root: lea.berg has signed up")
 	w.operated(CreateInvite{Hash: invite, Uses: 9, LifeNs: dayNs}, OK)
 	joins(employee("cy"), invite, "")
 	joins(employee("lea"), invite, "not linked: lea.")

@@ -264,7 +264,7 @@ var rooms = []room{
 	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
 		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest " +
-		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
+		"realnet/internal/lastcontact realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "cmd/internal/shell"},

@@ -577,7 +577,7 @@ func TestPurgeKeepsWhatRepairNeeds(t *testing.T) {
 	c.seq++
 	save(t, c.store, replica.Save{Seq: c.seq, Condemn: true})
 	save(t, c.twin, replica.Save{Seq: c.seq})
-	if err := c.store.Purge(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "damaged") {
+	if err := c.store.Purge(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("of condemned rows: %v", err)
 	}
 	c.install(2, 100)

@@ -115,7 +115,7 @@ func TestExportRejectsCorruptRows(t *testing.T) {
 	s := restoredStore(t, largeSnapshot(t, 1))
 	for _, c := range []struct{ sql, want string }{
 		{"DELETE FROM body WHERE id = 5", "the database has digest"},
-		{"UPDATE body SET sum = sum + 1 WHERE id = 1400", "row 1400 does not have the sum"},
+		{"UPDATE body SET sum = sum + 1 WHERE id = 1400", "row 1400 doesn't match its checksum"},
 	} {
 		noError(t, s.w.exec(c.sql))
 		if _, err := s.Export(); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -56,9 +56,9 @@ func TestClientChecksKeys(t *testing.T) {
 		{testport.Far(foreign), knows(testport.Far(foreign), false), true, "another cluster"},
 		{foreign, knows(foreign, true), false, "another cluster"},
 		{foreign, knows(foreign, false), false, "encrypted"},
-		{testport.Far(old), ClusterKeys{}, false, "without TLS"},
+		{testport.Far(old), ClusterKeys{}, false, "doesn't use TLS"},
 		{testport.Far(old), ClusterKeys{}, true, "clear text"},
-		{testport.Far(old), knows(right, false), true, "without TLS"},
+		{testport.Far(old), knows(right, false), true, "doesn't use TLS"},
 		{testport.Far(old), ClusterKeys{Servers: map[string]Key{testport.Far(old): {1}}}, true, "clear text"},
 		{old, knows(old, false), true, "although it did before"},
 	} {

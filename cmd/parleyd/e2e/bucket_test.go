@@ -29,7 +29,7 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 			"http://key:"+buckettest.BucketSecret+"@127.0.0.1:1/chat/x.backup", "DIR", data).Replace(command))
 		code := run(args, cli.Stdio{In: strings.NewReader(""), Out: &said, Err: &said})
 		if code != cli.ExitUsage || strings.Contains(said.String(), buckettest.BucketSecret[:5]) ||
-			!strings.Contains(said.String(), "must not hold credentials") {
+			!strings.Contains(said.String(), "must not contain credentials") {
 			t.Errorf("%s: exit %d: %s", command, code, &said)
 		}
 	}

@@ -35,7 +35,7 @@ func TestOperatorMakesGuests(t *testing.T) {
 	recorded("invite --guest", "parley://", lin.AdminInviteGuest)
 	o.sees("invite list --json", cli.ExitOK, `"guest":true`)
 
-	o.sees("user reset gil --expires 0", cli.ExitUsage, "at most 7d")
+	o.sees("user reset gil --expires 0", cli.ExitUsage, "up to 7d")
 	o.sees("set max-reactions 7", cli.ExitOK, "max-reactions is 7")
 	o.sees("set", cli.ExitOK, "max-reactions 7")
 }

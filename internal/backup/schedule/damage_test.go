@@ -125,37 +125,32 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 
 // Checking adds less than a fifth to the price of a day's requests in version 0.8.
 func TestCheckingIsCheap(t *testing.T) {
-	for _, c := range []struct {
-		name         string
-		isContinuous bool
-		messageEvery time.Duration
-		released     float64 // the result with the scheduler and shipper of version 0.8
-	}{
-		{"daily backups", false, time.Hour, 819},
-		{"continuous and idle", true, day, 1604},
-		{"continuous with a message every five minutes", true, 5 * time.Minute, 3039},
-		{"continuous and never idle", true, 10 * time.Second, 44899},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			if c.messageEvery < time.Minute {
-				tier.Slow(t)
-			}
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				m := newTeam(t, true, c.isContinuous)
-				before := m.store.cost()
-				for range day / c.messageEvery {
-					m.commit()
-					m.pass(c.messageEvery, min(c.messageEvery, time.Minute))
-				}
-				cost := m.store.cost() - before
-				t.Logf("%.0f millionths of a dollar a day, or %.2f times the cost in 0.8", cost, cost/c.released)
-				if cost > 1.2*c.released || m.problem() != "" {
-					t.Errorf("that is too much, or there is a problem: %s", m.problem())
-				}
-			})
-		})
-	}
+	t.Run("daily backups", func(t *testing.T) { wantCheapDay(t, false, time.Hour, 819) })
+	t.Run("continuous and idle", func(t *testing.T) { wantCheapDay(t, true, day, 1604) })
+	t.Run("continuous with a message every five minutes", func(t *testing.T) { wantCheapDay(t, true, 5*time.Minute, 3039) })
+}
+
+func TestCheckingIsCheapWhenNeverIdle(t *testing.T) {
+	tier.Slow(t)
+	wantCheapDay(t, true, 10*time.Second, 44899)
+}
+
+// wantCheapDay compares a day's cost with released, which is the cost with the scheduler and shipper of version 0.8.
+func wantCheapDay(t *testing.T, isContinuous bool, messageEvery time.Duration, released float64) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newTeam(t, true, isContinuous)
+		before := m.store.cost()
+		for range day / messageEvery {
+			m.commit()
+			m.pass(messageEvery, min(messageEvery, time.Minute))
+		}
+		cost := m.store.cost() - before
+		t.Logf("%.0f millionths of a dollar a day, or %.2f times the cost in 0.8", cost, cost/released)
+		if cost > 1.2*released || m.problem() != "" {
+			t.Errorf("that is too much, or there is a problem: %s", m.problem())
+		}
+	})
 }
 
 // request asks for a backup and waits for the result.

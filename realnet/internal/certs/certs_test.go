@@ -121,7 +121,7 @@ func TestWarningsAboutACertificate(t *testing.T) {
 		failure, want string
 	}{
 		{70, "", ""},
-		{76, "", "has not been renewed and expires on1970-04-01 00:00 UTC: renewal requires"},
+		{76, "", "has not been renewed and expires on 1970-04-01 00:00 UTC: renewal requires"},
 		{61, "invalid", "invalid. The CA may have contacted n2, which is down"},
 		{91, "invalid", "so browsers reject it"},
 	} {

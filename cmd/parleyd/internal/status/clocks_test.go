@@ -28,7 +28,7 @@ func TestStatusNamesWrongClocks(t *testing.T) {
 		"this machine is wrong":   {[]clockOffset{year, year, year}, ""},
 		"most servers against it": {[]clockOffset{right, year, year}, "the clock of n1 is 365 days behind that of n2"},
 		"it breaks a tie":         {[]clockOffset{year, right}, "the clock of n1 is 365 days ahead of that of n2"},
-		"a server of 0.2":         {[]clockOffset{offsetOf(0, now, 0), right}, ""},
+		"no reported clock":       {[]clockOffset{offsetOf(0, now, 0), right}, ""},
 	} {
 		clocks := map[uint64]clockOffset{}
 		for i, clock := range c.clocks {

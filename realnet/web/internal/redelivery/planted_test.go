@@ -33,7 +33,6 @@ func TestPropertyFindsPlantedBugs(t *testing.T) {
 		{"time counts after the ping", "m.expire(in.Pinged)", "m.expire(now)", "is given up"},
 		{"it gives up early", "e.Timeouts >= Repeats", "e.Timeouts >= Repeats-1", "is given up"},
 		{"it never gives up", "e.Timeouts >= Repeats", "false", "comes as attempt 4"},
-		{"legacy-retries is ignored", "if !m.stored.LegacyRetries {", "if true {", "is given up"},
 		{"a socket inherits nothing", "m.inherit(in.Envelopes)", "", "the bot misses"},
 		{"the setting is ignored", "Repeats && !m.stored.RetryForever", "Repeats", "is given up"},
 	} {

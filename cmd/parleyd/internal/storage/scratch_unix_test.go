@@ -1,9 +1,10 @@
+//go:build unix
+
 package storage
 
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -11,9 +12,6 @@ import (
 
 // A command removes the scratch directory that a crash has left, but not those of running commands or other machines.
 func TestAbandonedScratchIsRemoved(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("directories can't be locked")
-	}
 	place := t.TempDir()
 	abandoned := filepath.Join(place, ownScratchPrefix()+"1")
 	foreign := filepath.Join(place, scratchPrefix+"other-1")
