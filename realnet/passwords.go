@@ -35,7 +35,7 @@ const (
 )
 
 // hash makes the encoded, salted hash of a password as it was typed, in the PHC string format. If the password has another
-// canonical form, a space and the key of that form follow. Servers of 0.1 and 0.2 read up to the space, so they can check it too.
+// canonical form, a space and the key of that form follow.
 func (a Argon) hash(typed string) string {
 	salt := make([]byte, saltLen)
 	rand.Read(salt) // never fails

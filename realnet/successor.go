@@ -62,7 +62,7 @@ const probeTimeout = 10 * time.Second
 type probeResult struct {
 	cluster string // cluster ID in its certificate; empty if no server responded
 	key     trust.Key
-	reply   *wire.MeetReply // nil if the call failed or the server is too old to support it
+	reply   *wire.MeetReply // nil if the call failed
 	err     error           // set if the call failed
 }
 
@@ -85,9 +85,7 @@ func probeAddress(
 		return probeResult{err: err}
 	}
 	defer hangUp()
-	if m.reply, m.err = wire.NewSuccessionClient(cc).Meet(ctx, r); status.Code(m.err) == codes.Unimplemented {
-		m.err = nil
-	}
+	m.reply, m.err = wire.NewSuccessionClient(cc).Meet(ctx, r)
 	return m
 }
 
@@ -484,7 +482,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 func (l *lineage) oldServerWarning(ancestor string, old succession.Server, m probeResult, proved bool) string {
 	topic := oldServerTopic(ancestor, old.ID)
 	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
-	keepsRunning := m.err == nil && (m.reply == nil || m.reply.GetObjects() || !proved)
+	keepsRunning := m.err == nil && (m.reply.GetObjects() || !proved)
 	switch {
 	case m.cluster == ancestor && keepsRunning:
 		l.mu.Lock()

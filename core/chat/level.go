@@ -31,14 +31,11 @@ const (
 	// Teams adds per-account limits, revocable invites, log stretches, threads, reactions, pins, group DMs, profiles,
 	// guests, files and erasure. Rooms can have longer names, and can be renamed, reopened and share their history.
 	Teams uint8 = 7
-	// Upkeep adds features for long-running teams, such as SSO, 2FA and offboarding. docs/reference/compatibility.md
-	// has the list.
+	// Upkeep adds features for long-running teams, such as SSO, 2FA and offboarding.
 	Upkeep uint8 = 8
 	// Continuity keeps departed users out, and keeps an identity provider's outage from locking users out.
-	// docs/reference/compatibility.md has the list.
 	Continuity uint8 = 9
 	// Everyday adds scheduled messages, user groups, custom emoji and more bot features.
-	// docs/reference/compatibility.md has the list.
 	Everyday uint8 = 10
 	// Safeguards preserves the behaviour of older bots and webhooks, and lets scheduled items be held for review.
 	Safeguards uint8 = 11
@@ -46,7 +43,6 @@ const (
 	// administrator only if the team has none.
 	Oversight uint8 = 12
 	// SafeDefaults makes a revocation end what the revoked access created (revoke.go), and closes several leaks.
-	// docs/reference/compatibility.md has the list.
 	SafeDefaults uint8 = 13
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored

@@ -171,12 +171,12 @@ const maxExcluded = 16
 // because a typo would otherwise silently exclude nothing.
 func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
 	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
-		return BadSearch, "a search leaves out at most 16 people and 16 conversations"
+		return BadSearch, "a search can exclude at most 16 people and 16 conversations"
 	}
 	for name := range strings.Lines(q.NotFrom) {
 		authors := s.AuthorsMeant(reader, strings.TrimSuffix(name, "\n"))
 		if len(authors) == 0 {
-			return BadSearch, "-the from: filter matches no current or former account"
+			return BadSearch, "the -from: filter matches no current or former account"
 		}
 		x.authors = append(x.authors, authors...)
 	}

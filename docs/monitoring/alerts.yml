@@ -13,7 +13,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No server of Parley serves, so nobody can chat. Start them, or read in their logs why they do not start."
+          summary: "No Parley server is running, so nobody can chat. Start the servers, or check their logs."
       - alert: ParleyServerDown
         expr: >-
           (up == 0 and on (job, namespace, instance) (up{job="parley"} or last_over_time(parley_running[1d])))
@@ -21,7 +21,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not serve. Read its log. If the process runs and logs nothing, check its disk."
+          summary: "{{ $labels.instance }} is down. Check its log, or its disk if the process is running but logs nothing."
       # A server that has vanished from service discovery, as a pod without a node does, has no series. The others miss it.
       - alert: ParleyServerMissing
         expr: >-
@@ -31,7 +31,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.peer }} is connected to no other server. Run parleyd status."
+          summary: "{{ $labels.peer }} is not connected to any other server. Run parleyd status."
       - alert: ParleyServerIsolated
         expr: >-
           (parley_has_leader == 0 unless parley_disk_stalled_seconds > 0)
@@ -47,7 +47,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} knows no leader, and neither does any other server. Run parleyd status."
+          summary: "{{ $labels.instance }} and all other servers have no leader. Run parleyd status."
       - alert: ParleyMajorityStalled
         expr: >-
           max by (job, namespace) (parley_voters_linked)
@@ -56,9 +56,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Disks do not answer, and too few servers are left to store a message. Check the disks. Parley goes on when they do."
-      # The next two use the verdict of parleyd status, which servers up to 0.6 don't export. During an upgrade, an
-      # isolated server may therefore be the only one with a verdict.
+          summary: "Too many disks are unresponsive to store a message. Check the disks. Parley resumes when they recover."
+      # The next two use the verdict of parleyd status. An isolated server's verdict doesn't count.
       - alert: ParleyUnavailable
         expr: >-
           max by (job, namespace) (parley_cluster_available
@@ -81,13 +80,13 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} does not answer. Check it. The server goes on by itself when the disk does."
+          summary: "The disk of {{ $labels.instance }} is unresponsive. Check the disk. The server resumes when it recovers."
       - alert: ParleyDiskSlow
         expr: parley_save_p99_seconds > 1 unless parley_disk_stalled_seconds > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs on {{ $labels.instance }} take over a second. Check its disk, and what else uses it."
+          summary: "Syncs on {{ $labels.instance }} take over a second. Check its disk and any other programs that use it."
       # The next three need a tenth of the messages, and at least three, in every five minutes of ten. So one election fires none,
       # nor does one late message in a quiet team. Prometheus 2 has le="1", and Prometheus 3 has le="1.0".
       # A stalled server sends its clients to the others, so its failures do not count.
@@ -123,18 +122,18 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has less than 1 GiB free. Make room."
+          summary: "{{ $labels.instance }} has less than 1 GiB free. Free up disk space."
       - alert: ParleyDataDamaged
         expr: parley_damaged == 1 or parley_diverged == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has damaged or different data. Run parleyd status, and look at that disk."
+          summary: "{{ $labels.instance }} has corrupt or diverged data. Run parleyd status and check its disk."
       - alert: ParleyBackupMissing
         expr: parley_backup_failed == 1 or parley_backup_age_seconds > 2 * parley_backup_interval_seconds + 600 or absent(parley_backup_age_seconds)
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "A backup has failed, is lost or is overdue, or no server makes backups. Run parleyd status."
+          summary: "A backup has failed, is lost or is overdue, or no server takes backups. Run parleyd status."
       - alert: ParleyBackupLagging
         expr: parley_backup_lag_seconds > 60 or parley_backup_file_lag_seconds > 3600
         for: 4m
@@ -146,66 +145,66 @@ groups:
         for: 9m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} lacks files, and gets none of them. Run parleyd files."
+          summary: "{{ $labels.instance }} is missing attachments and cannot fetch them. Run parleyd files."
       - alert: ParleyFilesLost
         expr: max by (job) (parley_files_lost - parley_files_given_up) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} files are lost. Run parleyd files. Import them from a backup, or give them up with parleyd files lost."
+          summary: "{{ $value }} attachments are lost. Run parleyd files, and import them from a backup or mark them as lost with parleyd files lost."
       - alert: ParleyFilesDiskFillsUp
         expr: parley_files_disk_low == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The disk for files of {{ $labels.instance }} is filling up. Make room."
+          summary: "The attachment disk of {{ $labels.instance }} is filling up. Free up disk space."
       - alert: ParleyFilesDiskFails
         expr: parley_files_disk_failing == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The disk for files of {{ $labels.instance }} is not mounted, or refuses writes. Run parleyd status."
+          summary: "The attachment disk of {{ $labels.instance }} is not mounted or not writable. Run parleyd status."
       - alert: ParleyFileQuotaFillsUp
         expr: max by (job) (parley_files_quota_used_ratio) >= 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The files take nine tenths of file-quota-cluster. Raise it, or erase old files."
+          summary: "Attachments use 90% of file-quota-cluster. Raise it, or erase old files."
       - alert: ParleyNoRoomForFiles
         expr: parley_files_no_room == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} takes no more files. Make room, or move the files to a bucket."
+          summary: "{{ $labels.instance }} is rejecting uploads. Free up disk space, or move the attachments to a bucket."
       - alert: ParleyBucketFails
         expr: parley_bucket_failing == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the bucket for files. Run parleyd status."
+          summary: "{{ $labels.instance }} cannot use the attachment bucket. Run parleyd status."
       - alert: ParleyCertificateNotRenewed
         expr: max by (name) (parley_certificate_order_failed) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The orders for the certificate of {{ $labels.name }} fail. Run parleyd status."
+          summary: "Certificate orders for {{ $labels.name }} are failing. Run parleyd status."
       - alert: ParleyCertificateEnds
         expr: parley_certificate_expiry_timestamp_seconds - time() < clamp_max(parley_certificate_lifetime_seconds / 4, 14 * 86400)
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The certificate of {{ $labels.name }} on {{ $labels.instance }} ends soon, has ended, or is missing. Run parleyd status."
+          summary: "The certificate of {{ $labels.name }} on {{ $labels.instance }} expires soon, has expired or is missing. Run parleyd status."
       - alert: ParleyOldNameInUse
         expr: max by (job, name) (parley_certificate_old_name_in_use) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.name }} is still used, and its certificate is not renewed. Run parleyd domain."
+          summary: "{{ $labels.name }} is still in use, but its certificate is no longer renewed. Run parleyd domain."
       - alert: ParleyPushServiceFails
         expr: max by (job, service) (parley_push_failing_seconds and on (instance) parley_is_leader == 1) > 600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The push service {{ $labels.service }} takes no notifications. Run parleyd status."
+          summary: "The push service {{ $labels.service }} is rejecting notifications. Run parleyd status."
       - alert: ParleyErasureOverdue
         expr: parley_erasure_waiting_seconds > 600 or parley_erasure_sweeping_seconds > 600
         labels: {severity: warning}

@@ -28,7 +28,7 @@ type Options struct {
 	ImplicitTLS bool   `json:"implicit_tls,omitempty"` // false means STARTTLS
 	User        string `json:"user,omitempty"`         // empty if the relay needs no authentication
 	CA          string `json:"ca,omitempty"`           // PEM certificates that replace the system's roots
-	// NoTLS is only for a relay on each server's own machine (see CheckTLS). Older servers ignore it and require STARTTLS.
+	// NoTLS is only for a relay on each server's own machine (see CheckTLS).
 	NoTLS bool `json:"no_tls,omitempty"`
 }
 

@@ -22,7 +22,7 @@ var Readings = []Reading{
 	{Body: "look", Told: "no", QuotesMe: true},
 	{Body: "", Told: "yes"}, // a copy whose text was erased
 
-	// Older servers don't report mentions.
+	// The server has reported no mention.
 	{Body: "@oncall look"},
 	{Body: "look, @Ada.", Mentions: true},
 	{Body: "@ada look", Direct: true, Mentions: true},

@@ -81,7 +81,7 @@ var errorHints = map[string]string{
 	string(chat.NoSuchUser):        "no account with that name exists",
 	string(chat.Suspended):         "the bot is suspended. An administrator can run parley user resume NAME",
 	string(chat.Paused):            "the bot is paused. An administrator can run parley bot token NAME or parley bot resume NAME",
-	string(chat.LoggedInElsewhere): "the bot runs elsewhere, or did within the last minute; stop that one, and try again",
+	string(chat.LoggedInElsewhere): "another instance of the bot is running, or was within the last minute. Stop it and try again",
 	string(chat.NotMember):         "a room member can add the bot with parley room invite ROOM NAME",
 	string(chat.NoSuchRoom):        "the room is archived, does not exist, or is private and has not invited the bot",
 	string(chat.TooLarge):          "the text exceeds the max-body setting. Split it, or upload it as a file",

@@ -76,7 +76,7 @@ func (c *Client) forwardVia(l *clientLink) raft.ID {
 func (s sentCall) isOpenCommand() bool { return s.dseq != 0 && !s.answered }
 
 // redirectTarget returns the index of the server to try after a redirect, or -1 if the leader could not be dialled a
-// moment ago. The next attempt then goes to another follower, which matters if this one is too old to forward.
+// moment ago. The next attempt then goes to another follower, in case this one can't forward either.
 func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int {
 	if node != 0 {
 		f := &c.forwarding

@@ -97,11 +97,11 @@ type indexState struct {
 }
 
 var (
-	errStarting      = errors.New("the search index is being opened: try again")
+	errStarting      = errors.New("the search index is still opening; try again")
 	errOff           = errors.New("this server runs with --no-search")
-	errCondemned     = errors.New("this server is fetching its data again")
-	errNoSpace       = errors.New("the server's disk has no room for the search index")
-	errIndexFailed   = errors.New("the search index has failed, and will be built again: the server's log says why")
+	errCondemned     = errors.New("this server is repairing its data")
+	errNoSpace       = errors.New("the server doesn't have enough disk space for the search index")
+	errIndexFailed   = errors.New("the search index failed and will be rebuilt; see the server's log for the cause")
 	errSearchTimeout = errors.New("the search took too long: use rarer words, or name a conversation")
 )
 

@@ -4305,7 +4305,7 @@ func (x *ClientFrame) GetBeats() *Beats {
 }
 
 // Beats asks the server never to be silent for longer than every_ms, so that the client soon notices if it freezes.
-// The server answers with a Beat at once. It needs no login. Servers up to 0.4 ignore it.
+// The server answers with a Beat at once. It needs no login.
 type Beats struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	EveryMs       uint32                 `protobuf:"varint,1,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"` // rounded down to a multiple of 700, but at least that; 0: no more beats
@@ -4412,7 +4412,7 @@ func (x *Beat) GetReturnMs() uint32 {
 }
 
 // Screen is what a person can see at the moment. With it a session gets typists only of these conversations, and the activity of
-// others up to two seconds later, in one frame with other pushes. Events never wait. Servers of 0.1 and 0.2 ignore it.
+// others up to two seconds later, in one frame with other pushes. Events never wait.
 type Screen struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversations []uint64               `protobuf:"varint,1,rep,packed,name=conversations,proto3" json:"conversations,omitempty"` // at most 16; none: the window is hidden
@@ -12465,7 +12465,7 @@ func (x *ServerFrame) GetBeat() *Beat {
 type ServerHello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Protocol      uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // "hidden": it is a detail of the status. Servers of 0.1 and 0.2 tell theirs
+	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // "hidden": it is a detail of the status
 	Cluster       []byte                 `protobuf:"bytes,3,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	ClusterName   string                 `protobuf:"bytes,4,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
 	Id            uint64                 `protobuf:"varint,5,opt,name=id,proto3" json:"id,omitempty"` // of the server
@@ -14453,7 +14453,7 @@ func (x *Closing) GetMoved() bool {
 type StatusRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Proof         []byte                 `protobuf:"bytes,1,opt,name=proof,proto3" json:"proof,omitempty"`                        // that the caller can read a server's directory, see ProveStatus. Without it the reply has no details
-	TestDisk      bool                   `protobuf:"varint,2,opt,name=test_disk,json=testDisk,proto3" json:"test_disk,omitempty"` // sync a small file first, and wait up to a second for that. Servers of 0.5 ignore it
+	TestDisk      bool                   `protobuf:"varint,2,opt,name=test_disk,json=testDisk,proto3" json:"test_disk,omitempty"` // sync a small file first, and wait up to a second for that
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14575,7 +14575,7 @@ type StatusReply struct {
 	HeldBytes            int64                  `protobuf:"varint,107,opt,name=held_bytes,json=heldBytes,proto3" json:"held_bytes,omitempty"`                     // memory for what they have sent, and for what waits to be sent to them
 	StalledMs            int64                  `protobuf:"varint,108,opt,name=stalled_ms,json=stalledMs,proto3" json:"stalled_ms,omitempty"`                     // for so long its disk has not answered; 0: the disk is not stalled
 	DiskTestOverdue      bool                   `protobuf:"varint,109,opt,name=disk_test_overdue,json=diskTestOverdue,proto3" json:"disk_test_overdue,omitempty"` // a sync for test_disk has needed over a second, and none has been quick since
-	MedianSyncUs         uint64                 `protobuf:"varint,1210,opt,name=median_sync_us,json=medianSyncUs,proto3" json:"median_sync_us,omitempty"`         // of the last minute, or 1 if there were too few syncs; 0: the server is 0.6 or older
+	MedianSyncUs         uint64                 `protobuf:"varint,1210,opt,name=median_sync_us,json=medianSyncUs,proto3" json:"median_sync_us,omitempty"`         // of the last minute, or 1 if there were too few syncs
 	ProbeStalledMs       int64                  `protobuf:"varint,1211,opt,name=probe_stalled_ms,json=probeStalledMs,proto3" json:"probe_stalled_ms,omitempty"`   // how long a test sync has been hanging; 0: that is no stall
 	Crashes              uint32                 `protobuf:"varint,1212,opt,name=crashes,proto3" json:"crashes,omitempty"`                                         // starts in the last ten minutes that followed an unclean exit
 	WebPending           bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet

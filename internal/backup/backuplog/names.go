@@ -16,8 +16,7 @@ import (
 
 // The names alone show how segments connect, so a server can prune them without a key and without downloading them.
 
-// FolderName is the folder next to the full backups that contains a subfolder for each server. Releases 0.6 and 0.7
-// ignore it.
+// FolderName is the folder next to the full backups that contains a subfolder for each server.
 const FolderName = "parley-log"
 
 // Link identifies a log entry together with its whole history.

@@ -59,9 +59,9 @@ func expiredDirectories(data string, plan Plan, now time.Time) []realnet.OldDire
 func deleteOldDirectories(dirs []realnet.OldDirectory, log *slog.Logger) {
 	for _, d := range dirs {
 		if err := os.RemoveAll(d.Path); err != nil {
-			log.Error("cannot delete the expired files from before a recovery", "directory", d.Path, "err", err)
+			log.Error("cannot delete the expired files from before a recovery or an upgrade", "directory", d.Path, "err", err)
 		} else {
-			log.Info("deleted the expired files from before a recovery", "directory", d.Path)
+			log.Info("deleted the expired files from before a recovery or an upgrade", "directory", d.Path)
 		}
 	}
 }

@@ -18,7 +18,6 @@ type browserTab struct {
 	*Cluster
 	number  int
 	visible bool
-	older   bool          // it runs release 0.4, which requests no heartbeats
 	latency time.Duration // one way
 	random  *plan.Roll
 	device  session.DeviceID

@@ -57,7 +57,7 @@ type scenario struct {
 	queue         []event       // sorted by time, latest first
 	wallClockLead time.Duration // how far the wall clocks are ahead of now
 	voters        int
-	noAnchors     bool  // devices and servers exchange no anchors, as in release 0.2
+	noAnchors     bool  // clients keep no anchors, which the protocol allows
 	level         uint8 // the active feature level
 	keepEntries   int   // log entries that servers keep before the applied index
 

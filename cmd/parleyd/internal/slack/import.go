@@ -65,7 +65,7 @@ download fails, everything else is imported and the exit code is 1.
 Pass - as EXPORT to read a zip file from standard input. The command cannot prompt in that case, so
 any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
-			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match -",
+			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match - --download-files",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || (f.data == "" && !f.dryRun) {
 				return cli.BadArguments(cmd)
@@ -153,6 +153,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	}
 	options.Confirm = func(q slackimport.Question) error {
 		if _, terminal := cli.TerminalOf(f.io); !terminal && !q.Grave {
+			fmt.Fprintln(f.io.Err, "warning:", q.Text)
 			return nil
 		}
 		return confirm(ctx, f.io, q.Text, f.yes)

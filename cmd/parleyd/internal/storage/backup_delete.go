@@ -117,7 +117,7 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
 	}
-	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a 0.3 server doesn't report KeysInherited
+	if o.KeysInherited {
 		return cli.Fail(cli.ExitNo,
 			errors.New("nothing was deleted: this cluster was restored from another one, which may still need its backups"),
 			"never delete them during a test restore. If this cluster replaces the other one: "+confirmCommand(o))

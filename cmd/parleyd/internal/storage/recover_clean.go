@@ -17,11 +17,11 @@ func newRecoverClean(std cli.Stdio) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "clean --data DIR",
-		Short: "List or delete the old data kept by recover",
-		Long: `List the directories in which recover kept the old database and attachments. Erasure never applies
-to these directories, and they may contain the only copy of data that the new cluster is missing,
-such as files uploaded after a backup. A directory that contains nothing of that kind expires
-automatically with the backups of its time, or after a week if the server takes no backups.
+		Short: "List or delete the old data kept by recover or an upgrade",
+		Long: `List the directories in which recover or an upgrade kept the old database and attachments. Erasure
+never applies to these directories, and they may contain the only copy of data that the new cluster
+is missing, such as files uploaded after a backup. A directory that contains nothing of that kind
+expires automatically with the backups of its time, or after a week if the server takes no backups.
 
 Pass --yes to delete them. The server must then be running and able to reach a majority.`,
 		Args: cli.NoArgs,

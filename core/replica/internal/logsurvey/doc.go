@@ -70,12 +70,11 @@
 //
 // # Limits
 //
-// These time limits favour availability. A commit can still be lost if every server that remembers it is down, stays
-// unreachable or runs a version without the survey, or if those servers don't know that it is committed and fail to win
-// an election in time.
+// These time limits favour availability. A commit can still be lost if every server that remembers it is down or stays
+// unreachable, or if those servers don't know that it is committed and fail to win an election in time.
 //
 // A pledge can be broken only by a run that doesn't inherit it, because the saved list was rolled back or because
 // the server was downgraded. That run must also start and be rolled back within the pledge's ten seconds, and
-// must skip its own wait for the holders without contacting them. Version 0.7 and later do that only if a firewall makes
+// must skip its own wait for the holders without contacting them. A server does that only if a firewall makes
 // every holder appear to be down. Without pledges, the following run would have waited for the absent voters.
 package logsurvey

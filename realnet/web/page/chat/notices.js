@@ -11,6 +11,11 @@ import { renderLine } from './text.js';
 
 const MEMBERSHIP = /^(added|removed) ([\w.-]+)$/;
 const LEFT = 'left the room';
+// Notices that were stored before feature level 13, as in core/chat/stored_text.go.
+const REWORDED = new Map([
+  ['let only owners begin messages', 'allowed only owners to post'],
+  ['let all members begin messages', 'allowed all members to post'],
+]);
 const MAX_NAMES = 6; // a longer list ends with a button that shows the rest
 
 /**
@@ -80,5 +85,6 @@ export function renderNotice({ body, name, author, people }) {
   if (body === LEFT && people.length > 1) return [face, el('span', renderPeople(people), ` ${LEFT}`)];
   const subject = [face, author ? renderPerson(name) : el('b', nameOf(name)), ' '];
   if (verb) return [subject, `${verb} `, renderPeople(people.length > 0 ? people : [person])];
-  return [subject, topic ? [words, directed(el('bdi', renderLine(topic)))] : el('bdi', withCommands(body))];
+  if (topic) return [subject, words, directed(el('bdi', renderLine(topic)))];
+  return [subject, el('bdi', withCommands(REWORDED.get(body) ?? body))];
 }
