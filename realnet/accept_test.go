@@ -22,9 +22,9 @@ import (
 // knocking is a peer's stream as the acceptor sees it: the peer says hello, and one thing more, and dies.
 type knocking struct {
 	grpc.ServerStream
-	server *Server
+	server   *Server
 	watchdog *socket.Watchdog
-	said   []*wire.PeerFrame
+	said     []*wire.PeerFrame
 }
 
 var knockingKey = trust.Key{2}

@@ -171,7 +171,7 @@ func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
 // backupError converts the gRPC error with which a server declined to start a backup.
 func backupError(err error) error {
 	s := status.Convert(err)
-	isFullOnVersion08 := s.Code() == codes.Internal && strings.Contains(s.Message(), "no room for a snapshot")
+	isFullOnVersion08 := s.Code() == codes.Internal && strings.Contains(s.Message(), "not enough disk space for a snapshot")
 	if s.Code() == codes.ResourceExhausted || isFullOnVersion08 {
 		return sqlite.ErrNoRoomForSnapshot
 	}

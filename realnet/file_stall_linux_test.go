@@ -38,13 +38,13 @@ func TestFrozenFilesDisk(t *testing.T) {
 
 	thaw := disk.Freeze()
 	_, err := c.ada.Upload(patient(t), c.Addresses()[0], 1, "file", someBytes(200))
-	wantRefusal(t, err, "E_DISK", "does not respond")
+	wantRefusal(t, err, "E_DISK", "is not responding")
 	_, err = c.ada.BeginUpload(patient(t), c.Addresses()[0], 1, "file", 200)
-	wantRefusal(t, err, "E_DISK", "does not respond")
+	wantRefusal(t, err, "E_DISK", "is not responding")
 	c.awaitStallReport(0, true)
 	missing, _ := c.share(1, "ada", someBytes(300))
 	_, err = c.ada.Download(patient(t), c.Addresses()[0], missing.Key(), 0)
-	wantRefusal(t, err, "E_DISK", "does not respond")
+	wantRefusal(t, err, "E_DISK", "is not responding")
 	c.wantFile(c.ada, 0, old, someBytes(100))
 
 	thaw()
@@ -64,7 +64,7 @@ func TestFilesDiskHangsOnRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := c.ada.Download(patient(t), c.Addresses()[0], file.Key(), 0)
-	wantRefusal(t, err, "E_DISK", "does not respond")
+	wantRefusal(t, err, "E_DISK", "is not responding")
 	c.awaitStallReport(0, true)
 
 	// Move the FIFO away before releasing its reader, or the server may remove it first as a corrupt copy.

@@ -215,10 +215,10 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 		t.Errorf("a long head: %v", err)
 	}
 	for why, send := range map[string]func(*realnettest.Uploading){
-		"match the SHA-256":  func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
-		"end after 99999":  func(u *realnettest.Uploading) { u.Write(data[1:]) },
-		"more than 100000": func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
-		"neither data":     func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },
+		"match the SHA-256": func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
+		"end after 99999":   func(u *realnettest.Uploading) { u.Write(data[1:]) },
+		"more than 100000":  func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
+		"neither data":      func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },
 		"a part of": func(u *realnettest.Uploading) {
 			_ = u.Stream.Send(&wire.UploadPart{Data: make([]byte, 1<<20+100)})
 		},
@@ -372,7 +372,7 @@ func TestDiskTroubleStopsOnlyFiles(t *testing.T) {
 		}
 		c := startForFiles(t, realnettest.Options{Size: 1, Tuning: replica.Config{SoftSpace: free * 2 / 3}})
 		_, err := c.ada.BeginUpload(patient(t), c.Addresses()[0], 1, "file", 10)
-		wantRefusal(t, err, "E_NO_SPACE", "no room")
+		wantRefusal(t, err, "E_NO_SPACE", "enough disk space")
 		c.ada.Say(t, "ada", "still here")
 	})
 	t.Run("broken", func(t *testing.T) {

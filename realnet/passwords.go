@@ -93,12 +93,12 @@ func parseHash(encoded string) (a Argon, salt []byte, keys [][]byte, err error) 
 	}
 	saltText, typed, _ := strings.Cut(rest, "$")
 	if salt, err = base64.RawStdEncoding.DecodeString(saltText); err != nil || len(salt) != saltLen {
-		return a, nil, nil, errors.New("password hash: the salt is damaged")
+		return a, nil, nil, errors.New("password hash: the salt is corrupt")
 	}
 	for text := range strings.FieldsSeq(typed + " " + canonical) {
 		key, err := base64.RawStdEncoding.DecodeString(text)
 		if err != nil || len(key) != keyLen {
-			return a, nil, nil, errors.New("password hash: a key is damaged")
+			return a, nil, nil, errors.New("password hash: a key is corrupt")
 		}
 		keys = append(keys, key)
 	}

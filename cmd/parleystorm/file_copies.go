@@ -136,7 +136,7 @@ func (s *storm) repair(spoiled []fileCopy) error {
 			if !verified[c.at] {
 				_, err := s.parleydAt(c.at, "", "verify", "--data", c.at.dir)
 				// A disk error can abort the command with the same exit code.
-				verified[c.at] = err == nil || strings.Contains(err.Error(), "it had no good copy of")
+				verified[c.at] = err == nil || strings.Contains(err.Error(), "it had no intact copy of")
 			}
 			return wrong
 		})

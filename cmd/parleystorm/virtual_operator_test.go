@@ -160,7 +160,7 @@ func (c *machines) verifyAgain(v *server, failure error) error {
 	}
 	time.Sleep(longestFetchBackoff)
 	_, err := c.parleydAt(v, "", "verify", "--data", v.dir)
-	if err != nil && !strings.Contains(err.Error(), "it had no good copy of") {
+	if err != nil && !strings.Contains(err.Error(), "it had no intact copy of") {
 		return err
 	}
 	for _, match := range missing {

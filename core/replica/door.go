@@ -83,7 +83,7 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	case why != "":
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied), AfterMs: busyAfter.Milliseconds(), Why: why}, out)
 	case c.Command == nil && c.Query == nil:
-		why := m.cfg.Raft.ID.String() + " runs an older version, which does not know this request: upgrade it first"
+		why := m.cfg.Raft.ID.String() + " runs an older version that does not support this request: upgrade it first"
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 	case c.Pos.Epoch != 0 && c.Pos.Epoch != m.cfg.Epoch:
 		m.refuse(c, string(WrongEpoch), out)

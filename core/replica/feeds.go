@@ -94,7 +94,7 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 	}
 	if m.feeds.hub.Readers(uint64(a.UID)) >= min(m.cfg.Feeds, feedsShare*m.cfg.Feeds-len(m.feeds.subs)) {
 		m.decline(in, Resume, out) // the client tries elsewhere, and after a while here
-		out.Closings[len(out.Closings)-1].By = "this account has too many feeds here (--feeds)"
+		out.Closings[len(out.Closings)-1].By = "this account has too many open feeds on this server (--feeds)"
 		return true
 	}
 	after := in.After

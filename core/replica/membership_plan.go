@@ -63,7 +63,7 @@ func (c *Change) nextConfiguration(from *raft.Members, dateMs int64) (to *raft.M
 	case Remove:
 		return planRemove(from, c.IDs)
 	}
-	return nil, "the leader does not know this kind of change: upgrade it"
+	return nil, "the leader does not support this change; upgrade it first"
 }
 
 func ticketIndex(c *raft.Members, hash [32]byte) int {

@@ -101,7 +101,7 @@ func (m *Machine) mend(rec *Recovered, now time.Duration) error {
 	case !rec.Condemned && rec.shortened() != 0:
 		m.store.drop = rec.Raft.Compact.Index
 	case len(d.members.Servers) == 1 && m.storedAlone(rec):
-		return fmt.Errorf("%s; there is no other replica to take it from", rec.Why)
+		return fmt.Errorf("%s; there is no other server to fetch it from", rec.Why)
 	default:
 		m.applied, m.mending = rec.Raft.Applied, d
 	}
@@ -400,7 +400,7 @@ func (m *Machine) mended(now time.Duration, saved Saved, out *Output) {
 	rec.Seq, rec.Raft.Entries = saved.Seq, d.log
 	if d.snap != nil {
 		if saved.Digest != d.snap.Digest {
-			m.stop("install snapshot at %d: its rows come to another digest than they were sent with", d.snap.Mark.Index)
+			m.stop("install snapshot at %d: its rows do not match the digest that was sent", d.snap.Mark.Index)
 			return
 		}
 		rec.Raft.Compact, rec.Raft.Applied = d.snap.Mark, d.snap.Mark.Index
@@ -410,7 +410,7 @@ func (m *Machine) mended(now time.Duration, saved Saved, out *Output) {
 		out.Notes = append(out.Notes, Note{Kind: SnapshotInstalled, Index: d.snap.Mark.Index})
 	}
 	if err := m.begin(rec, now); err != nil { // there is no raft machine, so Status must go on telling of the mending
-		m.stop("after the log was mended: %v", err)
+		m.stop("after the log was repaired: %v", err)
 		return
 	}
 	resigning := m.resigning

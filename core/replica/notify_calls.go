@@ -107,16 +107,16 @@ func (TryNotify) answer(m *Machine, a asking) {
 		// A stale read might not show that the device has been signed out.
 		refuse(Code(session.Misuse), "a test cannot be a stale read")
 	case m.chat.WebPush().Off:
-		refuse(Code(chat.PushOff), "the setting push is off")
+		refuse(Code(chat.PushOff), "the push setting is off")
 	case notify.IsUnconfirmed(m.notifyHost()):
 		refuse(Code(chat.PushOff),
-			"the cluster was restored from a backup, and sends nothing until its operator confirms that")
+			"the cluster was restored from a backup, and sends no notifications until an operator confirms the restore")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
 	case n.JoinTest(&sub, caller):
 		// Clients retry a query after a short timeout, so a retry joins the test that is in progress.
 	case n.IsSaturated(sub.Service.Name):
-		refuse(PushFailed, sub.Service.Name+" has not answered the server's earlier requests yet")
+		refuse(PushFailed, sub.Service.Name+" has not responded to the server's earlier requests yet")
 	default:
 		if after := m.door.spend(m.now, usage{a.uid, testingPush}, pushTestInterval, pushTestBurst); after != 0 {
 			m.refuseFor(a.call, Rate, after, a.out)

@@ -21,7 +21,7 @@ type quarantine struct {
 }
 
 // Joining is the quarantine of a new member until its first snapshot.
-const Joining = "it is new, and fetches the data of the others"
+const Joining = "it is new and is copying the data from the other servers"
 
 // askSnapshotEvery is how often a leader is asked that has not sent anything.
 const askSnapshotEvery = time.Second
@@ -32,7 +32,7 @@ func (m *Machine) unfit() bool { return m.quarantined.why != "" }
 // quarantine begins when rows are found to be wrong, as of an index.
 func (m *Machine) quarantine(now time.Duration, at raft.Index, why string, out *Output) {
 	if m.alone() {
-		m.stop("damaged state at entry %d: %s; there is no other replica to take it from", at, why)
+		m.stop("corrupt state at entry %d: %s; there is no other server to fetch it from", at, why)
 		return
 	}
 	m.quarantined = quarantine{why: why, askAt: now}
@@ -76,7 +76,7 @@ func (m *Machine) turnAway(out *Output) {
 // text is for people.
 func (q *quarantine) text() string {
 	if q.laden {
-		return q.why + "; its log is as long as it may get, and waits for a snapshot"
+		return q.why + "; its log has reached its limit, so it is waiting for a snapshot"
 	}
 	return q.why
 }

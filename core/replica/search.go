@@ -186,7 +186,7 @@ func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code cha
 			x.conversations = append(x.conversations, in.ID)
 		case chat.NoSuchMessage: // the conversation has no messages yet
 		default:
-			return BadSearch, "-in: names no conversation that you can read"
+			return BadSearch, "the -in: filter matches no conversation that you can read"
 		}
 	}
 	return chat.OK, ""

@@ -61,7 +61,7 @@ func sumOfPiece(n uint64, body []byte) uint32 {
 func CheckPiece(n uint64, piece []byte) error {
 	end := len(piece) - pieceSum
 	if end <= 0 || binary.BigEndian.Uint32(piece[end:]) != sumOfPiece(n, piece[:end]) {
-		return fmt.Errorf("piece %d, of %d bytes, does not have the sum it was written with", n, len(piece))
+		return fmt.Errorf("piece %d, of %d bytes, does not match its checksum", n, len(piece))
 	}
 	return nil
 }
@@ -397,7 +397,7 @@ func (r *snapshotReader) readEnd() error {
 	case !bytes.Equal(whole, sum[:]) || sum != r.Whole:
 		return fmt.Errorf("its SHA-256 does not match")
 	case len(r.rest) > 0 || r.offset != r.Size:
-		return fmt.Errorf("there is more behind its end")
+		return fmt.Errorf("it has extra data after its end")
 	}
 	return nil
 }

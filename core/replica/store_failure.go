@@ -62,7 +62,7 @@ func LookTwice(look func() Look) (Look, error) {
 	case second.Failed != nil:
 		return second, asReadFailure(second.Failed)
 	case second.Verdict != first.Verdict || second.Why != first.Why:
-		return second, asReadFailure(fmt.Errorf("two readings of the store differ: %s, then %s", first.text(), second.text()))
+		return second, asReadFailure(fmt.Errorf("two reads of the store differ: %s, then %s", first.text(), second.text()))
 	}
 	return second, nil
 }

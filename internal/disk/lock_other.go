@@ -8,7 +8,7 @@ import (
 )
 
 func flock(*os.File) (bool, error) {
-	return false, errors.New("this system has no file locks that Parley knows")
+	return false, errors.New("file locks are not supported on this system")
 }
 
 func unlock(*os.File) error { return nil }

@@ -29,9 +29,9 @@ func Check(name string) error {
 	case name == "":
 		return errors.New("the name is empty")
 	case len(name) > chat.MaxEmojiName:
-		return fmt.Errorf("the name has %d bytes, and may have %d", len(name), chat.MaxEmojiName)
+		return fmt.Errorf("the name has %d bytes, but the limit is %d", len(name), chat.MaxEmojiName)
 	case other != "":
-		return fmt.Errorf("the name has %q, and may have only lower-case letters, digits and _ - + '", other)
+		return fmt.Errorf("the name has %q, but may contain only lower-case letters, digits and _ - + '", other)
 	case !norm.NFC.IsNormalString(name):
 		return errors.New("the name's accents must be composed (Unicode NFC)")
 	case !chat.ValidEmojiName(name):

@@ -124,7 +124,7 @@ func awaitReady(m *machine, servers ...int) (failure error) {
 
 // loggedErrors also shows damage that a server has repaired with the others' help.
 func loggedErrors(m *machine) error {
-	lines := m.run("grep -E 'level=ERROR|is damaged' /run/n?.log || true")
+	lines := m.run("grep -E 'level=ERROR|is corrupt' /run/n?.log || true")
 	if lines != "" {
 		return errors.New(lines)
 	}

@@ -33,5 +33,5 @@ func (c *Client) explainClient(err error, secret string) error {
 		cause = ". The secret is the same as the client ID"
 	}
 	said := strings.TrimPrefix(err.Error(), errClientRefused.Error())
-	return codedError{code: chat.ProviderAway, text: "the provider refuses the client ID or secret" + cause + said}
+	return codedError{code: chat.ProviderAway, text: "the provider rejected the client ID or secret" + cause + said}
 }

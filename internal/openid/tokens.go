@@ -41,7 +41,7 @@ var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, section 
 
 func parseProof(text string) (proof Proof, err error) {
 	if json.Unmarshal([]byte(text), &proof) != nil || proof.Code == "" || !verifierForm.MatchString(proof.Verifier) {
-		return Proof{}, errors.New("the browser has not sent a code and a verifier")
+		return Proof{}, errors.New("the browser did not send a code and a verifier")
 	}
 	return proof, nil
 }
@@ -97,7 +97,7 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 }
 
 var errClientRefused error = codedError{chat.ProviderAway,
-	"the provider refuses the client ID or secret, which may have expired"}
+	"the provider rejected the client ID or secret, which may have expired"}
 
 // requestTokens calls the token endpoint. It retries with the other client authentication method only if the provider
 // rejected the client. x/oauth2 would retry after any error, but a provider revokes the grant when it sees a code or

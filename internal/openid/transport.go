@@ -51,9 +51,9 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	case err != nil:
 		return nil, err
 	case len(body) > maxResponseBytes:
-		return nil, fmt.Errorf("the answer is longer than %d KiB", maxResponseBytes>>10)
+		return nil, fmt.Errorf("the response is longer than %d KiB", maxResponseBytes>>10)
 	case redirects && hasSecret:
-		return nil, errors.New("the answer is a redirect, which a request with a secret does not follow")
+		return nil, errors.New("the response is a redirect, which is not followed for a request with a secret")
 	case r.Method == http.MethodGet && answer.StatusCode != http.StatusOK && !redirects:
 		return nil, fmt.Errorf("the answer has status %d", answer.StatusCode)
 	}

@@ -48,7 +48,7 @@ func Load(data string) (Settings, error) {
 	}
 	var r Settings
 	if err := json.Unmarshal(text, &r); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", File(data), err)
+		return nil, fmt.Errorf("%s is corrupt: %w", File(data), err)
 	}
 	return r, nil
 }

@@ -82,9 +82,9 @@ const (
 
 var (
 	errCut      = errors.New("it is cut short")
-	errLong     = errors.New("there is more in the file than the backup")
+	errLong     = errors.New("the file has extra data after the backup")
 	errNoBackup = errors.New("it is not a Parley backup")
-	errWrongSum = errors.New("its SHA-256 does not match: it is damaged")
+	errWrongSum = errors.New("it is corrupt: its SHA-256 does not match")
 
 	errNewerLevel = errors.New("it is from a newer version")
 )
@@ -128,7 +128,7 @@ func write(w io.Writer, h fileHead, list []byte, from io.Reader) (string, error)
 	case err != nil:
 		return "", err
 	case uint64(n) != h.Size:
-		return "", fmt.Errorf("%d bytes of the snapshot came, want %d", n, h.Size)
+		return "", fmt.Errorf("received %d bytes of the snapshot, expected %d", n, h.Size)
 	}
 	_, err = w.Write(sum.Sum(nil))
 	return hex.EncodeToString(sum.Sum(nil)), err
@@ -183,7 +183,7 @@ func readStart(r io.Reader) (v byte, head []byte, err error) {
 		return 0, nil, errNoBackup
 	}
 	if v = start[len(magic)]; v != version && v != filesVersion {
-		return v, nil, fmt.Errorf("its version is %d, this program reads %d and %d: use the one that wrote it", v, version, filesVersion)
+		return v, nil, fmt.Errorf("it has format %d, but this program reads %d and %d: use the version that wrote it", v, version, filesVersion)
 	}
 	length := binary.BigEndian.Uint32(start[len(magic)+1:])
 	if length > maxHead {

@@ -173,7 +173,7 @@ func (b *Backup) findFiles(size int64) error {
 		return err
 	}
 	if !bytes.Equal(list, encodeList(b.Files)) || hexSum(list) != b.list.Sum {
-		return errors.New("its list of files is not that of its rows")
+		return errors.New("its list of files does not match its rows")
 	}
 	if !b.list.Inside {
 		return nil

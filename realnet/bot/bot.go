@@ -262,7 +262,7 @@ func (b *Bot) awaitReply(ctx context.Context, what string, r client.Request) (re
 
 func loggedOutError(why replica.Why, by string) error {
 	if why == replica.Fenced || why == replica.TakenOver {
-		return fmt.Errorf("%w: it has logged in elsewhere; stop that one, and start this one with its token",
+		return fmt.Errorf("%w: it has signed in elsewhere; stop the other instance, and start this one with its token",
 			ErrLoggedOut)
 	}
 	cause := "its token may be revoked or replaced"

@@ -86,7 +86,7 @@ func openDirectory(path string) (*stateDir, error) {
 	}
 	mine, err := lock.TryLock()
 	if err == nil && !mine {
-		err = errors.New("another process has it open: stop that one first")
+		err = errors.New("another process has it open: stop that process first")
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -112,7 +112,7 @@ func (d *stateDir) read(name string, value any) error {
 	}
 	if err := json.Unmarshal(data, value); err != nil {
 		return fmt.Errorf(
-			"the file %q is damaged (%w): remove the directory, and start the bot with its server and token", name, err,
+			"the file %q is corrupt (%w): remove the directory, and start the bot with its server and token", name, err,
 		)
 	}
 	return nil
@@ -132,7 +132,7 @@ func (d *stateDir) readState() (persistentState, error) {
 		return s, err
 	}
 	if s.Format != stateFormat {
-		return s, fmt.Errorf("it has format %d, and this version reads format %d: build the bot with a newer one",
+		return s, fmt.Errorf("it has format %d, and this version reads format %d: build the bot with a newer version",
 			s.Format, stateFormat)
 	}
 	return s, nil

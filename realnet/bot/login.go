@@ -25,7 +25,7 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	}
 	known := b.state.Account.Name
 	if known != "" && cfg.Name != "" && !strings.EqualFold(known, cfg.Name) {
-		return fmt.Errorf("it belongs to %s: give %s a directory of its own", known, cfg.Name)
+		return fmt.Errorf("it belongs to %s: use a separate directory for %s", known, cfg.Name)
 	}
 	name := cmp.Or(cfg.Name, known)
 	token := strings.TrimSpace(cfg.Token)
@@ -147,7 +147,7 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 // finishLogin records a successful sign-in. It keeps a previous device's feed position and pending responses only if
 // they belong to the same account and history.
 func (b *Bot) finishLogin(ctx context.Context) error {
-	reply, err := b.awaitReply(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
+	reply, err := b.awaitReply(ctx, "look up the bot's account", client.Request{Query: replica.Whoami{}})
 	if err != nil {
 		return err
 	}

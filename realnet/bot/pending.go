@@ -86,11 +86,11 @@ func (b *Bot) submit(ctx context.Context, p pendingCommand) (refused, _ error) {
 	var no *RefusedError
 	switch {
 	case errors.As(err, &no) && no.Code == string(session.Window):
-		return fmt.Errorf("%s: the directory is an older copy, so nobody knows whether it was sent", what), nil
+		return fmt.Errorf("%s: the directory is an older copy, so it is unknown whether it was sent", what), nil
 	case no != nil:
 		return no, nil
 	case errors.Is(err, ErrLoggedOut) && given && time.Since(time.UnixMilli(p.Date)) > closedDeviceRetention:
-		return fmt.Errorf("%s: the bot was logged out too long ago, so nobody knows whether it was sent", what), nil
+		return fmt.Errorf("%s: the bot was logged out too long ago, so it is unknown whether it was sent", what), nil
 	}
 	return nil, err
 }
@@ -98,7 +98,7 @@ func (b *Bot) submit(ctx context.Context, p pendingCommand) (refused, _ error) {
 // checkHistory asks the cluster whether it has been restored or rolled back. If so, it resets the bot to continue from
 // its position in the new history, and returns false. The caller must hold stateLock.
 func (b *Bot) checkHistory(ctx context.Context) (same bool, _ error) {
-	reply, err := b.awaitReply(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
+	reply, err := b.awaitReply(ctx, "look up the bot's account", client.Request{Query: replica.Whoami{}})
 	if err != nil {
 		return false, err
 	}
@@ -107,7 +107,7 @@ func (b *Bot) checkHistory(ctx context.Context) (same bool, _ error) {
 	if now == next.History {
 		return true, nil
 	}
-	slog.Warn("bot: the cluster went back to an earlier time; messages whose answers it has lost are answered again")
+	slog.Warn("bot: the cluster was rolled back, so the bot replies again to messages whose replies were lost")
 	next.History = now
 	next.Place = nil
 	next.dropResponses()

@@ -108,9 +108,9 @@ func contactServers(ctx context.Context, server string, known trust.ClusterKeys)
 	}
 	defer visitor.Close()
 	if _, err := visitor.AnyStatus(ctx); err != nil {
-		remedy := "check that the servers run"
+		remedy := "check that the servers are running"
 		if server == "" || errors.As(err, new(*trust.TLSError)) {
-			remedy = "for Config.Server, take what parley invite --no-code prints"
+			remedy = "set Config.Server to the output of parley invite --no-code"
 		}
 		return s, fmt.Errorf("reach %s: %w; %s", strings.Join(s.Named, ", "), err, remedy)
 	}

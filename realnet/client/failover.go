@@ -37,7 +37,7 @@ type probing struct {
 // at least 1 shifted left by laneBits.
 const probeID = 1
 
-var errSilent = errors.New("it is silent or behind, and another server answers")
+var errSilent = errors.New("it is unresponsive or behind, and another server is responding")
 
 // trunkTick is the event that the probe timer of a server stream (trunk) posts when it fires.
 type trunkTick struct{ trunk *trunk }

@@ -88,7 +88,7 @@ func WhyText(why replica.Why, by string) string {
 	case replica.Fenced:
 		return "you signed in on another device"
 	case replica.OtherHistory:
-		return "the cluster's history is not the one seen before"
+		return "the cluster's history has changed since this client last saw it"
 	}
 	return fmt.Sprintf("reason %d", why)
 }

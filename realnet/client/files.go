@@ -98,7 +98,7 @@ var (
 	// If the content has a Stat method, as *os.File does, a change of size or modification time also causes this error.
 	ErrFileChanged = errors.New("the file changed while it was uploaded")
 	// ErrWrongBytes means that the downloaded data doesn't match the requested SHA-256. The caller must discard it.
-	ErrWrongBytes = errors.New("the downloaded bytes have another SHA-256 than the file")
+	ErrWrongBytes = errors.New("the download does not match the file's SHA-256")
 )
 
 // Upload stores a file and returns once it is as durable as a message. Use the file within a day, by passing it to

@@ -14,7 +14,7 @@ import (
 // Heartbeats replace most probes and list the servers that the cluster has lost contact with, so feeds and commands can
 // leave a frozen server before their own timeouts expire.
 
-var errLost = errors.New("the other servers go on without it")
+var errLost = errors.New("it has lost contact with the other servers")
 
 // requestBeats asks the server to start or stop sending heartbeats. It does nothing if the setting is unchanged.
 func (t *trunk) requestBeats(want bool) {

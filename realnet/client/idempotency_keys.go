@@ -45,7 +45,7 @@ const (
 )
 
 // ErrKeyUsed means that an idempotency key was already used for a different command.
-var ErrKeyUsed = errors.New("the key was given to another command before")
+var ErrKeyUsed = errors.New("the key was already used for another command")
 
 // hashCommand returns a hash that identifies a command. It ignores the case of a recipient's name.
 func hashCommand(command []byte) (sum [16]byte) {

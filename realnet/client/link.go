@@ -253,10 +253,10 @@ func (c *Client) closeLink(l *clientLink, err error) {
 // greet learns who answers.
 func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 	if h.GetProtocol() != wire.Protocol {
-		return fmt.Errorf("it speaks protocol %d, this is %d", h.GetProtocol(), wire.Protocol)
+		return fmt.Errorf("it uses protocol %d, but this client uses %d", h.GetProtocol(), wire.Protocol)
 	}
 	if c.hello != nil && helloOrigin(h) != helloOrigin(c.hello) {
-		c.dropLink(l, &VersionError{l.trunk.key.Address, fmt.Sprintf("another cluster answers there, %q", h.GetClusterName())})
+		c.dropLink(l, &VersionError{l.trunk.key.Address, fmt.Sprintf("that address belongs to another cluster, %q", h.GetClusterName())})
 		return nil
 	}
 	c.servers[l.server].failing = false

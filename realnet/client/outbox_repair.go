@@ -54,7 +54,7 @@ func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside s
 		// Link instead of renaming, because another process would create an empty outbox if the path were missing.
 		if err := os.Link(path, aside); err != nil {
 			if err := durable.Replace(aside, durable.Bytes(data)); err != nil {
-				return fmt.Errorf("keep the damaged outbox: %w", err)
+				return fmt.Errorf("keep the corrupt outbox: %w", err)
 			}
 		}
 		return s.replace(box.payload())

@@ -159,7 +159,7 @@ func (b *outboxState) bytes() int64 {
 	return int64(n)
 }
 
-var errOutboxBytes = errors.New("the outbox is damaged: a frame in its middle has a wrong checksum")
+var errOutboxBytes = errors.New("the outbox is corrupt: a frame in its middle has a wrong checksum")
 
 // read takes in frames, and says how many bytes of data are whole ones. A torn last frame is no
 // error.
@@ -218,10 +218,10 @@ func (b *outboxState) readPayload(p []byte) error {
 		case outboxAdopted:
 			b.loaders = append(b.loaders, r.number())
 		default:
-			return fmt.Errorf("the outbox is damaged: no change has kind %d", kind)
+			return fmt.Errorf("the outbox is corrupt: no change has kind %d", kind)
 		}
 		if r.bad {
-			return errors.New("the outbox is damaged: a change is cut short")
+			return errors.New("the outbox is corrupt: a change is cut short")
 		}
 		p = r.p
 	}

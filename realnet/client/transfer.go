@@ -235,7 +235,7 @@ func (a *attempt) runLocalIO(call func() error) error {
 	return nil
 }
 
-var errStuck = errors.New("it answers, but the file does not move")
+var errStuck = errors.New("it is responding, but the transfer has stalled")
 
 // watchProgress monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
 // cause failover: the server must fail two health checks, and another server must then pass one.

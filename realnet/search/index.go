@@ -377,7 +377,7 @@ func queryOf(q *replica.Match) (searchtext.Query, error) {
 	isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}) || len(q.NotFrom)+len(q.NotIn) > 0
 	switch {
 	case (q.Filter.With|q.Filter.Without)&^knownTraits != 0:
-		return searchtext.Query{}, errors.New("the search has a filter that this server does not know")
+		return searchtext.Query{}, errors.New("the search has a filter that this server does not support")
 	case q.Words == "" && isNarrowed:
 		return searchtext.Query{}, nil
 	}

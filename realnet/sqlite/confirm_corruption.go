@@ -36,7 +36,7 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 		}
 		failed := s.confirmCorruption(found)
 		if failed == nil && again && u != before {
-			failed = fmt.Errorf("two readings of the store differ: %+v, then %+v", before, u)
+			failed = fmt.Errorf("two reads of the store differ: %+v, then %+v", before, u)
 		}
 		return replica.Look{Verdict: verdictOf(found), Why: found.Error(), Failed: failed}
 	})
@@ -87,7 +87,7 @@ func readThrough(f io.ReaderAt) error {
 }
 
 // errNotCorrupt means that SQLite reported corruption, but a direct check of the pages found none.
-var errNotCorrupt = errors.New("all rows and pages are sound")
+var errNotCorrupt = errors.New("all rows and pages are intact")
 
 // checkPagesDirectly checks the pages and rows without SQLite. It returns errNotCorrupt if they are intact, and nil if they are
 // corrupt or too broken to be checked.

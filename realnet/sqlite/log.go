@@ -87,7 +87,7 @@ func (c *conn) readLog(h *head) ([]raft.Entry, error) {
 		case e.Chain != raft.ChainNext(prev.Chain, &e):
 			return damaged("log: entry %d does not continue the chain of %d", e.Index, prev.Index)
 		case e.Term < prev.Term:
-			return damaged("log: entry %d is of term %d, the one before of %d", e.Index, e.Term, prev.Term)
+			return damaged("log: entry %d has term %d, but the previous entry has term %d", e.Index, e.Term, prev.Term)
 		}
 		prev = entryMark(&e)
 		list = append(list, e)

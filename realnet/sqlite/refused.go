@@ -61,15 +61,15 @@ const lastCopy = "parleyd backup create FILE --data DIR --damaged saves everythi
 
 var hints = map[Verdict]string{
 	LostTail:     "keep this server stopped and its directory unchanged, because it may have lost a vote or acknowledged messages. Do not restore an older copy. If no other server is left, " + lastCopy,
-	EntryDamaged: "start the server: it fetches the missing log entries from the others. If no other server is left, " + lastCopy,
+	EntryDamaged: "start the server: it will fetch the missing log entries from the other servers. If no other server is left, " + lastCopy,
 	Rollback:     "keep this server stopped, because it has lost votes or acknowledged messages. If you still have its newest data directory, put all of it back and run only that copy",
-	StateDamaged: "start the server: it fetches its data from the others. If no other server is left, " + lastCopy,
+	StateDamaged: "start the server: it will fetch its data from the other servers. If no other server is left, " + lastCopy,
 }
 
 // damaged is the refusal of what was read and is not what was written. Who knows which promises that
 // touches gives the verdict; see judged.
 func damaged(format string, args ...any) error {
-	return &Refused{Reason: Damaged, Text: "damaged store: " + fmt.Sprintf(format, args...), Hint: hints[StateDamaged]}
+	return &Refused{Reason: Damaged, Text: "corrupt database: " + fmt.Sprintf(format, args...), Hint: hints[StateDamaged]}
 }
 
 // RolledBack is the refusal of a store of which more was seen than it holds.
@@ -90,7 +90,7 @@ func judged(v Verdict, err error) error {
 			refused.Verdict, refused.Hint = v, hints[v]
 		}
 	case errors.As(err, &theirs) && corrupt(theirs.code):
-		return &Refused{Reason: Damaged, Verdict: v, Text: "damaged store", Hint: hints[v], Err: err}
+		return &Refused{Reason: Damaged, Verdict: v, Text: "corrupt database", Hint: hints[v], Err: err}
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
 	}
 	s.gate.leave(true)
 	if err != nil {
-		return replica.Scrubbed{}, ending(fmt.Errorf("look again at what seems damaged: %w", err))
+		return replica.Scrubbed{}, ending(fmt.Errorf("recheck the suspected corruption: %w", err))
 	}
 	s.scrubbing = was
 	if found, err = s.scrub(n); found.Verdict == StateDamaged {

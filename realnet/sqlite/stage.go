@@ -57,7 +57,7 @@ func badStage(err error) error {
 }
 
 // ErrNoRoomForSnapshot means that writing a snapshot would leave too little disk space.
-var ErrNoRoomForSnapshot = errors.New("no room for a snapshot")
+var ErrNoRoomForSnapshot = errors.New("not enough disk space for a snapshot")
 
 // spend takes room for n bytes of a snapshot, if more are left for it and for others: were the disk full, the
 // next Save would end this life.

@@ -109,7 +109,7 @@ func (c *conn) checkPages() error {
 	}
 	return s.ints().each(func(s *stmt) error {
 		if text, _ := s.column(0, row.Text); text.Str != "ok" {
-			return &Refused{Reason: Damaged, Text: "damaged store: " + text.Str, Hint: hints[StateDamaged], Err: errPages}
+			return &Refused{Reason: Damaged, Text: "corrupt database: " + text.Str, Hint: hints[StateDamaged], Err: errPages}
 		}
 		return nil
 	})

@@ -84,7 +84,7 @@ func fetchServers(ctx context.Context, page string) (Invitation, error) {
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return Invitation{}, fmt.Errorf("it answers with HTTP status %d", answer.StatusCode)
+		return Invitation{}, fmt.Errorf("it returned HTTP status %d", answer.StatusCode)
 	}
 	text, err := io.ReadAll(io.LimitReader(answer.Body, 16<<10))
 	if err != nil {

@@ -30,7 +30,7 @@ const (
 	pongLateAfter = 2 * time.Second
 )
 
-var errNoPong = errors.New("the browser has not answered a ping in time")
+var errNoPong = errors.New("the browser did not respond to a ping in time")
 
 // socketTraffic tracks a socket's recent activity and estimates its send backlog.
 type socketTraffic struct {

@@ -159,7 +159,7 @@ func TestBadWebConfig(t *testing.T) {
 		"unencrypted passwords": {Listen: ":8080"},
 		"must be used together": {Cert: "cert.pem"},
 		"missing.pem":           {Cert: "missing.pem", Key: "missing.pem"},
-		"--web-proxy must be":        {Proxies: []string{"nginx"}},
+		"--web-proxy must be":   {Proxies: []string{"nginx"}},
 		"--web-url requires":    {URL: "https://chat.example"},
 		"without a path":        {URL: "https://chat.example/parley"},
 	} {

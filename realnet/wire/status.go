@@ -17,7 +17,7 @@ const Hidden = "hidden"
 
 // hiddenReason replaces a reason in a public status. It isn't empty, because older releases treat an empty reason as
 // healthy.
-const hiddenReason = "parleyd status --data DIR on a server says why"
+const hiddenReason = "to see why, run parleyd status --data DIR on a server"
 
 // StatusKey derives the key for ProveStatus from a cluster's secret. The key can't be used for anything else.
 func StatusKey(secret []byte) []byte { return statusMAC(secret, nil) }

@@ -86,7 +86,7 @@ func Open(name string) (*Archive, error) {
 		a, err := FromFolder(root.FS())
 		return withCloser(root, a, err)
 	case !info.Mode().IsRegular():
-		return nil, newError("save the export in a file first", "it is neither a file nor a folder")
+		return nil, newError("save the export in a file first", "it is not a file or a directory")
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -125,7 +125,7 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 		case !entry.IsDir() && isIgnorableJunk(name, entry.Type()):
 			return nil
 		case !utf8.ValidString(name):
-			return newError("rename it, or import the zip itself", "the name %q is not UTF-8", name)
+			return newError("rename it, or import the zip file instead", "the name %q is not UTF-8", name)
 		case entry.IsDir():
 			return nil
 		case !entry.Type().IsRegular():

@@ -18,7 +18,7 @@ const smallFileBytes = 1 << 20
 
 var (
 	smallFileBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-	errNeedsRecords  = errors.New("the file is large or faulty")
+	errNeedsRecords  = errors.New("the file is too large or invalid")
 )
 
 // Messages is like Records, but for a day file, and also decodes each record.

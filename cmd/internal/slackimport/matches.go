@@ -116,7 +116,7 @@ func (p *people) unmatchedError(m Match, isAccount func(name string) bool) error
 	neitherFits := !inExport && !hasMoreColumns && !isAccount(m.Account)
 	switch {
 	case p.has(m.Account) && (isAccount(m.Slack) || neitherFits):
-		return m.lineError(matchHint, "the columns seem swapped: %q is in the export, and must come before %q",
+		return m.lineError(matchHint, "the columns appear to be swapped: %q is in the export, and must come before %q",
 			m.Account, m.Slack)
 	case inExport:
 		return m.lineError("to see all accounts, run parleyd user list", "no account named %q exists", m.Account)

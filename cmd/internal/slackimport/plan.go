@@ -402,15 +402,15 @@ func (p *plan) whyNotDM(t *target, hasLabel bool) string {
 	}
 	switch n := len(t.members); {
 	case t.kind == direct && hasLabel:
-		return "it is with a program that has no account"
+		return "it is with a bot that has no account"
 	case t.kind == direct && n == 1 && t.exported.record.Members == nil:
 		return "the export names only one of its two people"
 	case t.kind == direct && (n == 0 || n > 2):
 		return fmt.Sprintf("it has %d members", n)
 	case t.kind == direct && slices.ContainsFunc(t.entries, outside):
-		return "a third author has written in it"
+		return "it has messages from a third author"
 	case t.kind == group && (n < chat.MinGroup || n > chat.MaxGroup):
-		return fmt.Sprintf("a group has %d to %d members, and it has %d", chat.MinGroup, chat.MaxGroup, n)
+		return fmt.Sprintf("a group DM needs %d to %d members, but it has %d", chat.MinGroup, chat.MaxGroup, n)
 	case t.kind == group && slices.ContainsFunc(t.members, func(who *person) bool { return !keys.take(who.name) }):
 		return "two of its members have the same name"
 	}

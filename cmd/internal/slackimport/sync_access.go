@@ -33,7 +33,7 @@ func (r *importRun) applyChange(cmd chat.Command, format string, args ...any) (d
 		}
 	}
 	if why != "" {
-		text = fmt.Sprintf("not done, because %s: %s", why, text)
+		text = fmt.Sprintf("skipped, because %s: %s", why, text)
 	}
 	r.report.addAdaptation("access", "%s", text)
 	return why == ""
@@ -320,14 +320,14 @@ func (r *importRun) syncSettings(t *target, now *roomNote) {
 	switch topic, _ := r.topicOf(t); {
 	case topic == t.current.Topic:
 	case checksum(t.current.Topic) == was.Topic:
-		r.adjustRoom(t, chat.AdjustTopic, 0, topic, "it gets its new topic from Slack")
+		r.adjustRoom(t, chat.AdjustTopic, 0, topic, "its topic is updated from Slack")
 	case topic != "":
 		r.report.addAdaptation("topic", "%s keeps the topic that it has in Parley. In Slack it is %q", t.name, topic)
 	}
 	stayedOpenInSlack := !now.Archived && !was.Archived
 	switch {
 	case now.Archived && !t.current.Archived && (was.Archived || t.current.Used):
-		r.report.addAdaptation("access", "%s is archived in Slack, but stays open, because people use it here", t.name)
+		r.report.addAdaptation("access", "%s is archived in Slack, but stays open because it is in use in Parley", t.name)
 		t.archived = false
 	case now.Archived && !t.current.Archived:
 		t.archived = r.adjustRoom(t, chat.AdjustArchive, 0, "", "it is archived, as in Slack")

@@ -52,7 +52,7 @@ func (x *Export) reportUnsupported(known map[string]bool) error {
 	}
 	others := x.archive.Others(known)
 	for _, name := range others {
-		x.report.addAdaptation("unread", "%q is not imported, because no message has it", name)
+		x.report.addAdaptation("unread", "%q is not imported because no message refers to it", name)
 	}
 	x.notImported = appendCount(x.notImported, len(others), "file", " of no message")
 	x.notImported = appendCount(x.notImported, len(x.archive.Untaken()), "folder", " of unlisted conversations")

@@ -113,7 +113,7 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	says(t, cli.ExitNobody, "has just changed", "backup", "create", "--scheduled",
 		filepath.Join(t.TempDir(), "x.backup"), "--data", data)
 	a.until(0, "unencrypted backups remain", "status")
-	a.until(0, "are gone too", "backup", "delete", "--unencrypted", "--yes")
+	a.until(0, "were deleted too", "backup", "delete", "--unencrypted", "--yes")
 	a.mustHide(dir)
 	says(t, cli.ExitNo, "needs --identity FILE", "files", "import", dir, "--data", data)
 

@@ -119,7 +119,7 @@ func TestNewerBackupIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	newer := map[string][]byte{
 		"it is from a newer version": withNextLevel(t, []byte(text), home),
-		"its version is 99":          []byte(strings.Replace(text, "PARLBKUP\x03", "PARLBKUP\x63", 1)),
+		"it has format 99":           []byte(strings.Replace(text, "PARLBKUP\x03", "PARLBKUP\x63", 1)),
 	}
 	rejects := func(unchanged string, args ...string) {
 		t.Helper()

@@ -168,7 +168,7 @@ func TestBackupRefusals(t *testing.T) {
 	}
 	for what, bad := range map[string][]byte{
 		"cut short":           text[:len(text)-1],
-		"more in the fil":     append(append([]byte{}, text...), 'x'),
+		"extra data after":    append(append([]byte{}, text...), 'x'),
 		"does not match":      append(append(append([]byte{}, text[:len(text)/2]...), text[len(text)/2]^1), text[len(text)/2+1:]...),
 		"not a Parley backup": append([]byte("x"), text...),
 	} {

@@ -70,7 +70,7 @@ func newSeaweed(t *testing.T) *seaweed {
 	s.Process = proctest.Start(t, s.command(args...))
 	realnettest.Until(t, "SeaweedFS to listen", func() bool {
 		_, err := s.open("").List(t.Context(), "")
-		return err == nil || strings.Contains(err.Error(), "no such bucket")
+		return err == nil || strings.Contains(err.Error(), "bucket does not exist")
 	})
 	s.master = "127.0.0.1:" + ports[2] + "." + ports[3]
 	s.shell("s3.bucket.create -name chat")
@@ -240,7 +240,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret+"wrong")
 	u.runs(cli.ExitNo, "the secret key is wrong", choose...)
 	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret)
-	u.runs(cli.ExitOK, "all need credentials", choose...)
+	u.runs(cli.ExitOK, "every server needs the credentials", choose...)
 	u.until("n3 to miss its credentials", func(v *status.View) bool { return v.Members[2].Files.BucketError != "" })
 	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.Dirs[0])
 	buckettest.GiveCredentials(t, u.Dirs[1], buckettest.BucketSecret)
@@ -279,7 +279,7 @@ func TestWithSeaweedFS(t *testing.T) {
 		return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0
 	})
 	u.runs(cli.ExitOK, "good", "backup", "schedule", "--data", u.Dirs[2])
-	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "name one", "backup",
+	url := regexp.MustCompile(`http\S+\.backup`).FindString(u.runs(cli.ExitUsage, "specify a backup", "backup",
 		"verify", s3.url+"/backups"))
 	u.runs(cli.ExitOK, "checksums of 4 files", "backup", "verify", url)
 	later := u.send(100)

@@ -47,7 +47,7 @@ func TestFilesBucketCommand(t *testing.T) {
 	buckettest.GiveCredentials(t, credentials, "")
 	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
 	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
-	o.sees("files bucket "+s3.URL+"ter?region=test", cli.ExitNo, "there is no such bucket")
+	o.sees("files bucket "+s3.URL+"ter?region=test", cli.ExitNo, "the bucket does not exist")
 	s3.Refuses.Store("DELETE")
 	o.sees(choose, cli.ExitNo, "access is denied")
 	s3.Refuses.Store("")
@@ -64,7 +64,7 @@ func TestFilesBucketCommand(t *testing.T) {
 		}
 	}
 	inherit()
-	o.sees("files bucket", cli.ExitOK, "only reads there")
+	o.sees("files bucket", cli.ExitOK, "only reads from the bucket")
 	o.sees("confirm-restore", cli.ExitUsage, "after 30 days DELETES")
 	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	o.sees("confirm-restore", cli.ExitOK, "no restore to confirm")
@@ -74,7 +74,7 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees(choose+" --replaces-old-cluster", cli.ExitOK, "files are kept in the bucket")
 	o.sees(choose, cli.ExitOK, "files are kept in the bucket")
 	inherit()
-	o.sees("files bucket "+s3.URL+"/other?region=test --replaces-old-cluster", cli.ExitOK, "until all have moved")
+	o.sees("files bucket "+s3.URL+"/other?region=test --replaces-old-cluster", cli.ExitOK, "until all files have moved")
 }
 
 // A bucket that can be read but not written fails uploads with the reason, and status has it. Later

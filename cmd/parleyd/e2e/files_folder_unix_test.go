@@ -141,7 +141,7 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 	says(t, cli.ExitOK, "not checked: 1 file in the bucket", "verify", "--data", c.Dir(0))
 	c.Restart(0)
 	says(t, cli.ExitOK, "", "files", "bucket", "off", "--data", c.Dir(0))
-	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", c.Dir(0))
+	says(t, cli.ExitNo, "no intact copy of 1 file", "verify", "--data", c.Dir(0))
 	c.Stop(0)
 	says(t, cli.ExitNo, "is missing a valid copy of 1 file", "verify", "--data", c.Dir(0))
 }

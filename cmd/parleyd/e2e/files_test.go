@@ -189,7 +189,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.until(2, "checksums of 3 files", "verify")
 	a.untilEverywhere(2)
 	a.must(os.Remove(a.copyOn(2, last)))
-	says(t, cli.ExitNo, "no good copy of 1 file", "verify", "--data", s.Dirs[2])
+	says(t, cli.ExitNo, "no intact copy of 1 file", "verify", "--data", s.Dirs[2])
 	a.until(2, "checksums of 3 files", "verify")
 
 	s.KillAll()

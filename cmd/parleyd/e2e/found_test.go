@@ -166,7 +166,7 @@ func TestFoundLeavesOtherFilesAlone(t *testing.T) {
 	openToGroup(t, o.dir)
 	secret := mountedSecret(t, strings.Repeat("a", 32))
 	o.sees("found --metrics off --advertise "+own+" --founders "+own+" --secret-file "+secret,
-		cli.ExitConfig, "a founder needs an empty directory")
+		cli.ExitConfig, "the data directory must be empty")
 	if info, err := os.Stat(notes); err != nil || info.Mode().Perm() != 0o770 || cli.Exists(o.dir, "founding.json") {
 		t.Errorf("the directory has changed: %v", err)
 	}

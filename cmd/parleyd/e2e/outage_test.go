@@ -313,7 +313,7 @@ func (o *outage) explained() {
 func (s *servers) untouched(i, since int) {
 	s.t.Helper()
 	said := s.Servers[i].Log.String()[since:]
-	for _, talk := range []string{"damaged store", "stored data is corrupt"} {
+	for _, talk := range []string{"corrupt database", "stored data is corrupt"} {
 		if strings.Contains(said, talk) {
 			s.t.Errorf("%s takes its data for damaged:\n%s", name(i), said)
 		}

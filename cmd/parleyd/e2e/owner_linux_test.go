@@ -156,7 +156,7 @@ func TestDirectoriesOfAllKinds(t *testing.T) {
 	says(t, cli.ExitConfig, "mount the file system read-write", "serve", "--data", disk)
 	says(t, cli.ExitConfig, "mount the file system read-write",
 		"init", "--name", "n1", "--data", filepath.Join(disk, "n2"))
-	says(t, cli.ExitConfig, "choose another place for the backup",
+	says(t, cli.ExitConfig, "choose another path for the backup",
 		"backup", "create", filepath.Join(disk, "b"), "--data", disk)
 
 	says(t, cli.ExitConfig, "mkdir -p", "backup", "create", filepath.Join(elsewhere, "none", "b"), "--data", disk)

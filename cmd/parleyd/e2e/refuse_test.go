@@ -41,7 +41,7 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitUsage, "use n1, n2", "init", "--name", "ada", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "must be password or open", "init", "--name", "n1", "--auth", "secret", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "invalid cluster token", "init", "--name", "n2", "--cluster", "x", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitNo, "pipe the token in", "join", "--data", filepath.Join(empty, "x"))
+	says(t, cli.ExitNo, "pipe it to standard input", "join", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "the token already sets", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
 	says(t, cli.ExitConfig, "not one of the cluster's servers", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))

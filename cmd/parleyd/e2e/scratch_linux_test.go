@@ -61,7 +61,7 @@ func TestScratchWithoutRoom(t *testing.T) {
 		{"backup", "verify", file, "--scratch", tiny},
 		{"verify", "--deep", "--data", s.Dirs[0]},
 	} {
-		says(t, cli.ExitDisk, "no room for temporary data in "+tiny, args...)
+		says(t, cli.ExitDisk, "not enough disk space for temporary data in "+tiny, args...)
 		nothingIn(t, tiny)
 	}
 	says(t, cli.ExitOK, "", "verify", "--deep", "--data", s.Dirs[0], "--scratch", roomy)

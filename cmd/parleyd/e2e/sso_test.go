@@ -335,7 +335,7 @@ func TestSSOCommands(t *testing.T) {
 	o.sees("sso test", cli.ExitNo, "SSO is off")
 	o.sees(c.setCommand(), cli.ExitOK, "/signin")
 	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -",
-		cli.ExitNo, "refuses the client ID or secret")
+		cli.ExitNo, "rejected the client ID or secret")
 	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has linked")
 
 	c.trial("ada", cli.ExitOK, `email: "ada@example.com"`, "this user would get a new account named ada", "run parleyd sso test --removal")

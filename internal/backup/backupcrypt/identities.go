@@ -39,7 +39,7 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	}
 	if IsEncrypted(data) || bytes.Contains(data, []byte("BEGIN AGE ENCRYPTED FILE")) {
 		return nil,
-			errors.New("it is encrypted itself. If it is a key with a passphrase, pipe age -d FILE into --identity -")
+			errors.New("the key file is encrypted. If it is a key with a passphrase, pipe age -d FILE into --identity -")
 	}
 	text := textfile.ASCII(data)
 	for i, line := range strings.Split(text, "\n") {
@@ -57,7 +57,7 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	}
 	if len(keys) == 0 && IsSecret(text) {
 		return nil,
-			errors.New("its key is inside a comment, as when lines were joined. Begin a new line before the key")
+			errors.New("its key is inside a comment, probably because lines were joined. Put the key on its own line")
 	}
 	if len(keys) == 0 {
 		return nil, errors.New("it has no key")

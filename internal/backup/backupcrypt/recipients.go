@@ -84,12 +84,12 @@ func explainRecipient(text, word string) error {
 		return errors.New("that is an SSH key, and only age keys are supported. " + form)
 	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) ||
 		strings.Contains(word, "/"):
-		return errors.New(`that is the path of a file, not a key. ` +
-			`Give its text, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
+		return errors.New(`that is a file path, not a key. ` +
+			`Pass its contents, "$(cat FILE)", or for a secret key's file "$(age-keygen -y FILE)"`)
 	case strings.Contains(text, "age1") && strings.ContainsAny(text, ":=") && !strings.HasPrefix(word, "age1"):
 		return errors.New("there is other text next to the key, such as a label. Pass only the key, age1…")
 	}
-	return errors.New("a key is mistyped, or of another kind. " + form)
+	return errors.New("a key is mistyped or has an unsupported type. " + form)
 }
 
 // IsSecret reports whether text contains an age secret key.

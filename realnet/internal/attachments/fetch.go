@@ -32,7 +32,7 @@ const fetchStallTimeout = 30 * time.Second
 func (s *Service) ServeFetch(r *wire.FetchFileRequest, stream grpc.ServerStream) error {
 	key, ok := chat.ParseFileKey(r.GetKey())
 	if !ok || r.GetSize() <= 0 {
-		return status.Error(codes.InvalidArgument, "the key or the size of the file is bad")
+		return status.Error(codes.InvalidArgument, "the file's key or size is invalid")
 	}
 	err := s.sendCopy(stream, key, r.GetSize())
 	switch {

@@ -161,7 +161,7 @@ func (b *uploadBody) head() (*wire.UploadHead, error) {
 	b.current = nil
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, status.Error(codes.DeadlineExceeded, "the head of the upload did not come")
+		return nil, status.Error(codes.DeadlineExceeded, "the upload's header did not arrive")
 	case err != nil:
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	case part.GetHead() == nil || len(part.GetData())+len(part.GetSum()) > 0:

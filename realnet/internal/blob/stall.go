@@ -8,7 +8,7 @@ import (
 )
 
 // ErrStalled means that the caller stopped waiting for an unresponsive disk.
-var ErrStalled = errors.New("this server's disk for files does not respond")
+var ErrStalled = errors.New("this server's attachment disk is not responding")
 
 const (
 	// A disk operation counts as stalled after minStall, which is longer than the slowest supported fsync. For

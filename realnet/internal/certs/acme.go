@@ -176,7 +176,7 @@ func validateIssuedChain(name string, ders [][]byte, key string) (chat.UpdateOrd
 	}
 	if err != nil {
 		return chat.UpdateOrder{},
-			permanentError(fmt.Sprintf("the CA has sent a certificate that cannot be used (%s). Check the CA",
+			permanentError(fmt.Sprintf("the CA sent a certificate that cannot be used (%s). Check the CA",
 				oneLine(err.Error())))
 	}
 	return chat.UpdateOrder{Chain: string(chain), Key: key, NotBeforeMs: pair.Leaf.NotBefore.UnixMilli(),

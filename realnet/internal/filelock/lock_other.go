@@ -7,7 +7,7 @@ import "errors"
 // Lock is an advisory lock between processes.
 type Lock struct{}
 
-var errNoLock = errors.New("this system has no file locks that Parley knows")
+var errNoLock = errors.New("file locks are not supported on this system")
 
 // Open returns an error, because file locks are unsupported on this system.
 func Open(string) (*Lock, error) { return nil, errNoLock }

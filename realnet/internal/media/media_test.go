@@ -300,11 +300,11 @@ func TestPreviewRefusals(t *testing.T) {
 	for want, data := range map[string][]byte{
 		"40000×25000 pixels, and the limit is 52 million": claimedPNG(40_000, 25_000, 8),
 		"takes 381 MiB, and the limit is 256 MiB":         claimedPNG(10_000, 5_000, 16),
-		"takes 352 MiB":             claimedJPEG(0xc2),
-		"takes 1716 MiB":            claimedPNG(50_000_000, 1, 8),
-		"larger than its animation": hugeFrame,
-		"no PNG, JPEG, GIF or WebP": movie("isom", video),
-		"unexpected EOF":            claimedPNG(10, 10, 8),
+		"takes 352 MiB":                claimedJPEG(0xc2),
+		"takes 1716 MiB":               claimedPNG(50_000_000, 1, 8),
+		"larger than its animation":    hugeFrame,
+		"not a PNG, JPEG, GIF or WebP": movie("isom", video),
+		"unexpected EOF":               claimedPNG(10, 10, 8),
 	} {
 		if _, err := previewOf(data, Fitted); !errors.Is(err, ErrNoPreview) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

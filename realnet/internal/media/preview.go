@@ -126,7 +126,7 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	need := estimateDecodeMemory(file, info)
 	switch {
 	case !known:
-		return nil, errors.New("the file is no PNG, JPEG, GIF or WebP")
+		return nil, errors.New("the file is not a PNG, JPEG, GIF or WebP image")
 	case !info.IsPicture():
 		return nil, fmt.Errorf("the picture has %d×%d pixels, and the limit is %d million",
 			info.Width, info.Height, MaxPixels/1_000_000)

@@ -35,14 +35,14 @@ func CheckWhole(file []byte, side uint32) error {
 	r := io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
 	info := Describe(r, r.Size())
 	if max(info.Width, info.Height) > side {
-		return fmt.Errorf("the picture has %d×%d pixels, and may have %d×%[3]d", info.Width, info.Height, side)
+		return fmt.Errorf("the picture has %d×%d pixels, but the limit is %d×%[3]d", info.Width, info.Height, side)
 	}
 	const startOfScan = "\xff\xda" // this marker never occurs in entropy-coded data
 	if kind == "image/jpeg" && bytes.Count(file, []byte(startOfScan)) > maxScans {
 		return fmt.Errorf("the JPEG has more than %d scans: save it again", maxScans)
 	}
 	if info.Type != kind || !framesAreComplete(file, kind, side) || !canDecode(r, f) {
-		return fmt.Errorf("the %s is cut off or damaged", name)
+		return fmt.Errorf("the %s is truncated or corrupt", name)
 	}
 	return nil
 }

@@ -70,10 +70,10 @@ func TestCheckWholeNamesTheCause(t *testing.T) {
 		{slices.Concat(box("ftyp", []byte("heic\x00\x00\x00\x00mif1heic")), box("meta")), "holds HEIC"},
 		{[]byte("just words\n"), "is a text file"},
 		{[]byte{1, 2, 0, 255}, "is not a PNG"},
-		{claimedPNG(40_000, 25_000, 8), "has 40000×25000 pixels, and may have 64×64"},
+		{claimedPNG(40_000, 25_000, 8), "has 40000×25000 pixels, but the limit is 64×64"},
 		{asPNG(quarters(2, 65, "RGBW")), "has 2×65 pixels"},
-		{asJPEG(quarters(64, 64, "RGBW"))[:620], "is cut off or damaged"},
-		{growing, "GIF is cut off or damaged"},
+		{asJPEG(quarters(64, 64, "RGBW"))[:620], "is truncated or corrupt"},
+		{growing, "GIF is truncated or corrupt"},
 		{emptyScans(64, maxScans+1), "JPEG has more than 100 scans"},
 	} {
 		if got := fmt.Sprint(CheckWhole(c.file, 64)); !strings.Contains(got, c.want) {

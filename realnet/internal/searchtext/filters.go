@@ -69,9 +69,9 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		case excludes && forgiving && (key == "from" || key == "in"):
 			err = f.exclude(key, value, me)
 		case excludes:
-			err = fmt.Errorf("%s: cannot exclude, so leave out the - before it", key)
+			err = fmt.Errorf("%s: cannot be negated, so remove the - before it", key)
 		case given[key] != "":
-			err = fmt.Errorf("%s: is there twice, and a search takes one", key)
+			err = fmt.Errorf("%s: can be used only once in a search", key)
 		default:
 			err = f.setFilter(key, value, me, now)
 			given[key] = value
@@ -94,7 +94,7 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 
 func emptyDateRangeError(given map[string]string) error {
 	if given["on"]+given["during"] != "" {
-		return errors.New("no day fits all the dates of this search: leave one out")
+		return errors.New("no day matches all the dates in this search; remove one of them")
 	}
 	return fmt.Errorf("no day is after %s and before %s: neither filter includes its own day",
 		given["after"], given["before"])
@@ -108,7 +108,7 @@ var traitFilters = map[string]replica.Traits{
 func (f *Filters) setTrait(filter string, excludes bool) error {
 	switch trait := traitFilters[strings.TrimSuffix(strings.ToLower(filter), "s")]; {
 	case trait == 0:
-		return fmt.Errorf("%s is no filter in Parley, which has from:, in:, before:, after:, on:, during:, has:link, "+
+		return fmt.Errorf("%s is not a filter. Parley supports from:, in:, before:, after:, on:, during:, has:link, "+
 			"has:file and is:thread. To find this text, put it in quotes", filter)
 	case excludes:
 		f.Without |= trait
@@ -116,7 +116,7 @@ func (f *Filters) setTrait(filter string, excludes bool) error {
 		f.With |= trait
 	}
 	if f.With&f.Without != 0 {
-		return fmt.Errorf("%s is there with and without a -: leave one out", filter)
+		return fmt.Errorf("%s is both included and excluded; remove one of them", filter)
 	}
 	return nil
 }

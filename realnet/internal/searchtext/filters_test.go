@@ -46,8 +46,8 @@ func TestCutFilters(t *testing.T) {
 		`from:""`:                            "from: needs a person",
 		"in:#":                               "in: needs a room or a person",
 		"in:@":                               "in: needs a room or a person",
-		"in:#a in:#b":                        "in: is there twice",
-		"x -before:today":                    "cannot exclude",
+		"in:#a in:#b":                        "in: can be used only once",
+		"x -before:today":                    "cannot be negated",
 		"after:2026-03-01 before:2026-03-02": "no day is after 2026-03-01 and before 2026-03-02",
 	} {
 		for _, forgiving := range []bool{false, true} {
@@ -74,14 +74,14 @@ func TestForgivingFilters(t *testing.T) {
 		"during:month":            "2026-04-01|2026-05-01",
 		"during:year on:march":    "2026-03-01|2026-04-01",
 		"on:march during:2026":    "2026-03-01|2026-04-01",
-		"on:today during:2025":    "no day fits",
+		"on:today during:2025":    "no day matches",
 		"on:lunch":                "is not a date; use a value such as on:",
-		"-on:today":               "on: cannot exclude",
-		"has:link -has:link":      "with and without",
-		"has::eyes:":              "has::eyes: is no filter",
-		"a is:saved":              "is:saved is no filter",
-		"to:me":                   "to:me is no filter",
-		"with: @ada":              "with:@ada is no filter",
+		"-on:today":               "on: cannot be negated",
+		"has:link -has:link":      "both included and excluded",
+		"has::eyes:":              "has::eyes: is not a filter",
+		"a is:saved":              "is:saved is not a filter",
+		"to:me":                   "to:me is not a filter",
+		"with: @ada":              "with:@ada is not a filter",
 	} {
 		f, err := CutFilters(text, "eve", now, true)
 		got := fmt.Sprintf("%s|%d|%d|%s|%s %v", f.Words, f.With, f.Without, day(f.Since), day(f.Until), err)

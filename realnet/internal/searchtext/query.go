@@ -44,7 +44,7 @@ type phrase struct {
 // forgiving.
 func ParseQuery(text string, forgiving bool) (q Query, err error) {
 	if len(text) > maxQueryBytes {
-		return q, fmt.Errorf("the search has %d bytes, at most %d", len(text), maxQueryBytes)
+		return q, fmt.Errorf("the search has %d bytes, but the limit is %d", len(text), maxQueryBytes)
 	}
 	count := 0
 	for _, part := range splitQuery(text) {
@@ -62,7 +62,7 @@ func ParseQuery(text string, forgiving bool) (q Query, err error) {
 	}
 	switch {
 	case count == 0:
-		return Query{}, errors.New("the search has no word: punctuation is not indexed")
+		return Query{}, errors.New("the search contains no words; punctuation is not indexed")
 	case len(q.phrases)+len(q.excluded) > maxWords || count > maxTerms:
 		return Query{}, fmt.Errorf("the search is too long: at most %d words, or %d in quotes", maxWords, maxTerms)
 	}

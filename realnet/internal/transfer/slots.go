@@ -27,7 +27,7 @@ type userSlots struct {
 // The errors that Take returns when no slot becomes free in time.
 var (
 	ErrAllBusy    = errors.New("all slots are taken")
-	ErrPersonBusy = errors.New("all slots of this person are taken")
+	ErrPersonBusy = errors.New("this account has too many transfers in progress")
 )
 
 // NewSlots returns a limiter with all slots in total, of which one user may hold at most ofOne.

@@ -142,7 +142,7 @@ func TestManageCustomEmoji(t *testing.T) {
 		['empty.png', '']]`)
 	bob.sees(".team-emoji [role=status]", "6 files: 1 added, 1 unchanged, 4 rejected.")
 	for _, cause := range []string{
-		"<img src=x>.pngIt is a text file", "cut off", "is empty", "Another emoji",
+		"<img src=x>.pngIt is a text file", "truncated", "is empty", "Another emoji",
 	} {
 		bob.sees(".team-emoji li", cause)
 	}

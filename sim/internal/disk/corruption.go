@@ -46,7 +46,7 @@ func (d *Disk) check() error {
 // HeadIntact returns an error if the stored term and vote are corrupt.
 func (d *Disk) HeadIntact() error {
 	if slices.ContainsFunc(d.Scars, func(s Scar) bool { return s.Index == 0 && s.Row.Table == nil }) {
-		return corruptionError{"the row of term and vote does not have the sum it was written with"}
+		return corruptionError{"the row of term and vote does not match its checksum"}
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func (d *Disk) RowDamage() string {
 		case s.Gone:
 			return "the rows do not have the digest that was saved"
 		default:
-			return fmt.Sprintf("table %s: a row does not have the sum it was written with", s.Row.Table.Name)
+			return fmt.Sprintf("table %s: a row does not match its checksum", s.Row.Table.Name)
 		}
 	}
 	return ""
@@ -99,7 +99,7 @@ func (d *Disk) verify(r row.Row) error {
 		if err := s.checkDetectable(); err != nil {
 			return err
 		}
-		return corruptionError{fmt.Sprintf("table %s: a row does not have the sum it was written with", r.Table.Name)}
+		return corruptionError{fmt.Sprintf("table %s: a row does not match its checksum", r.Table.Name)}
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (d *Disk) verify(r row.Row) error {
 // intact returns an error if the entry at an index is corrupt.
 func (d *Disk) intact(at raft.Index) error {
 	if s := d.ScarAt(at); s != nil {
-		return corruptionError{fmt.Sprintf("entry %d does not have the sum it was written with", at)}
+		return corruptionError{fmt.Sprintf("entry %d does not match its checksum", at)}
 	}
 	return nil
 }

@@ -289,7 +289,7 @@ func TestOneWitnessStopsAnOldImage(t *testing.T) {
 		}
 		w.run(w.now + 3*time.Second)
 		w.recover()
-		if w.failure != nil || !strings.Contains(s.Halted, "seen it opened") {
+		if w.failure != nil || !strings.Contains(s.Halted, "seen it start") {
 			t.Errorf("somebody has not seen it: %t: %v, halted: %q", unseen, w.failure, s.Halted)
 		}
 	}
@@ -373,9 +373,9 @@ func TestAnOldImageIsNoticed(t *testing.T) {
 		lives, more int // after the copy was made, and after it was put back, unseen by anybody
 		want        string
 	}{
-		{"fewer lives than were seen", 2, 0, "has seen it opened for the 3rd time, and now it is the 2nd"},
-		{"as many", 1, 0, "in another life"},
-		{"more", 1, 4, "in another life"},
+		{"fewer lives than were seen", 2, 0, "has already seen it start for the 3rd time, but this is its 2nd start"},
+		{"as many", 1, 0, "a different copy"},
+		{"more", 1, 4, "a different copy"},
 		{"the same life", 0, 0, "it acknowledged entry"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

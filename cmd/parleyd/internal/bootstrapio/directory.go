@@ -45,7 +45,7 @@ func checkCanCreate(cfg Config) error {
 		return nil
 	case errors.Is(err, realnet.ErrExists):
 		return cli.Misconfigured(err,
-			"a founder needs an empty directory: choose another --data, or move this one away")
+			"the data directory must be empty: choose another --data, or move this one away")
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func readMessage(from io.Reader) (m message, err error) {
 	// Reject a request without a sender, because a zero sender would match the state of an initial server that has made
 	// no promise yet.
 	if m.Request.Round != 0 && m.Request.From == 0 {
-		return message{}, errors.New("the request names no sender")
+		return message{}, errors.New("the request has no sender")
 	}
 	return m, nil
 }

@@ -84,7 +84,7 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 func acceptTLS(conn net.Conn, secretFile string) net.Conn {
 	return tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.Contains(hello.SupportedProtos, alpnProtocol) {
-			return nil, errors.Join(errors.New("the caller is no founder"), conn.Close())
+			return nil, errors.Join(errors.New("the caller is not in --founders"), conn.Close())
 		}
 		return tlsConfig(secretFile)
 	}})

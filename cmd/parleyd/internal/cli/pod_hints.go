@@ -102,7 +102,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`stop the server and (?:give|run) this command again`, "hold the pod with  {hold}  and run this command again"},
 	{`stop this server, delete (\S+) in its directory, and start it`,
 		"hold its pod, delete $1 in its directory ({shell}), and end the hold"},
-	{`start the server: it fetches`, "end the pod's hold, if it has one: the server fetches"},
+	{`start the server: it will fetch`, "end the pod's hold, if it has one: the server will fetch"},
 	{`start it, and run parleyd verify`, "end the hold with  {unhold}  and run parleyd verify"},
 	{`[,;]? then start the server again`, ". Kubernetes restarts the server automatically"},
 	{`then restart the server`, "then delete its pod, which keeps the volume"},
@@ -182,7 +182,7 @@ func (p Pod) rewrite(text string) string {
 // kept, with instructions for getting a shell appended.
 var needsShell = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(Delete that folder|[Rr]emove the (file|link)|is damaged: delete it|is corrupt, remove it|` +
-		`Delete it, if no other server|uses that folder, delete|delete it yourself|delete its line|[Dd]elete (the )?damaged copies)` +
+		`Delete it, if no other server|uses that folder, delete|delete it (yourself|manually)|delete its line|[Dd]elete (the )?damaged copies)` +
 		`(\.?[^.:,;"\\\n ]| \.?[^.:,;"\\\n ])*`)
 })
 

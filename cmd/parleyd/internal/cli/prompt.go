@@ -116,7 +116,7 @@ func ReadToken(token string, io Stdio) (string, error) {
 	token, err := textio.NewReader(io.In).Token(io.Err, "Token: ")
 	if errors.Is(err, goio.EOF) {
 		return "", &Error{ExitNo, errors.New("no token found on standard input"),
-			"run this in a terminal and paste the token when it asks, or pipe the token in"}
+			"run this in a terminal and paste the token at the prompt, or pipe it to standard input"}
 	}
 	if err != nil {
 		return "", fmt.Errorf("read the token: %w", err)

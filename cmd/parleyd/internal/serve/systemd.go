@@ -20,7 +20,7 @@ import (
 // because the first server to start would then time out waiting for the others.
 func announce(ctx context.Context, server *realnet.Server, line *progress.Line, log *slog.Logger) (end func()) {
 	if err := notifySystemd("READY=1"); err != nil {
-		log.Warn("cannot tell systemd that the server is ready", "err", err)
+		log.Warn("cannot notify systemd that the server is ready", "err", err)
 	}
 	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // informational, so errors are ignored
 	return daemon.Background(ctx, func(open context.Context) {

@@ -86,7 +86,7 @@ func (e *exportCommand) run(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	cli.OutliveBrokenPipes() // dying from SIGPIPE would leave a copy of all data behind
-	err = storage.InScratch(ctx, "choose another place for the export", []string{beside}, func(own string) error {
+	err = storage.InScratch(ctx, "choose another path for the export", []string{beside}, func(own string) error {
 		draft := filepath.Join(own, "export.zip")
 		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)},
 			func(scratch string) error { return e.write(ctx, draft, scratch) })

@@ -161,7 +161,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	if err := errors.Join(mustNotExist(c.file), c.mustNotExist(c.file)); err != nil {
 		return err
 	}
-	return InScratch(ctx, "choose another place for the backup", []string{beside}, func(out string) error {
+	return InScratch(ctx, "choose another path for the backup", []string{beside}, func(out string) error {
 		if !c.willEncrypt() {
 			return c.toFile(ctx, io, home, out, out)
 		}

@@ -39,7 +39,7 @@ URL of the backups, and defaults to that of the server. Without a server, pass -
 		Example: "  parleyd backup cat > chat.backup\n  parleyd backup cat --at latest --identity key.txt > chat.backup",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) > 1 {
-				return cli.Usage("backup cat takes one NAME at most")
+				return cli.Usage("backup cat accepts at most one NAME")
 			}
 			if cmd.Flags().Changed("recipient") {
 				if c.recipients, err = backupcrypt.ParseRecipients(strings.Join(recipients, "\n")); err != nil {
@@ -85,7 +85,7 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 		err = catUnchanged(ctx, std.Out, found)
 	case encrypted && accessOf(ctx).identities == nil:
 		return cli.Fail(cli.ExitNo,
-			fmt.Errorf("%s is encrypted, so only its key can join it with its files", found.Path()),
+			fmt.Errorf("%s is encrypted, so its key is needed to add the attachments", found.Path()),
 			"add  --identity - < FILE  with the file that age-keygen wrote")
 	default:
 		err = c.catWithFiles(ctx, std, found.Path(), encrypted)
@@ -106,7 +106,7 @@ func (c *creation) reportCat(std cli.Stdio) error {
 	return nil
 }
 
-const otherBackupRemedy = "parleyd backup list shows the others"
+const otherBackupRemedy = "to see the other backups, run parleyd backup list"
 
 func catUnchanged(ctx context.Context, out io.Writer, found schedule.Listed) error {
 	r, err := found.Store.Get(ctx, found.Name)

@@ -101,7 +101,7 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 			cli.Either(named, "", "their flag and "))
 		if otherHistory {
 			fmt.Fprintln(io.Err,
-				"warning: those of --before-restore may hold what this cluster has lost. In a drill they are the live cluster's")
+				"warning: the --before-restore backups may contain data that this cluster has lost. In a test restore, they belong to the live cluster")
 		}
 	}
 	return err
@@ -115,7 +115,7 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	}
 	_, o, err := readExternalConfig(ctx, d.data)
 	if err != nil {
-		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
+		return fmt.Errorf("nothing was deleted: cannot check whether the restore is confirmed: %w", err)
 	}
 	if o.KeysInherited {
 		return cli.Fail(cli.ExitNo,
@@ -134,7 +134,7 @@ func (d *deleteFlags) shouldKeep(ctx context.Context, f *schedule.Folder, l sche
 		return true, cli.Either(l.IsUnencrypted && *d.kinds[schedule.LeftoverUnencrypted],
 			"it is unencrypted too, but needs --"+l.Kind.Flag, "")
 	case l.Kind == schedule.LeftoverRenamed && !f.IsOfThisCluster(ctx, l.Name):
-		return true, "nothing shows that it is a backup of this cluster. If nobody needs it, delete it yourself"
+		return true, "it cannot be identified as a backup of this cluster. If you don't need it, delete it manually"
 	}
 	return false, ""
 }
@@ -153,7 +153,7 @@ func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*schedul
 	case err != nil:
 		return nil, err
 	case plan.Dir == "":
-		fmt.Fprintln(io.Err, "warning: this server makes no new backups")
+		fmt.Fprintln(io.Err, "warning: this server is not taking new backups")
 	case d.yes && (!found.HasGood || (*d.kinds[schedule.LeftoverUnencrypted] && found.IsUnencrypted)):
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted, because this server would have no valid backup left"),
 			"run parleyd status to see why, and try again after the next backup")
@@ -169,8 +169,8 @@ func deleteLeftovers(ctx context.Context, io cli.Stdio, f *schedule.Folder) erro
 	if err := f.DeleteLeftovers(ctx, func(path string) { fmt.Fprintln(io.Out, "deleted", cli.OneLine(path)) }); err != nil {
 		return err
 	}
-	fmt.Fprintf(io.Err, "the files that only they needed are gone too%s\n",
-		cli.Either(f.Traits().IsMetered, "; parleyd status follows within ten minutes", ""))
+	fmt.Fprintf(io.Err, "the attachments that only those backups needed were deleted too%s\n",
+		cli.Either(f.Traits().IsMetered, "; parleyd status shows the change within ten minutes", ""))
 	if f.Traits().KeepsDeleted {
 		fmt.Fprintln(io.Err, "warning:", schedule.KeptBackupsWarning)
 	}

@@ -118,9 +118,9 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	}
 	noRoom := func(free int64) error {
 		return cli.Fail(cli.ExitDisk,
-			fmt.Errorf("no room for the backup in %s: with its files it needs about %s, and %s are free",
+			fmt.Errorf("not enough disk space for the backup in %s: it needs about %s with its attachments, and %s are free",
 				filepath.Dir(own), cli.Size(needed).Rounded(), cli.Size(free).Rounded()),
-			"make room there, or choose another place. FILE may be - for standard output")
+			"free up disk space or choose another path. Pass - as FILE to write to standard output")
 	}
 	free, known := realnet.FreeSpace(own)
 	if known && free < needed {
@@ -211,7 +211,7 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
-		"keep it, because everything else is included. Start the servers that are down, and make another. parleyd files shows who has each file")
+		"keep it, because everything else is included. Start the servers that are down, and create another backup. To see which servers have each file, run parleyd files")
 }
 
 // backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator
@@ -230,7 +230,7 @@ func backupSources(ctx context.Context, file string, b *backup.Backup, named []s
 	return s, s.addNamed(ctx, named)
 }
 
-var errTruncatedBackup = errors.New("its end is missing or damaged, but its rows are sound")
+var errTruncatedBackup = errors.New("its end is missing or corrupt, but its rows are intact")
 
 // verifyFiles checks the SHA-256 of each attachment of a backup.
 func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backup, named []string) error {
@@ -251,7 +251,7 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 	switch {
 	case b.Contents == backup.CutShort:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
-			"copy it again. If there is no better one, restore it with --damaged")
+			"copy it again. If there is no intact copy, restore it with --damaged")
 	case t.unexpected() == 0:
 		return nil
 	case b.Contents == backup.Beside:
@@ -322,7 +322,7 @@ func checkSpaceForFiles(b *backup.Backup, dir string) error {
 		nearest = filepath.Dir(nearest)
 	}
 	if free, known := realnet.FreeSpace(nearest); len(stored) > 0 && known && free < needed {
-		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for %s in %s: the restore needs about %s, and %s are free",
+		return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough disk space for %s in %s: the restore needs about %s, and %s are free",
 			cli.CountOfFiles(int64(len(stored))), folder, cli.Size(needed).Rounded(), cli.Size(free).Rounded()),
 			noSpaceHint(dir))
 	}
@@ -330,7 +330,7 @@ func checkSpaceForFiles(b *backup.Backup, dir string) error {
 }
 
 func noSpaceHint(dir string) string {
-	return "nothing was changed. Add --without-files to restore all else, or make " + filepath.Join(dir, "files") +
+	return "nothing was changed. Add --without-files to restore everything else, or make " + filepath.Join(dir, "files") +
 		" a link to an empty folder on a larger disk"
 }
 

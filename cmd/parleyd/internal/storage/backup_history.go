@@ -68,7 +68,7 @@ is unusable or a branch cannot be restored to its end, and still lists the rest.
 		Example: "  parleyd backup history --identity key.txt",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return cli.Usage("backup history takes one LOCATION at most")
+				return cli.Usage("backup history accepts at most one LOCATION")
 			}
 			return showHistory(cmd.Context(), std, append(args, "")[0], scratch, asJSON)
 		},

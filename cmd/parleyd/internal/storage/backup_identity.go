@@ -126,8 +126,8 @@ func countStandardInput(names []string) (n int) {
 }
 
 var errTwoInputs = cli.Fail(cli.ExitUsage,
-	errors.New("only one thing can come from standard input: give --identity a file"),
-	"only a key and its backup can come together, the key first:  cat KEY_FILE BACKUP | COMMAND")
+	errors.New("only one input can be read from standard input, so pass a file to --identity"),
+	"to pipe both a key and its backup, send the key first:  cat KEY_FILE BACKUP | COMMAND")
 
 // splitKeys separates the secret keys from the backup that follows them on standard input. Piping both means that the
 // keys never have to be on this machine's disk.
@@ -150,7 +150,7 @@ const identityRemedy = "nothing was changed. --identity takes the file that age-
 
 func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) {
 	if backupcrypt.IsSecret(file) {
-		return nil, cli.Usage("--identity takes the name of a file, not the key itself: others can see a command line")
+		return nil, cli.Usage("--identity takes a file name, not the key itself, because other users can see command lines")
 	}
 	from := std.In
 	if !cli.IsStandardInput(file) {
@@ -158,12 +158,12 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 		if err != nil {
 			return nil, cli.Misconfigured(fmt.Errorf("--identity: %w", err),
 				cli.Either(errors.Is(err, fs.ErrPermission),
-					"nothing was changed. Let your shell read it:  --identity - < FILE", identityRemedy))
+					"nothing was changed. Redirect the file instead:  --identity - < FILE", identityRemedy))
 		}
 		defer f.Close()
 		from = f
 	} else if _, typed := cli.TerminalOf(std); typed {
-		return nil, cli.Usage("--identity - reads a pipe or a file, not a terminal: add  < FILE")
+		return nil, cli.Usage("--identity - cannot read from a terminal: add  < FILE")
 	}
 	keys, err := backupcrypt.ReadIdentities(from)
 	if err != nil {
@@ -176,7 +176,7 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 func keyError(name string, err error) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err),
 		cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
-			"nothing was changed. A backup needs the key that was in use when it was made; --identity may be given once for each key that you have"))
+			"nothing was changed. A backup needs the key that was in use when it was created. Repeat --identity for each key that you have"))
 }
 
 // openDecrypted returns a reader of a backup's plaintext, and the file to close afterwards. An encrypted backup is
@@ -204,7 +204,7 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 		if a.salvageDir != "" {
 			return spoolIntactPrefix(ctx, stream, a.salvageDir, info.Size())
 		}
-		remedy += "; if there is no better one, restore it with --damaged"
+		remedy += "; if there is no intact copy, restore it with --damaged"
 	}
 	return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), remedy)
 }

@@ -169,7 +169,7 @@ func newestBackups(ctx context.Context, folder objstore.Store) (string, error) {
 		return "", err
 	}
 	schedule.SortNewestFirst(found)
-	hint := fmt.Sprintf("name one. These are the newest of %d:", len(found))
+	hint := fmt.Sprintf("specify a backup. These are the newest of %d:", len(found))
 	for _, b := range found[:min(len(found), 10)] {
 		hint += "\n  " + shell.Path(b.Path()) + cli.Either(b.IsInFuture(), "  # dated in the future", "")
 	}

@@ -86,7 +86,7 @@ func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit,
-		c.unavailableError(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
+		c.unavailableError(home, fmt.Sprintf("did not send the backup within %v", status.BackupLimit)))
 	defer cancel()
 	var arriving atomic.Bool
 	watcher.Go(func() { giveUp(c.watchServer(ctx, home, &arriving)) })

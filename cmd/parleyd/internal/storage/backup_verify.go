@@ -154,7 +154,7 @@ func findWriters(ctx context.Context, file string) (found []writer) {
 func (w writer) complain(io cli.Stdio, c schedule.Complaint) {
 	name := realnet.NodeName(w.home.ID)
 	if err := schedule.Complain(w.data, w.plan, c); err != nil {
-		fmt.Fprintf(io.Err, "warning: cannot tell %s that its backups are damaged: %v\n", name, err)
+		fmt.Fprintf(io.Err, "warning: cannot notify %s that its backups are corrupt: %v\n", name, err)
 	} else {
 		fmt.Fprintf(io.Err, "%s will check its backups and take a new one. To follow the repair, run parleyd status.\n", name)
 	}

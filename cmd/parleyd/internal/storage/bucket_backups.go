@@ -69,7 +69,7 @@ func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.
 	}
 	folder, name := at.Split()
 	if !strings.HasSuffix(name, ".backup") {
-		return chooseBackupError(ctx, at, errors.New("the URL names no backup"))
+		return chooseBackupError(ctx, at, errors.New("the URL does not refer to a backup"))
 	}
 	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
 		kept := filepath.Join(own, "backup")
@@ -117,7 +117,7 @@ func chooseBackupError(ctx context.Context, folder bucket.Location, why error) e
 	}
 	if hint == "" {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", folder),
-			"give the URL that --backups had, with its prefix")
+			"pass the URL that you passed to --backups, including its prefix")
 	}
 	return cli.Fail(cli.ExitUsage, why, hint)
 }

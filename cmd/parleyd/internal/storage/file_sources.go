@@ -169,7 +169,7 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 	info, err := os.Stat(name)
 	if err != nil && !cli.IsStandardInput(name) {
 		return cli.Misconfigured(fmt.Errorf("look for files: %w", err),
-			"name a backup, a folder of scheduled backups, or a server's directory")
+			"specify a backup, a folder of scheduled backups or a server's data directory")
 	}
 	if name != "-" && err == nil && info.IsDir() {
 		for _, folder := range []string{

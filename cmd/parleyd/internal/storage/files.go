@@ -141,10 +141,10 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 		return err
 	}
 	if n := len(views) - len(shown); n > 0 {
-		fmt.Fprintf(io.Out, "and %d more: --all lists them\n", n)
+		fmt.Fprintf(io.Out, "and %d more; pass --all to list them\n", n)
 	}
 	if len(views[0].HeldBy) == 0 {
-		fmt.Fprintf(io.Err, "to take files that no server holds from a backup or an old directory:  %s\n",
+		fmt.Fprintf(io.Err, "to import missing files from a backup or an old data directory:  %s\n",
 			cli.DirOf(data).Command("parleyd files import SOURCE"))
 	}
 	return nil
@@ -224,17 +224,17 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 		}
 	}
 	fmt.Fprintf(io.Out,
-		"declared %s lost. Keep the directories of the servers that are gone, in case they can still be read\n",
+		"marked %s as lost. Keep the data directories of the lost servers in case they can still be read\n",
 		cli.CountOfFiles(int64(len(ids))))
 	return nil
 }
 
 func confirmLoss(ctx context.Context, io cli.Stdio, n int) error {
-	const effect = "people see these files as lost, no alert reports them, and the cluster may give up the servers that have their last copies"
+	const effect = "users will see these files as lost, alerts will ignore them, and the servers that have their last copies can be removed"
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to do it; "+filesImportHint)
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to confirm; "+filesImportHint)
 	}
-	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to give up %s: ",
+	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to abandon %s: ",
 		effect, cli.CountOfFiles(int64(n))), false)
 	if err == nil && !strings.EqualFold(strings.TrimSpace(answer), "lost") {
 		err = errors.New("nothing was changed")
@@ -266,7 +266,7 @@ attachments become available again. The exit code is 1 if any are still missing.
 
 func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, sources []string) error {
 	if len(sources) == 0 {
-		return cli.Usage("name a backup, a folder of scheduled backups, or a server's directory")
+		return cli.Usage("specify a backup, a folder of scheduled backups or a server's data directory")
 	}
 	if data == "" {
 		return cli.ErrNoData
@@ -290,13 +290,13 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
 	if runs {
 		if err := realnet.FindFiles(ctx, data); err != nil {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("tell the server of the files: %w", err),
-				"it finds them when it starts again")
+			return cli.Fail(cli.ExitNo, fmt.Errorf("notify the server of the imported files: %w", err),
+				"the server will find them when it restarts")
 		}
 	}
 	if n := int64(len(t.missing)); n > 0 {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("this server is still missing %s", cli.CountOfFiles(n)),
-			"try other backups, and the directories of old servers")
+			"try other backups or the data directories of old servers")
 	}
 	return nil
 }

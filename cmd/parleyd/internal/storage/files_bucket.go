@@ -41,7 +41,7 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case len(args) > 1 || *data == "":
-				return cli.Usage("it is parleyd files %s --data DIR", cmd.Use)
+				return cli.Usage("usage: parleyd files %s --data DIR", cmd.Use)
 			case len(args) == 0:
 				return showBucket(cmd.Context(), io, *data)
 			case args[0] == setup.Off:
@@ -124,13 +124,13 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 	fmt.Fprintf(io.Err, "Existing files are being moved there. To check the progress: %s\n",
 		cli.DirOf(data).Command("parleyd files bucket"))
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
-		fmt.Fprintf(io.Err, "keep %s until all have moved. Its objects are not deleted\n", o.Bucket.Place())
+		fmt.Fprintf(io.Err, "keep %s until all files have moved. Its objects are not deleted\n", o.Bucket.Place())
 	}
 	if ownFiles(ctx, data).GetBucketKeepsDeleted() {
 		fmt.Fprintln(io.Err, "warning:", status.KeptFilesWarning)
 	}
 	if len(home.Servers()) > 1 {
-		fmt.Fprintln(io.Err, "only this server was tried, and all need credentials. "+credentialsAdvice(data))
+		fmt.Fprintln(io.Err, "only this server was tested, and every server needs the credentials. "+credentialsAdvice(data))
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func disableBucket(ctx context.Context, io cli.Stdio, data string) error {
 			return err
 		}
 		fmt.Fprintf(io.Err,
-			"each server needs room for all files, and fetches them now. Keep %s and the credentials until\n"+
+			"each server is now downloading all files, and needs disk space for them. Keep %s and the credentials until\n"+
 				"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(),
 			cli.DirOf(data).Command("parleyd status"))
 	}
@@ -168,7 +168,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s, in the folder %s\n", o.Bucket.URL, o.Bucket.Folder)
 	if o.BucketInherited {
 		fmt.Fprintf(io.Out,
-			"this cluster was restored, so it only reads there, and keeps its files on its disks. If it replaces the old one: %s\n",
+			"this cluster was restored, so it only reads from the bucket and stores new files on its disks. If it replaces the old one: %s\n",
 			cli.DirOf(data).Command("parleyd confirm-restore"))
 	}
 	keys, _ := realnet.ReadKeys(data) // without keys, the servers omit the details
@@ -177,7 +177,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 			return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError)
 		})
 		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"),
-			cli.Either(needsKey, credentialsAdvice(data), "correct the cause above, and they go on by themselves"))
+			cli.Either(needsKey, credentialsAdvice(data), "fix the cause above, and the servers will retry automatically"))
 	}
 	return nil
 }

@@ -82,9 +82,9 @@ func whoHasMore(h *realnet.Home) string {
 	if h.Alone() {
 		return ""
 	}
-	return fmt.Sprintf("%s does not run, and another server may have more. If a majority runs, back up one of those: that has everything\n"+
-		"acknowledged. Else look at %d of the servers' directories (parleyd log inspect): the log that ends with the highest term,\n"+
-		"and in that with the highest entry, has it\n", realnet.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
+	return fmt.Sprintf("%s is not running, and another server may have newer data. If a majority is running, back up one of\n"+
+		"those servers. Otherwise, run parleyd log inspect on %d of the data directories. The log with the highest last term, and\n"+
+		"then the highest last entry, has every acknowledged message\n", realnet.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
 }
 
 // checkLog follows the chain from the compacted entry to the last.
@@ -97,7 +97,7 @@ func checkLog(rec replica.Recovered) error {
 		case e.Index != last.Index+1:
 			return fmt.Errorf("entry %d follows entry %d", e.Index, last.Index)
 		case e.Term < last.Term:
-			return fmt.Errorf("entry %d is of term %d, the one before of %d", e.Index, e.Term, last.Term)
+			return fmt.Errorf("entry %d has term %d, but the previous entry has term %d", e.Index, e.Term, last.Term)
 		case e.Chain != want:
 			return fmt.Errorf("entry %d: its chain is %v, want %v", e.Index, e.Chain, want)
 		}

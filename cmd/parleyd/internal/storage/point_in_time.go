@@ -317,7 +317,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, fi
 			continue
 		}
 		if first != nil {
-			fmt.Fprintln(remarks, "warning: trying another copy, because the first has failed:", cli.OneLine(first.Error()))
+			fmt.Fprintln(remarks, "warning: trying another copy because the first one failed:", cli.OneLine(first.Error()))
 		}
 		_ = os.Remove(file) // of a failed attempt
 		var result backuplog.Replayed

@@ -88,7 +88,7 @@ func (l *backupLocation) explainChoice(err error, target backuplog.Target) error
 		}
 	}
 	if len(l.skipped) > 0 {
-		hint += "\nThere may be more, because the command has " + l.describeSkipped()
+		hint += "\nThere may be more, because the command " + l.describeSkipped()
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", wanted, err), hint)
 }

@@ -34,7 +34,7 @@ func ScratchFlag(cmd *cobra.Command, to *string, multiple, usual string) {
 }
 
 // ScratchRemedy is the hint shown when the default location for temporary data is unusable.
-const ScratchRemedy = "--scratch DIR takes another place"
+const ScratchRemedy = "choose another directory with --scratch DIR"
 
 const scratchPrefix = ".parley-scratch-"
 
@@ -61,7 +61,7 @@ func InScratch(ctx context.Context, hint string, places []string, do func(dir st
 	}()
 	err = do(dir)
 	if err != nil && ctx.Err() != nil {
-		return errors.New("interrupted: nothing was written, and temporary data is removed")
+		return errors.New("interrupted; nothing was written, and the temporary data was removed")
 	}
 	return err
 }
@@ -151,8 +151,8 @@ func scratchError(err error, dir string, need int64) error {
 		amounts = fmt.Sprintf("more than the free %s are needed, or a quota or the inodes have run out",
 			cli.Size(free).Rounded())
 	}
-	return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for temporary data in %s: %s: %w", dir, amounts, err),
-		"make room there, or choose another place: --scratch DIR")
+	return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough disk space for temporary data in %s: %s: %w", dir, amounts, err),
+		"free up disk space, or choose another directory with --scratch DIR")
 }
 
 // FolderFor returns the parent directory of a file that is about to be created, and checks that it exists.

@@ -24,7 +24,7 @@ type StreamBuffer struct {
 }
 
 // StreamRemedy is the hint for an empty or truncated stream.
-const StreamRemedy = "send all of it again. kubectl exec and docker exec need -i for that, and no -t"
+const StreamRemedy = "send the whole file again. With kubectl exec or docker exec, pass -i and omit -t"
 
 // Keep buffers the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
 func (s StreamBuffer) Keep(ctx context.Context, name string, in io.Reader) (*os.File, error) {
@@ -43,14 +43,14 @@ func (s StreamBuffer) Keep(ctx context.Context, name string, in io.Reader) (*os.
 	}
 	w, err := s.create(ctx)
 	if err != nil {
-		return nil, cli.Misconfigured(fmt.Errorf("make a file for temporary data: %w", err), ScratchRemedy)
+		return nil, cli.Misconfigured(fmt.Errorf("create a temporary file: %w", err), ScratchRemedy)
 	}
 	line := progress.From(ctx)
 	defer line.Start("reading "+StreamName(name), 0, progress.Bytes)()
 	if err := CopyUntil(ctx, w, line.Reader(in)); err != nil {
 		_ = w.file.Close() // release the space first, because the error reports free space
 		if ctx.Err() != nil {
-			return nil, errors.New("interrupted: nothing was written, and temporary data is removed")
+			return nil, errors.New("interrupted; nothing was written, and the temporary data was removed")
 		}
 		return nil, scratchError(fmt.Errorf("read %s: %w", StreamName(name), err), w.dir, 0)
 	}
@@ -120,9 +120,9 @@ func (w *bufferWriter) capacity() int64 {
 
 func (w *bufferWriter) Write(p []byte) (int, error) {
 	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < bufferReserve {
-		full := fmt.Errorf("no room for temporary data in %s: the server needs the last %s of that disk",
+		full := fmt.Errorf("not enough disk space for temporary data in %s: the server needs the last %s of that disk",
 			w.dir, cli.Size(bufferReserve).Rounded())
-		return 0, cli.Fail(cli.ExitDisk, full, "make room there, or choose another place: --scratch DIR")
+		return 0, cli.Fail(cli.ExitDisk, full, "free up disk space, or choose another directory with --scratch DIR")
 	}
 	return w.file.Write(p)
 }

@@ -78,7 +78,7 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 			"start it, and run parleyd verify again: then it fetches them from the other servers"))
 }
 
-const filesImportHint = "parleyd files import SOURCE takes them from a backup"
+const filesImportHint = "to import them from a backup, run parleyd files import SOURCE"
 
 // ownFiles returns the attachment status of the server running in data, or nil if it isn't running or doesn't report
 // one.
@@ -108,7 +108,7 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 		line.Add(n)
 		if damaged {
 			bad++
-			fmt.Fprintf(out, "damaged or missing: file %d\n", key.ID)
+			fmt.Fprintf(out, "corrupt or missing: file %d\n", key.ID)
 		} else {
 			good++
 			bytes += n
@@ -123,6 +123,6 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 	if bad == 0 {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("it had no good copy of %s", cli.CountOfFiles(bad)),
-		"it fetches them from the other servers. parleyd files shows those that it still lacks, and "+filesImportHint)
+	return cli.Fail(cli.ExitNo, fmt.Errorf("it had no intact copy of %s", cli.CountOfFiles(bad)),
+		"it fetches them from the other servers. parleyd files shows those that are still missing, and "+filesImportHint)
 }

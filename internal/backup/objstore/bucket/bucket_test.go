@@ -255,7 +255,7 @@ func TestFailuresSayWhy(t *testing.T) {
 		fault fault
 		want  string
 	}{
-		{refuse(404, "NoSuchBucket", ""), "there is no such bucket"},
+		{refuse(404, "NoSuchBucket", ""), "the bucket does not exist"},
 		{refuse(403, "SignatureDoesNotMatch", testSecret), "the secret key is wrong"},
 		{refuse(507, "Full", "no room\nfor "+testID+" "+testSecret), "Full: no room for [hidden] [hidden]"},
 		{answer(502, "could not pass on "+testSecret[:10]), "502 Bad Gateway"},
@@ -294,7 +294,7 @@ func TestHangingBucketFails(t *testing.T) {
 			return true
 		})
 		for call, err := range f.everyCall(t.Context()) {
-			if !strings.Contains(fmt.Sprint(err), "has not answered for 10ms") {
+			if !strings.Contains(fmt.Sprint(err), "has not responded for 10ms") {
 				t.Errorf("%s: %v", call, err)
 			}
 		}

@@ -28,22 +28,22 @@ type requestError struct {
 
 func (f *requestError) Error() string { return f.text }
 
-var errNotS3 = errors.New("what answers there is no S3 service: check the host and the port")
+var errNotS3 = errors.New("the server at that address is not an S3 service: check the host and the port")
 
 // remedies maps the S3 error codes that an operator can fix to advice.
 var remedies = map[string]string{
-	"NoSuchBucket":                 "there is no such bucket: create it, or correct the URL",
-	"AccessDenied":                 "access is denied: the key needs the rights to list, read, write and delete there",
-	"InvalidAccessKeyId":           "the service does not know the access key: check " + accessKeyIDVar,
+	"NoSuchBucket":                 "the bucket does not exist: create it, or correct the URL",
+	"AccessDenied":                 "access is denied: the key needs permission to list, read, write and delete objects",
+	"InvalidAccessKeyId":           "the service does not recognise the access key: check " + accessKeyIDVar,
 	"SignatureDoesNotMatch":        "the secret key is wrong: check " + secretKeyVar,
 	"ExpiredToken":                 "the credentials have expired: renew them",
-	"RequestTimeTooSkewed":         "this machine's clock is too far from the service's: set it",
-	"AuthorizationHeaderMalformed": "the region is wrong: give it in the URL, as ?region=REGION",
-	"InvalidRegion":                "the region is wrong: give it in the URL, as ?region=REGION",
+	"RequestTimeTooSkewed":         "this machine's clock differs too much from the service's: correct the clock",
+	"AuthorizationHeaderMalformed": "the region is wrong: specify it in the URL, as ?region=REGION",
+	"InvalidRegion":                "the region is wrong: specify it in the URL, as ?region=REGION",
 	"PermanentRedirect":            "the bucket is at another host or in another region: correct the URL",
-	"InvalidObjectState":           "the object was moved to an archive: bring it back at the service, and end the lifecycle rule that moves objects",
-	"BadDigest":                    "the bytes were changed on their way",
-	"XAmzContentSHA256Mismatch":    "the bytes were changed on their way",
+	"InvalidObjectState":           "the object was archived: restore it at the service, and remove the lifecycle rule that archives objects",
+	"BadDigest":                    "the data was corrupted in transit",
+	"XAmzContentSHA256Mismatch":    "the data was corrupted in transit",
 }
 
 // translateError converts an error from the S3 library into a requestError.
@@ -58,7 +58,7 @@ func (b *Bucket) translateError(err error, k accessKeys) *requestError {
 	_, garbled := errors.AsType[*xml.SyntaxError](err)
 	switch slow, is := errors.AsType[net.Error](err); {
 	case is && slow.Timeout():
-		return &requestError{text: fmt.Sprintf("it has not answered for %v", b.idleTimeout), timedOut: true}
+		return &requestError{text: fmt.Sprintf("it has not responded for %v", b.idleTimeout), timedOut: true}
 	case errors.Is(err, errNotS3) || garbled || err == io.EOF:
 		return &requestError{text: errNotS3.Error()}
 	case errors.Is(err, io.ErrUnexpectedEOF) || strings.HasPrefix(err.Error(), "Connection closed by foreign host"):
@@ -76,9 +76,9 @@ func networkRemedy(err error) string {
 	case errors.As(err, new(*net.DNSError)):
 		return ": check the host in the URL, and this machine's DNS"
 	case op != nil && op.Op == "dial":
-		return ": check the host and the port in the URL, that the service runs, and that no firewall is in the way"
+		return ": check the host and the port in the URL, that the service is running, and that no firewall blocks it"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return ": check the host in the URL and this machine's clock, or name the root of a private authority in SSL_CERT_FILE"
+		return ": check the host in the URL and this machine's clock, or set SSL_CERT_FILE to a private CA's root certificate"
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return ": check the port in the URL"
 	}

@@ -105,7 +105,7 @@ func (l Location) check(hostname string) error {
 		return errors.New("a bucket's name has 3 to 63 letters, digits, dots and hyphens")
 	case l.scheme == "http" && !l.allowPlainHTTP && !l.IsLoopback():
 		return errors.New(
-			"with http:// the network can read and change all files: use https://, or add ?plain-http=yes for a network that you trust",
+			"with http://, anyone on the network can read and change all files: use https://, or add ?plain-http=yes for a network that you trust",
 		)
 	case l.prefix == "":
 		return nil
@@ -113,7 +113,7 @@ func (l Location) check(hostname string) error {
 	for part := range strings.SplitSeq(l.prefix, "/") {
 		if !folderName.MatchString(part) || strings.Trim(part, ".") == "" {
 			return errors.New(
-				"each part of the prefix after the bucket's name has letters, digits and _ . = - only, and is more than one or two dots",
+				"the prefix after the bucket's name may contain only letters, digits and _ . = - between slashes, and no . or .. segments",
 			)
 		}
 	}

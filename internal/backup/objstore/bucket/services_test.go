@@ -109,9 +109,9 @@ func TestRequestsKeepTheHost(t *testing.T) {
 func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
 	refused := errors.New("connection refused")
 	for want, cause := range map[string]error{
-		"that the service runs": &net.OpError{Op: "dial", Err: refused},
-		"DNS":                   &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host"}},
-		"HTTPS_PROXY":           &net.OpError{Op: "proxyconnect", Err: refused},
+		"that the service is running": &net.OpError{Op: "dial", Err: refused},
+		"DNS":                         &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host"}},
+		"HTTPS_PROXY":                 &net.OpError{Op: "proxyconnect", Err: refused},
 	} {
 		if said := new(Bucket).translateError(cause, accessKeys{}).text; !strings.Contains(said, want) || AboutCredentials(said) {
 			t.Errorf("%q, want %q", said, want)

@@ -139,7 +139,7 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 		for i, number := range v.resolveIDs(ids...) {
 			p, found := v.findAccount(number)
 			if !found {
-				refusal = slackError("invalid_users", "nobody has the id "+chat.CutText(ids[i], 40))
+				refusal = slackError("invalid_users", "no user has the ID "+chat.CutText(ids[i], 40))
 			}
 			names = append(names, p.Name)
 		}
