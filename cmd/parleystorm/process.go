@@ -63,7 +63,7 @@ func (s *processes) cut(r *round, blocks func(from, to endpointID) bool) (heal f
 // excuses attributes logged errors about a slow or full disk to the host that runs the test.
 func (s *processes) excuses(_ *server, logged []byte) bool { return hostDiskTrouble.Match(logged) }
 
-var hostDiskTrouble = regexp.MustCompile(`the disk hangs|the disk has stalled|the disk is full|has run out of`)
+var hostDiskTrouble = regexp.MustCompile(`the disk hangs|the disk is not responding, so|the disk is full|has run out of`)
 
 // process is one run of parleyd serve.
 type process struct {

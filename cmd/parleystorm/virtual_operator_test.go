@@ -154,7 +154,7 @@ func (c *machines) doChores(r *round) (func() error, error) {
 // that a copy which it had counted on is gone.
 func (c *machines) verifyAgain(v *server, failure error) error {
 	const longestFetchBackoff = 15 * time.Second
-	missing := regexp.MustCompile(`damaged or missing: file (\d+)\n`).FindAllStringSubmatch(failure.Error(), -1)
+	missing := regexp.MustCompile(`corrupt or missing: file (\d+)\n`).FindAllStringSubmatch(failure.Error(), -1)
 	if len(missing) == 0 {
 		return failure
 	}

@@ -232,7 +232,7 @@ func (c *machines) checkLastBackups() error {
 	return c.command(v, c.withKeys("backup", "verify", own[0].Path)...)()
 }
 
-var backupComplaint = regexp.MustCompile(`the backup has failed|old backups? cannot be deleted|cannot be checked or pruned`)
+var backupComplaint = regexp.MustCompile(`the backup has failed|cannot delete (an old backup|the attachments of old backups)|cannot check (or prune )?the segments`)
 
 // excusesBackup accepts a failed backup until shortly after the last fault. The status must still be clean after each.
 func (c *machines) excusesBackup(logged []byte) bool {

@@ -153,7 +153,7 @@ func TestOpenRefuses(t *testing.T) {
 	refuses(w.dir, Config{Server: w.login.Server, Name: "bob", Token: "a password"}, "a user's account")
 	b := w.open(w.dir, w.login)
 	refuses(w.dir, w.login, "another process has it open")
-	refuses(t.TempDir(), w.login, "the bot runs elsewhere")
+	refuses(t.TempDir(), w.login, "another instance of the bot")
 	w.must(b.Close())
 	refuses(w.dir, Config{Name: "other"}, "belongs to echo")
 	wrong := trust.Invitation{Servers: w.cluster.Addresses(), Keys: []trust.Key{{1, 2, 3}}}

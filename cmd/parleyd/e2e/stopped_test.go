@@ -69,7 +69,7 @@ func TestABackupOfOneOfSeveralSaysWhoHasMore(t *testing.T) {
 		s.Kill(i)
 	}
 	code, out, stderr := outcome(t, "backup", "create", filepath.Join(t.TempDir(), "b"), "--data", s.Dirs[0])
-	if code != 0 || !strings.Contains(stderr, "look at 2 of the servers' directories") ||
+	if code != 0 || !strings.Contains(stderr, "inspect on 2 of the data directories") ||
 		!strings.Contains(stderr, "of n1 ends at entry") {
 		t.Errorf("%d\n%s%s", code, out, stderr)
 	}
