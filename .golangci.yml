@@ -45,8 +45,6 @@ linters:
       - ^cmd/parley/internal/check/output.go$
       - ^cmd/parley/internal/demo/chatter.go$
       - ^cmd/parley/internal/demo/cluster.go$
-      - ^cmd/parley/internal/demo/detach_other.go$
-      - ^cmd/parley/internal/demo/detach_unix.go$
       - ^cmd/parley/internal/editor/display.go$
       - ^cmd/parley/internal/editor/display_test.go$
       - ^cmd/parley/internal/editor/editor.go$
@@ -130,8 +128,6 @@ linters:
       - ^cmd/parleyd/internal/cli/size.go$
       - ^cmd/parleyd/internal/cli/size_test.go$
       - ^cmd/parleyd/internal/serve/dev.go$
-      - ^cmd/parleyd/internal/serve/group_other.go$
-      - ^cmd/parleyd/internal/serve/group_unix.go$
       - ^cmd/parleyd/internal/serve/init.go$
       - ^cmd/parleyd/internal/serve/serve.go$
       - ^cmd/parleyd/internal/status/status.go$

@@ -142,7 +142,7 @@ func (c *cluster) close() error {
 	var wait sync.WaitGroup
 	for i, p := range c.replicas {
 		switch {
-		case p.cmd.ProcessState != nil: // it has ended, and nobody started it again
+		case p.down: // it has ended, and nobody started it again
 		case c.keep:
 			wait.Go(func() { errs[i] = p.stop() })
 		default:

@@ -63,7 +63,7 @@ func (r transferRoute) measureMemory(ctx context.Context, own *cluster, s sample
 	debug.FreeOSMemory()
 	pids := []int{os.Getpid()}
 	for _, p := range own.replicas {
-		pids = append(pids, p.cmd.Process.Pid)
+		pids = append(pids, p.child.Pid)
 	}
 	var before []float64
 	for _, pid := range pids {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	sysprocess "parley/internal/sys/process"
 	"parley/realnet/loopback"
 )
 
@@ -21,8 +22,9 @@ import (
 // loopback and has telemetry disabled. It runs without a filer, S3 gateway or TLS, which is its fastest configuration.
 type seaweed struct {
 	master    string
-	processes []*exec.Cmd
-	release   func() // releases the reserved ports
+	processes []*sysprocess.Process
+	dirs      []string // the data directory of each process
+	release   func()   // releases the reserved ports
 }
 
 func startSeaweed(program, dir string, volumes int) (w *seaweed, err error) {
@@ -59,27 +61,28 @@ func (w *seaweed) run(program, dir string, args []string) error {
 	cmd.Env = []string{"HOME=" + dir, "TMPDIR=" + dir}
 	cmd.Stdout = log
 	cmd.Stderr = log
-	if err = errors.Join(err, os.Mkdir(dir, 0o700)); err == nil {
-		err = cmd.Start()
+	if err = errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
+		return err
 	}
+	p, err := sysprocess.Start(cmd)
 	if err == nil {
-		w.processes = append(w.processes, cmd)
+		w.processes = append(w.processes, p)
+		w.dirs = append(w.dirs, dir)
 	}
 	return err
 }
 
 func (w *seaweed) close() {
-	for _, cmd := range w.processes {
-		_ = cmd.Process.Kill() // it may have exited already
-		_ = cmd.Wait()
+	for _, p := range w.processes {
+		_ = p.Kill() // the error describes the kill
 	}
 	w.release()
 }
 
 // sync flushes the volume files that SeaweedFS hasn't synced, so that writeback doesn't disturb other measurements.
 func (w *seaweed) sync() (err error) {
-	for _, cmd := range w.processes {
-		volumes, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.dat")) // a malformed pattern just matches nothing
+	for _, dir := range w.dirs {
+		volumes, _ := filepath.Glob(filepath.Join(dir, "*.dat")) // a malformed pattern just matches nothing
 		for _, path := range volumes {
 			f, failed := os.OpenFile(path, os.O_WRONLY, 0)
 			if failed != nil {

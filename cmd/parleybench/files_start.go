@@ -33,8 +33,8 @@ func measureStartup(ctx context.Context, o *options) (rows []string, err error) 
 			listens = append(listens, took[0])
 			acknowledges = append(acknowledges, took[1])
 			scanned = append(scanned, took[2])
-			resident = append(resident, gauge.ResidentMB(p.cmd.Process.Pid))
-			peak = append(peak, gauge.PeakMB(p.cmd.Process.Pid))
+			resident = append(resident, gauge.ResidentMB(p.child.Pid))
+			peak = append(peak, gauge.PeakMB(p.child.Pid))
 		}
 		rows = []string{fmt.Sprintf("%s | %s | %s | %s | %.0f MB | %.0f MB", gauge.Thousands(float64(o.storedFiles)),
 			msText(median(listens)), msText(median(acknowledges)), msText(median(scanned)),

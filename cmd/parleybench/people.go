@@ -237,7 +237,7 @@ func (d *workday) bench(own *cluster) *day.Bench {
 		Warmup: d.o.warmup, Duration: d.o.duration, Patience: d.o.timeout,
 	}
 	for _, p := range own.replicas {
-		b.Servers = append(b.Servers, p.cmd.Process.Pid)
+		b.Servers = append(b.Servers, p.child.Pid)
 	}
 	return b
 }

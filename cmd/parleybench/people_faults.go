@@ -48,12 +48,20 @@ const (
 	minRecoveryWindow = 2 * time.Second  // minimum period for measuring unaffected users' latency
 )
 
+func (p *process) freeze() error {
+	err := p.child.Freeze()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return errors.New("this system cannot freeze a process: use --fault kill or stop")
+	}
+	return err
+}
+
 func (p *process) stall() error {
 	if err := p.freeze(); err != nil {
 		return err
 	}
 	time.Sleep(stallDuration)
-	return p.thaw()
+	return p.child.Thaw()
 }
 
 // faultNamed returns the named fault, or the zero value if there is none.
@@ -134,7 +142,7 @@ func (d *workday) restartDownServer(ctx context.Context, own *cluster) error {
 	if p == nil {
 		return nil
 	}
-	if p.cmd.ProcessState == nil {
+	if !p.down {
 		if err := p.kill(); err != nil {
 			return err
 		}

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,11 +10,13 @@ import (
 	"os/exec"
 	"runtime/pprof"
 	"strings"
+	"sync"
 	"time"
 
 	"parley/cmd/parleybench/gauge"
 	"parley/cmd/parleybench/internal/delay"
 	"parley/core/raft"
+	sysprocess "parley/internal/sys/process"
 	"parley/realnet"
 	"parley/realnet/web"
 )
@@ -28,11 +28,11 @@ type process struct {
 	dir     string
 	profile string // where a CPU profile of its life goes; empty: nowhere
 	address string
-	env     []string // beyond ours
-	cmd     *exec.Cmd
-	stdin   io.Closer
-	spent   float64 // processor time of those that ended
-	peakMB  float64 // … and the most memory that one of them held
+	env     []string            // beyond ours
+	child   *sysprocess.Process // its latest run
+	down    bool                // kill, stop or a failed start has ended that run
+	spent   float64             // processor time of those that ended
+	peakMB  float64             // … and the most memory that one of them held
 
 	// With a delay, a relay stands at its address while it runs.
 	listen string
@@ -102,27 +102,29 @@ func (p *process) start() error {
 	if err != nil {
 		return err
 	}
-	p.cmd = exec.Command(self, "replica", p.dir, p.profile)
-	p.cmd.Env = append(os.Environ(), p.env...)
-	log, err := os.OpenFile(p.dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	cmd := exec.Command(self, "replica", p.dir, p.profile)
+	cmd.Env = append(os.Environ(), p.env...)
+	log, err := sysprocess.OpenLog(p.dir + ".log")
 	if err != nil {
 		return err
 	}
 	defer log.Close() // the process has its own
-	p.cmd.Stderr = log
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
-		return err
-	}
-	out, err := p.cmd.StdoutPipe()
+	cmd.Stderr = log
+	listening := make(chan struct{})
+	markListening := sync.OnceFunc(func() { close(listening) })
+	cmd.Stdout = sysprocess.LineWriter(func([]byte) { markListening() })
+	child, err := sysprocess.StartAttached(cmd)
 	if err != nil {
 		return err
 	}
-	if err := p.cmd.Start(); err != nil {
-		return err
-	}
-	if line, err := bufio.NewReader(out).ReadString('\n'); err != nil {
+	p.child = child
+	select {
+	case <-listening:
+		p.down = false
+	case <-child.Exited():
+		p.down = true
 		said, _ := os.ReadFile(p.dir + ".log")
-		return fmt.Errorf("start %s: %w\n%s%s", realnet.NodeName(p.id), errors.Join(err, p.cmd.Wait()), line, said)
+		return fmt.Errorf("start %s: %v\n%s", realnet.NodeName(p.id), child.State(), said)
 	}
 	if p.oneWay > 0 {
 		p.relay, err = delay.Start(p.address, p.listen, p.oneWay)
@@ -133,8 +135,8 @@ func (p *process) start() error {
 // kill is kill -9. That it had ended already, by itself, is an error.
 func (p *process) kill() error {
 	p.spent, p.peakMB = p.cpu(), p.memory()
-	_ = p.cmd.Process.Kill()
-	return p.ended(p.cmd.Wait())
+	p.down = true
+	return p.ended(p.child.Kill())
 }
 
 // stopPatience is more than a replica takes to hand over at most.
@@ -143,12 +145,10 @@ const stopPatience = 15 * time.Second
 // stop has it hand over and end.
 func (p *process) stop() error {
 	p.peakMB = p.memory()
-	late := time.AfterFunc(stopPatience, func() { _ = p.cmd.Process.Kill() })
-	defer late.Stop()
-	_ = p.stdin.Close()
-	err := p.cmd.Wait()
-	p.spent += (p.cmd.ProcessState.UserTime() + p.cmd.ProcessState.SystemTime()).Seconds()
-	if err != nil && !p.cmd.ProcessState.Exited() {
+	p.down = true
+	err := p.child.Stop(stopPatience)
+	p.spent += (p.child.State().UserTime() + p.child.State().SystemTime()).Seconds()
+	if err != nil && !p.child.State().Exited() {
 		return fmt.Errorf("%s did not stop in %v", realnet.NodeName(p.id), stopPatience)
 	}
 	return p.ended(err)
@@ -159,7 +159,7 @@ func (p *process) ended(err error) error {
 	if p.relay != nil {
 		p.relay.Close()
 	}
-	if err == nil || !p.cmd.ProcessState.Exited() {
+	if err == nil || !p.child.State().Exited() {
 		return nil
 	}
 	said, _ := os.ReadFile(p.dir + ".log")
@@ -177,7 +177,7 @@ func (p *process) tellPauses(out io.Writer) {
 }
 
 // cpu is the processor time it has used so far, in all its lives, in seconds.
-func (p *process) cpu() float64 { return p.spent + gauge.CPU(p.cmd.Process.Pid) }
+func (p *process) cpu() float64 { return p.spent + gauge.CPU(p.child.Pid) }
 
 // memory is the most it has held, in MB.
-func (p *process) memory() float64 { return max(p.peakMB, gauge.PeakMB(p.cmd.Process.Pid)) }
+func (p *process) memory() float64 { return max(p.peakMB, gauge.PeakMB(p.child.Pid)) }

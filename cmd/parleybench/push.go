@@ -311,7 +311,7 @@ type weight struct {
 
 func (c *cluster) maxStats(ctx context.Context) (w weight) {
 	for _, p := range c.replicas {
-		pid := p.cmd.Process.Pid
+		pid := p.child.Pid
 		status := p.status(ctx)
 		w = weight{
 			max(w.residentMB, gauge.ResidentMB(pid)), max(w.peakMB, gauge.PeakMB(pid)),

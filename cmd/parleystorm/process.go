@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parley/cmd/internal/exitcode"
+	"parley/internal/sys/process"
 	"parley/realnet/loopback"
 )
 
@@ -65,21 +66,6 @@ func (s *processes) excuses(_ *server, logged []byte) bool { return hostDiskTrou
 
 var hostDiskTrouble = regexp.MustCompile(`the disk hangs|the disk is not responding, so|the disk is full|has run out of`)
 
-// process is one run of parleyd serve.
-type process struct {
-	*exec.Cmd
-	ended chan struct{}
-}
-
-func (p *process) running() bool {
-	select {
-	case <-p.ended:
-		return false
-	default:
-		return true
-	}
-}
-
 // command returns a command that runs in its own process group, so that Ctrl+C does not reach it. The kernel kills it
 // if the test dies, even while it is frozen.
 func (s *processes) command(program string, args ...string) *exec.Cmd {
@@ -94,19 +80,16 @@ func (s *processes) output(cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
-	if err := cmd.Start(); err != nil {
+	p, err := process.Start(cmd)
+	if err != nil {
 		return "", notRunError{err}
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	var err error
 	select {
-	case err = <-ended:
+	case <-p.Exited():
 	case <-s.ctx.Done():
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		err = <-ended
+		_ = syscall.Kill(-p.Pid, syscall.SIGKILL)
 	}
-	if err != nil {
+	if err := p.Wait(); err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return strings.TrimSpace(stdout.String()), nil
@@ -146,7 +129,7 @@ func (s *processes) chooseServeFlags() {
 
 // start starts a server and its proxy. It does not wait for the server to be ready.
 func (s *processes) start(v *server) error {
-	log, err := os.OpenFile(v.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	log, err := process.OpenLog(v.logPath())
 	if err != nil {
 		return notRunError{err}
 	}
@@ -158,24 +141,18 @@ func (s *processes) start(v *server) error {
 	cmd := s.command(s.program, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
 	cmd.Stdout = log
 	cmd.Stderr = log
-	if err := cmd.Start(); err != nil {
+	if v.process, err = process.Start(cmd); err != nil {
 		return notRunError{err}
 	}
-	p := &process{Cmd: cmd, ended: make(chan struct{})}
-	go func() { // end waits for this goroutine
-		_ = cmd.Wait() // ProcessState has the result
-		close(p.ended)
-	}()
-	v.process = p
 	v.starts.Add(1)
-	return s.net.startProxy(v.endpointID(), cmd.Process.Pid, v.advertised, v.listen)
+	return s.net.startProxy(v.endpointID(), v.process.Pid, v.advertised, v.listen)
 }
 
 // end sends a signal to all of the servers at once, and waits for them to exit.
 func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 	for _, v := range servers {
 		if v.process != nil {
-			_ = v.process.Process.Signal(signal) // if it has already exited, the status check below reports it
+			_ = v.process.Signal(signal) // if it has already exited, the status check below reports it
 		}
 	}
 	for _, v := range servers {
@@ -185,21 +162,22 @@ func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 		}
 		v.process = nil // so that await does not treat the exit as a failure
 		if signal != syscall.SIGKILL {
-			err = errors.Join(err, s.await(fmt.Sprintf("%v to end on %v", v, signal), p.errIfRunning))
-			_ = p.Process.Kill()
+			err = errors.Join(err, s.await(fmt.Sprintf("%v to end on %v", v, signal), func() error {
+				return errIfRunning(p)
+			}))
 		}
-		<-p.ended
+		_ = p.Kill() // the status check below reports how it exited
 		s.net.stopProxy(v.endpointID())
-		status := p.ProcessState.Sys().(syscall.WaitStatus)
-		if err == nil && status.Signal() != signal && (signal != syscall.SIGTERM || !p.ProcessState.Success()) {
+		status := p.State().Sys().(syscall.WaitStatus)
+		if err == nil && status.Signal() != signal && (signal != syscall.SIGTERM || !p.State().Success()) {
 			err = v.explainExit(p)
 		}
 	}
 	return err
 }
 
-func (p *process) errIfRunning() error {
-	if p.running() {
+func errIfRunning(p *process.Process) error {
+	if p.Running() {
 		return errors.New("it still runs")
 	}
 	return nil
@@ -207,9 +185,9 @@ func (p *process) errIfRunning() error {
 
 func (s *processes) freeze(v *server) (thaw func() error) {
 	p := v.process
-	_ = p.Process.Signal(syscall.SIGSTOP) // checkExit reports an earlier exit
+	_ = p.Freeze() // checkExit reports an earlier exit
 	return func() error {
-		_ = p.Process.Signal(syscall.SIGCONT)
+		_ = p.Thaw()
 		return nil
 	}
 }
@@ -217,7 +195,7 @@ func (s *processes) freeze(v *server) (thaw func() error) {
 // checkExit returns an error if a server has exited unexpectedly.
 func (s *processes) checkExit(v *server) error {
 	p := v.process
-	if p == nil || p.running() {
+	if p == nil || p.Running() {
 		return nil
 	}
 	v.process = nil
@@ -227,8 +205,8 @@ func (s *processes) checkExit(v *server) error {
 
 // explainExit returns an error for a process that exited on its own, or nil if it exited because it was removed from
 // the cluster.
-func (v *server) explainExit(p *process) error {
-	code := p.ProcessState.ExitCode()
+func (v *server) explainExit(p *process.Process) error {
+	code := p.State().ExitCode()
 	last := logExcerpt(v.logPath())
 	switch {
 	case v.wasRemoved(code, last):
@@ -236,21 +214,21 @@ func (v *server) explainExit(p *process) error {
 	case (code == exitcode.Disk || code == exitcode.TryAgain) && hostDiskTrouble.MatchString(last):
 		return notRunError{fmt.Errorf("%v gave up on this machine's disk:\n%s", v, last)}
 	}
-	return fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
+	return fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.State(), last)
 }
 
 // dumpGoroutines makes the servers write their goroutine stacks to their logs.
 func (s *processes) dumpGoroutines() {
 	for _, v := range s.servers {
 		if p := v.process; p != nil {
-			_ = p.Process.Signal(syscall.SIGQUIT)
-			_ = p.Process.Signal(syscall.SIGCONT)
+			_ = p.Signal(syscall.SIGQUIT)
+			_ = p.Thaw()
 		}
 	}
 	for _, v := range s.servers {
 		if p := v.process; p != nil {
 			select {
-			case <-p.ended:
+			case <-p.Exited():
 			case <-time.After(2 * time.Second):
 			}
 		}

@@ -17,6 +17,7 @@ import (
 
 	"parley/cmd/internal/exitcode"
 	"parley/core/raft"
+	"parley/internal/sys/process"
 	"parley/realnet"
 )
 
@@ -63,8 +64,8 @@ type server struct {
 	web        string // the URL for webhooks, which bypasses the proxy
 	leaving    bool   // removed or being removed
 	starts     atomic.Int64
-	logOffset  int64    // bytes of its log that readLogs has already checked
-	process    *process // only on the processes platform; nil while stopped
+	logOffset  int64            // bytes of its log that readLogs has already checked
+	process    *process.Process // only on the processes platform; nil while stopped
 }
 
 func (v *server) String() string         { return realnet.NodeName(v.id) }

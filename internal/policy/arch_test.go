@@ -90,7 +90,8 @@ var rooms = []room{
 	{name: "internal/webfailover", std: coreStd},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
-	{name: "internal/proctest", ours: "internal/tier"},
+	{name: "internal/sys/process"},
+	{name: "internal/proctest", ours: "internal/sys/process internal/tier"},
 	{name: "internal/machinetest", tests: judge + " core/chat core/replica realnet/client realnet/recording realnet/trust " +
 		"realnet/wire golang.org/x/crypto/ssh"},
 
@@ -335,7 +336,7 @@ var rooms = []room{
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
-		"realnet/loopback realnet/recording realnet/trust"},
+		"internal/sys/process realnet/loopback realnet/recording realnet/trust"},
 	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
@@ -401,7 +402,7 @@ var rooms = []room{
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/adminsocket " +
 		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/host " +
 		"internal/latency internal/textfile realnet realnet/client realnet/diary realnet/monitor " +
-		"realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
+		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
 	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
@@ -424,16 +425,16 @@ var rooms = []room{
 		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +
-		"realnet realnet/client realnet/loopback realnet/wire", modules: "golang.org/x/sys"},
+		"internal/sys/process realnet realnet/client realnet/loopback realnet/wire", modules: "golang.org/x/sys"},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
 	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
-		"realnet/recording realnet/web realnet/wire",
+		"internal/sys/process realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host " +
+	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host internal/sys/process " +
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback " +
 		"realnet/recording realnet/trust realnet/wire",

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"parley/internal/sys/process"
 )
 
 // exitTimeout is how long a test waits for a process to exit. It only keeps a failing test from hanging.
@@ -57,7 +59,7 @@ type Process struct {
 
 	t       testing.TB
 	cmd     *exec.Cmd
-	exited  chan struct{}
+	child   *process.Process
 	stopped atomic.Bool // the test has called Stop
 }
 
@@ -70,7 +72,7 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 // StartAfter is like Start, for a process that replaces previous and appends to its log. previous may be nil.
 func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{Log: new(Log), t: t, cmd: cmd, exited: make(chan struct{})}
+	p := &Process{Log: new(Log), t: t, cmd: cmd}
 	if previous != nil {
 		p.Log = previous.Log
 	}
@@ -79,11 +81,9 @@ func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 		cmd.Stderr = p.Log
 	}
 	cmd.WaitDelay = 10 * time.Second // a child that outlives the process may keep its output open
-	check(t, cmd.Start())
-	go func() { // exits with the process, which the cleanup waits for
-		_ = cmd.Wait() // Process.Wait reports the exit code
-		close(p.exited)
-	}()
+	var err error
+	p.child, err = process.Start(cmd)
+	check(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() && previous == nil { // this cleanup runs last, so the log is complete
@@ -94,44 +94,34 @@ func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 }
 
 // Pid returns the process ID.
-func (p *Process) Pid() int { return p.cmd.Process.Pid }
+func (p *Process) Pid() int { return p.child.Pid }
 
 // Running reports whether the process is still running. It returns false for a nil Process.
-func (p *Process) Running() bool {
-	if p == nil {
-		return false
-	}
-	select {
-	case <-p.exited:
-		return false
-	default:
-		return true
-	}
-}
+func (p *Process) Running() bool { return p != nil && p.child.Running() }
 
 // Signal sends a signal, and fails the test if the process has exited.
 func (p *Process) Signal(signal os.Signal) {
 	p.t.Helper()
-	check(p.t, p.cmd.Process.Signal(signal))
+	check(p.t, p.child.Signal(signal))
 }
 
 // Wait waits for the process to exit. It returns the exit code, or -1 if the process was killed by a signal.
 func (p *Process) Wait() int {
 	p.t.Helper()
 	select {
-	case <-p.exited:
+	case <-p.child.Exited():
 	case <-time.After(exitTimeout):
 		p.t.Fatalf("%s does not end", p.cmd)
 	}
-	return p.cmd.ProcessState.ExitCode()
+	return p.child.State().ExitCode()
 }
 
 // Stop sends a signal unless the process has exited, and then calls Wait.
 func (p *Process) Stop(signal os.Signal) int {
 	p.t.Helper()
 	p.stopped.Store(true)
-	if p.cmd.Process.Signal(signal) != nil {
-		_ = p.cmd.Process.Kill() // Windows supports only Kill
+	if p.child.Signal(signal) != nil {
+		_ = p.child.Signal(os.Kill) // Windows supports only Kill
 	}
 	return p.Wait()
 }

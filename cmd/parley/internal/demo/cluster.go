@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parley/internal/app"
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/sys/process"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
@@ -55,9 +56,7 @@ type Node struct {
 	id      uint64
 	address string
 	dir     string
-	process *exec.Cmd
-	stdin   io.Closer
-	ended   chan error
+	process *process.Process
 }
 
 // NewCluster makes the directories of three servers on free ports, open to everybody and without
@@ -126,30 +125,24 @@ func (n *Node) Start() error {
 	if err != nil {
 		return err
 	}
-	log, err := os.OpenFile(n.dir+".log", os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	log, err := process.OpenLog(n.dir + ".log")
 	if err != nil {
 		return err
 	}
 	defer log.Close()
 	cmd := exec.Command(self, "demo-replica", n.dir)
 	cmd.Stderr, cmd.Stdout = log, log
-	if n.stdin, err = cmd.StdinPipe(); err != nil {
-		return err
-	}
-	detach(cmd)
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	n.process, n.ended = cmd, make(chan error, 1)
-	go func() { n.ended <- cmd.Wait() }()
-	return nil
+	cmd.SysProcAttr = process.OwnGroup()
+	n.process, err = process.StartAttached(cmd)
+	return err
 }
 
 // stop lets a server go in order.
 func (n *Node) stop(ctx context.Context) error {
-	n.stdin.Close()
+	n.process.CloseStdin()
 	select {
-	case err := <-n.ended:
+	case <-n.process.Exited():
+		err := n.process.Wait()
 		n.process = nil
 		return err
 	case <-ctx.Done():
@@ -173,10 +166,10 @@ func (c *Cluster) stopAll(ctx context.Context) error {
 func (c *Cluster) Kill(lead Leader) error {
 	n := lead.Node
 	c.killed, c.KilledTerm = time.Now(), lead.Term
-	if err := n.process.Process.Kill(); err != nil {
+	if err := n.process.Signal(os.Kill); err != nil {
 		return err
 	}
-	<-n.ended
+	<-n.process.Exited()
 	n.process = nil
 	return nil
 }
@@ -185,8 +178,7 @@ func (c *Cluster) Kill(lead Leader) error {
 func (c *Cluster) Close() {
 	for _, n := range c.nodes {
 		if n.process != nil {
-			n.process.Process.Kill()
-			<-n.ended
+			n.process.Kill()
 			n.process = nil
 		}
 	}

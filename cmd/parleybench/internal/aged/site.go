@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/process"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
@@ -77,20 +78,19 @@ func (s *workspace) execute(ctx context.Context, program string, args ...string)
 	cmd := s.command(ctx, program, args...)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
-	if err := cmd.Start(); err != nil {
+	p, err := process.Start(cmd)
+	if err != nil {
 		return r, err
 	}
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }()
-	for len(exited) == 0 { // the peak in the exit status would include this process's memory
-		r.peakMB = max(r.peakMB, gauge.PeakMB(cmd.Process.Pid))
+	for p.Running() { // the peak in the exit status would include this process's memory
+		r.peakMB = max(r.peakMB, gauge.PeakMB(p.Pid))
 		time.Sleep(20 * time.Millisecond)
 	}
-	if err := <-exited; err != nil {
+	if err := p.Wait(); err != nil {
 		return r, fmt.Errorf("%s %s: %w\n%s", program, args[0], err, &stderr)
 	}
 	r.output = stdout.String()
-	r.cpu = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+	r.cpu = (p.State().UserTime() + p.State().SystemTime()).Seconds()
 	return r, nil
 }
 
@@ -98,8 +98,7 @@ func (s *workspace) execute(ctx context.Context, program string, args ...string)
 type server struct {
 	site         *workspace
 	dir, address string
-	cmd          *exec.Cmd  // nil unless it is running
-	exited       chan error // receives the result of cmd
+	process      *process.Process // nil unless it is running
 }
 
 func (s *workspace) newServer(name string) (*server, error) {
@@ -133,12 +132,9 @@ func (s *server) start(ctx context.Context, args ...string) error {
 	cmd := s.site.command(ctx, "parleyd", append(args,
 		"--data", s.dir, "--listen", s.address, "--advertise", s.address, "--metrics", "off", "--web", "off")...)
 	cmd.Stderr = log
-	if err := cmd.Start(); err != nil {
+	if s.process, err = process.Start(cmd); err != nil {
 		return err
 	}
-	s.cmd = cmd
-	s.exited = make(chan error, 1)
-	go func() { s.exited <- cmd.Wait() }()
 	return s.await(ctx, "the server to start", func() bool { return s.status(ctx) != nil })
 }
 
@@ -146,12 +142,13 @@ func (s *server) stop() error { return s.signal(os.Interrupt) }
 
 // signal sends a signal to the server and waits for it to exit.
 func (s *server) signal(signal os.Signal) error {
-	if s.cmd == nil {
+	p := s.process
+	if p == nil {
 		return nil
 	}
-	_ = s.cmd.Process.Signal(signal) // it may have exited already
-	s.cmd = nil
-	if err := <-s.exited; err != nil {
+	s.process = nil
+	_ = p.Signal(signal) // it may have exited already
+	if err := p.Wait(); err != nil {
 		log, _ := os.ReadFile(s.dir + ".log")
 		return fmt.Errorf("server %s: %w\n%s", filepath.Base(s.dir), err, log[max(0, len(log)-2000):])
 	}
@@ -163,7 +160,7 @@ func (s *server) await(ctx context.Context, what string, isDone func() bool) err
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	for !isDone() {
-		if len(s.exited) > 0 {
+		if s.process != nil && !s.process.Running() {
 			return fmt.Errorf("wait for %s: the server exited", what)
 		}
 		select {
@@ -201,8 +198,8 @@ func (s *server) status(ctx context.Context) *wire.StatusReply {
 	return status
 }
 
-func (s *server) cpu() float64    { return gauge.CPU(s.cmd.Process.Pid) }
-func (s *server) peakMB() float64 { return gauge.PeakMB(s.cmd.Process.Pid) }
+func (s *server) cpu() float64    { return gauge.CPU(s.process.Pid) }
+func (s *server) peakMB() float64 { return gauge.PeakMB(s.process.Pid) }
 
 // signIn claims an imported account in the CLI profile of the same name, and also signs in a Go client.
 func (s *server) signIn(ctx context.Context, name string) (*client.Client, error) {

@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +13,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/sys/process"
 )
 
 // dev supervises the server processes of parleyd dev and prints their logs.
@@ -29,12 +28,9 @@ type dev struct {
 
 // child is one server process. It exits when its standard input is closed, so it never outlives dev.
 type child struct {
+	*process.Process
 	name, dir string
-	cmd       *exec.Cmd
-	stdin     io.Closer
 	listening chan struct{} // closed when the server reports that it is listening
-	done      chan struct{} // closed when the process has exited and err is set
-	err       error
 }
 
 // failedToStart reports whether a child that has exited never started listening.
@@ -52,27 +48,29 @@ func (d *dev) startChild(dir, name string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	c := &child{name: name, dir: dir, listening: make(chan struct{}), done: make(chan struct{})}
+	c := &child{name: name, dir: dir, listening: make(chan struct{})}
 	args := append([]string{"serve", "--data", dir, "--attached", "--ballast", "0"}, flags...)
 	if d.summary != nil {
 		args = append(args, "--log", "json")
 	}
-	c.cmd = exec.Command(self, args...)
-	// A separate process group keeps Ctrl+C from reaching the children, so that dev can stop them in order.
-	c.cmd.SysProcAttr = ownGroup()
-	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
-		return err
-	}
-	stdout, err := c.cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	c.cmd.Stderr = &lineSplitter{onLine: func(line []byte) { d.printLogLine(name, line) }}
-	if err := c.cmd.Start(); err != nil {
+	cmd := exec.Command(self, args...)
+	cmd.SysProcAttr = process.OwnGroup()
+	markListening := sync.OnceFunc(func() { close(c.listening) })
+	cmd.Stdout = process.LineWriter(func(line []byte) {
+		if d.summary == nil {
+			d.printLogLine(name, line)
+		}
+		markListening()
+	})
+	cmd.Stderr = process.LineWriter(func(line []byte) { d.printLogLine(name, line) })
+	if c.Process, err = process.StartAttached(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", name, err)
 	}
 	d.children = append(d.children, c)
-	d.running.Go(func() { d.superviseChild(c, stdout) })
+	d.running.Go(func() {
+		<-c.Exited()
+		d.ended <- c
+	})
 	return nil
 }
 
@@ -84,29 +82,12 @@ func (d *dev) printLogLine(name string, line []byte) {
 	fmt.Fprintf(d.log, "%s  %s\n", name, line)
 }
 
-// superviseChild reads a child's standard output and waits for it to exit.
-func (d *dev) superviseChild(c *child, stdout io.Reader) {
-	first := true
-	for lines := bufio.NewScanner(stdout); lines.Scan(); {
-		if d.summary == nil {
-			d.printLogLine(c.name, lines.Bytes())
-		}
-		if first {
-			first = false
-			close(c.listening)
-		}
-	}
-	c.err = c.cmd.Wait()
-	close(c.done)
-	d.ended <- c
-}
-
 // awaitListening returns true once all children are listening, or false if one exits first.
 func (d *dev) awaitListening() bool {
 	for _, c := range d.children {
 		select {
 		case <-c.listening:
-		case <-c.done:
+		case <-c.Exited():
 			return false
 		}
 	}
@@ -129,7 +110,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 			return nil
 		case c := <-d.ended:
 			fmt.Fprintf(d.log, "%s  has exited (%v); start it again with:  %s\n",
-				c.name, describeExit(c.err), d.startCommand(c))
+				c.name, describeExit(c.Wait()), d.startCommand(c))
 		}
 	}
 	d.stop()
@@ -172,35 +153,8 @@ func (d *dev) stop() {
 		}
 	}()
 	for _, c := range d.children {
-		_ = c.stdin.Close()
-		timer := time.NewTimer(stopTimeout)
-		select {
-		case <-c.done:
-		case <-timer.C:
-			_ = c.cmd.Process.Kill()
-			<-c.done
-		}
-		timer.Stop()
+		_ = c.Stop(stopTimeout) // the child has logged any failure
 	}
 	d.running.Wait()
 	close(d.ended)
-}
-
-// lineSplitter is a writer that calls onLine for each complete line, so that the output of several children doesn't
-// interleave.
-type lineSplitter struct {
-	onLine  func(line []byte)
-	partial []byte
-}
-
-func (s *lineSplitter) Write(b []byte) (int, error) {
-	s.partial = append(s.partial, b...)
-	for {
-		line, rest, whole := bytes.Cut(s.partial, []byte("\n"))
-		if !whole {
-			return len(b), nil
-		}
-		s.onLine(line)
-		s.partial = rest
-	}
 }

@@ -68,7 +68,7 @@ func (g devGreeting) forTerminal(children []*child) string {
 		row("in a terminal", client+" tui"+g.serverFlag())
 	}
 	for _, c := range children {
-		row("kill "+c.name, fmt.Sprint("kill -9 ", c.cmd.Process.Pid))
+		row("kill "+c.name, fmt.Sprint("kill -9 ", c.Pid))
 	}
 	stop := "stop all"
 	if len(children) < len(g.members) {

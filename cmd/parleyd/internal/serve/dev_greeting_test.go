@@ -1,19 +1,18 @@
 package serve
 
 import (
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	"parley/internal/sys/process"
 	"parley/realnet"
 )
 
 // Ctrl+C does not stop adopted servers, so the greeting says "stop all" only if dev has started every server.
 func TestDevGreetingSaysWhatStops(t *testing.T) {
 	g := devGreeting{members: make([]realnet.Member, 3)}
-	c := &child{name: "n1", cmd: &exec.Cmd{Process: &os.Process{Pid: 7}}}
+	c := &child{name: "n1", Process: &process.Process{Pid: 7}}
 	for started, want := range map[int]string{
 		1: "stop these     Ctrl+C",
 		2: "stop these     Ctrl+C",
