@@ -35,7 +35,6 @@ linters:
       - ^cmd/parley/e2e/proxy_test.go$
       - ^cmd/parley/e2e/pty_linux_test.go$
       - ^cmd/parley/e2e/record_test.go$
-      - ^cmd/parley/e2e/script_test.go$
       - ^cmd/parley/e2e/servers_test.go$
       - ^cmd/parley/internal/app/link.go$
       - ^cmd/parley/internal/app/record.go$

@@ -18,15 +18,16 @@ const (
 		slices sort strconv strings time unicode/utf8`
 	simStd = coreStd + ` bufio embed encoding/json io`
 
-	machines  = `core/chat core/feed core/raft core/replica core/row core/session`
-	judge     = `linearizability linearizability/transcribe linearizability/crosscheck`
-	examples  = `core/chat/texttest`
-	anyTest   = `internal/tier internal/proctest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
-	rapid     = `pgregory.net/rapid`
-	goCmp     = `github.com/google/go-cmp`
-	goja      = `github.com/dop251/goja`
-	chromedp  = `github.com/chromedp`
-	websocket = `github.com/coder/websocket`
+	machines   = `core/chat core/feed core/raft core/replica core/row core/session`
+	judge      = `linearizability linearizability/transcribe linearizability/crosscheck`
+	examples   = `core/chat/texttest`
+	anyTest    = `internal/tier internal/proctest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
+	rapid      = `pgregory.net/rapid`
+	goCmp      = `github.com/google/go-cmp`
+	goja       = `github.com/dop251/goja`
+	chromedp   = `github.com/chromedp`
+	testscript = `github.com/rogpeppe/go-internal`
+	websocket  = `github.com/coder/websocket`
 )
 
 // layers gives the direction of imports between subtrees: a package belongs to the deepest subtree that contains it, and
@@ -358,7 +359,7 @@ var rooms = []room{
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
-		tests: inParley("app verbs cluster demo exit format profile render") +
+		tests: inParley("app verbs cluster demo exit format profile render") + testscript + " " +
 			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
@@ -474,4 +475,4 @@ var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest internal/backup/objstore/bucket/buckettest core/replica/storagetest " +
 	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
-	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp)
+	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp + " " + testscript)

@@ -29,9 +29,14 @@ func parley(t testing.TB, home string, servers []string, args ...string) *exec.C
 	}
 	cmd := exec.Command(self, args...)
 	cmd.Args[0] = "parley"
-	cmd.Env = append(os.Environ(), beParley, "TZ=UTC", "PARLEY_HOME="+home, "PARLEY_SERVER="+joinServers(servers),
-		"PARLEY_PROFILE=", "PARLEY_COLOR=", "PARLEY_PASSWORD_FILE=", "TERM=xterm", "NO_COLOR=")
+	cmd.Env = append(os.Environ(), parleyEnv(home, servers)...)
 	return cmd
+}
+
+// parleyEnv returns the variables that make the test binary run as parley, regardless of the user's own settings.
+func parleyEnv(home string, servers []string) []string {
+	return []string{beParley, "TZ=UTC", "PARLEY_HOME=" + home, "PARLEY_SERVER=" + joinServers(servers),
+		"PARLEY_PROFILE=", "PARLEY_COLOR=", "PARLEY_PASSWORD_FILE=", "TERM=xterm", "NO_COLOR="}
 }
 
 func ok(t *testing.T, err error) {
