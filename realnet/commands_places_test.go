@@ -98,6 +98,9 @@ func fieldsOf[T any](kinds ...reflect.Kind) (names []string) {
 	return names
 }
 
+// virtualTimeOnly begins the chaos test's files for virtual time. A command there is no part of the shared workload.
+const virtualTimeOnly = "//go:build linux && (slow || nightly)"
+
 // sourceIn reads some files of the module, and the code below some directories without its tests.
 func sourceIn(t *testing.T, paths string) string {
 	var source strings.Builder
@@ -110,7 +113,9 @@ func sourceIn(t *testing.T, paths string) string {
 				return err
 			}
 			text, err := fs.ReadFile(module, path)
-			source.Write(text)
+			if !strings.HasPrefix(string(text), virtualTimeOnly) {
+				source.Write(text)
+			}
 			return err
 		})
 		if err != nil {

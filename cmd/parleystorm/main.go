@@ -5,7 +5,7 @@
 // replaced and added. Afterwards, the linearizability checker verifies what the users observed, and the servers' rows
 // and files are compared. See cmd/parleystorm/README.md.
 //
-// To cover a new feature, add an entry to workload.go. To inject a new fault, add an entry to faults.go.
+// This package has the flags, help and output. The test itself is in internal/storm.
 package main
 
 import (
@@ -17,10 +17,11 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"parley/cmd/parleystorm/internal/storm"
 )
 
 const (
@@ -30,9 +31,6 @@ const (
 	exitInterrupted = 130
 )
 
-// notRunError is a failure of the host or the build, which says nothing about the servers' correctness.
-type notRunError struct{ error }
-
 // maxTime keeps users below the limits in docs/reference/limits.md, which the linearizability checker does not expect
 // them to reach.
 const maxTime = 30 * time.Minute
@@ -41,12 +39,8 @@ const maxTime = 30 * time.Minute
 const maxFiles = 20_000
 
 type options struct {
-	seed           uint64
-	time, patience time.Duration
-	faults         []*fault
-	parleyd        string
-	keep           bool
-	files          int // value of --files; 0 for the normal chaos test
+	storm.Options
+	keep bool
 }
 
 func main() {
@@ -71,21 +65,21 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitNotRun
 	}
 	code := 0
-	switch err = runStorm(ctx, o, dir, stdout); {
+	switch err = storm.Run(ctx, o.Options, dir, stdout); {
 	case ctx.Err() != nil:
 		fmt.Fprintln(stderr, "parleystorm: interrupted; all servers have ended")
 		code = exitInterrupted
-	case errors.As(err, new(notRunError)):
+	case storm.CouldNotRun(err):
 		fmt.Fprintln(stderr, "parleystorm: could not run:", err)
 		code = exitNotRun
 	case err != nil:
-		fmt.Fprintf(stdout, "FAIL  %v\nThe same schedule again: %s\n", err, o.command())
+		fmt.Fprintf(stdout, "FAIL  %v\nThe same schedule again: %s\n", err, o.Command())
 		code = exitFailed
 	default:
-		fmt.Fprintln(stdout, "PASS  seed", o.seed)
+		fmt.Fprintln(stdout, "PASS  seed", o.Seed)
 	}
 	if o.keep || code == exitFailed {
-		fmt.Fprintf(stdout, "The history (%s), the logs and the servers' data are in %s\n", historyName, dir)
+		fmt.Fprintf(stdout, "The history (%s), the logs and the servers' data are in %s\n", storm.HistoryName, dir)
 	} else if err := os.RemoveAll(dir); err != nil {
 		fmt.Fprintln(stderr, "parleystorm:", err)
 	}
@@ -107,14 +101,15 @@ func parse(args []string, help io.Writer) (options, error) {
 	var o options
 	fl := flag.NewFlagSet("parleystorm", flag.ContinueOnError)
 	fl.SetOutput(io.Discard)
-	fl.Uint64Var(&o.seed, "seed", 0, "seed for the fault schedule (default: random)")
-	fl.DurationVar(&o.time, "time", time.Minute, "inject faults for this long, and until every kind has occurred")
-	fl.DurationVar(&o.patience, "patience", 3*time.Minute,
+	fl.Uint64Var(&o.Seed, "seed", 0, "seed for the fault schedule (default: random)")
+	fl.DurationVar(&o.Time, "time", time.Minute, "inject faults for this long, and until every kind has occurred")
+	fl.DurationVar(&o.Patience, "patience", 3*time.Minute,
 		"timeout for each step, such as a few commands from every user")
-	names := fl.String("faults", "", "inject only these comma-separated faults: "+faultNames(allFaults(), ", "))
-	fl.StringVar(&o.parleyd, "parleyd", "", "server `program` to test (default: build it from the current Go module)")
+	names := fl.String("faults", "",
+		"inject only these comma-separated faults: "+strings.Join(storm.FaultNames(), ", "))
+	fl.StringVar(&o.Parleyd, "parleyd", "", "server `program` to test (default: build it from the current Go module)")
 	fl.BoolVar(&o.keep, "keep", false, "keep the history, logs and data even if the test passes")
-	fl.IntVar(&o.files, "files", 0,
+	fl.IntVar(&o.Files, "files", 0,
 		"test file storage instead: upload `N` files while replacing all servers, corrupt some files, then back up and restore")
 	err := fl.Parse(args)
 	switch {
@@ -127,53 +122,20 @@ func parse(args []string, help io.Writer) (options, error) {
 		return o, err
 	case fl.NArg() > 0:
 		return o, fmt.Errorf("%q is no flag", fl.Arg(0))
-	case o.time < 0 || o.time > maxTime:
-		return o, fmt.Errorf("--time is %v, want 0 to %v. For more, run several seeds", o.time, maxTime)
-	case o.patience < time.Second:
-		return o, fmt.Errorf("--patience is %v, want at least 1s", o.patience)
-	case o.files < 0 || o.files > maxFiles:
-		return o, fmt.Errorf("--files is %d, want at most %d", o.files, maxFiles)
-	case o.files > 0 && *names != "":
+	case o.Time < 0 || o.Time > maxTime:
+		return o, fmt.Errorf("--time is %v, want 0 to %v. For more, run several seeds", o.Time, maxTime)
+	case o.Patience < time.Second:
+		return o, fmt.Errorf("--patience is %v, want at least 1s", o.Patience)
+	case o.Files < 0 || o.Files > maxFiles:
+		return o, fmt.Errorf("--files is %d, want at most %d", o.Files, maxFiles)
+	case o.Files > 0 && *names != "":
 		return o, errors.New("--files has its own faults, so it takes no --faults")
 	}
 	seeded := false
 	fl.Visit(func(f *flag.Flag) { seeded = seeded || f.Name == "seed" })
 	if !seeded {
-		o.seed = rand.Uint64N(1e9)
+		o.Seed = rand.Uint64N(1e9)
 	}
-	o.faults, err = chooseFaults(*names)
+	o.Faults, err = storm.ChooseFaults(*names)
 	return o, err
-}
-
-// chooseFaults returns the faults in the comma-separated list names, in table order. An empty list selects all.
-func chooseFaults(names string) ([]*fault, error) {
-	all := allFaults()
-	wanted := strings.Split(names, ",")
-	if names == "" {
-		return all, nil
-	}
-	for _, name := range wanted {
-		if !slices.ContainsFunc(all, func(f *fault) bool { return f.name == name }) {
-			return nil, fmt.Errorf("--faults has %q, want some of %s", name, faultNames(all, ","))
-		}
-	}
-	if slices.Contains(wanted, addFault) != slices.Contains(wanted, removeFault) {
-		return nil, fmt.Errorf("--faults needs both %s and %s, or neither: one undoes the other", addFault, removeFault)
-	}
-	return slices.DeleteFunc(all, func(f *fault) bool { return !slices.Contains(wanted, f.name) }), nil
-}
-
-// command returns the command line that repeats this run's fault schedule.
-func (o options) command() string {
-	command := fmt.Sprintf("go run ./cmd/parleystorm --seed %d --time %v", o.seed, o.time)
-	if o.files > 0 {
-		command = fmt.Sprintf("go run ./cmd/parleystorm --seed %d --files %d", o.seed, o.files)
-	}
-	if len(o.faults) < len(faults) {
-		command += " --faults " + faultNames(o.faults, ",")
-	}
-	if o.parleyd != "" {
-		command += fmt.Sprintf(" --parleyd %q", o.parleyd)
-	}
-	return command
 }

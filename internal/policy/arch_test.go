@@ -435,13 +435,14 @@ var rooms = []room{
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
-	{name: "cmd/parleystorm", ours: "cmd/internal/exitcode internal/host internal/sys/process " +
+	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
+	{name: "cmd/parleystorm/internal/storm", ours: "cmd/internal/exitcode internal/host internal/sys/process " +
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
-		"realnet realnet/client realnet/loopback " +
-		"realnet/recording realnet/trust realnet/wire",
-		tests: "cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/disk/platter " +
-			"internal/disk realnet/backup realnet/bot realnet/sqlite google.golang.org/grpc " +
-			"cmd/parleystorm/internal/socketbot filippo.io/age github.com/johannesboyne/gofakes3"},
+		"realnet realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
+		// Only the files for virtual time, which have build tags, import the rest.
+		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/disk/platter " +
+		"internal/disk realnet/backup realnet/bot realnet/sqlite cmd/parleystorm/internal/socketbot",
+		modules: "google.golang.org/grpc filippo.io/age github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleystorm/internal/webclient", ours: "core/chat core/replica core/session internal/webfailover realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
 	{name: "cmd/parleystorm/internal/virtual", tests: "golang.org/x/net/nettest"},

@@ -1,0 +1,205 @@
+//go:build linux && (slow || nightly)
+
+package storm
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
+)
+
+// The backup locations of backup_damage.go, which the test changes behind the server's back.
+
+type damageableLocation interface {
+	path() string // as an operator passes it
+	names() ([]string, error)
+	// edit replaces an object's contents.
+	edit(name string, change func([]byte) []byte) error
+	remove(name string) error
+}
+
+// damageableDirectory keeps the modification time of a segment that it edits, as a decaying disk would. Other files are
+// reread only daily, which would take too long to wait for.
+type damageableDirectory string
+
+func (d damageableDirectory) path() string { return string(d) }
+
+func (d damageableDirectory) names() (names []string, err error) {
+	err = fs.WalkDir(os.DirFS(d.path()), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			names = append(names, name)
+		}
+		return nil // the server may just have deleted it
+	})
+	return names, err
+}
+
+func (d damageableDirectory) edit(name string, change func([]byte) []byte) error {
+	path := filepath.Join(d.path(), name)
+	info, statErr := os.Stat(path)
+	content, readErr := os.ReadFile(path)
+	if err := errors.Join(statErr, readErr); err != nil {
+		return err
+	}
+	if err := os.WriteFile(path, change(content), 0o600); err != nil || !strings.HasSuffix(name, ".segment") {
+		return err
+	}
+	return os.Chtimes(path, time.Time{}, info.ModTime())
+}
+
+func (d damageableDirectory) remove(name string) error {
+	return os.Remove(filepath.Join(d.path(), name))
+}
+
+// auditorKey is the access key of the test's own restores, which don't suffer from the server's outages.
+const auditorKey = "auditor"
+
+// damageableBucket adds storage classes and failures to the fake S3 service.
+type damageableBucket struct {
+	s3 *s3mem.Backend
+
+	mu       sync.Mutex
+	archived map[string]bool // by key
+	failures bucketFailures
+}
+
+// bucketFailures are the current faults of a damageableBucket.
+type bucketFailures struct {
+	until          time.Time     // the server's requests get 503 until then
+	completionTime time.Duration // of a multipart upload
+	backupTime     time.Duration // of the upload of a full backup
+	completions    int           // that were slow
+
+	// The auditor's requests get 503 for auditorOutage, from its first request for an attachment on.
+	auditorOutage time.Duration
+	auditorUntil  time.Time
+}
+
+func (b *damageableBucket) path() string { return bucketURL(backupsBucket) }
+
+func (b *damageableBucket) names() (names []string, err error) {
+	list, err := b.s3.ListBucket(backupsBucket, &gofakes3.Prefix{}, gofakes3.ListBucketPage{})
+	if err != nil {
+		return nil, err
+	}
+	for _, object := range list.Contents {
+		names = append(names, strings.TrimPrefix(object.Key, bucketPrefix))
+	}
+	return names, nil
+}
+
+func (b *damageableBucket) edit(name string, change func([]byte) []byte) error {
+	object, err := b.s3.GetObject(backupsBucket, bucketPrefix+name, nil)
+	if err != nil {
+		return err
+	}
+	content, err := io.ReadAll(object.Contents)
+	if err == nil {
+		content = change(content)
+		_, err = b.s3.PutObject(backupsBucket, bucketPrefix+name, object.Metadata, bytes.NewReader(content),
+			int64(len(content)), nil)
+	}
+	return err
+}
+
+func (b *damageableBucket) remove(name string) error {
+	_, err := b.s3.DeleteObject(backupsBucket, bucketPrefix+name)
+	return err
+}
+
+func (b *damageableBucket) archive(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.archived[bucketPrefix+name] = true
+}
+
+// change edits the current faults, and returns them.
+func (b *damageableBucket) change(edit func(*bucketFailures)) bucketFailures {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	edit(&b.failures)
+	return b.failures
+}
+
+var listedObject = regexp.MustCompile(`(?s)<Key>([^<]*)</Key>.*?</Contents>`)
+
+func (b *damageableBucket) intercept(s3 http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		key := strings.TrimPrefix(r.URL.Path, "/"+backupsBucket+"/")
+		isCompletion := r.Method == http.MethodPost && r.URL.Query().Has("uploadId")
+		status, code, delay := b.admit(r, key, isCompletion)
+		if status != http.StatusOK {
+			http.Error(w, "<Error><Code>"+code+"</Code></Error>", status)
+			return
+		}
+		if delay > 0 {
+			_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // otherwise the upload fails
+			time.Sleep(delay)
+		}
+		response := httptest.NewRecorder()
+		s3.ServeHTTP(response, r)
+		body := response.Body.Bytes()
+		b.mu.Lock()
+		if r.Method != http.MethodGet && r.Method != http.MethodHead && (isCompletion || r.URL.RawQuery == "") {
+			delete(b.archived, key)
+		} else if r.URL.Query().Has("list-type") {
+			body = listedObject.ReplaceAllFunc(body, b.addStorageClass)
+		}
+		b.mu.Unlock()
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = w.Write(body) // the client may be gone
+	})
+}
+
+// admit decides whether a request fails or waits.
+func (b *damageableBucket) admit(r *http.Request, key string, isCompletion bool) (status int, code string, delay time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	f := &b.failures
+	until := f.until
+	if strings.Contains(r.Header.Get("Authorization"), "="+auditorKey+"/") {
+		isAttachment := strings.Contains(key, "/parley-files/") || strings.HasSuffix(key, ".attachment")
+		if isAttachment && f.auditorOutage > 0 {
+			f.auditorUntil = cmp.Or(f.auditorUntil, time.Now().Add(f.auditorOutage))
+		}
+		until = f.auditorUntil
+	}
+	switch {
+	case time.Now().Before(until):
+		return http.StatusServiceUnavailable, "", 0
+	case b.archived[key] && r.Method == http.MethodGet:
+		return http.StatusForbidden, "InvalidObjectState", 0
+	case r.Method == http.MethodPut && strings.HasSuffix(key, ".backup"):
+		return http.StatusOK, "", f.backupTime
+	case isCompletion && f.completionTime > 0:
+		f.completions++
+		return http.StatusOK, "", f.completionTime
+	}
+	return http.StatusOK, "", 0
+}
+
+var storageClass = regexp.MustCompile(`<StorageClass>\w*</StorageClass>`)
+
+// addStorageClass edits an object in a listing. The caller holds the lock.
+func (b *damageableBucket) addStorageClass(listed []byte) []byte {
+	if !b.archived[string(listedObject.FindSubmatch(listed)[1])] {
+		return listed
+	}
+	return bytes.Replace(storageClass.ReplaceAll(listed, nil), []byte("</Key>"),
+		[]byte("</Key><StorageClass>GLACIER</StorageClass>"), 1)
+}

@@ -1,0 +1,362 @@
+//go:build linux && (slow || nightly)
+
+package storm
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parley/cmd/parleystorm/internal/socketbot"
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+)
+
+// A bot in Socket Mode, and the check onceForBots. Package socketbot has the bot and the ledger.
+//
+// The history has nothing of the bot, so the people must see nothing of it. That is why its commands come from a second
+// bot, the boss, which has the Go client: a person would be in #general. The two talk only to each other, in rooms that
+// no person names.
+
+const (
+	botName   = "robot"
+	bossName  = "boss"
+	botsRoom  = "#robot-commands"
+	botsLobby = "#robot-lobby"
+
+	maxBossThinking  = 150 * time.Millisecond
+	maxChoreThinking = 200 * time.Millisecond
+
+	// longChatter is the most that the boss says at once.
+	longChatter = 40
+)
+
+// bots is the company of the bot and its boss.
+type bots struct {
+	c     *machines
+	bot   *socketbot.Bot // nil until join
+	boss  *person
+	token string // the bot's
+
+	places  map[int]messageKey // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
+	flooded bool               // the bot has had its long backlog
+
+	working, watching sync.WaitGroup
+	workers           atomic.Int64 // goroutines in working
+	finishing, closed atomic.Bool
+	recovering        atomic.Bool  // a fault has ended, and the storm waits for the bot
+	chores            atomic.Int64 // that are done
+}
+
+func (b *bots) join(c *machines) error {
+	b.c = c
+	b.places = map[int]messageKey{}
+	c.bots = b
+	token, err := b.createBot(botName)
+	if err == nil {
+		err = b.signInBoss()
+	}
+	if err != nil {
+		return err
+	}
+	b.token = token
+	b.bot = socketbot.Start(c.ctx, socketbot.Config{Token: token, Transport: c.transport(botName), Fail: b.fail,
+		Servers: func() []string { return *c.team.webhookURLs.Load() },
+		Count:   b.count, DiskIsFull: c.team.someDiskFull.Load})
+	b.watching.Go(b.watch)
+	b.startWorker(b.command)
+	b.startWorker(b.doChores)
+	return c.await("the bot to work", b.progress())
+}
+
+func (b *bots) createBot(name string) (token string, err error) {
+	return b.c.operate(b.c.members()[0], "", "bot", "create", name)
+}
+
+// signInBoss also has it make the rooms.
+func (b *bots) signInBoss() error {
+	token, err := b.createBot(bossName)
+	if err != nil {
+		return err
+	}
+	b.boss, err = b.c.team.newPerson(bossName, *b.c.team.keys.Load(), nil)
+	if err != nil {
+		return err
+	}
+	b.boss.random = rand.New(rand.NewPCG(b.c.Seed, 'b'))
+	secret := secretOf(bossName)
+	for _, r := range []client.Request{
+		{Command: chat.Login{Name: bossName, Token: sha256.Sum256(secret[:])}, Password: token},
+		{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsLobby}}},
+		{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsRoom}, Private: true}},
+		{Command: chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: botsRoom}, User: botName}},
+	} {
+		if code := b.boss.request(r).Code; code != "" {
+			return fmt.Errorf("%s: %T is refused with %s", bossName, r.Command, code)
+		}
+	}
+	return nil
+}
+
+func (b *bots) startWorker(work func()) {
+	b.workers.Add(1)
+	b.working.Go(func() {
+		defer b.workers.Add(-1)
+		work()
+	})
+}
+
+func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+what) }
+
+// botOperations lists what count must have seen after many seeds.
+func botOperations() (list []string) {
+	for _, what := range append(
+		socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog",
+	) {
+		list = append(list, "bot-"+what)
+	}
+	return list
+}
+
+// fail fails the storm, unless err is nil or the bots have left.
+func (b *bots) fail(err error) {
+	switch {
+	case err == nil || b.closed.Load():
+	case errors.As(err, new(socketbot.LedgerError)):
+		b.c.fail(checkError{onceForBots, err})
+	default:
+		b.c.fail(fmt.Errorf("%s: %w", botName, err))
+	}
+}
+
+// serves says whether a client must get answers now.
+func (p *availabilityCheck) serves(name string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.maxLatency != 0 && p.exemptUser != name
+}
+
+// watch gives the ledger the time. The promise may still be off when a fault is over, and the bot is served then too.
+func (b *bots) watch() {
+	for !b.closed.Load() && b.boss.sleep(time.Second) {
+		served := b.c.team.availability.serves(botName) || b.recovering.Load() || b.finishing.Load()
+		b.fail(b.bot.Note(func(l *socketbot.Ledger) error { return l.Tick(time.Now(), served) }))
+	}
+}
+
+// think returns false if it is time to finish.
+func (b *bots) think(random *rand.Rand, longest time.Duration) bool {
+	return !b.finishing.Load() && b.c.team.think(time.Duration(random.Int64N(int64(longest)))) && !b.finishing.Load()
+}
+
+// command is the boss's work. Once, while the bot is away, the room says so much that the feed holds its messages back.
+func (b *bots) command() {
+	for random := b.boss.random; b.think(random, maxBossThinking); {
+		switch n := random.IntN(100); {
+		case !b.flooded && b.c.team.availability.exempts(botName):
+			b.flooded = true
+			for range chat.RoomQueue/longChatter + 3 { // several pages beyond the feed
+				b.say(socketbot.Chatter, longChatter)
+			}
+			b.count("backlog")
+		case n < 35:
+			b.say(socketbot.Direct, 1)
+		case n < 70:
+			b.say(socketbot.Mention, 1)
+		case n < 78:
+			b.say(socketbot.Mention, 2+random.IntN(5))
+		case n < 92:
+			b.say(socketbot.Chatter, 1)
+		case n < 97:
+			b.say(socketbot.Chatter, 1+random.IntN(longChatter))
+		default:
+			b.bot.Reconnect()
+		}
+	}
+}
+
+// say has the boss send some messages at once, and waits until they are stored.
+func (b *bots) say(kind socketbot.Kind, count int) {
+	var waits []func() replica.Reply
+	first := b.given() + 1
+	for number := first; number < first+count; number++ {
+		b.note(func(l *socketbot.Ledger) { l.Give(kind) })
+		waits = append(waits, b.boss.start(client.Request{Command: messageToBot(kind, number)}))
+	}
+	for i, wait := range waits {
+		r := wait()
+		if r.Code != "" {
+			b.boss.failf("number %d is refused with %s", first+i, r.Code)
+			return
+		}
+		b.places[first+i] = messageKey{r.Result.Conversation, r.Result.Seq}
+		b.note(func(l *socketbot.Ledger) { l.Stored(time.Now(), first+i) })
+	}
+}
+
+func messageToBot(kind socketbot.Kind, number int) chat.Send {
+	switch kind {
+	case socketbot.Direct:
+		return chat.Send{To: botName, Body: fmt.Sprint("deploy ", number)}
+	case socketbot.Mention:
+		return chat.Send{To: botsRoom, Body: fmt.Sprintf("@%s deploy %d", botName, number)}
+	}
+	return chat.Send{To: botsRoom, Body: fmt.Sprint("chatter ", number)}
+}
+
+// note is Bot.Note for what cannot fail.
+func (b *bots) note(use func(*socketbot.Ledger)) {
+	_ = b.bot.Note(func(l *socketbot.Ledger) error {
+		use(l)
+		return nil
+	})
+}
+
+func (b *bots) given() (last int) {
+	b.note(func(l *socketbot.Ledger) { last = l.Given() })
+	return last
+}
+
+func (b *bots) lacks(number int) error {
+	return b.bot.Note(func(l *socketbot.Ledger) error { return l.Lacks(number) })
+}
+
+func (b *bots) doChores() {
+	random := rand.New(rand.NewPCG(b.c.Seed, 'c'))
+	workshop, err := b.bot.NewWorkshop(random, botName, bossName, botsLobby)
+	for err == nil && b.think(random, maxChoreThinking) {
+		var name string
+		name, err = workshop.DoChore()
+		b.count(name)
+		b.chores.Add(1)
+	}
+	b.fail(err)
+}
+
+// progress demands a new message with all before it, and the end of a chore.
+func (b *bots) progress() func() error {
+	next := b.given() + 1
+	chores := b.chores.Load()
+	return func() error {
+		if b.c.team.availability.exempts(botName) {
+			return nil
+		}
+		b.recovering.Store(true)
+		if err := b.lacks(next); err != nil {
+			return fmt.Errorf("%s: %w", botName, err)
+		}
+		if b.chores.Load() == chores {
+			return fmt.Errorf("%s gets no answers from the Web API", botName)
+		}
+		b.recovering.Store(false)
+		return nil
+	}
+}
+
+// finish lets all acknowledgements settle, and then has the bot open a last socket, which must repeat none of them.
+func (b *bots) finish() error {
+	b.finishing.Store(true)
+	if err := b.await("the bot and its boss to finish", b.unfinished); err != nil {
+		return err
+	}
+	b.c.team.setPace(resting)
+	defer b.c.team.setPace(brisk)
+	if err := b.await("a socket to last", func() error {
+		return b.bot.Note((*socketbot.Ledger).Unsettled)
+	}); err != nil {
+		return err
+	}
+	b.bot.Reconnect()
+	b.startWorker(func() {
+		b.say(socketbot.Chatter, longChatter)
+		b.say(socketbot.Direct, 1)
+	})
+	if err := b.await("the last command", b.unfinished); err != nil {
+		return err
+	}
+	b.startWorker(func() { b.fail(b.compareAnswers()) })
+	return b.await("the boss to read the answers", b.unfinished)
+}
+
+func (b *bots) unfinished() error {
+	if b.workers.Load() > 0 {
+		return errors.New("a call has no answer")
+	}
+	return b.lacks(b.given())
+}
+
+func (b *bots) await(what string, obstacle func() error) error {
+	err := b.c.await(what, obstacle)
+	if errors.As(err, new(*waitError)) {
+		return checkError{onceForBots, err}
+	}
+	return err
+}
+
+// compareAnswers has the boss read both conversations. Each answer must stand in the thread of its command.
+func (b *bots) compareAnswers() error {
+	var found []int
+	for _, with := range []string{botName, botsRoom} {
+		for page := (replica.History{With: with, Limit: 500}); ; {
+			r := b.boss.request(client.Request{Query: page})
+			if r.Thread == nil {
+				return fmt.Errorf("the history of %s is refused with %s", with, r.Code)
+			}
+			if len(r.Thread.Messages) == 0 {
+				break
+			}
+			for _, m := range r.Thread.Messages {
+				page.After = m.Seq
+				if !strings.HasPrefix(m.Body, socketbot.AnswerPrefix) {
+					continue
+				}
+				number := socketbot.NumberIn(m.Body)
+				if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.places[number] {
+					return fmt.Errorf("number %d is answered in the thread of %v, want %v",
+						number, at, b.places[number])
+				}
+				found = append(found, number)
+			}
+		}
+	}
+	return b.bot.Note(func(l *socketbot.Ledger) error { return l.Compare(found) })
+}
+
+func (b *bots) close() {
+	b.finishing.Store(true)
+	b.closed.Store(true)
+	if b.bot != nil {
+		b.bot.Close()
+	}
+	if b.boss != nil {
+		_ = b.boss.client.Close() // it has no outbox file to fail on
+	}
+	b.working.Wait()
+	b.watching.Wait()
+}
+
+// leaveEnvelopes has the bot acknowledge only one of the two types of events: Hubot leaves out app_mention, and Bolt
+// for Python whatever no listener matches.
+func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
+	event := []string{socketbot.MentionEvent, socketbot.MessageEvent}[r.random().IntN(2)]
+	c.logStep("  %s acknowledges no %s", botName, event)
+	var left atomic.Bool
+	c.bots.bot.LeaveUnanswered(func(e socketbot.Envelope) bool {
+		if e.Event != event {
+			return false
+		}
+		left.Store(true)
+		return true
+	})
+	return func() error {
+		c.bots.bot.LeaveUnanswered(nil)
+		r.noEffect = !left.Load()
+		return nil
+	}, nil
+}

@@ -1,0 +1,385 @@
+//go:build linux && (slow || nightly)
+
+package storm
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet"
+	"parley/realnet/client"
+	"parley/realnet/trust"
+)
+
+// Outsiders are clients that the operator's procedures may sign out, erase or take back in time. They are bots and
+// guests who talk only to each other, so the recorded history and the team's ledgers contain nothing about them.
+
+// outsidersDevice is the machine that all of them share.
+const outsidersDevice = "outsiders"
+
+// outsider is one run of a client program, which keeps its outbox in a file and follows restores.
+type outsider struct {
+	*person
+	exit func() // returns when the client and its outbox are closed
+}
+
+// newOutsiderName returns a name that no account or device has had.
+func (c *machines) newOutsiderName(role string) string {
+	c.outsiders++
+	return fmt.Sprint(role, c.outsiders)
+}
+
+// startOutsider runs a client for a device, which may have run before.
+func (c *machines) startOutsider(device string, invite trust.Invitation) (*outsider, error) {
+	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
+		Secret: secretOf(device), Network: c.device(outsidersDevice).Process, FollowRestore: true}
+	copy(cfg.Device[:], device)
+	path := filepath.Join(c.dir, device+".outbox")
+	outbox, err := client.OpenOutbox(path, path+".lock", cfg.Device)
+	if err != nil {
+		return nil, notRunError{err}
+	}
+	cfg.Store = outbox
+	program, err := client.New(cfg)
+	if err != nil {
+		return nil, errors.Join(err, outbox.Close())
+	}
+	own := newTeam(c.team.ctx, nil, c.fail)
+	closed := make(chan struct{})
+	c.team.done.Go(func() {
+		defer close(closed)
+		<-own.ctx.Done()
+		_ = program.Close() // what it has failed to save is missed later
+		_ = outbox.Close()
+		own.done.Wait()
+	})
+	p := &person{team: own, name: device, client: program, random: rand.New(rand.NewPCG(c.Seed, uint64(c.outsiders)))}
+	return &outsider{p, func() {
+		own.stop()
+		<-closed
+	}}, nil
+}
+
+// invitationAt returns the addresses and keys that parleyd invite prints for people who have an account.
+func (c *machines) invitationAt(v *server) (trust.Invitation, error) {
+	text, err := c.operate(v, "", "invite", "--no-code")
+	if err != nil {
+		return trust.Invitation{}, err
+	}
+	return trust.ParseInvitation(text)
+}
+
+// signInOutsider starts a new device with a chat.Signup or a chat.Login, whose token it fills in.
+func (c *machines) signInOutsider(at *server, device string, r client.Request) (*outsider, error) {
+	invite, err := c.invitationAt(at)
+	if err != nil {
+		return nil, err
+	}
+	o, err := c.startOutsider(device, invite)
+	if err != nil {
+		return nil, err
+	}
+	secret := secretOf(device)
+	switch command := r.Command.(type) {
+	case chat.Signup:
+		command.Token = sha256.Sum256(secret[:])
+		r.Command = command
+	case chat.Login:
+		command.Token = sha256.Sum256(secret[:])
+		r.Command = command
+	}
+	return o, c.awaitCall(device+" to sign in", func() { o.must(r) })
+}
+
+// newOutsideBot creates a bot, and signs it in on a device of the same name.
+func (c *machines) newOutsideBot(at *server, role string) (*outsider, error) {
+	name := c.newOutsiderName(role)
+	token, err := c.operate(at, "", "bot", "create", name)
+	if err != nil {
+		return nil, err
+	}
+	return c.signInOutsider(at, name, client.Request{Command: chat.Login{Name: name}, Password: token})
+}
+
+// newGuest invites a guest, who signs up on a device of the same name.
+func (c *machines) newGuest(at *server, name string) (*outsider, error) {
+	invite, err := c.operate(at, "", "invite", "--guest")
+	if err != nil {
+		return nil, err
+	}
+	code, err := codeOf(invite)
+	if err != nil {
+		return nil, err
+	}
+	return c.signInOutsider(at, name, client.Request{Command: chat.Signup{Name: name}, Invite: code})
+}
+
+// must fails the storm if the cluster rejects the request.
+func (o *outsider) must(r client.Request) replica.Reply {
+	reply := o.request(r)
+	if reply.Code != "" {
+		o.failf("%T%v is rejected with %s", r.Command, r.Query, reply.Code)
+	}
+	return reply
+}
+
+// texts returns the first page of messages that people and bots have sent to a conversation.
+func (o *outsider) texts(with string) (got []string) {
+	if t := o.must(client.Request{Query: replica.History{With: with, Limit: 100}}).Thread; t != nil {
+		for _, m := range t.Messages {
+			if !m.Notice && m.Body != "" {
+				got = append(got, m.Body)
+			}
+		}
+	}
+	return got
+}
+
+// wantTexts requires that a conversation contains exactly these messages, in this order.
+func (o *outsider) wantTexts(with string, want []string) {
+	if got := o.texts(with); !slices.Equal(got, want) {
+		o.failf("the conversation with %s contains\n  %q\nand should contain\n  %q", with, got, want)
+	}
+}
+
+// correspondence is a writer who sends direct messages to a reader, and the ledger of those messages.
+type correspondence struct {
+	c              *machines
+	writer, reader *outsider
+	said           int
+	letters        []letter // that the cluster must have, in order
+	lost           []letter // that were acknowledged, and that a disaster has cut from letters
+
+	mu          sync.Mutex
+	delivered   map[string]bool // texts that the reader's feed has brought since the last cut
+	mayRollBack bool            // the feed may end because the cluster went back in time
+}
+
+type letter struct {
+	word, text   string // the text also names the file
+	at           replica.Pos
+	seq          uint64
+	acknowledged time.Time
+	file         *sharedFile // nil: it has none
+}
+
+func (c *machines) startCorrespondence(at *server) (x *correspondence, err error) {
+	x = &correspondence{c: c, delivered: map[string]bool{}}
+	if x.writer, err = c.newOutsideBot(at, "writer"); err != nil {
+		return nil, err
+	}
+	if x.reader, err = c.newOutsideBot(at, "reader"); err != nil {
+		return nil, err
+	}
+	x.watch()
+	return x, x.write(3)
+}
+
+func (x *correspondence) close() {
+	x.writer.exit()
+	x.reader.exit()
+}
+
+// watch reads the reader's feed until its client exits.
+func (x *correspondence) watch() {
+	reader := x.reader
+	reader.done.Go(func() {
+		for {
+			err := x.readFeed(reader.ctx, reader.client)
+			ended, is := errors.AsType[*client.FeedEndedError](err)
+			x.mu.Lock()
+			isExpected := is && ended.WentBack && x.mayRollBack
+			x.mu.Unlock()
+			if !isExpected {
+				reader.failf("the feed does not follow the cluster: %w", err)
+				return
+			}
+		}
+	})
+}
+
+func (x *correspondence) readFeed(ctx context.Context, from *client.Client) error {
+	feed, err := from.Watch(ctx, client.WatchFrom{Cursor: true, Level: chat.NewestLevel})
+	for err == nil {
+		var push replica.Push
+		if push, err = feed.Next(ctx); err == nil && push.Message != nil {
+			x.mu.Lock()
+			x.delivered[push.Message.Body] = true
+			x.mu.Unlock()
+			feed.Ack(push.Event.N)
+		}
+	}
+	return err
+}
+
+func (x *correspondence) nextMessage() chat.Send {
+	x.said++
+	return chat.Send{To: x.reader.name, Body: fmt.Sprintf("%sletter%dx", x.writer.name, x.said)}
+}
+
+// write sends messages, the first with a file, and waits until the reader has received them.
+func (x *correspondence) write(count int) error { return x.send(count, true) }
+
+// writeTexts is write without the file.
+func (x *correspondence) writeTexts(count int) error { return x.send(count, false) }
+
+func (x *correspondence) send(count int, withFile bool) error {
+	var written []letter
+	err := x.c.awaitCall("an outsider's messages", func() {
+		for i := range count {
+			send := x.nextMessage()
+			l := letter{word: send.Body}
+			if i == 0 && withFile {
+				if l.file = x.writer.uploadOf(1 + x.writer.random.Int64N(1<<16)); l.file == nil {
+					return
+				}
+				l.file.message.to = send.To
+				send = client.Attach(send, l.file.File)
+			}
+			r := x.writer.must(client.Request{Command: send})
+			l.text = send.Body
+			l.at = r.Pos
+			l.seq = r.Result.Seq
+			l.acknowledged = time.Now()
+			written = append(written, l)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	x.letters = append(x.letters, written...)
+	return x.awaitDelivery(written)
+}
+
+func (x *correspondence) wasDelivered(l letter) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.delivered[l.text]
+}
+
+func (x *correspondence) awaitDelivery(letters []letter) error {
+	return x.c.await("the feed of "+x.reader.name, func() error {
+		for _, l := range letters {
+			if !x.wasDelivered(l) {
+				return fmt.Errorf("it has not delivered %q", l.text)
+			}
+		}
+		return nil
+	})
+}
+
+// writeToLose sends messages that the coming disaster must erase, and cuts them from the ledger.
+func (x *correspondence) writeToLose() error {
+	kept := len(x.letters)
+	if err := x.write(4); err != nil {
+		return err
+	}
+	x.lost = slices.Clone(x.letters[kept:])
+	x.letters = x.letters[:kept]
+	return nil
+}
+
+// writeWhileDown leaves commands in the writer's outbox. The messages must be sent once. The edit must be abandoned,
+// because by then its number may refer to one of those messages.
+func (x *correspondence) writeWhileDown() (pending []letter) {
+	x.mu.Lock()
+	clear(x.delivered)
+	x.mu.Unlock()
+	for range 3 {
+		send := x.nextMessage()
+		x.writer.client.Submit(send)
+		pending = append(pending, letter{word: send.Body, text: send.Body})
+	}
+	if len(x.lost) > 0 {
+		x.writer.client.Submit(chat.Edit{In: chat.Where{Name: x.reader.name}, Seq: x.lost[0].seq, Body: "outdated"})
+	}
+	x.letters = append(x.letters, pending...)
+	return pending
+}
+
+// rejoin restarts both clients with the addresses and keys of a server's cluster.
+func (x *correspondence) rejoin(at *server) error {
+	x.close()
+	invite, err := x.c.invitationAt(at)
+	if err != nil {
+		return err
+	}
+	if x.writer, err = x.c.startOutsider(x.writer.name, invite); err != nil {
+		return err
+	}
+	x.writer.random = rand.New(rand.NewPCG(x.c.Seed, uint64(1000+x.said))) // upload keys must not repeat
+	if x.reader, err = x.c.startOutsider(x.reader.name, invite); err == nil {
+		x.watch()
+	}
+	return err
+}
+
+// compare requires that history, downloads, search and the feed show the ledger's messages, and none that was lost.
+func (x *correspondence) compare() error {
+	return x.c.awaitCall("an outsider to read everything", func() {
+		var texts []string
+		for _, l := range x.letters {
+			texts = append(texts, l.text)
+			if l.file != nil {
+				x.reader.download(l.file)
+			}
+		}
+		x.reader.wantTexts(x.writer.name, texts)
+		for _, l := range x.letters {
+			x.wantHits(l, 1)
+		}
+		for _, l := range x.lost {
+			x.wantHits(l, 0)
+			if x.wasDelivered(l) {
+				x.reader.failf("the feed delivers %q, which the cluster has lost", l.text)
+			}
+			if l.file != nil {
+				l.file.state.Store(fileDeleted)
+				x.reader.download(l.file)
+			}
+		}
+	})
+}
+
+// wantHits searches for a message until the index has caught up.
+func (x *correspondence) wantHits(l letter, want int) {
+	for began := x.reader.client.Pos().Index; ; {
+		found := x.reader.request(client.Request{Query: replica.Search{Words: l.word}}).Found
+		if found != nil && found.Indexed >= began {
+			if len(found.Hits) != want {
+				x.reader.failf("a search for %q finds %+v, want %d messages", l.word, found.Hits, want)
+			}
+			return
+		}
+		if !x.reader.sleep(10 * pollEvery) {
+			return
+		}
+	}
+}
+
+// checkEpoch requires that the clients know that they are in a newer history, and up to where it has the old one.
+func (x *correspondence) checkEpoch(home *realnet.Home) error {
+	old := x.letters[0].at.Epoch
+	if now := x.writer.client.Pos().Epoch; now <= old || now != home.Epoch {
+		return fmt.Errorf("%s was in epoch %d and is in %d after the restore; the server has %d",
+			x.writer.name, old, now, home.Epoch)
+	}
+	fork := x.writer.client.Kept(old)
+	for i, l := range slices.Concat(x.letters, x.lost) {
+		isKept := i < len(x.letters)
+		if l.at.Epoch == old && isKept != (uint64(l.at.Index) <= fork) {
+			return fmt.Errorf("clients are told that the restore kept the log up to %d, but %q at %d was kept: %t",
+				fork, l.text, l.at.Index, isKept)
+		}
+	}
+	return nil
+}

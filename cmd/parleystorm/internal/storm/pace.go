@@ -1,0 +1,29 @@
+//go:build linux
+
+package storm
+
+import "time"
+
+// pace scales the users' think time between operations. Only the virtual-time test slows them down.
+type pace struct {
+	slowness time.Duration
+	over     chan struct{} // closed when the pace changes
+}
+
+// setPace sets the think time multiplier and wakes the users who are waiting in think.
+func (t *team) setPace(slowness time.Duration) {
+	if old := t.pace.Swap(&pace{slowness, make(chan struct{})}); old != nil {
+		close(old.over)
+	}
+}
+
+// think sleeps for d, scaled by the current pace. It returns false if the test has ended.
+func (t *team) think(d time.Duration) bool {
+	pace := t.pace.Load()
+	select {
+	case <-time.After(d * pace.slowness):
+	case <-pace.over:
+	case <-t.ctx.Done():
+	}
+	return t.ctx.Err() == nil
+}
