@@ -53,7 +53,7 @@ func TestFirstStartRaisesToTheFloor(t *testing.T) {
 		}
 		if copies := floorCopies(t, s.Dirs[0]); len(copies) > 0 {
 			backup := filepath.Join(t.TempDir(), "old.backup")
-			today.operate(t, "backup", "create", backup, "--data", copies[0])
+			today.operate(t, "backup", "create", backup, "--unencrypted", "--data", copies[0])
 			today.operate(t, "backup", "verify", backup)
 		}
 	})
