@@ -64,9 +64,9 @@ func (s *scheduler) checkAttachmentsIfDue(ctx context.Context) {
 	if !s.checkAttachments(ctx, selection) {
 		return
 	}
-	s.copiesReadInHour = from
-	if isReadingDue || hour < from {
+	if isReadingDue || hour < from || s.copiesReadInHour == 0 {
 		s.copiesReadInHour = hour
+		s.saveProgress(copiesReadKey, hour)
 	}
 	s.suspectFiles = nil
 	if s.lastFileCheck.missing > before.missing {

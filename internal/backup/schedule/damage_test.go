@@ -235,6 +235,29 @@ func TestDamageIsRememberedUntilItIsRepaired(t *testing.T) {
 	})
 }
 
+// A server that runs only during the day still reads everything in a directory daily.
+func TestDailyReadingMakesUpForDowntime(t *testing.T) {
+	for _, suffix := range []string{".attachment", ".age"} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(8 * time.Hour) // the bubble's clock starts at midnight
+			m := newTeam(t, false, true)
+			m.attach()
+			m.pass(time.Minute, time.Second)
+			victim := m.store.named(suffix)[0]
+			m.store.objects[victim].isDamaged = true
+			m.store.objects[victim].data[110] ^= 1
+			m.stop()
+			time.Sleep(day - time.Hour/2)
+			m.start(m.data.Path, true)
+			m.create = func(context.Context, Order) error { return errors.New("the disk is full") }
+			m.pass(time.Hour, time.Minute)
+			if !strings.Contains(m.problem(), "lack 1 file") {
+				t.Errorf("after %s has decayed, status says %q", victim, m.problem())
+			}
+		})
+	}
+}
+
 // Pruning is not mistaken for damage, and leaves no receipts behind.
 func TestPruningIsNoDamage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

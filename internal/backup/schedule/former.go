@@ -114,7 +114,7 @@ func (s *Service) watchFormerFolders(ctx context.Context, log *slog.Logger) {
 		}
 		folders, notes := formerFolders(ctx, data, home, plan)
 		for _, f := range folders {
-			notes = append(notes, s.expireFormerFolder(ctx, f, plan, tried, log)...)
+			notes = append(notes, s.expireFormerFolder(ctx, f, plan, time.Now(), tried, log)...)
 			notes = append(notes, f.leftoverNotes()...)
 		}
 		notes = append(notes, withheldNotes(data, plan)...)

@@ -6,15 +6,56 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore"
+	"parley/internal/remembered"
 )
 
 // A server's backups in a former location would keep erased data for ever, often unencrypted. They expire as if they had
 // moved with the server: once the new location has backup-keep good regular backups. What pruning would keep stays a
 // leftover, such as the backups and segments from before a rollback.
+//
+// The new location may have enough backups from the start, as after an upgrade. The operator still needs time to test
+// the key, so nothing is deleted until status has announced it for a grace period.
+
+// announcedPrefix is followed by a former location. That key remembers when status first announced its expiry.
+const announcedPrefix = "expiry-announced:"
+
+// gracePeriod is the time that the plan's regular backups cover, up to a week.
+func (p Plan) gracePeriod() time.Duration {
+	const week = 7 * 24 * time.Hour
+	if time.Duration(p.Every) > week/time.Duration(p.Keep) {
+		return week
+	}
+	return time.Duration(p.Every) * time.Duration(p.Keep)
+}
+
+// announcedAt returns when status first announced the expiry of a former location, or now if it hasn't.
+func announcedAt(data, dir string, now time.Time) time.Time {
+	known, _ := remembered.Load(data) // the scheduler reports the error
+	if at, err := time.Parse(time.RFC3339Nano, known[announcedPrefix+dir]); err == nil && at.Before(now) {
+		return at
+	}
+	return now
+}
+
+// forgetAnnouncements restarts all grace periods, which must happen when the server changes its location.
+func forgetAnnouncements(data string) error {
+	known, err := remembered.Load(data)
+	if err != nil {
+		return err
+	}
+	changes := remembered.Settings{}
+	for key := range known {
+		if strings.HasPrefix(key, announcedPrefix) {
+			changes[key] = ""
+		}
+	}
+	return remembered.Update(data, changes)
+}
 
 // expiryAttempt is the last call of Folder.expireFormer for a folder.
 type expiryAttempt struct {
@@ -27,20 +68,23 @@ type expiryAttempt struct {
 // expireFormerFolder deletes the expired backups in a former folder. If they will expire later, it removes them from
 // the folder's leftovers and returns a note that announces it.
 func (s *Service) expireFormerFolder(
-	ctx context.Context, f *Folder, plan Plan, tried map[string]expiryAttempt, log *slog.Logger,
+	ctx context.Context, f *Folder, plan Plan, now time.Time, tried map[string]expiryAttempt, log *slog.Logger,
 ) (notes []string) {
 	dir := f.Path("")
 	isOwn := func(l Leftover) bool { return l.Kind == LeftoverFormerFolder && !f.isOfEarlierCluster(l.Name) }
 	r := s.report.Load()
-	// Backups in the default folder don't replace those in a safer place.
-	isReplaced := r != nil && r.dir == plan.Dir && (f.data.isOffSite(plan.Dir) || !f.data.isOffSite(dir))
-	if !isReplaced || plan.lastIndex == 0 || !slices.ContainsFunc(f.Leftovers, isOwn) {
+	isReplaced := r != nil && r.dir == plan.Dir && f.data.replaces(plan.Dir, dir)
+	// An adopted backup may be older than those in the former folder, which would then look like a rollback.
+	knowsLogEnd := plan.lastIndex != 0 && !plan.isLastAdopted
+	if !isReplaced || !knowsLogEnd || !slices.ContainsFunc(f.Leftovers, isOwn) {
 		return nil
 	}
-	isDue := r.goodRegular >= plan.Keep && len(r.problems) == 0
+	announced := announcedAt(f.data.Path, dir, now)
+	earliest := announced.Add(plan.gracePeriod())
+	isDue := r.goodRegular >= plan.Keep && len(r.problems) == 0 && !now.Before(earliest)
 	a := tried[dir]
-	if a.latest != plan.last || a.wasDue != isDue || (a.err != nil && time.Since(a.at) > maxRetryDelay) {
-		a = expiryAttempt{latest: plan.last, wasDue: isDue, at: time.Now(), err: errProvisional}
+	if a.latest != plan.last || a.wasDue != isDue || (a.err != nil && now.Sub(a.at) > maxRetryDelay) {
+		a = expiryAttempt{latest: plan.last, wasDue: isDue, at: now, err: errProvisional}
 		if !s.isProvisional(ctx) {
 			a.err = f.expireFormer(ctx, plan, isDue, log)
 		}
@@ -57,15 +101,17 @@ func (s *Service) expireFormerFolder(
 	case isDue:
 		return nil
 	}
+	// If this fails, the grace period begins at a later call.
+	_ = remembered.Update(f.data.Path, remembered.Settings{announcedPrefix + dir: announced.UTC().Format(time.RFC3339Nano)})
 	f.Leftovers = slices.DeleteFunc(f.Leftovers, isOwn)
 	verify := "parleyd backup verify " + plan.last
 	if plan.recipient != "" {
 		verify += " --identity KEY_FILE"
 	}
 	return []string{fmt.Sprintf("the backups in the former location %s will be deleted once %s has %d good regular backups "+
-		"(it has %d). Before then, check that you can restore the new ones:  %s  To delete the old ones now:  %s --%s",
-		dir, plan.Dir, plan.Keep, r.goodRegular, f.data.Command(verify), f.data.Command("parleyd backup delete"),
-		LeftoverFormerFolder.Flag)}
+		"(it has %d), but not before %s. Until then, check that you can restore the new ones:  %s  To list and delete the old ones now:  %s --%s",
+		dir, plan.Dir, plan.Keep, r.goodRegular, earliest.UTC().Format(time.RFC3339), f.data.Command(verify),
+		f.data.Command("parleyd backup delete"), LeftoverFormerFolder.Flag)}
 }
 
 var errProvisional = errors.New("this server may be a copy or a test restore")

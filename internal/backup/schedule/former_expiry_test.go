@@ -17,7 +17,7 @@ func (n *nights) lookAtFormerFolders(isProvisional bool) string {
 	s.report.Store(n.state.report.Load())
 	folders, notes := formerFolders(n.t.Context(), n.data, n.home, n.plan)
 	for _, f := range folders {
-		notes = append(notes, s.expireFormerFolder(n.t.Context(), f, n.plan, map[string]expiryAttempt{}, n.log)...)
+		notes = append(notes, s.expireFormerFolder(n.t.Context(), f, n.plan, n.clock, map[string]expiryAttempt{}, n.log)...)
 		notes = append(notes, f.leftoverNotes()...)
 	}
 	return strings.Join(notes, "\n")
@@ -39,7 +39,7 @@ func TestFormerFolderExpires(t *testing.T) {
 		!strings.Contains(notes, "parleyd backup verify "+n.plan.last) {
 		t.Errorf("the notes are:\n%s", notes)
 	}
-	n.pass(day)
+	n.pass(day, day, day)
 	n.lookAtFormerFolders(true)
 	n.has(old)
 	notes := n.lookAtFormerFolders(false)
@@ -60,4 +60,87 @@ func TestOffSiteFolderOutlastsLocalBackups(t *testing.T) {
 		t.Errorf("the notes are:\n%s", notes)
 	}
 	n.has(old)
+}
+
+// Even if the new location has enough backups from the start, nothing expires until status has announced it for the
+// grace period. A restart doesn't change that period, but another location restarts it.
+func TestExpiryIsAnnouncedBeforehand(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	old := n.latest()
+	n.must(saveFormerFolder(n.data, n.dir))
+	n.start(n.data.Path, remembered.Settings{"backups": t.TempDir(), "backup-keep": "1"})
+	wantAnnouncement := func(left time.Duration) {
+		t.Helper()
+		if notes := n.lookAtFormerFolders(false); !strings.Contains(notes, "not before "+n.clock.Add(left).Format(time.RFC3339)) {
+			t.Errorf("the notes are:\n%s", notes)
+		}
+		n.has(old)
+	}
+	n.pass(time.Second)
+	wantAnnouncement(day)
+	n.must(forgetAnnouncements(n.data.Path))
+	n.pass(day)
+	wantAnnouncement(day)
+	n.start(n.data.Path, nil)
+	n.pass(day - time.Hour)
+	wantAnnouncement(time.Hour)
+	n.pass(time.Hour)
+	if notes := n.lookAtFormerFolders(false); len(n.files()) > 0 {
+		t.Errorf("left are %q, and the notes:\n%s", n.files(), notes)
+	}
+}
+
+// A directory on the server's disk neither replaces a bucket, nor counts as an off-site backup after one.
+func TestServersDiskDoesNotReplaceABucket(t *testing.T) {
+	t.Parallel()
+	const url = "https://s3.invalid/chat"
+	data := DataDir{Path: t.TempDir()}
+	dir := t.TempDir()
+	other := t.TempDir()
+	if data.replaces(dir, url) || !data.replaces(url, dir) || !data.replaces(dir, other) {
+		t.Error("a location replaces a safer one, or doesn't replace one that is no safer")
+	}
+	for _, former := range []string{other, url} {
+		if err := saveFormerFolder(data, former); err != nil {
+			t.Fatal(err)
+		}
+		if got := data.countsAsOffSite(dir); got != (former != url) {
+			t.Errorf("after %s, the directory counts as off-site: %t", former, got)
+		}
+	}
+}
+
+// A server that returns to a location finds an old backup of its own there. The backups that it has taken elsewhere
+// since are not mistaken for a rollback, whatever the clock said then.
+func TestReturnToAnEarlierLocation(t *testing.T) {
+	t.Parallel()
+	for _, later := range []time.Duration{time.Hour, -time.Hour} {
+		n := newNights(t)
+		first := n.dir
+		n.dir = t.TempDir()
+		n.start(n.data.Path, remembered.Settings{"backups": n.dir})
+		n.create = func(_ context.Context, o Order) error {
+			n.write(o.Path, n.home, n.clock, 20)
+			return nil
+		}
+		n.pass(later)
+		second := n.latest()
+		create := n.create
+		n.must(saveFormerFolder(n.data, n.dir))
+		for _, flags := range []remembered.Settings{{"backups": first}, nil} {
+			n.start(n.data.Path, flags)
+			n.pass(2 * time.Hour)
+			n.lookAtFormerFolders(false)
+			n.has(second)
+		}
+		n.create = create
+		for range 4 {
+			n.pass(day)
+			n.lookAtFormerFolders(false)
+		}
+		if left := n.files(); len(left) > 0 {
+			t.Errorf("left are %q", left)
+		}
+	}
 }

@@ -3,6 +3,8 @@ package schedule
 import (
 	"fmt"
 	"regexp"
+	"strings"
+	"time"
 
 	"parley/realnet"
 )
@@ -22,3 +24,11 @@ const PreRollbackSuffix = ".before-rollback.backup"
 
 // IsBackupName reports whether name is that of a scheduled backup.
 func IsBackupName(name string) bool { return backupName.MatchString(name) }
+
+// TimeInName returns the time in the name of a scheduled backup, or the zero time for any other name.
+func TimeInName(name string) (at time.Time) {
+	if parts := backupName.FindStringSubmatch(strings.Replace(name, PreRollbackSuffix, ".backup", 1)); parts != nil {
+		at, _ = time.Parse(backupTimeLayout, parts[3]) // zero on error
+	}
+	return at
+}

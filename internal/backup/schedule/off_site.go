@@ -4,10 +4,12 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/remembered"
 	"parley/realnet"
@@ -27,6 +29,22 @@ func (d DataDir) isOffSite(location string) bool {
 	return location != "" && location != d.DefaultFolder && (err != nil || !filepath.IsLocal(inside))
 }
 
+// outlivesDisk reports whether a location survives the loss of the server's disk.
+func (d DataDir) outlivesDisk(location string) bool {
+	return !localdisk.OnServersDisk(location, d.Path)
+}
+
+// replaces reports whether the backups in a location are at least as safe as those in a former one.
+func (d DataDir) replaces(location, former string) bool {
+	return (d.isOffSite(location) || !d.isOffSite(former)) && (d.outlivesDisk(location) || !d.outlivesDisk(former))
+}
+
+// countsAsOffSite is like isOffSite, but excludes a directory on the server's disk if the server had a safer location.
+func (d DataDir) countsAsOffSite(location string) bool {
+	isSafer := func(former string) bool { return !d.replaces(location, former) }
+	return d.isOffSite(location) && !slices.ContainsFunc(FormerLocations(d.Path), isSafer)
+}
+
 // offSiteState is what a server reports about off-site backups.
 type offSiteState struct{ has, expects atomic.Bool }
 
@@ -42,14 +60,12 @@ const offSiteSettleTime = 30 * time.Second
 // watchOffSite keeps OffSiteBackup and the setting up to date, until ctx is done.
 func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
 	var unrecordedSince time.Time
-	isConfirmed := false
 	for {
 		plan, _ := LoadPlan(s.cfg.Data, s.cfg.Flags) // the scheduler reports the error
-		has := s.cfg.Data.isOffSite(plan.Dir)
+		has := s.cfg.Data.countsAsOffSite(plan.Dir)
 		expects := isExpected() && !has && plan.FlagDir() != remembered.Off
-		isConfirmed = isConfirmed || (expects && !s.isProvisional(ctx)) // a test restore needs no backups
 		s.offSite.has.Store(has)
-		s.offSite.expects.Store(expects && isConfirmed)
+		s.offSite.expects.Store(expects && !isTrial(ctx, s.cfg.Data.Path))
 		switch {
 		case !has || plan.last == "" || isExpected():
 			unrecordedSince = time.Time{}
@@ -77,7 +93,7 @@ func recordOffSite(ctx context.Context, data string) {
 // announceOffSite turns the setting on before the first backup in a location, so that a cluster that is restored from
 // that backup has it. A mistyped location must not turn it on, so it first tests that it can write there.
 func (s *scheduler) announceOffSite(ctx context.Context) {
-	if s.plan.last != "" || !s.data.isOffSite(s.plan.Dir) || s.isOffSiteExpected() {
+	if s.plan.last != "" || !s.data.countsAsOffSite(s.plan.Dir) || s.isOffSiteExpected() {
 		return
 	}
 	if dir := s.folder.directory(); dir != "" {

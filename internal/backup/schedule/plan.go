@@ -33,6 +33,7 @@ type Plan struct {
 	last           string // name of the latest backup
 	lastIndex      uint64 // its log index; 0 if that is unknown
 	lastMountPoint string // mount point of the disk that holds it
+	isLastAdopted  bool   // it was found in the location, so the server may have taken later backups elsewhere
 
 	// futureDated lists, separated by spaces, the backups whose date is later than that of a backup created after them.
 	futureDated string
@@ -89,6 +90,7 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 		p.last = old["last-backup"]
 		p.lastIndex, _ = strconv.ParseUint(old["last-backup-index"], 10, 64)
 		p.lastMountPoint = old["backup-mount"]
+		p.isLastAdopted = p.last != "" && old["adopted-backup"] == p.last
 		p.futureDated = old["backups-ahead"]
 		p.extra = old["extra-backups"]
 	}
@@ -130,6 +132,10 @@ func (p Plan) Save(data string) error {
 		lastIndex = ""
 		lastFolder = ""
 	}
+	adopted := ""
+	if p.isLastAdopted {
+		adopted = p.last
+	}
 	return remembered.Update(data, remembered.Settings{
 		"backups": p.fromFlags.dir, "backup-every": p.fromFlags.every, "backup-keep": p.fromFlags.keep,
 		"cluster-backup-every": p.fromCluster.every, "cluster-backup-keep": p.fromCluster.keep,
@@ -137,6 +143,7 @@ func (p Plan) Save(data string) error {
 		LocationKey:   p.fromCluster.dir,
 		"last-backup": p.last, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
 		"last-backup-index": lastIndex, "backups-ahead": p.futureDated, "extra-backups": p.extra,
+		"adopted-backup": adopted,
 	})
 }
 
@@ -171,6 +178,9 @@ func ParseRecipients(value string) (*backupcrypt.Recipients, error) {
 
 // FlagDir returns the server's own value of --backups, or "" if it follows the cluster.
 func (p Plan) FlagDir() string { return p.fromFlags.dir }
+
+// LastTaken returns the time in the name of the server's latest backup, or the zero time if it has none.
+func (p Plan) LastTaken() time.Time { return TimeInName(p.last) }
 
 // IsClusterLocation reports whether Dir comes from the setting backup-location.
 func (p Plan) IsClusterLocation() bool {

@@ -24,6 +24,9 @@ const OnHoldKey = "backups-on-hold"
 // confirmedKey is the remembered epoch of a restored cluster that is known to be confirmed.
 const confirmedKey = "confirmed-epoch"
 
+// trialKey is the remembered epoch of a cluster that recover --trial has created.
+const trialKey = "trial-epoch"
+
 // grantedKey is the remembered inode of a copied data directory whose server was passed --backups.
 const grantedKey = "backups-granted-to"
 
@@ -34,6 +37,21 @@ func Withhold(data DataDir, location string) error {
 		return nil
 	}
 	return remembered.Update(data.Path, remembered.Settings{WithheldKey: location})
+}
+
+// MarkTrial records that the cluster with an epoch is only a test, and so needs no off-site backup.
+func MarkTrial(data string, epoch uint64) error {
+	return remembered.Update(data, remembered.Settings{trialKey: strconv.FormatUint(epoch, 10)})
+}
+
+// isTrial reports whether the running server's cluster was passed to MarkTrial, and has not been confirmed since.
+func isTrial(ctx context.Context, data string) bool {
+	known, _ := remembered.Load(data) // the scheduler reports the error
+	if known[trialKey] == "" {
+		return false
+	}
+	home, err := realnet.LoadHome(data)
+	return err == nil && known[trialKey] == strconv.FormatUint(home.Epoch, 10) && isUnconfirmed(ctx, data)
 }
 
 // withheldNotes returns the status note of a server that hasn't been given a location since it was restored or copied.

@@ -103,6 +103,8 @@ func newScheduler(data DataDir, home *realnet.Home, plan Plan, state *backupStat
 	s.settings = chat.DefaultSettings
 	s.isOffSiteExpected = func() bool { return true }
 	s.recipients, _ = ParseRecipients(plan.recipient) // validated by runPlan
+	s.segments.day = s.loadProgress(segmentsReadKey)
+	s.copiesReadInHour = s.loadProgress(copiesReadKey)
 	return s
 }
 
@@ -244,6 +246,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	// Adopt a backup made by an older version, or before --backups off.
 	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" {
 		s.plan.last = b.name
+		s.plan.isLastAdopted = true
 	}
 	mount := localdisk.MountPoint(s.plan.Dir)
 	var blocked error
@@ -380,6 +383,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 	}
 	defer s.warnIfSlow(0, s.plan.Dir+" did not respond")()
 	s.plan.last = name
+	s.plan.isLastAdopted = false
 	s.plan.lastIndex = s.folder.find(name).head.Index
 	s.plan.lastMountPoint = localdisk.MountPoint(s.plan.Dir)
 	s.lastErr = nil

@@ -4,9 +4,11 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"parley/internal/backup/backuplog"
+	"parley/internal/remembered"
 	"parley/internal/textformat"
 )
 
@@ -18,6 +20,24 @@ import (
 //	recent objects   listed hourly           listed every minute, and segments are read hourly
 //	all objects      listed every six hours  listed every six hours
 //	                 a sample is read daily  everything is read daily
+
+// The progress of the daily reading is remembered, so that a server makes up for the time during which it was stopped.
+const (
+	segmentsReadKey = "segments-read-on-day" // segmentChecks.day
+	copiesReadKey   = "copies-read-in-hour"  // scheduler.copiesReadInHour
+)
+
+// loadProgress returns 0 if nothing is remembered.
+func (s *scheduler) loadProgress(key string) int64 {
+	known, _ := remembered.Load(s.data.Path) // LoadPlan has reported the error
+	n, _ := strconv.ParseInt(known[key], 10, 64)
+	return n
+}
+
+func (s *scheduler) saveProgress(key string, n int64) {
+	// If this fails, the next start only reads more than it needs to.
+	_ = remembered.Update(s.data.Path, remembered.Settings{key: strconv.FormatInt(n, 10)})
+}
 
 // segmentChecks is the state of the checks of continuous backup.
 type segmentChecks struct {
@@ -90,6 +110,7 @@ func (s *scheduler) surveyAndCheck(ctx context.Context, head backuplog.Head) (*b
 		survey, _, err = checker.Survey(ctx, s.newCheck(head, s.segments.reread))
 	}
 	if err == nil {
+		s.saveProgress(segmentsReadKey, s.segments.day)
 		s.segments.reread = backuplog.RereadNothing
 		s.segments.recentAt = s.now()
 		s.segments.err = nil

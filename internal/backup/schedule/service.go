@@ -140,6 +140,11 @@ func (s *Service) runPlan(
 			log.Error("cannot record the former backup location, so its backups will not expire", "folder", before.Dir, "err", err)
 		}
 	}
+	if before.Dir != plan.Dir {
+		if err := forgetAnnouncements(data.Path); err != nil {
+			log.Error("cannot restart the grace period of the backups in former locations", "err", err)
+		}
+	}
 	if err == nil && plan.Dir == "" {
 		if err = plan.Save(data.Path); err != nil {
 			err = fmt.Errorf("cannot save that backups are off, so they will resume at the next start: %w", err)

@@ -141,7 +141,9 @@ func (s *scheduler) publishStatus() {
 		r.notes = append(r.notes, lost+". It has been replaced")
 	}
 	// This also happens after a server is replaced or restored, because both forget --backups.
-	if s.sameDisk {
+	if s.sameDisk && s.plan.FlagDir() == "" {
+		r.notes = append(r.notes, "stored on the same disk as the data. To use another disk or a bucket, run parleyd backup setup")
+	} else if s.sameDisk {
 		r.notes = append(r.notes,
 			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
 	} else if s.folder.directory() == "" && s.recipients == nil {
