@@ -10,7 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"parley/cmd/parley/internal/exit"
+	"parley/core/chat"
+	"parley/internal/proctest"
 	"parley/internal/tier"
+	"parley/realnet"
 )
 
 var (
@@ -76,5 +80,28 @@ func TestWatchOwnMessages(t *testing.T) {
 		_ = cmd.Wait()
 		as("bob", "read", "ada")
 		as("bob", "read")
+	}
+}
+
+// watch waits out an outage, but exits and names the cause if the server comes back with a new key, as after a restore.
+func TestWatchExitsWhenTheKeyChanges(t *testing.T) {
+	tier.Slow(t)
+	r := newRoom(t, true)
+	node := r.servers.nodes[0]
+	keys, err := realnet.ReadKeys(node.home)
+	ok(t, err)
+	r.bob("join", "--name", "bob", keys.Invitation(nil).String())
+	r.bob("send", "bob", "before the restore")
+	watch := proctest.Start(t, parley(t, filepath.Join(r.dir, "bob"), r.servers.addresses(), "watch"))
+	watch.AwaitText("before the restore")
+
+	node.end()
+	birth, err := realnet.NewBirth("test", []realnet.Member{node.member}, chat.DefaultSettings())
+	ok(t, err)
+	node.home = filepath.Join(t.TempDir(), "n1")
+	ok(t, realnet.CreateHome(node.home, realnet.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}, nil))
+	ok(t, node.start())
+	if code := watch.Wait(); code != exit.Protocol || !strings.Contains(watch.Log.String(), "key") {
+		t.Errorf("watch exits with %d:\n%s", code, watch.Log.String())
 	}
 }

@@ -68,7 +68,7 @@ func TestRestoreOneRoom(t *testing.T) {
 }
 
 // A restored room follows the cluster's present retention, unless it had its own. The command says which, before it
-// asks and afterwards.
+// asks and afterwards. Its review also names the webhooks that are lost.
 func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	t.Parallel()
 	s := newExportSite(t, 1)
@@ -77,6 +77,7 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 	for _, room := range []string{"#plans", "#contracts"} {
 		ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: room}})
 		ada.does(chat.Send{To: room, Body: "a text"})
+		ada.does(chat.CreateHook{Room: chat.Where{Name: room}, Name: "alerts", Hash: chat.InviteHash{room[1]}})
 	}
 	s.o.sees("retention contracts off --yes", cli.ExitOK, "")
 	s.o.sees("retention 90 --yes --all-rooms", cli.ExitOK, "")
@@ -89,6 +90,7 @@ func TestRestoredRoomNamesItsRetention(t *testing.T) {
 		restore := "room restore " + c.room + " --owner ada --from " + file
 		s.o.sees("room delete "+c.room+" --confirm "+c.room, cli.ExitOK, "")
 		s.o.sees(restore, cli.ExitUsage, c.says)
+		s.o.sees(restore, cli.ExitUsage, "These webhooks are not restored, and their URLs no longer work: alerts.")
 		s.o.sees(restore+" --yes", cli.ExitOK, c.says)
 		s.o.sees("retention "+c.room, cli.ExitOK, c.has)
 	}
