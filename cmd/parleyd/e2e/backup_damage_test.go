@@ -50,7 +50,8 @@ func TestCreateUsesTheClustersKeys(t *testing.T) {
 	}
 }
 
-// A cluster whose off-site backup has stopped is unhealthy until an operator accepts that.
+// A cluster whose off-site backup has stopped is unhealthy until an operator accepts that. So is an unconfirmed
+// restore of it, but not a test recovery.
 func TestLostOffSiteBackupIsAProblem(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -63,8 +64,25 @@ func TestLostOffSiteBackupIsAProblem(t *testing.T) {
 	}
 	a.restartWith("--backups", t.TempDir())
 	awaitStatus(cli.ExitOK, "latest backup")
+	file := filepath.Join(t.TempDir(), "chat.backup")
+	says(t, cli.ExitOK, "", "backup", "create", file, "--data", data)
 	a.restartWith("--backups", "default")
 	awaitStatus(cli.ExitNo, "no server writes one now")
+	a.s.Stop(0, syscall.SIGTERM)
+
+	s := serversIn(t, a.copyOf(data), t.TempDir())
+	data = s.Dirs[0]
+	says(t, cli.ExitOK, "", "recover", "--trial", "--advertise", s.Addresses[0], "--data", data)
+	s.start(0)
+	awaitStatus(cli.ExitOK, "")
+	says(t, cli.ExitOK, "", "set", "backup-every", "1d", "--data", data)
+	awaitStatus(cli.ExitOK, "latest backup")
+	data = s.Dirs[1]
+	says(t, cli.ExitOK, "parleyd confirm-restore",
+		"backup", "restore", file, "--name", "n1", "--peers", "n1="+s.Addresses[1], "--data", data)
+	s.start(1)
+	awaitStatus(cli.ExitNo, "first run parleyd confirm-restore")
+	says(t, cli.ExitUsage, "add --yes", "confirm-restore", "--data", data)
 	says(t, cli.ExitOK, "", "set", "backup-every", "off", "--data", data)
 	awaitStatus(cli.ExitOK, "Backups are off")
 }

@@ -316,7 +316,9 @@ func TestRollbackKeepsTheAbandonedBranch(t *testing.T) {
 		c.wantMessages(chat.General, "say before", cli.Either(b.Abandoned, "say lost", "say after"))
 		c.s.Stop(0, syscall.SIGTERM)
 	}
-	says(t, cli.ExitOK, "(abandoned branch)", "backup", "delete", "--before-restore", "--yes", "--data", data)
+	remove := []string{"backup", "delete", "--before-restore", "--yes", "--data", data}
+	wantOutput(t, cli.ExitNo, remove, "before-rollback.backup has changes", "(abandoned branch) has changes", "--accept-loss")
+	wantOutput(t, cli.ExitOK, append(remove, "--accept-loss"), "(abandoned branch)")
 	says(t, cli.ExitOK, "", "backup", "verify", "--at", "latest", "--identity", c.key, "--data", data)
 }
 

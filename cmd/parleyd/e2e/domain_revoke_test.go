@@ -36,7 +36,7 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 		s.AwaitText(next, "server started")
 		o.sees("domain off --revoke", cli.ExitNo, "never revoke certificates during a test restore")
 		o.sees("domain set "+name, cli.ExitOK, "")
-		o.sees("confirm-restore", cli.ExitOK, "confirm-restore --yes")
+		o.sees("confirm-restore", cli.ExitUsage, "add --yes")
 		o.sees("domain off --revoke", cli.ExitNo, "never revoke certificates during a test restore")
 		o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 		o.sees("confirm-restore --yes", cli.ExitOK, "no restore to confirm")

@@ -70,13 +70,9 @@ func TestRestoreAdviceWorks(t *testing.T) {
 	c.until(0, "parley-", "backup", "now")
 
 	o := operator{t: t, dir: data}
-	o.sees("confirm-restore", cli.ExitOK, "Everything works except")
-	o.sees("backup delete --before-restore --yes", cli.ExitNo, "parleyd confirm-restore --yes --data "+data)
-	shown = screenOf(t, "confirm-restore", "--data", data)
-	if !strings.HasPrefix(shown, "The restore is not confirmed") {
-		t.Fatalf("confirm-restore shows:\n%s", shown)
-	}
-	says(t, cli.ExitOK, "Confirmed", lastCommand(shown)...)
+	o.sees("confirm-restore", cli.ExitUsage, "add --yes")
+	o.sees("backup delete --before-restore --yes", cli.ExitNo, "parleyd confirm-restore")
+	o.sees("confirm-restore --yes", cli.ExitOK, "Confirmed")
 	o.sees("backup delete --before-restore --yes", cli.ExitOK, "deleted "+c.location)
 }
 

@@ -3,15 +3,19 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/schedule"
+	"parley/internal/remembered"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -149,8 +153,15 @@ func TestRecoverUsesANewerBackup(t *testing.T) {
 	c.s.Stop(0, syscall.SIGTERM)
 	newest := c.copyOf(behind)
 	local := c.copyOf(behind)
+	// This standby takes no backups itself, so it knows the location only as the cluster's.
+	c.must(remembered.Update(newest, remembered.Settings{"backups": remembered.Off, schedule.LocationKey: c.location}))
 
 	wantOutput(t, cli.ExitNo, []string{"recover", "--data", newest}, "newer than this server", "--identity", "--accept-loss")
+	attachments, _ := filepath.Glob(filepath.Join(c.location, "parley-log", "*", "*", "*.attachment"))
+	c.must(os.Rename(attachments[0], attachments[0]+".away"))
+	wantOutput(t, cli.ExitNo, []string{"recover", "--data", newest, "--identity", c.key},
+		"cannot restore 1 file", "--at latest --accept-loss")
+	c.must(os.Rename(attachments[0]+".away", attachments[0]))
 	wantOutput(t, cli.ExitOK, []string{"recover", "--data", behind, "--trial", "--advertise", "127.0.0.1:9"})
 	wantOutput(t, cli.ExitOK, []string{"recover", "--data", newest, "--identity", c.key}, "so they were used")
 	c.s.Dirs[0] = newest
@@ -171,12 +182,44 @@ func TestRecoverUsesANewerBackup(t *testing.T) {
 	wantOutput(t, cli.ExitOK, append(remove, "--accept-loss"), "deleted")
 }
 
+// A backup whose log index can't be read may be newer than the data in use, if the time in its name is later.
+func TestUnreadableBackupMayBeNewer(t *testing.T) {
+	tier.Slow(t)
+	a := newAlbum(t, 1)
+	data := a.s.Dirs[0]
+	location := t.TempDir()
+	a.restartWith("--backups", location)
+	a.until(0, "parley-", "backup", "now")
+	a.s.Stop(0, syscall.SIGTERM)
+	backups, _ := filepath.Glob(filepath.Join(location, "*.backup"))
+	newest := backups[len(backups)-1]
+	addUnreadable := func(age time.Duration) string {
+		name := newest[:strings.LastIndex(newest, "-n1-")] + time.Now().Add(-age).UTC().Format("-n2-20060102T150405Z.backup")
+		a.must(os.WriteFile(name, []byte("corrupt"), 0o600))
+		return filepath.Base(name)
+	}
+	restore := func() []string { return []string{"backup", "restore", newest, "--name", "n1", "--data", t.TempDir()} }
+	addUnreadable(time.Hour)
+	wantOutput(t, cli.ExitOK, restore())
+	wantOutput(t, cli.ExitOK, []string{"recover", "--data", a.copyOf(data)})
+
+	later := addUnreadable(-time.Hour)
+	wantOutput(t, cli.ExitNo, restore(), later, "--accept-loss")
+	wantOutput(t, cli.ExitNo, []string{"recover", "--data", data}, later, "--accept-loss")
+	wantOutput(t, cli.ExitOK, []string{"recover", "--data", data, "--accept-loss"}, "Left out:", later)
+	a.s.start(0)
+	a.until(0, "parley-", "backup", "now")
+	a.until(0, "Confirmed", "confirm-restore", "--yes")
+	wantOutput(t, cli.ExitNo, []string{"backup", "delete", "--before-restore", "--yes", "--data", data}, later)
+}
+
 // The latest point needs no --branch because of a test restore, or of a cluster that was confirmed as replaced.
 func TestLatestPointFindsTheClusterInUse(t *testing.T) {
 	tier.Slow(t)
 	c := newContinuousSite(t, 1, t.TempDir())
 	c.say("say one")
 	c.s.Stop(0, syscall.SIGTERM)
+	replaced := c.s.Dirs[0]
 	verify := []string{"backup", "verify", c.location, "--at", "latest", "--identity", c.key}
 	c.restore("--at", "latest")
 	c.until(0, "parley-", "backup", "now")
@@ -190,6 +233,12 @@ func TestLatestPointFindsTheClusterInUse(t *testing.T) {
 	c.until(0, "Confirmed", "confirm-restore", "--yes")
 	c.s.Stop(0, syscall.SIGTERM)
 	wantOutput(t, cli.ExitOK, verify, "confirmed as its replacement")
+	// A server of the replaced cluster finds its successor too.
+	again := []string{"recover", "--data", replaced}
+	wantOutput(t, cli.ExitNo, again, "may have replaced this one", "--identity")
+	again = append(again, "--identity", c.key)
+	wantOutput(t, cli.ExitNo, again, "a cluster that was restored later", "--accept-loss")
+	wantOutput(t, cli.ExitNo, append(again, "--from", c.location, "--at", "latest"), "a cluster that was restored later")
 	c.restore("--at", "latest")
 	c.wantMessages(chat.General, "say one", "say two")
 	c.until(0, "parley-", "backup", "now")

@@ -73,8 +73,9 @@ func (m *MemberView) backupProblems() []string {
 	return nil
 }
 
-const lostOffSiteBackup = "the cluster had a backup outside its servers' default folders, but no server writes one now. " +
-	"Choose a location with parleyd backup setup, or go without one: parleyd set " + chat.OffSiteBackupName + " off"
+const lostOffSiteBackup = "the cluster had an off-site backup, but no server writes one now. " +
+	"After a restore or recovery that is not a test, first run parleyd confirm-restore. " +
+	"Choose a bucket or another disk with parleyd backup setup, or go without one: parleyd set " + chat.OffSiteBackupName + " off"
 
 // hasLostOffSiteBackup reports whether the cluster's off-site backup has stopped, for example because the server with
 // --backups was replaced. A server that is down may be the one that writes it.

@@ -31,9 +31,9 @@ buckets. To delete them, select one or more kinds with the flags below and pass 
 that no other backup needs are deleted too, and so are the segments of continuous backup.
 
 If the server has a backup schedule, nothing is deleted unless at least one good backup would
-remain. Backups from before a restore or a failover can contain messages that this cluster never had.
-The command names them, and deletes them only with --accept-loss. It can count encrypted messages
-only if you pass --identity.`,
+remain. Backups from before a restore, a failover or a rollback can contain messages that this cluster
+doesn't have. The command names them, and deletes them only with --accept-loss. It can count encrypted
+messages only if you pass --identity.`,
 		Example: "  parleyd backup delete --removed-servers --yes --data DIR",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context(), io) },
@@ -120,7 +120,7 @@ func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	if o.KeysInherited {
 		return cli.Fail(cli.ExitNo,
 			errors.New("nothing was deleted: this cluster was restored from another one, which may still need its backups"),
-			"never delete them during a test restore. If this cluster replaces the other one: "+confirmCommand(o))
+			"never delete them during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	}
 	return nil
 }

@@ -5,16 +5,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/backuplog"
 	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
 
-// The backups from before a restore or a failover may go further than the point that the cluster was restored to. They
-// are then the only copy of the rest, so backup delete says what they contain before it deletes them.
+// The backups from before a restore, a failover or a rollback may go further than the point that the cluster went back
+// to. They are then the only copy of the rest, so backup delete says what they contain before it deletes them.
 
 // describeOnlyCopies describes the data that only the selected leftovers in the folders have.
 func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Folder) (list []string, err error) {
@@ -26,12 +28,16 @@ func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Fo
 	access.credentialsDir = data
 	ctx = context.WithValue(ctx, backupAccessKey{}, access)
 	for _, f := range folders {
-		if !slices.ContainsFunc(f.Leftovers, func(l schedule.Leftover) bool { return l.Kind == schedule.LeftoverBeforeRestore }) {
+		if len(f.Leftovers) == 0 {
 			continue
 		}
 		l, err := listLocation(ctx, f.Path(""), false)
 		if err != nil {
 			return nil, err
+		}
+		list = append(list, l.describeAbandoned(f.Leftovers)...)
+		if !slices.ContainsFunc(f.Leftovers, func(l schedule.Leftover) bool { return l.Kind == schedule.LeftoverBeforeRestore }) {
+			continue
 		}
 		for _, ancestor := range home.Ancestors {
 			if text := l.describeBeyond(ancestor); text != "" {
@@ -42,11 +48,27 @@ func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Fo
 	return list, nil
 }
 
+// describeAbandoned names the leftovers that have what a rollback has undone, whatever their kind.
+func (l *backupLocation) describeAbandoned(leftovers []schedule.Leftover) (list []string) {
+	for _, leftover := range leftovers {
+		folder, _, _ := strings.Cut(leftover.Name, " ")
+		isAbandonedLog := func(c *backuplog.Chain) bool {
+			return c.IsAbandoned && c.Start != c.End.Link && c.Server.Folder() == folder
+		}
+		if strings.HasSuffix(leftover.Name, schedule.PreRollbackSuffix) || slices.ContainsFunc(l.Chains, isAbandonedLog) {
+			list = append(list, cli.OneLine(l.path(leftover.Name)+" has changes that a rollback has undone"))
+		}
+	}
+	return list
+}
+
 // describeBeyond describes what the location has of a former cluster after the restore's point, or returns "".
 func (l *backupLocation) describeBeyond(ancestor realnet.Ancestor) string {
 	cluster := ancestor.Cluster[:8]
 	index, what := l.newestOf(cluster)
-	if index <= ancestor.Index {
+	if b := l.laterSkipped(cluster, false, pointOf(max(index, ancestor.Index), time.Time{})); b != nil {
+		return "the unreadable backup " + b.Name + ", which may include messages that this cluster never had"
+	} else if index <= ancestor.Index {
 		return ""
 	}
 	text := what + ", which this cluster never had and which may include messages"

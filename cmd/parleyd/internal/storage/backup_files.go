@@ -292,7 +292,10 @@ func restoreWithFiles(
 }
 
 // requireAll fails if the restore of a backup is missing an attachment that the cluster hasn't marked as lost.
-func (t fileTally) requireAll(b *backup.Backup) error {
+func (t fileTally) requireAll(b *backup.Backup) error { return t.requireAllOr(b, "--accept-loss") }
+
+// requireAllOr is requireAll for a command that needs other flags to continue.
+func (t fileTally) requireAllOr(b *backup.Backup, flags string) error {
 	if t.unexpected() == 0 {
 		return nil
 	}
@@ -306,7 +309,7 @@ func (t fileTally) requireAll(b *backup.Backup) error {
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot restore %s", cli.CountOfFiles(t.unexpected())),
 		"nothing was changed.\n"+missing+
-			"Try again, or pass another source with --files. To restore everything else, add --accept-loss.")
+			"Try again, or pass another source with --files. To restore everything else, add "+flags+".")
 }
 
 // checkSpaceForFiles fails early if the attachments won't fit, because a full disk would waste hours of copying.
@@ -369,7 +372,7 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 }
 
 // confirmRestoreAdvice returns a line that lists the features, such as the bucket, Web Push and SSO, that stay
-// restricted until the restore is confirmed. It returns "" if the backup uses none of them.
+// restricted until the restore is confirmed. If the backup uses none of them, it only asks for the confirmation.
 func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
@@ -393,9 +396,9 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	if hasRows(b, "scheduled") {
 		waits = append(waits, "holds scheduled messages")
 	}
+	confirm := cli.DirOf(dir).Command("parleyd confirm-restore") + "\n"
 	if len(waits) == 0 {
-		return ""
+		return "Unless this is a test, confirm that the new cluster replaces the old one once it is running:  " + confirm
 	}
-	return "The new cluster " + strings.Join(waits, " and ") + " until you confirm that it replaces the old one:  " +
-		cli.DirOf(dir).Command("parleyd confirm-restore") + "\n"
+	return "The new cluster " + strings.Join(waits, " and ") + " until you confirm that it replaces the old one:  " + confirm
 }

@@ -135,7 +135,7 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 		return outside, cli.Usage("the cluster has no backup location yet: pass an S3 URL or a directory")
 	case outside.KeysInherited:
 		return outside, cli.Fail(cli.ExitNo, errors.New("this cluster was restored, and may be only a test restore"),
-			"if it replaces the old cluster, first run  "+confirmCommand(outside))
+			"if it replaces the old cluster, first run  parleyd confirm-restore")
 	case flag != "" && flag != s.location:
 		return outside, cli.Misconfigured(
 			fmt.Errorf("this server's flag --backups %s would override the location", shell.Path(flag)),
@@ -279,7 +279,11 @@ func (s *backupSetup) rollBack(ctx context.Context, cause error) error {
 func (s *backupSetup) printNextSteps() {
 	w := s.io.Err
 	fmt.Fprintf(w, "\nBackups are on: each change reaches %s within seconds.\n"+
-		"Deleted messages and files stay there, encrypted, until their full backup is pruned: a week by default.\n\n", s.location)
+		"Deleted messages and files stay there, encrypted, until their full backup is pruned: a week by default.\n", s.location)
+	if s.plan.Dir != s.location && !s.plan.LastTaken().IsZero() {
+		fmt.Fprintf(w, "The earlier backups are still in %s. parleyd status says when or how they are deleted.\n", s.plan.Dir)
+	}
+	fmt.Fprintln(w)
 	s.printRestoreCommand()
 	if len(s.home.Servers()) > 1 {
 		fmt.Fprintf(w, "\nEach server needs %s. Run this on every other server that lacks it:\n  %sparleyd backup setup\n",
@@ -297,7 +301,8 @@ func (s *backupSetup) printRestoreCommand() {
 		preparation = "export AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
 		command = strings.Replace(command, "sudo ", "sudo --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY ", 1)
 	}
-	fmt.Fprintf(s.io.Err, "Keep this command with the key. To restore on a new machine, %s, and run:\n  %s < %s\n",
+	fmt.Fprintf(s.io.Err, "Keep this command with the key. To restore on a new machine, %s,\n"+
+		"put that machine's address in --peers, and run:\n  %s < %s\n",
 		preparation, command, keyFileName)
 }
 

@@ -38,7 +38,7 @@ func (s *backupSetup) checkLocation(ctx context.Context, inUse ...string) error 
 		return cli.Fail(cli.ExitNo, err, cli.Either(s.credentials == nil && bucket.AboutCredentials(err.Error()),
 			"to replace this server's access key, pass --credentials FILE", ""))
 	}
-	fmt.Fprintf(s.io.Err, "Writing, listing and reading work in %s.\n", s.location)
+	fmt.Fprintf(s.io.Err, "Checked that this server can write, list and read in %s.\n", s.location)
 	if notRemoved != nil {
 		fmt.Fprintf(s.io.Err, "warning: old backups cannot be pruned there: %v\n", notRemoved)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
@@ -46,15 +47,9 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		return err
 	}
 	o.BucketInherited = o.BucketInherited && o.Bucket.URL != ""
-	if !hasFeaturesOnHold(o) && (locationOnHold(data) == "" || !o.KeysInherited) {
-		if !o.KeysInherited {
-			fmt.Fprintln(io.Out, "There is no restore to confirm.")
-			return nil
-		}
-		if !yes { // the cluster is fully functional, so don't fail a script
-			reportUnconfirmed(io, data, o)
-			return nil
-		}
+	if !o.KeysInherited && !hasFeaturesOnHold(o) {
+		fmt.Fprintln(io.Out, "There is no restore to confirm.")
+		return nil
 	}
 	if err := promptForReplacement(ctx, io, data, o, yes, "--yes"); err != nil {
 		return err
@@ -69,11 +64,14 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		return err
 	}
 	fmt.Fprintln(io.Out, "Confirmed. This cluster now replaces the old one.")
+	if known, _ := remembered.Load(data); known[schedule.WithheldKey] != "" && known["backups"] == "" {
+		fmt.Fprintf(io.Err, "To resume the backups in the old cluster's location, run:  %s\n",
+			DataDir(data).Command("parleyd backup setup "+shell.Path(known[schedule.WithheldKey])))
+	}
 	return nil
 }
 
-// hasFeaturesOnHold reports whether the cluster is holding back a feature until the restore is confirmed. If it isn't,
-// confirm-restore doesn't prompt, and confirms only with --yes.
+// hasFeaturesOnHold reports whether the cluster is holding back a feature until the restore is confirmed.
 func hasFeaturesOnHold(o realnet.Outside) bool {
 	isBucketReadOnly := o.BucketInherited && o.Bucket.URL != ""
 	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited || o.MailInherited
@@ -84,20 +82,6 @@ func hasFeaturesOnHold(o realnet.Outside) bool {
 func locationOnHold(data string) string {
 	known, _ := remembered.Load(data) // status reports a corrupt file
 	return known[schedule.OnHoldKey]
-}
-
-// confirmCommand returns the command that confirms a restore. It has --yes only if that skips no prompt, because the
-// prompt warns of what confirming deletes.
-func confirmCommand(o realnet.Outside) string {
-	return cli.Either(hasFeaturesOnHold(o), "parleyd confirm-restore", "parleyd confirm-restore --yes")
-}
-
-// reportUnconfirmed explains how to confirm a restore that has no features on hold.
-func reportUnconfirmed(io cli.Stdio, data string, o realnet.Outside) {
-	revoke := cli.Either(o.Domain != "", "parleyd domain off --revoke and ", "")
-	fmt.Fprintf(io.Out, "The restore is not confirmed yet. Everything works except %sparleyd backup delete --before-restore.\n"+
-		"If the old cluster is permanently shut down and this is not a test restore, run:  %s\n",
-		revoke, cli.DirOf(data).Command(confirmCommand(o)))
 }
 
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true

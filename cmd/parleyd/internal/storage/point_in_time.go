@@ -96,11 +96,14 @@ type backupLocation struct {
 	ctx     context.Context // has the location's credentials
 	cluster string          // the abbreviated ID of the cluster in --data; may be empty
 	skipped []skippedBackup // sorted by name
+	// omitsClusters is true if the listing leaves out clusters that are not in the history of the server in --data.
+	omitsClusters bool
 	// lineages has the lineage of each cluster that has a readable full backup, by its abbreviated ID.
 	lineages map[string]backup.Lineage
 }
 
 // skippedBackup is a full backup that could not be read. Its index comes from its manifest, and is 0 if it has none.
+// Its date comes from its name.
 type skippedBackup struct {
 	backuplog.Backup
 	err error
@@ -150,7 +153,7 @@ func listLocation(ctx context.Context, dir string, withSpools bool) (*backupLoca
 		segments = access.unshipped.AddTo(segments)
 	}
 	defer progress.From(ctx).Start("listing the backups", 0, progress.Items)()
-	if err := l.list(ctx, segments); err != nil {
+	if err := l.list(ctx, segments, access.dataDir); err != nil {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
 	return l, nil
@@ -174,8 +177,8 @@ func ownLocation(data string) (string, error) {
 func (l *backupLocation) path(name string) string { return l.store.Path(name) }
 
 // list reads the headers of the full backups and surveys the segments. Clusters may share a location, so it omits
-// those that are unrelated to the server in --data, unless there are no others.
-func (l *backupLocation) list(ctx context.Context, place objstore.Store) error {
+// those that are not in the history of the server in data, unless there are no others. data may be empty.
+func (l *backupLocation) list(ctx context.Context, place objstore.Store, data string) error {
 	entries, err := l.store.List(ctx, "")
 	if err != nil {
 		return err
@@ -192,12 +195,12 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store) error {
 			ownerOf[e.Name] = backuplog.ServerOf(parts[1])
 		}
 	}
-	data := accessOf(ctx).dataDir
 	if home, err := realnet.LoadHome(data); err == nil && data != "" {
 		l.cluster = backuplog.ServerOf(schedule.Prefix(home)).Cluster()
 		own := historyOf(data, home)
 		isOther := func(name string) bool { return !own.has(ownerOf[name].Cluster()) }
 		if related := slices.DeleteFunc(slices.Clone(names), isOther); len(related) > 0 {
+			l.omitsClusters = len(related) < len(names)
 			names = related
 			owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool { return !own.has(o.Cluster()) })
 		}
@@ -207,7 +210,8 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store) error {
 		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
 		var lineage backup.Lineage
 		if b.Point, lineage, err = peekPoint(ctx, l.store, name); err != nil {
-			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // 0 on error
+			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // if this fails too, laterSkipped uses the date
+			b.Date = dateOfBackup(schedule.TimeInName(name))
 			l.skipped = append(l.skipped, skippedBackup{b, err})
 			continue
 		}
@@ -238,9 +242,17 @@ func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Po
 	if err != nil || len(chain) != len(raft.Chain{}) {
 		return backuplog.Point{}, nil, errors.New("its header is corrupt")
 	}
-	// Taken is rounded down, so the backup may contain entries from the following second.
 	return backuplog.Point{Link: logtap.LinkOf(raft.Index(head.Index), raft.Chain(chain)),
-		Date: head.Taken.Add(time.Second).UnixMilli()}, lineage, nil
+		Date: dateOfBackup(head.Taken)}, lineage, nil
+}
+
+// dateOfBackup returns the date of a backup's point. taken is rounded down, so the backup may contain entries from the
+// following second.
+func dateOfBackup(taken time.Time) int64 { return taken.Add(time.Second).UnixMilli() }
+
+// pointOf returns a point without a hash, for comparisons by index and date.
+func pointOf(index uint64, taken time.Time) backuplog.Point {
+	return backuplog.Point{Link: backuplog.Link{Index: index}, Date: dateOfBackup(taken)}
 }
 
 // withPointInTime implements withBackup for --at.

@@ -34,15 +34,42 @@ func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.Route, err
 	return routes, nil
 }
 
-// checkNoLaterBackup fails if a full backup that could not be read goes further than a route.
+// checkNoLaterBackup fails if a full backup that could not be read may go further than a route.
 func (l *backupLocation) checkNoLaterBackup(r backuplog.Route) error {
+	if b := l.laterSkipped(r.Chain.Server.Cluster(), r.Chain.IsAbandoned, r.To); b != nil {
+		return l.explainSkipped(*b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
+	}
+	return nil
+}
+
+// laterSkipped returns a full backup of a cluster that could not be read and may go further than a point, or nil. If
+// even its log index is unknown, the time in its name decides.
+func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used backuplog.Point) *skippedBackup {
+	date := l.coveredUntil(cluster, used)
 	for _, b := range slices.Backward(l.skipped) {
-		isSameHistory := b.Server.Cluster() == r.Chain.Server.Cluster() && b.IsAbandoned == r.Chain.IsAbandoned
-		if isSameHistory && b.Index > r.To.Index {
-			return l.explainSkipped(b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
+		isSameHistory := b.Server.Cluster() == cluster && b.IsAbandoned == isAbandoned
+		if isSameHistory && (b.Index > used.Index || (b.Index == 0 && b.Date > date)) {
+			return &b
 		}
 	}
 	return nil
+}
+
+// coveredUntil returns the latest date at which a cluster's live history is known not to have passed a point.
+func (l *backupLocation) coveredUntil(cluster string, used backuplog.Point) int64 {
+	date := used.Date
+	for _, c := range l.Chains {
+		if c.Server.Cluster() == cluster && !c.IsAbandoned && c.End.Index <= used.Index {
+			date = max(date, c.End.Date)
+		}
+	}
+	for _, b := range l.skipped {
+		isLive := b.Server.Cluster() == cluster && !b.IsAbandoned
+		if isLive && b.Index != 0 && b.Index <= used.Index {
+			date = max(date, b.Date)
+		}
+	}
+	return date
 }
 
 // explainSkipped returns the error for a full backup that is needed. remedy applies unless its key is missing.

@@ -46,7 +46,9 @@ type recovery struct {
 	keptEverything bool // the old files are known to hold nothing that the new cluster lacks
 	// leavesNewerBackups is true if the backup location may have more than the new cluster.
 	leavesNewerBackups bool
-	review             *review
+	// newerSource is the backup location that was used because it is ahead of the server, or nil.
+	newerSource *backupLocation
+	review      *review
 }
 
 // RecoverCommand returns parleyd recover.
@@ -63,8 +65,9 @@ old data is kept in DIR.
 Run this command on only one server, and then add the others with parleyd join. If an old server
 contacts the new cluster, the old server shuts down permanently.
 
-If the server's backup location is newer than its log, the command uses the backup, which needs
---identity if it is encrypted. It stops if it can't read the location, unless you pass --accept-loss.
+If the server's or the cluster's backup location is newer than its log, the command uses the backup,
+which needs --identity if it is encrypted. Unless you pass --accept-loss, it stops if it can't read
+the backups, or if they show that a restored cluster has already replaced this one.
 
 Attachments stay in place and are verified. Missing attachments are fetched from any servers that
 still respond, from the backups and from --files. Any that cannot be found are listed.
@@ -185,16 +188,21 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 		if err := r.reviewOwnData(ctx, newest, scratch); err != nil {
 			return err
 		}
-		if newest.location != nil {
-			_ = newest.location.addSources(&from, newest.Backup) // any attachments that stay missing are listed
+		for _, l := range newest.locations {
+			if err := l.addSources(&from, newest.Backup); err != nil && !r.acceptLoss {
+				return cli.Fail(cli.ExitNo, err, "nothing was changed. Make the backups readable and try again.\n"+ownDataRemedy)
+			} else if err != nil {
+				from.addFailed(l.name(), err)
+			}
 		}
+		r.newerSource = newest.source
 		home, err := r.newHome(newest.Backup, old, address, claim)
 		if err != nil {
 			return err
 		}
-		source := cli.Either(newest.isBackup, "its backups", "the data of "+realnet.NodeName(old.ID))
+		source := cli.Either(newest.source != nil, "its backups", "the data of "+realnet.NodeName(old.ID))
 		r.seal(&home, old, fmt.Sprintf("recovered the cluster from %s, up to log entry %d", source, newest.Head.Index))
-		r.keptEverything = r.keptEverything && !newest.isBackup
+		r.keptEverything = r.keptEverything && newest.source == nil
 		if !r.trial {
 			r.review.report(&r.report, r.data)
 		}
@@ -207,9 +215,13 @@ func (r *recovery) reviewOwnData(ctx context.Context, newest newestData, scratch
 	if r.review, err = newReview(&r.restoreChoices, newest.Backup, scratch); err != nil {
 		return err
 	}
-	r.review.isOwnData = !newest.isBackup
-	if newest.location != nil && r.leavesNewerBackups {
-		r.review.readLocation(newest.location, true)
+	r.review.isOwnData = newest.source == nil
+	r.review.point = newest.point
+	for _, l := range newest.locations {
+		if l != newest.source {
+			r.review.readOwnCluster(l, true)
+		}
+		r.review.readSuccessors(l, true)
 	}
 	return cmp.Or(r.review.readSources(ctx, "-"), r.review.check())
 }
@@ -240,6 +252,11 @@ func (r *recovery) buildDataDir(
 		r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b), r.keepSpool(b, next),
 	); err != nil {
 		return err
+	}
+	if r.trial {
+		if err := schedule.MarkTrial(r.data, home.Epoch); err != nil {
+			return err
+		}
 	}
 	return r.finishReport(next, b, home, address)
 }

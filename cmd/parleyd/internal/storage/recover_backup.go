@@ -86,18 +86,20 @@ func (r *recovery) exportOldData(ctx context.Context, scratch, file string) erro
 	return exportDatabase(ctx, r.data, scratch, file)
 }
 
-// reviewBackup reads the later data in the backup's location and the server's own, and checks the operator's choices.
+// reviewBackup reads the later data in the backup's location and in those that the server knows, and checks the
+// operator's choices.
 func (r *recovery) reviewBackup(ctx context.Context, file string) error {
 	if err := r.review.readSources(ctx, file); err != nil || r.trial {
 		return cmp.Or(err, r.review.check())
 	}
-	l, err := listOwnLocation(ctx, r.data)
-	p := accessOf(ctx).point
-	switch {
-	case err != nil:
+	locations, err := listKnownLocations(ctx, r.data)
+	if err != nil {
 		r.review.unread = append(r.review.unread, unreadData{fmt.Errorf("cannot look for later backups: %w", err), true})
-	case l != nil && (p == nil || p.opened.name() != l.name()):
-		r.review.readLocation(l, !isExactPoint(ctx))
+	}
+	for _, l := range locations {
+		if p := accessOf(ctx).point; p == nil || p.opened.name() != l.name() {
+			r.review.readLocation(l, !isExactPoint(ctx))
+		}
 	}
 	return cmp.Or(ctx.Err(), r.review.check())
 }

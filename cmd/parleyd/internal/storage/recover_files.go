@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
@@ -51,8 +52,7 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 	); err != nil {
 		return fmt.Errorf("fetch the missing attachments: %w", err)
 	}
-	// The lost servers' attachments may be gone for good, but a backup should be complete.
-	if err := t.requireAll(b); err != nil && r.from != "" && !r.acceptLoss && !r.damaged {
+	if err := r.checkMissingFiles(t, b); err != nil {
 		return err
 	}
 	fetched := fmt.Sprintf(", including %d copied from other sources", len(bad)-len(t.missing))
@@ -63,6 +63,17 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 			cli.DirOf(r.data).Command("parleyd files import SOURCE"))
 	}
 	return nil
+}
+
+// checkMissingFiles fails if a backup is incomplete. The lost servers' attachments may be gone for good, so the server's
+// own data needn't be complete.
+func (r *recovery) checkMissingFiles(t fileTally, b *backup.Backup) error {
+	if r.newerSource != nil { // --accept-loss alone would also give up the newer messages
+		return t.requireAllOr(b, "--from "+shell.Path(r.newerSource.name())+" --at latest --accept-loss")
+	} else if r.from == "" || r.acceptLoss || r.damaged {
+		return nil
+	}
+	return t.requireAll(b)
 }
 
 func missingFiles(missing []backupfiles.Missing) (files []chat.File) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
@@ -14,6 +15,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/logtap"
+	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -53,20 +55,22 @@ func (o ownLog) isOverruledBy(end backuplog.Link) bool {
 // newestData is what a recovery starts from.
 type newestData struct {
 	*backup.Backup
-	location *backupLocation // nil if the server has none, or it can't be read
-	isBackup bool            // the data comes from the location instead of the server
+	point     backuplog.Point
+	locations []*backupLocation // those that the server knows and can read
+	source    *backupLocation   // the one that the data comes from; nil for the server's own data
 }
 
 const ownDataRemedy = "To recover only this server's data, add --accept-loss; the newer backups are kept."
 
-// withNewestData calls do with the server's own data or, if its backup location is ahead, with that.
+// withNewestData calls do with the server's own data or, if a backup location is ahead, with that.
 func (r *recovery) withNewestData(
 	ctx context.Context, own *backup.Backup, log ownLog, scratch string, do func(newestData) error,
 ) error {
+	point := r.ownPoint(own)
 	if r.trial {
-		return do(newestData{Backup: own})
+		return do(newestData{Backup: own, point: point})
 	}
-	l, err := listOwnLocation(ctx, r.data)
+	locations, err := listKnownLocations(ctx, r.data)
 	if err != nil && !r.acceptLoss {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("cannot check whether the backups are newer than this server: %w", err),
 			"nothing was changed. Make the backups readable and try again.\n"+ownDataRemedy)
@@ -74,10 +78,10 @@ func (r *recovery) withNewestData(
 		r.leavesNewerBackups = true
 		fmt.Fprintln(&r.report, "warning: the backups may be newer than this server:", cli.OneLine(err.Error()))
 	}
-	newer := l.describeNewer(own, log, r.damaged)
+	l, newer := r.furthestAhead(locations, own.Head.Cluster[:8], point, log)
 	r.leavesNewerBackups = r.leavesNewerBackups || (newer != "" && r.acceptLoss)
 	if newer == "" || r.acceptLoss {
-		return do(newestData{Backup: own, location: l})
+		return do(newestData{Backup: own, point: point, locations: locations})
 	}
 	routes, err := r.routesToNewest(l, own, log)
 	isOpen := false
@@ -86,7 +90,7 @@ func (r *recovery) withNewestData(
 			isOpen = true
 			fmt.Fprintf(&r.report, "The backups in %s are newer than this server, so they were used, up to %v.\n",
 				l.name(), routes[0].To)
-			return do(newestData{b, l, true})
+			return do(newestData{b, routes[0].To, locations, l})
 		})
 	}
 	if err == nil || isOpen || ctx.Err() != nil {
@@ -101,17 +105,37 @@ func (r *recovery) withNewestData(
 		"nothing was changed. "+remedy+"\n"+ownDataRemedy)
 }
 
-// describeNewer describes what a location has beyond a server's own data. It returns "" if it has nothing, or is nil.
-func (l *backupLocation) describeNewer(own *backup.Backup, log ownLog, isSalvaged bool) string {
-	if l == nil {
-		return ""
+// ownPoint returns the end of the server's own data. The server may have been down for long, so the data is only known
+// to be as recent as its latest backup, and not even that if it was salvaged.
+func (r *recovery) ownPoint(own *backup.Backup) backuplog.Point {
+	if r.damaged {
+		return pointOf(own.Head.Index, time.Time{})
 	}
-	cluster := own.Head.Cluster[:8]
-	index, what := l.newestOf(cluster)
-	isOverruled := slices.ContainsFunc(l.Chains, func(c *backuplog.Chain) bool {
+	plan, _ := schedule.LoadPlan(DataDir(r.data), nil) // listKnownLocations reports the error
+	return pointOf(own.Head.Index, plan.LastTaken())
+}
+
+// furthestAhead returns the location that has the most beyond the server's own data, and describes that. newer is "" if
+// none has anything.
+func (r *recovery) furthestAhead(
+	locations []*backupLocation, cluster string, own backuplog.Point, log ownLog,
+) (furthest *backupLocation, newer string) {
+	overrules := func(c *backuplog.Chain) bool {
 		return c.Server.Cluster() == cluster && !c.IsAbandoned && log.isOverruledBy(c.End.Link)
-	})
-	return cli.Either(index > own.Head.Index || (isOverruled && !isSalvaged), what, "")
+	}
+	var end uint64
+	for _, l := range locations {
+		index, what := l.newestOf(cluster)
+		if r.damaged || !slices.ContainsFunc(l.Chains, overrules) {
+			what = l.describeLater(cluster, own)
+		}
+		if what != "" && (furthest == nil || index > end) {
+			furthest = l
+			newer = what
+			end = index
+		}
+	}
+	return furthest, newer
 }
 
 // routesToNewest returns the routes to the end of the cluster's live history, which must include all that the server

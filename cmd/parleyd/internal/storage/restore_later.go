@@ -22,6 +22,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -185,28 +186,66 @@ func (r *review) readPointsLocation(p *pointInTime) {
 				l.path(t.Server.Folder()), t.End),
 			"If you have a copy of its full backup, put it back in the location."})
 	}
-	r.readLocation(l, false)
+	r.readOwnCluster(l, false)
+	// A server's own cluster takes precedence in the choice of the latest point, even if another has replaced it.
+	r.readSuccessors(l, p.target.Cluster != "" && !isExactPoint(l.ctx))
 }
 
 // readLocation compares the backup with every later history in a location. If wantsNewest is set, such a history also
 // counts as data that the restore would leave out.
 func (r *review) readLocation(l *backupLocation, wantsNewest bool) {
-	head := r.backup.Head
-	cluster := head.Cluster[:8]
-	if index, what := l.newestOf(cluster); index > head.Index && wantsNewest {
-		r.noteNewer(l, what, l.newestRemedy(cluster))
+	r.readOwnCluster(l, wantsNewest)
+	r.readSuccessors(l, wantsNewest)
+}
+
+// readOwnCluster is readLocation for the backup's own cluster.
+func (r *review) readOwnCluster(l *backupLocation, wantsNewest bool) {
+	cluster := r.backup.Head.Cluster[:8]
+	if what := l.describeLater(cluster, r.point); what != "" && wantsNewest {
+		r.noteNewer(l, what, l.newestRemedy(cluster, r.point))
 	}
-	for _, b := range l.skipped {
-		if b.Server.Cluster() == cluster && b.Index > max(head.Index, r.readTo[cluster], l.readableEnd(cluster)) {
+	readable := r.point
+	readable.Index = max(r.point.Index, r.readTo[cluster], l.readableEnd(cluster))
+	for _, isAbandoned := range []bool{false, true} {
+		if b := l.laterSkipped(cluster, isAbandoned, readable); b != nil {
 			r.noteUnread(l.path(b.Name), b.err)
-			break
 		}
 	}
 	for _, branch := range l.Branches() {
-		if top := branch.Top(); top.Server.Cluster() != cluster {
-			r.readSuccessor(l, branch, wantsNewest)
-		} else if top.End.Index > head.Index && (top.End.Index > r.readTo[cluster] || top.IsAbandoned) {
+		top := branch.Top()
+		isLonger := top.Server.Cluster() == cluster && top.End.Index > r.point.Index
+		if isLonger && (top.End.Index > r.readTo[cluster] || top.IsAbandoned) {
 			r.readContinuation(l, branch)
+		}
+	}
+}
+
+// readSuccessors is readLocation for the clusters that were restored later, which no older server knows of.
+func (r *review) readSuccessors(l *backupLocation, wantsNewest bool) {
+	if l.omitsClusters {
+		all := &backupLocation{ctx: l.ctx, store: l.store, cluster: l.cluster, lineages: map[string]backup.Lineage{}}
+		if err := all.list(l.ctx, l.store, ""); err != nil {
+			r.noteUnread(l.name(), err)
+			return
+		}
+		l = all
+	}
+	cluster := r.backup.Head.Cluster[:8]
+	for _, branch := range l.Branches() {
+		if branch.Top().Server.Cluster() != cluster {
+			r.readSuccessor(l, branch, wantsNewest)
+		}
+	}
+	if r.history.State.BackupRecipient() == "" {
+		return
+	}
+	// Only the secret key shows whether another cluster is a successor, or merely shares the location.
+	date := l.coveredUntil(cluster, r.point)
+	for _, b := range slices.Backward(l.skipped) {
+		isKnown := func(a realnet.Ancestor) bool { return strings.HasPrefix(a.Cluster, b.Server.Cluster()) }
+		if errors.Is(b.err, backupcrypt.ErrNoKey) && b.Date > date && !slices.ContainsFunc(r.backup.Lineage(), isKnown) {
+			r.noteUnread(l.path(b.Name)+", whose cluster may have replaced this one", b.err)
+			return
 		}
 	}
 }
@@ -249,7 +288,7 @@ func (r *review) readSuccessor(l *backupLocation, branch backuplog.Branch, wants
 		}
 		found, err := r.compare(later, "branch "+top.ID+" in "+l.name())
 		if wantsNewest && (!isUnconfirmed || found.Messages > 0) {
-			r.noteNewer(l, "a cluster that was restored later, up to "+top.End.String(), l.newestRemedy(top.Server.Cluster()))
+			r.noteNewer(l, "a cluster that was restored later, up to "+top.End.String(), l.successorRemedy(top.Server.Cluster()))
 		}
 		return err
 	})
@@ -279,6 +318,16 @@ func (l *backupLocation) newestOf(cluster string) (index uint64, what string) {
 	return index, what
 }
 
+// describeLater describes what the location may have of a cluster's live history after a point, or returns "".
+func (l *backupLocation) describeLater(cluster string, used backuplog.Point) string {
+	if index, what := l.newestOf(cluster); index > used.Index {
+		return what
+	} else if b := l.laterSkipped(cluster, false, used); b != nil {
+		return "the unreadable backup " + b.Name + ", which may be later"
+	}
+	return ""
+}
+
 // readableEnd returns the highest log index of a cluster's full backups whose headers could be read.
 func (l *backupLocation) readableEnd(cluster string) (index uint64) {
 	for _, b := range l.Backups {
@@ -289,9 +338,22 @@ func (l *backupLocation) readableEnd(cluster string) (index uint64) {
 	return index
 }
 
-func (l *backupLocation) newestRemedy(cluster string) string {
+func (l *backupLocation) successorRemedy(cluster string) string {
+	if l.cluster == "" {
+		return l.newestRemedy(cluster, backuplog.Point{})
+	}
+	return "If that cluster is running, join it instead. Otherwise restore it into an empty directory with  " +
+		"parleyd backup restore " + shell.Path(l.name()) + " --at latest --identity FILE"
+}
+
+// newestRemedy says how to restore what describeLater has found.
+func (l *backupLocation) newestRemedy(cluster string, used backuplog.Point) string {
+	index, _ := l.newestOf(cluster)
+	if index <= used.Index {
+		return "If you have an intact copy of that backup, restore it instead."
+	}
 	for _, b := range l.Backups { // newest first
-		if index, _ := l.newestOf(cluster); b.Server.Cluster() == cluster && b.Index == index {
+		if b.Server.Cluster() == cluster && b.Index == index {
 			return "To restore the newest data, use the backup  " + shell.Path(l.path(b.Name))
 		}
 	}
@@ -327,18 +389,24 @@ func (l *backupLocation) withEnd(branch backuplog.Branch, scratch string, do fun
 	return cmp.Or(err, failure)
 }
 
-// listOwnLocation lists the location to which a server writes backups. It returns nil if there is none.
-func listOwnLocation(ctx context.Context, data string) (*backupLocation, error) {
+// listKnownLocations lists the location to which a server writes backups, and the cluster's location, which the other
+// servers may use instead. It returns those that it can list, even with an error.
+func listKnownLocations(ctx context.Context, data string) (list []*backupLocation, err error) {
 	dir := DataDir(data)
 	plan, err := schedule.LastKnownPlan(dir, nil)
-	if err != nil || plan.Dir == "" {
-		return nil, err
-	}
+	known, _ := remembered.Load(data) // err covers it
 	access := accessOf(ctx)
 	access.credentialsDir = data
-	l, err := listLocation(context.WithValue(ctx, backupAccessKey{}, access), plan.Dir, true)
-	if errors.Is(err, fs.ErrNotExist) && plan.Dir == dir.DefaultFolder {
-		return nil, nil
+	ctx = context.WithValue(ctx, backupAccessKey{}, access)
+	for _, name := range slices.Compact([]string{plan.Dir, cmp.Or(known[schedule.LocationKey], known[schedule.OnHoldKey])}) {
+		if name == "" {
+			continue
+		}
+		if l, unlisted := listLocation(ctx, name, true); unlisted == nil {
+			list = append(list, l)
+		} else if name != dir.DefaultFolder || !errors.Is(unlisted, fs.ErrNotExist) {
+			err = cmp.Or(err, unlisted)
+		}
 	}
-	return l, err
+	return list, err
 }

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/backuplog"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/trust"
@@ -65,6 +66,7 @@ func (c *restoreChoices) validate() error {
 type review struct {
 	*restoreChoices
 	backup  *backup.Backup
+	point   backuplog.Point // the end of the backup
 	history chat.History
 	scratch string // the parent of temporary directories
 
@@ -93,7 +95,7 @@ type unreadData struct {
 func newReview(choices *restoreChoices, b *backup.Backup, scratch string) (*review, error) {
 	history, err := b.History()
 	return &review{restoreChoices: choices, backup: b, history: history, scratch: scratch,
-		readTo: map[string]uint64{}}, err
+		point: pointOf(b.Head.Index, b.Head.Taken), readTo: map[string]uint64{}}, err
 }
 
 // check fails unless the operator has made every choice that the review needs.
