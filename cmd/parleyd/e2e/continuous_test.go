@@ -277,7 +277,8 @@ func TestRollbackToBeforeContinuousBackup(t *testing.T) {
 	c.s.Stop(0, syscall.SIGTERM)
 	c.must(os.RemoveAll(data))
 	c.must(os.Rename(snapshot, data))
-	c.s.start(0)
+	c.s.Launch(0, parleyd("serve", "--data", data, "--ballast", "0",
+		"--backups", c.location)) // unlike a disk snapshot, the copy has another inode
 	c.until(0, "(abandoned branch)", "backup", "delete")
 	c.until(0, "parley-", "backup", "now")
 	c.until(0, "parley-", "backup", "now")

@@ -76,7 +76,7 @@ func damagedLastCopy(t *testing.T, stored bool) {
 	want := "message 17 of conversation"
 	// on a busy machine its row may have been stored before the end
 	if !stored && !strings.Contains(string(list), want) {
-		want = fmt.Sprintf("entry %d of the log", entries[16])
+		want = fmt.Sprintf("log entry %d,", entries[16])
 	}
 	if err != nil || !strings.Contains(string(list), want) || !strings.Contains(stderr, want) ||
 		strings.Contains(stderr, "is suspended") {

@@ -182,6 +182,9 @@ func (r *restorer) followLine(machine int, line string) error {
 	case line == "sudo systemctl disable --now parleyd":
 		r.Kill(oldMachine)
 		return nil
+	case line == "sudo systemctl enable --now parleyd" && machine == restoredMachine:
+		r.serve(machine, "--backups", r.backups) // the step's text says to add it
+		return nil
 	case line == "sudo systemctl enable --now parleyd":
 		r.serve(machine)
 		return nil

@@ -343,7 +343,7 @@ func (l *backupLocation) successorRemedy(cluster string) string {
 		return l.newestRemedy(cluster, backuplog.Point{})
 	}
 	return "If that cluster is running, join it instead. Otherwise restore it into an empty directory with  " +
-		"parleyd backup restore " + shell.Path(l.name()) + " --at latest --identity FILE"
+		"parleyd backup restore --name NAME --at latest --identity FILE " + shell.Path(l.name())
 }
 
 // newestRemedy says how to restore what describeLater has found.
