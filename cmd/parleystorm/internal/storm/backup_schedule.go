@@ -193,7 +193,8 @@ func (c *machines) tendBackups(*round) (func() error, error) {
 	return nothingToEnd, inOrder(
 		func() error { return c.saveOutput(v, whole, c.withKeys("backup", "cat", newest.Name)) },
 		c.command(v, c.withKeys("backup", "verify", whole)...),
-		c.command(v, "backup", "delete", "--removed-servers", "--before-restore", "--unencrypted", "--yes"))
+		c.command(v, "backup", "delete", "--removed-servers", "--before-restore", "--unencrypted", "--yes",
+			"--accept-loss"))
 }
 
 // saveOutput runs a command with its standard output redirected to a new file.
