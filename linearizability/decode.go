@@ -42,10 +42,8 @@ const progressEvery = 1 << 14
 
 // ReadWith is Read with options. What it returns has its events packed: All goes through them.
 func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
-	in, err := unwrap(r)
-	if format := new(FormatError); errors.As(err, &format) {
-		return nil, format
-	} else if err != nil {
+	in, isUTF16, err := unwrap(r)
+	if err != nil {
 		return nil, fmt.Errorf("read history: %w", err)
 	}
 	d := newDecoder()
@@ -71,6 +69,9 @@ func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
 		}
 		if len(b) > maxLine {
 			return nil, &FormatError{line, "", fmt.Sprintf("longer than %d bytes", maxLine)}
+		}
+		if isUTF16 && bytes.ContainsRune(b, utf8.RuneError) {
+			return nil, &FormatError{line, "", replacedInUTF16}
 		}
 		size++
 		if len(b) == 0 {
@@ -132,8 +133,8 @@ func (d *decoder) decode(line int, b []byte) error {
 	d.pairs = d.pairs[:0]
 	var p problem
 	switch {
-	case bytes.Contains(b, []byte(halfAPair)):
-		p = problem{"", "not Unicode: it has half of a surrogate pair, and the other half is missing"}
+	case !d.begun && bytes.IndexByte(b, 0) >= 0:
+		p = problem{"", "not text: it has NUL bytes, as an archive or UTF-16 without a byte-order mark does (unpack it, or save it as UTF-8)"}
 	case !utf8.Valid(b):
 		p = problem{"", "not UTF-8"}
 	case !json.Valid(b):

@@ -29,7 +29,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := Read(bytes.NewReader(b))
-		if head := b[:min(2, len(b))]; !utf8.Valid(b) || bytes.HasPrefix(b, byteOrderMark) || bytes.ContainsRune(head, 0) || string(head) == "PK" || string(head) == "BZ" {
+		if !utf8.Valid(b) || bytes.HasPrefix(b, byteOrderMark) {
 			return // it is wrapped in something, or would be without it
 		}
 		sameWithSpaces(t, b, h, err)
@@ -203,7 +203,7 @@ func TestReadRefuses(t *testing.T) {
 		{"not an object", meta + "\n" + `[1]`, `line 2: not an object`},
 		{"two events on one line", meta + "\n" + inv + inv, `line 2: two events on one line: the newline between them is missing`},
 		{"another history", meta + "\n" + inv + "\n" + meta, `line 3: another history begins here: a file holds one (several of one cluster are joined by parley check --join)`},
-		{"another archive", "PK\x03\x04", `line 1: it is packed with zip: unpack it first`},
+		{"another archive", "PK\x03\x04\x14\x00", `line 1: not text: it has NUL bytes, as an archive or UTF-16 without a byte-order mark does (unpack it, or save it as UTF-8)`},
 		{"an unknown event", meta + "\n" + `{"e":"oops"}`, `line 2: field "e": unknown event "oops"`},
 		{"an unknown operation", meta + "\n" + strings.Replace(inv, "logout", "leave", 1), `line 2: field "op": unknown operation "leave"`},
 		{"a missing field", meta + "\n" + strings.Replace(inv, `,"dseq":1`, ``, 1), `line 2: field "dseq": missing`},

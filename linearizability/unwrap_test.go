@@ -42,7 +42,6 @@ func TestReadFilesAsPeopleHaveThem(t *testing.T) {
 		{"with empty lines", "\n\n" + strings.ReplaceAll(clean, "\n", "\n \r\n"), 2 + 2*answer - 1},
 		{"in UTF-16", utf16(unicode.LittleEndian, unicode.UseBOM), answer},
 		{"in UTF-16 of the other kind", utf16(unicode.BigEndian, unicode.UseBOM), answer},
-		{"in UTF-16 without a mark", utf16(unicode.LittleEndian, unicode.IgnoreBOM), answer},
 		{"packed with gzip", packed.String(), answer},
 	} {
 		h, err := Read(strings.NewReader(test.text))
@@ -75,7 +74,8 @@ func TestReadNamesTheCause(t *testing.T) {
 		"[\n" + clean:                                     "JSON array",
 		strings.ReplaceAll(clean, "{", "{\n"):             "one line",
 		"# of Monday\n" + clean:                           "a comment",
-		strings.Repeat("\x00", 257) + "ustar\x00" + clean: "packed with tar",
+		strings.Repeat("\x00", 257) + "ustar\x00" + clean: "an archive",
+		strings.Join(strings.Split(clean, ""), "\x00"):    "UTF-16 without a byte-order mark",
 	} {
 		if _, err := Read(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, got %v", want, err)

@@ -172,7 +172,11 @@ func parse(args []string, out io.Writer) (*options, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.password = strings.Trim(textfile.Decode(text), "\n")
+		password, err := textfile.Decode(text)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", t.passwordFile, err)
+		}
+		o.password = strings.Trim(password, "\n")
 	}
 	if o.table().run == nil || o.ramp {
 		return &o, o.check()

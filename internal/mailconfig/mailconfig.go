@@ -109,8 +109,8 @@ func ReadPassword(path string) (string, error) {
 
 // ParsePassword reads one line of UTF-8 or UTF-16, without the surrounding white space.
 func ParsePassword(r io.Reader) (string, error) {
-	data, err := readAtMost(r, 4<<10)
-	password := strings.TrimFunc(textfile.Decode(data), func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+	text, err := readText(r, 4<<10)
+	password := strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
 	switch {
 	case err != nil:
 		return "", err
@@ -126,12 +126,12 @@ const maxCA = 12 << 10
 
 // ParseCA returns the certificates in a PEM file, and drops everything else, such as a private key.
 func ParseCA(r io.Reader) (string, error) {
-	data, err := readAtMost(r, 1<<20)
+	text, err := readText(r, 1<<20)
 	if err != nil {
 		return "", err
 	}
 	var certificates []byte
-	for block, rest := pem.Decode([]byte(textfile.ASCII(data))); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil {
 			certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: block.Bytes})...)
 		}
@@ -145,10 +145,13 @@ func ParseCA(r io.Reader) (string, error) {
 	return string(certificates), nil
 }
 
-func readAtMost(r io.Reader, limit int) ([]byte, error) {
+func readText(r io.Reader, limit int) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
-	if len(data) > limit {
-		return nil, fmt.Errorf("the file is larger than %d KiB", limit>>10)
+	if err != nil {
+		return "", cmp.Or(errors.Unwrap(err), err)
 	}
-	return data, cmp.Or(errors.Unwrap(err), err)
+	if len(data) > limit {
+		return "", fmt.Errorf("the file is larger than %d KiB", limit>>10)
+	}
+	return textfile.Decode(data)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/encodingtest"
 	"parley/internal/mailconfig"
 	"parley/internal/mailtest"
 )
@@ -55,5 +56,15 @@ func FuzzParsePassword(f *testing.F) {
 				t.Errorf("%q became %q, %v", password, again, err)
 			}
 		}
+	})
+}
+
+// The password and CA files may have a byte order mark, CRLF or UTF-16.
+func TestFileEncodings(t *testing.T) {
+	encodingtest.Check(t, "a Tür\n", func(file string) (string, error) {
+		return mailconfig.ParsePassword(strings.NewReader(file))
+	})
+	encodingtest.Check(t, mailtest.NewCertificate(t).CA, func(file string) (string, error) {
+		return mailconfig.ParseCA(strings.NewReader(file))
 	})
 }

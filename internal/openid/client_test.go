@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
+	"parley/internal/encodingtest"
 	"parley/internal/oidctest"
 )
 
@@ -547,4 +548,9 @@ func FuzzTexts(f *testing.F) {
 			t.Errorf("%q is no secret", secret)
 		}
 	})
+}
+
+// The secret file may have a byte order mark, CRLF or UTF-16.
+func TestSecretFileEncodings(t *testing.T) {
+	encodingtest.Check(t, "a~b\n", func(file string) (string, error) { return ParseSecret(strings.NewReader(file)) })
 }

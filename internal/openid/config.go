@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/textfile"
 )
 
 // The paths under Options.Page that must be registered with the provider.
@@ -129,16 +130,17 @@ func ReadSecret(path string) (string, error) {
 	return ParseSecret(f)
 }
 
-// ParseSecret reads a client secret in UTF-8 or UTF-16. Secrets are ASCII (RFC 6749, appendix A.2), so UTF-16 differs
-// only by zero bytes and a byte order mark.
+// ParseSecret reads a client secret from a file in UTF-8 or UTF-16. Secrets are ASCII (RFC 6749, appendix A.2).
 func ParseSecret(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxSecretFile+1))
-	secret := strings.TrimSpace(
-		strings.NewReplacer("\x00", "", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "").Replace(string(data)),
-	)
+	if err != nil {
+		return "", cmp.Or(errors.Unwrap(err), err)
+	}
+	text, err := textfile.Decode(data)
+	secret := strings.TrimSpace(text)
 	switch {
 	case err != nil:
-		return "", cmp.Or(errors.Unwrap(err), err)
+		return "", err
 	case len(data) > maxSecretFile || strings.HasPrefix(secret, `{"`) ||
 		strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r > '~' }):
 		return "", errors.New("the file must contain only the secret, as one line of ASCII")

@@ -21,7 +21,7 @@ const (
 	machines   = `core/chat core/feed core/raft core/replica core/row core/session`
 	judge      = `linearizability linearizability/transcribe linearizability/crosscheck`
 	examples   = `core/chat/texttest`
-	anyTest    = `internal/tier internal/proctest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
+	anyTest    = `internal/tier internal/proctest internal/encodingtest internal/geotagtest internal/oidctest internal/mailtest` // what every test may import
 	rapid      = `pgregory.net/rapid`
 	goCmp      = `github.com/google/go-cmp`
 	goja       = `github.com/dop251/goja`
@@ -76,7 +76,8 @@ var rooms = []room{
 	{name: "internal/onpanic"},
 	{name: "internal/revision"},
 	{name: "internal/watchdog"},
-	{name: "internal/textfile"},
+	{name: "internal/textfile", modules: "golang.org/x/text"},
+	{name: "internal/encodingtest", modules: "golang.org/x/text"},
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
 	{name: "internal/settingtext"},
@@ -168,7 +169,7 @@ var rooms = []room{
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
-	{name: "internal/openid", ours: "internal/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
+	{name: "internal/openid", ours: "internal/textfile internal/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
 	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
@@ -249,7 +250,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/disk internal/exposure internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/textfile internal/disk internal/exposure internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -275,7 +276,7 @@ var rooms = []room{
 	{name: "internal/junkfiles"},
 	{name: "internal/backup/objstore", ours: "internal/junkfiles internal/durable"},
 	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackarchive", ours: "internal/junkfiles realnet/slack",
+	{name: "cmd/internal/slackarchive", ours: "internal/textfile internal/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
 		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet realnet/emoji " +
@@ -293,7 +294,7 @@ var rooms = []room{
 	{name: "internal/remembered", ours: "internal/durable"},
 	{name: "internal/textformat"},
 	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/host realnet"},
-	{name: "internal/backup/schedule", ours: "core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
+	{name: "internal/backup/schedule", ours: "internal/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/durable internal/health internal/host internal/remembered " +
 		"internal/textformat realnet realnet/backup realnet/trust realnet/wire",
@@ -305,7 +306,7 @@ var rooms = []room{
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
-	{name: "cmd/internal/textio", ours: "realnet/trust", modules: "golang.org/x/sys golang.org/x/term golang.org/x/text"},
+	{name: "cmd/internal/textio", ours: "internal/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
 	{name: "internal/backup/objstore/bucket", ours: "internal/durable internal/junkfiles internal/backup/objstore internal/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
@@ -396,7 +397,7 @@ var rooms = []room{
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/health " + inParleyd("cli") +
+	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/textfile internal/health " + inParleyd("cli") +
 		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
@@ -471,7 +472,7 @@ func deterministic(name string) bool {
 }
 
 // Nothing that a binary contains may reach these.
-var testOnly = strings.Fields("testing internal/whentest internal/mailtest " +
+var testOnly = strings.Fields("testing internal/encodingtest internal/whentest internal/mailtest " +
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest internal/backup/objstore/bucket/buckettest core/replica/storagetest " +

@@ -1,37 +1,38 @@
 package textfile
 
 import (
-	"encoding/binary"
 	"strings"
 	"testing"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"parley/internal/encodingtest"
 )
 
-// Each encoding and each line end gives the same text.
+// Each encoding and each line ending gives the same text.
 func FuzzDecode(f *testing.F) {
 	f.Add("grüß dich 🎉\n\ntwo\n")
 	f.Add("\xe9\x00")
 	f.Fuzz(func(t *testing.T, rest string) {
-		Decode([]byte(rest))
-		text := "a" + rest
-		if !utf8.ValidString(text) || strings.ContainsAny(text, "\r\x00") {
-			return
-		}
-		for _, end := range []string{"\n", "\r\n", "\r"} {
-			for _, mark := range []string{"", "\ufeff"} {
-				saved := mark + strings.ReplaceAll(text, "\n", end)
-				var little, big []byte
-				for _, unit := range utf16.Encode([]rune(saved)) {
-					little = binary.LittleEndian.AppendUint16(little, unit)
-					big = binary.BigEndian.AppendUint16(big, unit)
-				}
-				for _, data := range [][]byte{[]byte(saved), little, big} {
-					if got := Decode(data); got != text {
-						t.Errorf("%q is read as %q, want %q", data, got, text)
-					}
-				}
-			}
+		_, _ = Decode([]byte(rest))
+		if utf8.ValidString(rest) && !strings.ContainsAny(rest, "\r\x00") {
+			encodingtest.Check(t, "a"+rest, func(file string) (string, error) { return Decode([]byte(file)) })
 		}
 	})
+}
+
+// Concatenated files and CR line endings are cleaned up. Invalid UTF-8 is left for the caller to report.
+func TestDecode(t *testing.T) {
+	for file, want := range map[string]string{
+		"":                            "",
+		"a":                           "a",
+		"\ufeff":                      "",
+		"a\rb\r":                      "a\nb\n",
+		"\ufeffa\r\n\ufeffb\r\n":      "a\nb\n",
+		"\xff\xfe\n\x00\xff\xfeb\x00": "\nb",
+		"caf\xe9":                     "caf\xe9",
+	} {
+		if got, err := Decode([]byte(file)); got != want || err != nil {
+			t.Errorf("%q is read as %q, %v, want %q", file, got, err, want)
+		}
+	}
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/encodingtest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )
@@ -84,8 +85,7 @@ func TestCertificateAsPeopleSaveIt(t *testing.T) {
 	for name, files := range map[string][2]string{
 		"byte-order marks": {"\ufeff" + leaf.certPEM() + "\ufeff" + middle.certPEM() + root.certPEM(), "\ufeff" + key},
 		"UTF-16 and CRLF":  {utf16(strings.ReplaceAll(chain, "\n", "\r\n")), utf16(key)},
-		"one line":         {strings.ReplaceAll(chain, "\n", ""), strings.ReplaceAll(key, "\n", `\n`)},
-		"quoted":           {strings.ReplaceAll(chain, "\n", "\n> "), "Bag Attributes\n  " + key},
+		"with attributes":  {chain, "Bag Attributes\n  friendlyName: leaf\n" + key},
 		"reversed":         {root.certPEM() + middle.certPEM() + leaf.certPEM(), key},
 		"shuffled, twice":  {root.certPEM() + leaf.certPEM() + chain, key},
 		"with the old one": {asPEM("CERTIFICATE", old) + chain, key},
@@ -101,6 +101,19 @@ func TestCertificateAsPeopleSaveIt(t *testing.T) {
 			t.Errorf("%s: another chain", name)
 		}
 	}
+}
+
+// A file of certificates and keys may have a byte order mark, CRLF or UTF-16.
+func TestKeyFileEncodings(t *testing.T) {
+	p := issue(t, "leaf", nil, -day, day)
+	encodingtest.Check(t, p.certPEM()+p.keyPEM(), func(file string) ([][]byte, error) {
+		site, err := New(saved(t, file, ""))
+		if err != nil {
+			return nil, err
+		}
+		return site.cert.lastGood.Certificate, nil
+	})
+	encodingtest.Check(t, p.certPEM(), func(file string) (string, error) { return readRoots(saved(t, file, "").Cert) })
 }
 
 // Files that cannot be used are refused with the cause.
@@ -120,6 +133,9 @@ func TestCertificateRefusalNamesTheCause(t *testing.T) {
 		{asPEM("CERTIFICATE REQUEST", []byte("x")), key, "is a certificate request"},
 		{cert, asPEM("OPENSSH PRIVATE KEY", []byte("x")), "OPENSSH"},
 		{cert[:100], key, "is truncated"},
+		{strings.ReplaceAll(cert, "\n", ""), key, "joined into one line"},
+		{cert + "> " + strings.ReplaceAll(other.certPEM(), "\n", "\n> "), key, "quoted"},
+		{"\xff\xfe" + strings.Join(strings.Split(cert, ""), "\x00") + "\x00" + other.certPEM(), key, "continues in UTF-8"},
 		{cert[:40] + cert[44:], key, "cannot be parsed"},
 		{"\n", key, "is empty"},
 		{"<html>", key, "neither a certificate nor a key"},

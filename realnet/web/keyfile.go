@@ -7,13 +7,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/asn1"
-	"encoding/base64"
+	"encoding/pem"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"parley/internal/textfile"
 )
 
 // keyFile is the parsed content of a --web-cert or --web-key file. Either file may contain certificates and keys, in
@@ -27,44 +28,47 @@ type keyFile struct {
 	problem       error    // the first unusable content in the file, and how to fix it
 }
 
-// pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the
-// start of a line.
-var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END`)
-
 func parseKeyFile(name string, data []byte) *keyFile {
 	f := &keyFile{name: name}
-	// PEM is ASCII, so dropping all other bytes handles UTF-16 and byte-order marks, even in concatenated files.
-	text := string(slices.DeleteFunc(slices.Clone(data), func(b byte) bool { return b == 0 || b >= 0x80 }))
-	blocks := pemBlock.FindAllStringSubmatch(text, -1)
-	for _, block := range blocks {
-		f.addPEM(block[1], block[2])
+	if f.addDER(data) {
+		return f
 	}
-	switch {
-	case strings.Count(text, "-----BEGIN") > len(blocks):
-		f.setProblem("is truncated: a BEGIN line has no END line. Copy the whole file")
-	case len(blocks) > 0:
+	text, err := textfile.Decode(data)
+	var blocks []*pem.Block
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		blocks = append(blocks, block)
+	}
+	switch begun := strings.Count(text, pemBegin); {
 	case strings.TrimSpace(text) == "":
 		f.setProblem("is empty")
-	case !f.addDER(data) && !f.addDER(decodeBase64(text)):
+	case err != nil && data[0] != derSequence:
+		f.setProblem("cannot be read: %v", err)
+	case begun > strings.Count(text, "-----END"):
+		f.setProblem("is truncated: a BEGIN line has no END line. Copy the whole file")
+	case begun > len(blocks):
+		// encoding/pem skips a malformed block. Using the other blocks could serve an incomplete chain.
+		f.setProblem("has a PEM block that is corrupt, indented, quoted or joined into one line. Use the file as it was issued")
+	case len(blocks) == 0:
 		f.explainDER(data)
+	case data[0] >= 0xfe && bytes.Contains(data, []byte(pemBegin)):
+		f.setProblem("begins in UTF-16 and continues in UTF-8. Save its parts as UTF-8 before you join them")
+	default:
+		for _, block := range blocks {
+			f.addPEM(block)
+		}
 	}
 	return f
 }
 
-// decodeBase64 decodes base64, ignoring whitespace, email quote markers (>) and literal \n and \r sequences. It returns
-// nil if the text is invalid.
-func decodeBase64(text string) []byte {
-	text = strings.NewReplacer(`\n`, "", `\r`, "", ">", "").Replace(text)
-	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
-	if err != nil {
-		return nil
-	}
-	return der
-}
+const (
+	pemBegin    = "-----BEGIN"
+	derSequence = 0x30 // the first byte of every DER certificate, key and container
+)
 
-func (f *keyFile) addPEM(kind, body string) {
-	switch der := decodeBase64(body); {
-	case kind == "ENCRYPTED PRIVATE KEY" || strings.Contains(body, "4,ENCRYPTED"):
+func (f *keyFile) addPEM(block *pem.Block) {
+	der := block.Bytes
+	switch kind := block.Type; {
+	case kind == "ENCRYPTED PRIVATE KEY" || block.Headers["Proc-Type"] == "4,ENCRYPTED":
 		f.suggestConversion(encryptedKey)
 	case kind == "PKCS7":
 		f.suggestConversion(pkcs7)
@@ -79,7 +83,7 @@ func (f *keyFile) addPEM(kind, body string) {
 	case kind == "CERTIFICATE":
 		_, err := x509.ParseCertificate(der)
 		f.setProblem("contains a certificate that cannot be parsed (%v)", err)
-		if der != nil {
+		if len(der) > 0 {
 			f.unparsedCerts = append(f.unparsedCerts, der)
 		}
 	default:
@@ -120,7 +124,7 @@ const (
 func (f *keyFile) explainDER(data []byte) {
 	const pkcs = "\x2a\x86\x48\x86\xf7\x0d\x01" // the OID 1.2.840.113549.1
 	head := string(data[:min(len(data), 32)])
-	switch isDER := head[0] == 0x30; {
+	switch isDER := head[0] == derSequence; {
 	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"):
 		// A PKCS#12 file starts with version 3, followed by PKCS#7 data.
 		f.suggestConversion(pkcs12)

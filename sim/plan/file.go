@@ -16,8 +16,12 @@ func (c Catalog) Read(r io.Reader) (Plan, error) {
 	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos),
 		Knobs: PlainKnobs(), Network: PlainNetwork()}
 	data, err := io.ReadAll(r)
+	var text string
 	if err == nil {
-		err = decodeOne(textfile.Decode(data), &p)
+		text, err = textfile.Decode(data)
+	}
+	if err == nil {
+		err = decodeOne(text, &p)
 	}
 	if err != nil {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)

@@ -3,6 +3,8 @@ package plan
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/encodingtest"
 )
 
 // An error in a plan's JSON names its line and its cause, whichever line ends the file has.
@@ -29,4 +31,11 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A plan may have a byte order mark, CRLF or UTF-16.
+func TestPlanEncodings(t *testing.T) {
+	encodingtest.Check(t, "{\n\"voters\": 5\n}\n", func(file string) (Plan, error) {
+		return Catalog{}.Read(strings.NewReader(file))
+	})
 }

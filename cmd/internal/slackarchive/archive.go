@@ -3,8 +3,7 @@
 // the records are imported.
 //
 // The reader tolerates byte-order marks, CRLF, UTF-16 and an extra directory around the export. It also accepts file
-// names in either Unicode normalization form or in a Windows code page, fields of unexpected types, and messages filed
-// under the wrong day.
+// names in either Unicode normalization form, fields of unexpected types, and messages filed under the wrong day.
 //
 // Junk left by operating systems, editors and version control, such as __MACOSX, Thumbs.db, NAME:Zone.Identifier, NAME~
 // and .git, is ignored. An attachment with such a name is still found if a message refers to it.

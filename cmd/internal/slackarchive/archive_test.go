@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"golang.org/x/text/encoding/unicode"
+	"parley/internal/encodingtest"
 )
 
 type files map[string]string
@@ -80,7 +80,6 @@ func texts(data []byte, folder string) (string, error) {
 
 // However an export was saved and packed, it has the same records.
 func TestVariantsGiveTheSameRecords(t *testing.T) {
-	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(dayText)
 	moved := func(to string) files { return with(files{dayName: "-", to: dayText}) }
 	inFolder := files{"__MACOSX/my export/._users.json": "junk", "my export/ops/._2020-09-13.json": "junk"}
 	for name, text := range with(nil) {
@@ -90,18 +89,14 @@ func TestVariantsGiveTheSameRecords(t *testing.T) {
 		files  files
 		folder string
 	}{
-		"plain":           {with(nil), "ops"},
-		"byte-order mark": {with(files{dayName: "\ufeff" + dayText}), "ops"},
-		"CRLF":            {with(files{dayName: strings.ReplaceAll(dayText, "\n", "\r\n")}), "ops"},
-		"UTF-16":          {with(files{dayName: utf16}), "ops"},
-		"top folder":      {inFolder, "ops"},
+		"plain":      {with(nil), "ops"},
+		"top folder": {inFolder, "ops"},
 		"other files": {with(files{"ops/canvas_in_the_conversation.json": "{", "ops/2020-09-14.json": "null"}),
 			"ops"},
-		"backslashes":   {moved(`ops\2020-09-13.json`), "ops"},
-		"decomposed":    {moved("sto\u0308rung/2020-09-13.json"), "störung"},
-		"composed":      {moved("störung/2020-09-13.json"), "sto\u0308rung"},
-		"code page 437": {moved("st├╢rung/2020-09-13.json"), "störung"},
-		"upper case":    {moved("OPS/2020-09-13.json"), "ops"},
+		"backslashes": {moved(`ops\2020-09-13.json`), "ops"},
+		"decomposed":  {moved("sto\u0308rung/2020-09-13.json"), "störung"},
+		"composed":    {moved("störung/2020-09-13.json"), "sto\u0308rung"},
+		"upper case":  {moved("OPS/2020-09-13.json"), "ops"},
 	} {
 		if got, err := texts(zipped(c.files), c.folder); got != "grüß dich|two" || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
@@ -241,5 +236,12 @@ func FuzzIsBlank(f *testing.F) {
 		if IsBlank([]byte(text)) && IsBlank([]byte(`[`+text+`,{"a":"b"}]`)) {
 			t.Errorf("a value behind %q is missed", text)
 		}
+	})
+}
+
+// A JSON file may have a byte order mark, CRLF or UTF-16.
+func TestJSONEncodings(t *testing.T) {
+	encodingtest.Check(t, dayText, func(file string) (string, error) {
+		return texts(zipped(with(files{dayName: file})), "ops")
 	})
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"parley/internal/textfile"
 )
 
 // Each JSON file in an export is a list of records. Records are streamed one at a time, so a file may be larger than
@@ -48,16 +48,7 @@ func (f *File) Text() (*Cursor, error) {
 	if err != nil {
 		return nil, err
 	}
-	buffered := bufio.NewReader(source)
-	c := &Cursor{file: f, source: source, text: buffered}
-	first, err := buffered.Peek(1)
-	if err != nil && err != io.EOF {
-		return nil, errors.Join(f.explainReadError(err), source.Close())
-	}
-	if len(first) == 1 && first[0] >= 0xef {
-		c.text = transform.NewReader(buffered, unicode.BOMOverride(transform.Nop))
-	}
-	return c, nil
+	return &Cursor{file: f, source: source, text: textfile.NewReader(source)}, nil
 }
 
 func (c *Cursor) Read(b []byte) (int, error) {
@@ -175,6 +166,8 @@ func (c *Cursor) explainDecodeError(err error, start int64) error {
 		return c.syntaxError(start, err.Error())
 	case strings.Contains(syntax.Err.Error(), "max depth"):
 		return c.syntaxError(start, nestedTooDeeply)
+	case strings.Contains(syntax.Err.Error(), `'\x00'`):
+		return c.syntaxError(syntax.ByteOffset, textfile.ErrNUL.Error())
 	}
 	return c.syntaxError(syntax.ByteOffset, syntax.Err.Error())
 }

@@ -9,12 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/japanese"
-	"golang.org/x/text/encoding/korean"
-	"golang.org/x/text/encoding/simplifiedchinese"
-	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/unicode/norm"
 
 	"parley/internal/junkfiles"
@@ -215,11 +209,11 @@ func (a *Archive) UploadOf(shared *Shared) *File {
 }
 
 // TakeDays removes and returns the day files in the named folder, so each folder is returned only once. Unless exact is
-// set, it also matches a folder whose name differs in case or was converted through a code page.
+// set, it also matches a folder whose name differs in case.
 func (a *Archive) TakeDays(name string, exact bool) []*File {
 	folders := []string{norm.NFC.String(name)}
 	if !exact {
-		folders = append(append(folders, a.folders[strings.ToLower(folders[0])]...), codePageVariants(folders[0])...)
+		folders = append(folders, a.folders[strings.ToLower(folders[0])]...)
 	}
 	for _, folder := range folders {
 		if days := a.days[folder]; days != nil {
@@ -230,48 +224,18 @@ func (a *Archive) TakeDays(name string, exact bool) []*File {
 	return nil
 }
 
-// codePages lists the encodings that Windows uses for file names in a zip.
-var codePages = []encoding.Encoding{
-	charmap.CodePage437, charmap.CodePage850, charmap.CodePage852, charmap.CodePage866, charmap.CodePage862,
-	charmap.Windows874,
-	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254,
-	charmap.Windows1257,
-	japanese.ShiftJIS, simplifiedchinese.GBK, traditionalchinese.Big5, korean.EUCKR,
-}
+const garbledHint = "import Slack's original zip, rename the folder to its channel's name, or remove it"
 
-// codePageVariants returns name as encoded in each code page, and as each code page would misdecode its UTF-8.
-func codePageVariants(name string) (names []string) {
-	for _, page := range codePages {
-		for _, recode := range []func(string) (string, error){page.NewEncoder().String, page.NewDecoder().String} {
-			if other, err := recode(name); err == nil && other != name && !strings.Contains(other, "\ufffd") {
-				names = append(names, norm.NFC.String(other))
-			}
-		}
+// RefuseGarbled returns an error if any remaining day files are in a folder whose name was garbled by a code page. A
+// Shift JIS byte that looks like a backslash may even have split the name into two folders.
+//
+// A garbled name can be valid UTF-8, such as "├╢fen" for "öfen". Any non-ASCII name therefore counts as garbled if
+// withoutFolder, the names of the conversations for which no folder was found, has a non-ASCII name too.
+func (a *Archive) RefuseGarbled(withoutFolder []string) error {
+	isNonASCII := func(name string) bool {
+		return strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf })
 	}
-	return names
-}
-
-// Ambiguous returns an error if a garbled folder name could match two of the channel names. Guessing could import a
-// private channel's messages into another channel.
-func (a *Archive) Ambiguous(names []string) error {
-	meant := map[string]string{}
-	for i := 0; i < len(names) && len(a.days) > 0; i++ {
-		for _, folder := range codePageVariants(norm.NFC.String(names[i])) {
-			if other := meant[folder]; a.days[folder] != nil && other != "" && other != names[i] {
-				return newError(garbledHint, "the name of the folder %q is garbled: it may be %q or %q",
-					folder, other, names[i])
-			}
-			meant[folder] = names[i]
-		}
-	}
-	return nil
-}
-
-const garbledHint = "import Slack's original zip, or rename the folder to its channel's name"
-
-// RefuseGarbled returns an error if any remaining day files are in a folder with a garbled name. A Shift JIS byte that
-// looks like a backslash may even have split the name into two folders.
-func (a *Archive) RefuseGarbled() error {
+	isFolderMissing := slices.ContainsFunc(withoutFolder, isNonASCII)
 	folders := a.Untaken()
 	for _, f := range a.others {
 		if isDayFile(path.Base(f.Name)) {
@@ -279,7 +243,7 @@ func (a *Archive) RefuseGarbled() error {
 		}
 	}
 	for _, folder := range folders {
-		if !utf8.ValidString(folder) || strings.ContainsAny(folder, "?\ufffd") {
+		if !utf8.ValidString(folder) || strings.ContainsAny(folder, "?\ufffd") || (isFolderMissing && isNonASCII(folder)) {
 			return newError(garbledHint, "the name of the folder %q is garbled and matches no conversation", folder)
 		}
 	}

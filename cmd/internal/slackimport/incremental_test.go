@@ -301,10 +301,11 @@ func TestOtherWorkspace(t *testing.T) {
 	wantAll(t, string(r.Changes.Export)+c.shown(), "other_workspace", " eve]\n  1 ada at", "#all-slack [ada-2]\n")
 }
 
-// Folders in a code page are read, or the export is refused. Other formats of slackdump get a hint.
+// An export with a folder name in a code page is refused. Other formats of slackdump get a hint.
 func TestOddZips(t *testing.T) {
 	for file, want := range map[string]string{
-		"\x94fen/1970-01-01.json": "1 read", "\xf6fen/1970-01-01.json": "1 read", "\xffen/1970-01-01.json": "garbled",
+		"öfen/1970-01-01.json": "1 read", "other/1970-01-01.json": "0 read",
+		"\x94fen/1970-01-01.json": "garbled", "├╢fen/1970-01-01.json": "garbled", "?fen/1970-01-01.json": "garbled",
 		"C012345678.json": "slackdump convert",
 	} {
 		var b bytes.Buffer

@@ -42,8 +42,9 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 	} else if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
 		return nil, newImportError("save it as CSV", "the file is a zip or a spreadsheet, not text")
 	}
+	text, _ := textfile.Decode(data) // Check reports NUL bytes, with their line
 	separator := ","
-	for i, line := range strings.Split(textfile.Decode(data), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		n := i + 1
 		if fault, hint := textio.Check(line); fault != "" {
 			return nil, newImportError(hint, "line %d %s", n, fault)

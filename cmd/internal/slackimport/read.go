@@ -213,11 +213,8 @@ func (x *Export) readLists() error {
 	}
 	slices.SortStableFunc(x.conversations, func(a, b *exportedConversation) int { return cmp.Compare(a.kind, b.kind) })
 	// Exact names come first, so that no conversation takes the folder of another with a similar name.
-	for _, exact := range []bool{true, false} {
-		if err := x.takeFolders(exact); err != nil {
-			return err
-		}
-	}
+	x.takeFolders(true)
+	x.takeFolders(false)
 	for _, folder := range x.archive.Untaken() {
 		x.report.addAdaptation("folder", "the folder %q is skipped, because it is not in any list of conversations", folder)
 	}
@@ -241,8 +238,7 @@ func (x *Export) addListed(r *slackarchive.Conversation, listed conversationKind
 }
 
 // takeFolders assigns each conversation without a folder the one that matches its name, or else its ID.
-func (x *Export) takeFolders(exact bool) error {
-	var without []string
+func (x *Export) takeFolders(exact bool) {
 	for _, c := range x.conversations {
 		if c.days == nil {
 			c.days = x.archive.TakeDays(string(c.record.Name), exact)
@@ -250,11 +246,7 @@ func (x *Export) takeFolders(exact bool) error {
 		if c.days == nil {
 			c.days = x.archive.TakeDays(string(c.record.ID), exact)
 		}
-		if c.days == nil {
-			without = append(without, string(c.record.Name))
-		}
 	}
-	return x.archive.Ambiguous(without)
 }
 
 func kindOf(r *slackarchive.Conversation, listed conversationKind) conversationKind {

@@ -56,7 +56,13 @@ func (x *Export) reportUnsupported(known map[string]bool) error {
 	}
 	x.notImported = appendCount(x.notImported, len(others), "file", " of no message")
 	x.notImported = appendCount(x.notImported, len(x.archive.Untaken()), "folder", " of unlisted conversations")
-	return x.archive.RefuseGarbled()
+	var withoutFolder []string
+	for _, c := range x.conversations {
+		if c.days == nil {
+			withoutFolder = append(withoutFolder, string(c.record.Name))
+		}
+	}
+	return x.archive.RefuseGarbled(withoutFolder)
 }
 
 // eachTab calls visit for each tab of the given type. Slack shows tabs above a conversation's messages. A canvas that

@@ -14,14 +14,14 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/term"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"parley/internal/textfile"
 )
 
 // Reader reads UTF-8, or UTF-16 with a byte-order mark as Windows programs write it. Lines may end with LF or CRLF.
 type Reader struct {
 	source io.Reader
-	in     *bufio.Reader // created on the first read, because detecting the encoding blocks
+	in     *bufio.Reader // created on the first read, because looking for a byte-order mark blocks
 	unread []string      // pushed-back lines, returned before those of in
 }
 
@@ -31,15 +31,15 @@ const MaxBytes = 256 << 10
 // NewReader returns a Reader. It doesn't read from source until text is requested.
 func NewReader(source io.Reader) *Reader { return &Reader{source: source} }
 
-// detectEncoding initialises r.in and checks for a byte-order mark. It waits for a second byte only if the first could
-// start one.
-func (r *Reader) detectEncoding() {
+// start initialises r.in. The decoder waits for three bytes, which would block on a short answer such as "y\n", so it is
+// used only if the first byte could begin a byte-order mark.
+func (r *Reader) start() {
 	if r.in != nil {
 		return
 	}
 	r.in = bufio.NewReader(r.source)
 	if first, _ := r.in.Peek(1); len(first) == 1 && first[0] >= 0xef {
-		r.in = bufio.NewReader(transform.NewReader(r.in, unicode.BOMOverride(transform.Nop)))
+		r.in = bufio.NewReader(textfile.NewReader(r.in))
 	}
 }
 
@@ -51,7 +51,7 @@ func (r *Reader) Line() (string, error) {
 		r.unread = r.unread[1:]
 		return line, nil
 	}
-	r.detectEncoding()
+	r.start()
 	var line []byte
 	for {
 		part, err := r.in.ReadSlice('\n')
@@ -85,7 +85,7 @@ func (r *Reader) Unread(lines []string) {
 // All reads the remaining text. Text longer than MaxBytes is truncated, but remains long enough to fail the caller's
 // length check.
 func (r *Reader) All() (string, error) {
-	r.detectEncoding()
+	r.start()
 	data, err := io.ReadAll(io.LimitReader(r.in, MaxBytes))
 	text := strings.Join(append(r.unread, string(data)), "\n")
 	r.unread = nil
@@ -121,7 +121,7 @@ func (r *Reader) Pending(within time.Duration) bool {
 
 // Discard drops input until none arrives within the timeout.
 func (r *Reader) Discard(within time.Duration) {
-	r.detectEncoding()
+	r.start()
 	for r.unread = nil; r.Pending(within); {
 		if _, err := r.in.Peek(1); err != nil {
 			return

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"parley/internal/textfile"
 	"parley/realnet/trust"
 )
 
@@ -17,7 +18,7 @@ const (
 )
 
 // Token reads an invite or token that may be wrapped over several lines, and returns it unwrapped. It fails only if the
-// input contains no text.
+// input is empty or is not text.
 //
 // In a pipe, lines after the token are left for the next read, because they may hold a password. At a terminal, Token
 // writes its prompts to out and discards the rest of a paste, which would otherwise answer the next prompt.
@@ -35,6 +36,9 @@ func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 			return "", err
 		} else if err != nil {
 			break
+		}
+		if strings.Contains(line, "\x00") && !in.IsTerminal() {
+			return "", textfile.ErrNUL
 		}
 		r.add(line)
 	}

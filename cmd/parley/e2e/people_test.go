@@ -39,6 +39,7 @@ func TestProfileAndDirectory(t *testing.T) {
 	p.says("bob", exit.Data, "me --title Boss --status "+strings.Repeat("é", 141), "a status can be at most 140 characters long")
 	p.says("bob", exit.Data, "me --name \x1b[2J", "invalid display name")
 	p.typesLines("bob", exit.Usage, "\\me waves\n", "is not a command")
+	p.typesLines("bob", exit.Usage, "@\x00a\x00\n", "the line has a NUL byte")
 
 	out, _ := p.as("bob", 0, "people")
 	// a lease may end

@@ -31,7 +31,7 @@ func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err
 // Identities is a set of age secret keys.
 type Identities []age.Identity
 
-// ReadIdentities parses a key file written by age-keygen, even if an editor has saved it in another encoding.
+// ReadIdentities parses a key file written by age-keygen, even if an editor has saved it as UTF-16.
 func ReadIdentities(r io.Reader) (keys Identities, err error) {
 	data, err := io.ReadAll(io.LimitReader(r, 64<<10))
 	if err != nil {
@@ -41,7 +41,10 @@ func ReadIdentities(r io.Reader) (keys Identities, err error) {
 		return nil,
 			errors.New("the key file is encrypted. If it is a key with a passphrase, pipe age -d FILE into --identity -")
 	}
-	text := textfile.ASCII(data)
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return nil, err
+	}
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"filippo.io/age"
+
+	"parley/internal/encodingtest"
 )
 
 // A text that is nearly a key works, or its error says what it is. No error repeats a key.
@@ -53,4 +55,15 @@ func TestNearMissesOfKeys(t *testing.T) {
 		_, err := ReadIdentities(strings.NewReader(fill(text)))
 		check(text, want, err)
 	}
+}
+
+// A key file may have a byte order mark, CRLF or UTF-16.
+func TestIdentityEncodings(t *testing.T) {
+	key, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	encodingtest.Check(t, "# Zoë\n"+key.String()+"\n", func(file string) (Identities, error) {
+		return ReadIdentities(strings.NewReader(file))
+	})
 }

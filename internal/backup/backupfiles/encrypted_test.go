@@ -199,7 +199,7 @@ func TestIdentityFiles(t *testing.T) {
 	wide := strings.Join(strings.Split(plain, ""), "\x00")
 	for text, want := range map[string]string{
 		plain: "<nil>", "\ufeff" + plain: "<nil>", "\xff\xfe" + wide + "\x00": "<nil>", "\xfe\xff\x00" + wide: "<nil>",
-		wide: "<nil>", "# caf\xe9\n" + plain: "<nil>",
+		wide: "without a byte order mark", "# caf\xe9\n" + plain: "<nil>",
 		"": "no key", key.Recipient().String(): "public key", key.String()[1:]: "mistyped",
 		backupcrypt.Magic: "passphrase",
 	} {

@@ -16,6 +16,7 @@ import (
 
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/textfile"
 	"parley/internal/textformat"
 	"parley/realnet"
 )
@@ -26,8 +27,9 @@ const FormerFoldersFile = "former-backup-folders"
 
 // FormerLocations returns the directories and buckets that a server used to write backups to.
 func FormerLocations(data string) []string {
-	text, _ := os.ReadFile(filepath.Join(data, FormerFoldersFile)) // most servers have no such file
-	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
+	file, _ := os.ReadFile(filepath.Join(data, FormerFoldersFile)) // most servers have no such file
+	text, _ := textfile.Decode(file)                               // a path with a NUL byte fails when it is opened
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
 func saveFormerFolder(data DataDir, dir string) error {

@@ -149,7 +149,7 @@ func TestTextFileOpensInPlace(t *testing.T) {
 	const html = "<b>*bold*</b>\n<script>window.ran = 1</script>"
 	for _, file := range []struct{ name, blob, want string }{
 		{"page.html", fmt.Sprintf("%q", html), html},
-		{"excel.csv", "Uint8Array.of(71, 114, 252, 110)", "Grün"},
+		{"excel.csv", "Uint8Array.of(71, 114, 252, 110)", "Gr\ufffdnThis file is not UTF-8"},
 		{"NOTES", "Uint8Array.of(255, 254, 22, 4)", "Ж"},
 		{"program", "Uint8Array.of(127, 0, 1)", "not a text file"},
 		{"app.log.1", `'€€€\n'.repeat(30000)`, "\n€Showing the first 256"},

@@ -54,47 +54,37 @@ func encoded(t *testing.T, name, text string) string {
 	return "new Uint8Array(" + strings.ReplaceAll(fmt.Sprint(bytes), " ", ",") + ")"
 }
 
-// A CSV in a code page is readable in an English browser. The reader's language decides about a single word, and they
-// can correct it.
+// A CSV in a code page is shown as UTF-8 until the reader chooses its encoding.
 func TestTextFileInACodePage(t *testing.T) {
 	tier.Nightly(t, "page")
 	_, ada := startSharing(t, 1)
 	ada.share("", sample{"sales.csv", encoded(t, "shift_jis", "請求書,1200\r\n")})
 	ada.click("Show sales.csv")
-	ada.sees(".file-text pre", "請求書,1200\n")
+	ada.sees(".file-text", "This file is not UTF-8")
 	ada.look("text-file-encoding")
-	ada.until("Object.assign(all('.file-text select')[0], {value: 'windows-1251'}).dispatchEvent(new Event('change'))")
-	ada.sees(".file-text pre", "ђї")
+	ada.until("Object.assign(all('.file-text select')[0], {value: 'shift_jis'}).dispatchEvent(new Event('change'))")
+	ada.sees(".file-text pre", "請求書,1200\n")
+}
 
-	for _, c := range []struct{ encoding, language, text string }{
-		{"windows-1252", "ru", "Müller;Hauptstraße 3;Köln;12,50 €"},
-		{"windows-1252", "pl", "Désignation;Quantité;Café crème;Hôtel à Orléans;reçu"},
-		{"windows-1252", "en", "£12;25°C;it’s “fine”"},
-		{"windows-1252", "en", "Søren;København;blåbær"},
-		{"windows-1250", "en", "Płatność;1200"},
-		{"windows-1250", "en", "Jiří;Dvořák;Plzeň"},
-		{"windows-1251", "en", "Договор;1200"},
-		{"windows-1251", "en", "ИТОГО;СУММА;НДС"},
-		{"koi8-u", "en", "Имя;Фамилия;Город;Иван;Петров;Москва"},
-		{"ibm866", "en", "Ошибка: файл не найден"},
-		{"windows-1253", "en", "Τιμολόγιο;1200"},
-		{"windows-1254", "en", "Çağrı;Yılmaz;İstanbul"},
-		{"windows-1255", "en", "חשבונית;1200"},
-		{"windows-1256", "en", "فاتورة;1200"},
-		{"windows-1257", "en", "Sąskaita;Kęstutis;Panevėžys"},
-		{"windows-874", "en", "ใบแจ้งหนี้,1200"},
-		{"gbk", "en", "合同编号,客户名称"},
-		{"big5", "en", "台北市,客戶名稱"},
-		{"euc-kr", "en", "이름,부서,금액,김철수,영업부"},
-		{"euc-kr", "ko", "청구서,1200"},
-		{"shift_jis", "en", "ﾔﾏﾀﾞ ﾀﾛｳ,東京都,振込"},
-		{"euc-jp", "en", "ファイルが見つかりません。設定を確認してください"},
+// A byte order mark, CRLF and UTF-16 don't change a preview. UTF-16 without the mark is named as the cause.
+func TestTextFileEncodings(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada := startSharing(t, 1)
+	const text = "Tür 🎉\r\n1200\r\n"
+	const same = "all('.file-text pre')[0]?.textContent === 'Tür 🎉\\n1200\\n' && !all('.file-text select').length"
+	for i, c := range []struct{ encoding, mark, want string }{
+		{"utf-8", "", same},
+		{"utf-8", "\ufeff", same},
+		{"utf-16le", "\ufeff", same},
+		{"utf-16be", "\ufeff", same},
+		{"utf-16le", "", "all('.file-text')[0]?.textContent.includes('UTF-16 without a byte order mark')"},
 	} {
-		guess := "(await importFile('parts/files/encoding.js')).guessEncoding(" + encoded(t,
-			c.encoding, c.text) + ", $)"
-		if got := value[string](ada.tab, guess, c.language); got != c.encoding {
-			t.Errorf("%q in %s is read as %s", c.text, c.encoding, got)
-		}
+		name := fmt.Sprintf("%d.txt", i)
+		ada.share("", sample{name, encoded(t, c.encoding, c.mark+text)})
+		ada.click("Show " + name)
+		ada.until(c.want)
+		ada.click("Show " + name)
+		ada.until("!all('.file-text').length")
 	}
 }
 

@@ -35,18 +35,9 @@ func normalizeCharsetName(s string) string {
 	return strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(s))
 }
 
-// decode converts terminal input to UTF-8. If non-ASCII input is already valid UTF-8, the charset switches to UTF-8
-// regardless of the locale, because single-byte text is very unlikely to be valid by chance.
+// decode converts terminal input to UTF-8.
 func (c *charset) decode(chunk []byte) []byte {
-	ascii := true
-	for _, b := range chunk {
-		ascii = ascii && b < utf8.RuneSelf
-	}
-	switch {
-	case c.table == nil || ascii:
-		return chunk
-	case utf8.Valid(chunk):
-		c.table = nil
+	if c.table == nil {
 		return chunk
 	}
 	var text []byte

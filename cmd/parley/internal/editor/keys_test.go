@@ -53,7 +53,7 @@ func TestKeysLoseNoText(t *testing.T) {
 }
 
 // What is typed in another character set arrives as it was meant, and is shown so, if the environment
-// names the set. A terminal that sends UTF-8 is believed.
+// names the set.
 func TestKeysCharset(t *testing.T) {
 	for _, c := range []struct{ locale, typed, want string }{
 		{"en_US.UTF-8", "r\u00e9sum\u00e9", "résumé"},
@@ -61,7 +61,6 @@ func TestKeysCharset(t *testing.T) {
 		{"de_DE.iso885915@euro", "5 \xa4", "5 €"},
 		{"ru_RU.KOI8-R", "\xf0\xd2\xc9\xd7\xc5\xd4", "Привет"},
 		{"en_US.CP1252", "\x80", "€"},
-		{"en_US.ISO-8859-1", "r\u00e9sum\u00e9", "résumé"},
 	} {
 		r := keyReader{charset: newCharset(func(name string) string {
 			return map[string]string{"LANG": c.locale}[name]

@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
+	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/client"
@@ -399,8 +400,12 @@ func (d *Dialogue) Invalid(line, hint string) []Action {
 	if d.fullScreen {
 		return []Action{fail{d.withSlashes(hint), problem.Usage("%q is not a command", line)}}
 	}
-	return append([]Action{fail{invalidCommand, &problem.Error{Exit: exit.Usage, Text: strconv.Quote(line) + " is not a command",
-		Hint: "parley help line-mode"}}}, d.hint("%s", hint)...)
+	p := &problem.Error{Exit: exit.Usage, Text: strconv.Quote(line) + " is not a command", Hint: "parley help line-mode"}
+	if bad := textinput.Check("the line", line); bad != nil {
+		p.Text = bad.Text
+		p.Hint = bad.Hint
+	}
+	return append([]Action{fail{invalidCommand, p}}, d.hint("%s", hint)...)
 }
 
 // interrupt is Ctrl+C: it logs out, as the original promised; where there is nothing to log out of,

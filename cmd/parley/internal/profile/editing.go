@@ -49,11 +49,15 @@ func (e *Edited) Path() string { return filepath.Join(e.dir, draftTextFile) }
 func (e *Edited) Read(interrupted bool) error {
 	e.interrupted = interrupted
 	data, err := os.ReadFile(e.Path())
+	var text string
+	if err == nil {
+		text, err = textfile.Decode(data)
+	}
 	if err != nil {
 		e.dir = ""
 		return err
 	}
-	e.Text = textfile.Decode(data)
+	e.Text = text
 	return nil
 }
 

@@ -86,5 +86,8 @@ func (p *Profile) KeysFile() (path, text string, _ error) {
 	if err != nil {
 		return path, "", fmt.Errorf("read the keys: %w", err)
 	}
-	return path, textfile.Decode(data), nil
+	if text, err = textfile.Decode(data); err != nil {
+		return path, "", fmt.Errorf("read the keys in %s: %w", path, err)
+	}
+	return path, text, nil
 }

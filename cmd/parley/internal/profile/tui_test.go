@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parley/internal/encodingtest"
 )
 
 func openForTUI(t *testing.T) *Profile {
@@ -31,7 +33,7 @@ func TestKeysFile(t *testing.T) {
 		t.Fatalf("without a file: %q, %v", text, err)
 	}
 	for _, saved := range []string{
-		"a=b\n", "\ufeffa=b\r\n", "a=b\r", "\xff\xfea\x00=\x00b\x00\r\x00\n\x00", "\x00a\x00=\x00b\x00\n",
+		"a=b\n", "\ufeffa=b\r\n", "a=b\r", "\xff\xfea\x00=\x00b\x00\r\x00\n\x00", "\xfe\xff\x00a\x00=\x00b\x00\n",
 	} {
 		writeFile(t, path, saved)
 		if _, text, err := p.KeysFile(); text != "a=b\n" || err != nil {
@@ -71,4 +73,21 @@ func TestTextLeftInAnEditor(t *testing.T) {
 	if err != nil || exists(rescued[0]) {
 		t.Errorf("the account's folder stays: %v", err)
 	}
+}
+
+// The key bindings and an edited draft may have a byte order mark, CRLF or UTF-16.
+func TestKeysFileAndDraftEncodings(t *testing.T) {
+	p := openForTUI(t)
+	path, _, _ := p.KeysFile()
+	encodingtest.Check(t, "a=b\n", func(file string) (string, error) {
+		writeFile(t, path, file)
+		_, text, err := p.KeysFile()
+		return text, err
+	})
+	encodingtest.Check(t, "a Tür\nb\n", func(file string) (string, error) {
+		e := Edited{dir: t.TempDir()}
+		writeFile(t, e.Path(), file)
+		err := e.Read(false)
+		return e.Text, err
+	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/textinput"
+	"parley/internal/encodingtest"
 )
 
 // formats are the ways in which people's programs write the same text.
@@ -81,4 +82,15 @@ func TestTextFormats(t *testing.T) {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
+}
+
+// A password file in UTF-16 without a byte order mark is rejected with the cause, and the other forms are read.
+func TestPasswordFileEncodings(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	encodingtest.Check(t, "grüße\n", func(file string) (string, error) {
+		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return (&passwords{app: &app.App{}, file: path}).next(t.Context(), "", false)
+	})
 }

@@ -97,7 +97,7 @@ func (p *passwords) fromFile() (string, error) {
 		if err != nil {
 			return "", problem.BadConfig("", "cannot read the password: %v", err)
 		}
-		text := textfile.Decode(data)
+		text, _ := textfile.Decode(data) // read reports NUL bytes
 		p.lines = strings.Split(text, "\n")
 		if slices.Contains(data, '\n') { // then a further CR is part of a password, as on standard input
 			text = string(data)

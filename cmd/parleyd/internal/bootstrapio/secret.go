@@ -1,7 +1,6 @@
 package bootstrapio
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -13,6 +12,9 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
+
+	"parley/internal/textfile"
 )
 
 // Founders authenticate each other with mutual TLS, using one key derived from their shared secret. No cluster key is
@@ -44,11 +46,12 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 	case err == nil && (!info.Mode().IsRegular() || info.Size() > maxSecretBytes):
 		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", file, maxSecretBytes)
 	}
-	secret, err := os.ReadFile(file)
+	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the founding secret: %w", err)
 	}
-	if secret = bytes.TrimSpace(secret); len(secret) < minSecretBytes {
+	secret, _ := textfile.Decode(data) // a secret of random bytes may contain NUL
+	if secret = strings.TrimSpace(secret); len(secret) < minSecretBytes {
 		return nil, fmt.Errorf("the founding secret in %s has %d bytes, but needs at least %d",
 			file, len(secret), minSecretBytes)
 	}

@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"parley/internal/encodingtest"
 )
 
 // A file with a password is read as parley reads it, however it was saved.
@@ -22,4 +24,14 @@ func TestNewPasswordFromAFile(t *testing.T) {
 			t.Errorf("%q: got %q, want %q", file, got, want)
 		}
 	}
+}
+
+// A piped password or token may have a byte order mark, CRLF or UTF-16.
+func TestPipedInputEncodings(t *testing.T) {
+	piped := func(file string) Stdio { return Stdio{strings.NewReader(file), io.Discard, io.Discard} }
+	encodingtest.Check(t, "a Tür\n", func(file string) (string, error) {
+		return NewPassword(t.Context(), piped(file), "ada")
+	})
+	const token = "parley://a.example:2056/#AAAAAAAAAAAAAAAAAAAAAAA-_BBBBBBBBBBBBBBBBBBBBBBB.MDEyMzQ1Njc4OWFiY2RlZg\n"
+	encodingtest.Check(t, token, func(file string) (string, error) { return ReadToken("-", piped(file)) })
 }

@@ -54,8 +54,11 @@ func (h holdFile) read() (string, error) {
 	if !info.Mode().IsRegular() || info.Size() > maxHoldFile {
 		return "", fmt.Errorf("%s is not a regular file of at most %d bytes", h, maxHoldFile)
 	}
-	text, err := os.ReadFile(string(h))
-	return textfile.Decode(text), err
+	data, err := os.ReadFile(string(h))
+	if err != nil {
+		return "", err
+	}
+	return textfile.Decode(data)
 }
 
 // await polls the maintenance hold file until the hold is on or off, as held specifies. It returns false if ctx ends

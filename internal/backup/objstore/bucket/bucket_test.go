@@ -18,13 +18,13 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
-	"unicode/utf16"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/minio/minio-go/v7"
 
 	"parley/internal/backup/objstore"
+	"parley/internal/encodingtest"
 )
 
 const (
@@ -370,13 +370,8 @@ func TestNoCredentialsNoRequest(t *testing.T) {
 // The file is read as editors, shells and the AWS tools write it. An error never quotes it.
 func TestCredentialsFile(t *testing.T) {
 	plain := accessKeyIDVar + "=" + testID + "\r\n" + secretKeyVar + "=" + testSecret + "\r\n"
-	var little, big []byte
-	for _, unit := range utf16.Encode([]rune("\ufeff" + plain)) {
-		little = append(little, byte(unit), byte(unit>>8))
-		big = append(big, byte(unit>>8), byte(unit))
-	}
 	for text, want := range map[string]string{
-		plain: "", "\ufeff" + plain: "", string(little): "", string(big): "", string(little[2:]): "",
+		plain:                 "",
 		"# caf\xe9\n" + plain: "",
 		"export AWS_ACCESS_KEY_ID='" + testID + "'\nexport AWS_SECRET_ACCESS_KEY=\"" + testSecret +
 			`"`: "",
@@ -402,4 +397,24 @@ func TestCredentialsFile(t *testing.T) {
 			t.Errorf("%q gives %v, %v; want %q", text, got, err, want)
 		}
 	}
+}
+
+// Credentials may have a byte order mark, CRLF or UTF-16, both in a server's file and as input to backup setup.
+func TestCredentialsEncodings(t *testing.T) {
+	const text = accessKeyIDVar + "=" + testID + "\n" + secretKeyVar + "=" + testSecret + "\n"
+	at := Location{bucket: "chat"}
+	path := filepath.Join(t.TempDir(), CredentialsFile)
+	encodingtest.Check(t, text, func(file string) (accessKeys, error) {
+		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return Credentials{File: path}.load(at)
+	})
+	encodingtest.Check(t, text, func(file string) (accessKeys, error) {
+		c, err := ReadCredentials([]byte(file), at)
+		if err != nil {
+			return accessKeys{}, err
+		}
+		return c.load(at)
+	})
 }

@@ -143,7 +143,7 @@ func readText(file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return textfile.ASCII(data), nil
+	return textfile.Decode(data)
 }
 
 // parseCredentials parses NAME=VALUE lines in the formats of shells, systemd and the AWS tools, and returns those of the

@@ -19,8 +19,12 @@ func Typed(id, secret string) Credentials {
 }
 
 // ReadCredentials returns the Credentials for a bucket from text in the format of CredentialsFile.
-func ReadCredentials(text []byte, at Location) (Credentials, error) {
-	values, _, err := parseCredentials(textfile.ASCII(text), at)
+func ReadCredentials(data []byte, at Location) (Credentials, error) {
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return Credentials{}, err
+	}
+	values, _, err := parseCredentials(text, at)
 	getenv := func(name string) string { return values[name] }
 	if err == nil {
 		_, err = keysFrom("it", getenv)

@@ -15,7 +15,8 @@ import (
 var sameArguments = [][3]string{
 	{"text=%C3%A9&limit=2", "", ""},
 	{"", "application/x-www-form-urlencoded", "text=%C3%A9&limit=2"},
-	{"", "", "\ufefftext=%E9&limit=2"},
+	{"", "", "\ufefftext=%C3%A9&limit=2"},
+	{"", "application/x-www-form-urlencoded; charset=ISO-8859-1", "text=%E9&limit=2"},
 	{"", "application/x-www-form-urlencoded", "\ufeff{\"text\": \"é\",\r\n\"limit\": 2}\r\n"},
 	{"limit=2", "application/json", "\xff\xfe{\x00\"\x00t\x00e\x00x\x00t\x00\"\x00:\x00\"\x00\xe9\x00\"\x00}\x00"},
 	{"limit=2", "multipart/form-data; boundary=B",

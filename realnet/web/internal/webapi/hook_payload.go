@@ -6,7 +6,6 @@ package webapi
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,18 +13,21 @@ import (
 	"mime/multipart"
 	"net/url"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"parley/core/chat"
 	"parley/realnet/slack"
 	"parley/realnet/wire"
 )
 
-var errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
+var (
+	errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
+	errUnmarkedUTF16  = errors.New("it contains NUL bytes. Send UTF-8, or declare the charset of UTF-16")
+)
 
 // payload is the JSON body of a webhook post. It omits username and icons, because a message always shows the name of
 // the bot or webhook.
@@ -44,11 +46,11 @@ type hookMessage struct {
 
 func readPayload(contentType string, body []byte, names slack.Names) (hookMessage, error) {
 	p, ok := decodeJSON(toUTF8(contentType, body))
-	if !ok { // the declared charset may be wrong too
-		p, ok = decodeJSON(body)
-	}
 	if !ok {
 		p, ok = decodeForm(contentType, body)
+	}
+	if !ok && bytes.Contains(toUTF8(contentType, body), []byte{0}) {
+		return hookMessage{}, errUnmarkedUTF16
 	}
 	if !ok {
 		return hookMessage{}, errInvalidPayload
@@ -63,28 +65,24 @@ func readPayload(contentType string, body []byte, names slack.Names) (hookMessag
 	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names)}, nil
 }
 
-// toUTF8 decodes data from the charset that contentType declares. Without a charset, data that isn't UTF-8 is treated
-// as Windows-1252, which PowerShell 5 sends. Some libraries always declare Latin-1, so valid UTF-8 overrides that
-// declaration. A UTF-16 byte-order mark overrides everything.
+// toUTF8 decodes data from the charset that its byte-order mark or else contentType declares. Without either, data is
+// UTF-8. Invalid bytes are replaced, because losing a character of an alert is better than losing the alert.
 func toUTF8(contentType string, data []byte) []byte {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if marked := withoutByteOrderMark(data); !bytes.Equal(marked, data) {
-		return marked
-	}
 	_, parameters, _ := mime.ParseMediaType(contentType)
 	charset, err := htmlindex.Get(parameters["charset"])
 	if err != nil {
-		charset = charmap.Windows1252
+		charset = encoding.Nop
 	}
-	// UTF-8 text may have been truncated in the middle of a character, so also look for any valid multi-byte character.
-	hasUTF8 := bytes.ContainsFunc(data, func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError })
-	if charset == charmap.Windows1252 && (utf8.Valid(data) || (err != nil && hasUTF8)) {
-		return data
-	}
-	if decoded, err := charset.NewDecoder().Bytes(data); err == nil {
-		return decoded
-	}
-	return data
+	return bytes.ToValidUTF8(decodeText(charset, data), []byte("\ufffd"))
+}
+
+// withoutByteOrderMark prepares a form for parsing. It doesn't apply the declared charset, which describes the values
+// after they are unescaped.
+func withoutByteOrderMark(data []byte) []byte { return decodeText(encoding.Nop, data) }
+
+func decodeText(charset encoding.Encoding, data []byte) []byte {
+	text, _, _ := transform.Bytes(unicode.BOMOverride(charset.NewDecoder()), data) // decoders replace invalid input
+	return text
 }
 
 // conversationOf interprets a channel name as Slack and Mattermost do: @ada is a user, and both #ops and ops are a
@@ -98,7 +96,7 @@ func conversationOf(channel string) string {
 }
 
 func decodeJSON(data []byte) (p payload, ok bool) {
-	if data = bytes.TrimSpace(withoutByteOrderMark(data)); !bytes.HasPrefix(data, []byte("{")) {
+	if data = bytes.TrimSpace(data); !bytes.HasPrefix(data, []byte("{")) {
 		return p, false
 	}
 	if !json.Valid(data) {
@@ -106,25 +104,6 @@ func decodeJSON(data []byte) (p payload, ok bool) {
 	}
 	ok = json.Unmarshal(data, &p) == nil
 	return p, ok
-}
-
-// withoutByteOrderMark strips a byte-order mark and converts UTF-16 to UTF-8. Windows PowerShell writes files as
-// UTF-16.
-func withoutByteOrderMark(data []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte("\xfe\xff")):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(data, []byte("\ufeff"))
-	}
-	units := make([]uint16, len(data)/2-1)
-	for i := range units {
-		units[i] = order.Uint16(data[2+2*i:])
-	}
-	return []byte(string(utf16.Decode(units)))
 }
 
 // escapeControls escapes control characters inside JSON strings, to repair JSON into which a shell script has pasted

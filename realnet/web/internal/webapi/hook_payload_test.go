@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
+	"parley/internal/encodingtest"
 	"parley/realnet/slack"
 )
 
@@ -43,8 +44,12 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 	{"a shell script", asJSON, "{\n\"text\": \"a\\\\\\\"\r\n\tb\"}", "", "a\\\"\n\tb"},
 	{"odd types", asJSON, `{"text": 5, "channel": {}, "username": [], "blocks": null}`, "", "5"},
 	{"Latin-1", asJSON + "; charset=ISO-8859-1", "{\"text\": \"T\xfcr\"}", "", "Tür"},
-	{"PowerShell 5", asJSON, "{\"text\": \"T\xfcr\"}", "", "Tür"},
-	{"UTF-8 that is called Latin-1", "text/plain; charset=ISO-8859-1", `{"text": "Tür"}`, "", "Tür"},
+	{"Latin-1 without a charset", asJSON, "{\"text\": \"T\xfcr\"}", "", "T\ufffdr"},
+	{"a form in Latin-1 without a charset", asForm, "text=T%FCr", "", "T\ufffdr"},
+	{"an unknown charset", asJSON + "; charset=none", `{"text": "Tür"}`, "", "Tür"},
+	{"a byte-order mark over the charset", asJSON + "; charset=ISO-8859-1", "\ufeff{\"text\": \"Tür\"}", "", "Tür"},
+	{"declared UTF-16", asJSON + "; charset=utf-16", strings.Join(strings.Split(`{"text":"a"}`, ""), "\x00") + "\x00", "", "a"},
+	{"a form in UTF-16", asForm, "\xff\xfe" + strings.Join(strings.Split("text=a", ""), "\x00") + "\x00", "", "a"},
 	{"Shift JIS", asJSON + "; charset=shift_jis", "{\"text\": \"\x95\x5c\"}", "", "表"},
 	{"a form in Cyrillic", asForm + "; charset=windows-1251", "text=%E4%E0", "", "да"},
 	{"imported ids", asJSON, `{"channel": "C1", "text": "<@U1> <@U1|old> <@U2> <#C1> <@C1>"}`, "#ops",
@@ -103,7 +108,14 @@ func TestPayloadsOfSenders(t *testing.T) {
 	}
 }
 
-// Whatever is posted, what passes is text that the chat accepts. A byte-order mark changes nothing.
+// A JSON body may have a byte order mark, CRLF or UTF-16.
+func TestPayloadEncodings(t *testing.T) {
+	encodingtest.Check(t, "{\n\"text\": \"Tür 🎉\"\n}\n", func(body string) (hookMessage, error) {
+		return readPayload(asJSON, []byte(body), slack.Names{})
+	})
+}
+
+// Whatever is posted, what passes is text that the chat accepts. A byte-order mark changes only the charset.
 func FuzzHookPayload(f *testing.F) {
 	for _, p := range payloads[:len(payloads)-1] {
 		f.Add(p.contentType, []byte(p.body))
@@ -116,7 +128,7 @@ func FuzzHookPayload(f *testing.F) {
 		if !isAcceptable || (err != nil && to+text != "") {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
-		if len(body) > 0 && body[0] == '{' {
+		if len(body) > 0 && body[0] == '{' && !strings.Contains(strings.ToLower(contentType), "charset") {
 			marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{})
 			if marked.text.Text != text {
 				t.Errorf("%q, but %q after a byte-order mark", text, marked.text.Text)

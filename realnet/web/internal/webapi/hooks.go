@@ -154,6 +154,8 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	switch {
 	case errors.Is(err, errInvalidPayload):
 		return invalidPayload
+	case errors.Is(err, errUnmarkedUTF16):
+		return hookResponse{status: invalidPayload.status, text: invalidPayload.text + ": " + err.Error()}
 	case err != nil:
 		return tryAgain("the server is busy with other large payloads", 0)
 	case text.Text == "":

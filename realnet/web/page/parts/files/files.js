@@ -15,9 +15,6 @@ import { pictureButton } from './viewer.js';
 
 export { downloadLink, saveFile } from './source.js';
 
-// For the browser tests.
-export { guessEncoding } from './encoding.js';
-
 const PREVIEW_PX = 800; // the maximum dimension of a server-generated preview
 // The largest GIF, in bytes, that animates inline. A larger one animates only in the viewer.
 const MAX_ANIMATION = 8 << 20;

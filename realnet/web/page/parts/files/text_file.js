@@ -5,7 +5,6 @@
 import { button, el, fill, icon } from '../../lib/dom.js';
 import { size } from '../../lib/numbers.js';
 import { renderColours } from './ansi.js';
-import { ENCODINGS, guessEncoding } from './encoding.js';
 import { readBeginning } from './source.js';
 
 const MAX_BYTES = 256 << 10;
@@ -28,52 +27,57 @@ export function mayBeText({ name, type }) {
   return !type.startsWith('image/') && (!ending || ENDINGS.includes(ending.toLowerCase()));
 }
 
-/**
- * certainEncoding returns the encoding if the bytes identify it unambiguously, and otherwise an empty string.
- * @param {Uint8Array} bytes
- */
-function certainEncoding(bytes) {
-  const marked = { '255,254': 'utf-16le', '254,255': 'utf-16be', '239,187': 'utf-8' }[bytes.slice(0, 2).join()];
-  if (marked) return marked;
-  const text = new TextDecoder().decode(bytes, { stream: bytes.length === MAX_BYTES });
-  if (text.includes('\x1b$B')) return 'iso-2022-jp';
-  // Tolerate a few invalid sequences, as in a corrupt log. Other encodings form valid UTF-8 only by chance.
-  const [valid, invalid] = [/[\x80-\ufffc]/g, /\ufffd/g].map((pattern) => text.match(pattern)?.length ?? 0);
-  return valid >= 3 * invalid ? 'utf-8' : '';
-}
+// The encodings in the menu, with their display names. The first is the default.
+const ENCODINGS = {
+  'utf-8': 'Unicode',
+  'windows-1252': 'Western',
+  'windows-1250': 'Central European',
+  'windows-1254': 'Turkish',
+  'windows-1257': 'Baltic',
+  'windows-1251': 'Cyrillic',
+  'koi8-u': 'Cyrillic',
+  ibm866: 'Cyrillic',
+  'windows-1253': 'Greek',
+  'windows-1255': 'Hebrew',
+  'windows-1256': 'Arabic',
+  'windows-874': 'Thai',
+  'euc-kr': 'Korean',
+  gbk: 'Simplified Chinese',
+  big5: 'Traditional Chinese',
+  shift_jis: 'Japanese',
+  'euc-jp': 'Japanese',
+  'iso-2022-jp': 'Japanese',
+};
 
 /**
- * renderChoice renders a menu in which the user can correct a guessed encoding.
- * @param {string} guess
+ * renderChoice renders a menu in which the user can choose the encoding.
  * @param {(encoding: string) => unknown} show
  */
-function renderChoice(guess, show) {
-  const options = Object.entries(ENCODINGS).map(([value, [name]]) => el('option', { value }, `${name} (${value})`));
-  const select = el(
-    'select',
-    { onchange: () => show(select.value) },
-    options,
-    el('option', { value: 'utf-8' }, 'UTF-8'),
-  );
-  select.value = guess;
-  return el('small', el('label', 'If the text looks wrong, choose another encoding: ', select));
+function renderChoice(show) {
+  const options = Object.entries(ENCODINGS).map(([value, name]) => el('option', { value }, `${name} (${value})`));
+  const select = el('select', { onchange: () => show(select.value) }, options);
+  return el('small', el('label', 'This file is not UTF-8. Choose its encoding: ', select));
 }
 
 /** @param {Received.File} f */
 async function renderContent(f) {
   const isCut = f.size > MAX_BYTES;
   const bytes = await readBeginning(f, MAX_BYTES);
-  const certain = certainEncoding(bytes);
-  if (!certain.startsWith('utf-16') && bytes.includes(0))
-    return el('div.file-text', el('small', 'This is not a text file. You can download it instead.'));
+  // TextDecoder strips a byte order mark, but doesn't choose the encoding from it.
+  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.slice(0, 2).join()] ?? 'utf-8';
+  const decode = (/** @type {string} */ label) => new TextDecoder(label).decode(bytes, { stream: isCut });
+  if (encoding === 'utf-8' && bytes.includes(0)) {
+    const reason = 'This is not a text file, or it is UTF-16 without a byte order mark. You can download it instead.';
+    return el('div.file-text', el('small', reason));
+  }
   const lines = el('pre');
-  const show = (/** @type {string} */ encoding) =>
-    fill(lines, renderColours(new TextDecoder(encoding).decode(bytes, { stream: isCut }).replace(/\r\n?/g, '\n')));
-  const encoding = certain || guessEncoding(bytes, navigator.languages);
+  const show = (/** @type {string} */ label) => fill(lines, renderColours(decode(label).replace(/\r\n?/g, '\n')));
+  // ISO-2022-JP is also valid UTF-8, so its escape sequence offers the menu too.
+  const needsChoice = encoding === 'utf-8' && ['\ufffd', '\x1b$B'].some((sign) => decode(encoding).includes(sign));
   const content = el(
     'div.file-text',
     el('section', { tabIndex: 0 }, show(encoding)),
-    !certain && renderChoice(encoding, show),
+    needsChoice && renderChoice(show),
     isCut && el('small', `Showing the first ${size(MAX_BYTES)} of ${size(f.size)}. Download the file to see the rest.`),
   );
   // Stop propagation, because the arrow keys would select another message and a tap would open the action sheet.
