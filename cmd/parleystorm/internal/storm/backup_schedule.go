@@ -233,7 +233,10 @@ func (c *machines) checkLastBackups() error {
 	return c.command(v, c.withKeys("backup", "verify", own[0].Path)...)()
 }
 
-var backupComplaint = regexp.MustCompile(`the backup has failed|cannot delete (an old backup|the attachments of old backups)|cannot check (or prune )?the segments`)
+// A fault can also keep a server from getting an attachment before it is erased. The server then reports the gap in its
+// continuous backup, and closes it with a full backup.
+var backupComplaint = regexp.MustCompile(`the backup has failed|cannot check (or prune )?the segments|` +
+	`cannot delete (an old backup|the attachments of old backups)|records that an attachment could not be copied`)
 
 // excusesBackup accepts a failed backup until shortly after the last fault. The status must still be clean after each.
 func (c *machines) excusesBackup(logged []byte) bool {
