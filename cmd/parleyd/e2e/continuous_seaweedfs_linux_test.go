@@ -70,7 +70,7 @@ func TestLosingAServerWithContinuousBackup(t *testing.T) {
 		t.Fatalf("the branches with a deletion are %+v", branches)
 	}
 	deletion := branches[0].Erasures[0]
-	c.restore("--at", fmt.Sprint(deletion.RestoreAt), "--branch", branches[0].ID)
+	c.restore("--at", fmt.Sprint(deletion.RestoreAt), "--branch", branches[0].ID, "--erasures", "undo")
 	c.wantMessages("#plans", "say the first plan", "say the last plan")
 	kept = load.wantPrefix(t, c.loadMessages())
 	want := slices.IndexFunc(acknowledged, func(m loadMessage) bool { return m.index > deletion.RestoreAt })
