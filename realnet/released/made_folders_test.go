@@ -75,6 +75,10 @@ func TestReleasedFormerBackupFolder(t *testing.T) {
 				realnettest.Until(t, "a backup", func() bool { return s.remembered("last-backup-folder") == folder })
 			}
 		})
+		// The list still has the directory in which the archive was created.
+		list := textOf(t, s.dir, "n1", "former-backup-folders")
+		list = strings.ReplaceAll(list, filepath.Dir(strings.TrimSpace(list)), s.dir)
+		check(t, os.WriteFile(s.path("n1", "former-backup-folders"), []byte(list), 0o600))
 		former := awaitFile(t, s.dir, "former", "*.backup")
 		present := awaitFile(t, s.dir, "present", "*.backup")
 		s.serveUpgraded("--backups", s.remembered("backups")) // the unpacked directory is a copy
