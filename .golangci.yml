@@ -324,9 +324,9 @@ linters:
       - ^core/session/tombstone.go$
       - ^core/session/types.go$
       - ^core/session/world_test.go$
-      - ^internal/disk/lock_other.go$
-      - ^internal/disk/lock_unix.go$
-      - ^internal/disk/reread_linux.go$
+      - ^internal/sys/disk/lock_other.go$
+      - ^internal/sys/disk/lock_unix.go$
+      - ^internal/sys/disk/reread_linux.go$
       - ^internal/policy/arch_test.go$
       - ^internal/policy/determinism_test.go$
       - ^linearizability/axioms.go$

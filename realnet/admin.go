@@ -20,8 +20,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/adminsocket"
-	"parley/internal/host"
+	"parley/internal/sys/adminsocket"
+	"parley/internal/sys/host"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )

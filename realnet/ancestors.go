@@ -7,7 +7,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/lastcontact"
 	"parley/realnet/internal/succession"
 	"parley/realnet/wire"

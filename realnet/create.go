@@ -11,10 +11,10 @@ import (
 	"strings"
 	"syscall"
 
-	"parley/internal/disk"
-	"parley/internal/durable"
 	"parley/internal/mailconfig"
 	"parley/internal/openid"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/durable"
 	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"parley/internal/disk"
-	"parley/internal/host"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
 )

@@ -12,7 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/adminsocket"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet/wire"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/disk"
-	"parley/internal/host"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"

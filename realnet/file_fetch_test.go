@@ -13,7 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"

@@ -12,7 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/adminsocket"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet/internal/attachments"
 	"parley/realnet/wire"
 )

@@ -15,9 +15,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/disk"
-	"parley/internal/durable"
-	"parley/internal/host"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/durable"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"

@@ -11,8 +11,8 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
-	"parley/internal/durable"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )

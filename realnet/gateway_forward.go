@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"

@@ -21,7 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/pasted"
 )
 

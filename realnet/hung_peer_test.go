@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // A peer links while the disk hangs, and what is seen of it cannot be written down either. The server can

@@ -13,7 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/internal/tier"
 	"parley/realnet/wire"
 )

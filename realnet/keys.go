@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"

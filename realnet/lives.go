@@ -14,7 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )

@@ -13,7 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/adminsocket"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet/wire"
 )
 

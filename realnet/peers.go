@@ -18,7 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"

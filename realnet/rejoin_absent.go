@@ -11,7 +11,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"syscall"
 
-	"parley/internal/adminsocket"
-	"parley/internal/durable"
+	"parley/internal/sys/adminsocket"
+	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
 	"parley/realnet/internal/lastcontact"

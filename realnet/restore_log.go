@@ -10,7 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/lastcontact"
 	"parley/realnet/sqlite"
 )

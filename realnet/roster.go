@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/trust"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/internal/tier"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"

@@ -17,8 +17,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/disk"
 	"parley/internal/exposure"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )

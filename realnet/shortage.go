@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/fdlimit"
 	"parley/realnet/internal/worker"
 	"parley/realnet/sqlite"

@@ -13,7 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )

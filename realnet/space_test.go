@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/internal/tier"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"parley/core/replica"
-	"parley/internal/disk"
 	"parley/internal/longtask"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )

@@ -18,7 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/successor"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/succession"

@@ -14,7 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/succession"
 	"parley/realnet/internal/testport"

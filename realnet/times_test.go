@@ -11,8 +11,8 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
 	"parley/internal/latency"
+	"parley/internal/sys/disk"
 	"parley/realnet/wire"
 )
 

@@ -22,7 +22,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/internal/tier"
 	"parley/realnet/client"
 	"parley/realnet/internal/fingerprint"

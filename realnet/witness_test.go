@@ -8,7 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // A peer may come again in the same life or a later one, never in an earlier or a second of the same

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"parley/internal/revision"
 	"parley/internal/simnames"
+	"parley/internal/sys/revision"
 	"parley/sim/plan"
 )
 

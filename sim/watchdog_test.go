@@ -3,7 +3,7 @@ package sim
 import (
 	"fmt"
 
-	"parley/internal/revision"
+	"parley/internal/sys/revision"
 	"parley/internal/watchdog"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/revision"
+	"parley/internal/sys/revision"
 	"parley/sim"
 	"parley/sim/plan"
 )

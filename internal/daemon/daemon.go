@@ -12,7 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/backup/schedule"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet"
 )
 

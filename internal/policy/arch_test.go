@@ -64,17 +64,17 @@ var testsAgainstLayers = map[string]string{
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
-	{name: "internal/disk"},
-	{name: "internal/disk/platter", ours: "internal/disk", modules: "modernc.org/sqlite modernc.org/libc"},
-	{name: "internal/host", ours: "internal/disk"},
-	{name: "internal/adminsocket", ours: "internal/host"},
-	{name: "internal/durable", ours: "internal/disk"},
-	{name: "internal/secretscope", ours: "internal/durable"},
+	{name: "internal/sys/disk"},
+	{name: "internal/testing/platter", ours: "internal/sys/disk", modules: "modernc.org/sqlite modernc.org/libc"},
+	{name: "internal/sys/host", ours: "internal/sys/disk"},
+	{name: "internal/sys/adminsocket", ours: "internal/sys/host"},
+	{name: "internal/sys/durable", ours: "internal/sys/disk"},
+	{name: "internal/secretscope", ours: "internal/sys/durable"},
 	{name: "internal/latency"},
 	{name: "internal/backup/logtap", ours: "core/chat core/raft core/replica core/row"},
 	{name: "internal/longtask"},
-	{name: "internal/onpanic"},
-	{name: "internal/revision"},
+	{name: "internal/sys/onpanic"},
+	{name: "internal/sys/revision"},
 	{name: "internal/watchdog"},
 	{name: "internal/textfile", modules: "golang.org/x/text"},
 	{name: "internal/encodingtest", modules: "golang.org/x/text"},
@@ -151,7 +151,7 @@ var rooms = []room{
 		tests: inSim("world simtest")},
 	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "internal/revision internal/simnames internal/watchdog " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "internal/sys/revision internal/simnames internal/watchdog " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/internal/bootstrapsearch", ours: "internal/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
@@ -175,21 +175,21 @@ var rooms = []room{
 	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/text",
 		tests: goCmp},
-	// It stands between SQLite and its files, as does internal/disk/platter. That takes SQLite's own interface, and
+	// It stands between SQLite and its files, as does internal/testing/platter. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/disk internal/longtask realnet/internal/shmguard realnet/progress",
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/sys/disk internal/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
-		tests:   "core/chat core/replica/storagetest internal/disk/platter " + rapid},
-	{name: "realnet/search", ours: "internal/disk " + machines + " internal/markup " + inRealnet("shmguard searchtext"),
+		tests:   "core/chat core/replica/storagetest internal/testing/platter " + rapid},
+	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/markup " + inRealnet("shmguard searchtext"),
 		modules: "modernc.org/sqlite",
 		tests:   "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
 	{name: "realnet/internal/buildinfo"},
-	{name: "realnet/internal/datadir", ours: "internal/disk internal/durable"},
-	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/disk core/chat",
-		modules: "golang.org/x/sys", tests: "internal/disk/platter"},
-	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "internal/disk core/chat core/session"},
-	{name: "realnet/internal/lastcontact", ours: inRealnet("datadir") + "internal/disk"},
+	{name: "realnet/internal/datadir", ours: "internal/sys/disk internal/sys/durable"},
+	{name: "realnet/internal/blob", ours: inRealnet("datadir filelock") + "internal/sys/disk core/chat",
+		modules: "golang.org/x/sys", tests: "internal/testing/platter"},
+	{name: "realnet/internal/transfer", ours: inRealnet("blob") + "internal/sys/disk core/chat core/session"},
+	{name: "realnet/internal/lastcontact", ours: inRealnet("datadir") + "internal/sys/disk"},
 	{name: "realnet/internal/fdlimit"},
 	{name: "realnet/internal/filelock"},
 	{name: "realnet/internal/fingerprint"},
@@ -198,25 +198,25 @@ var rooms = []room{
 	{name: "realnet/internal/hostport"},
 	{name: "realnet/internal/logfilter"},
 	{name: "realnet/internal/media", modules: "github.com/bep/imagemeta github.com/gabriel-vasile/mimetype golang.org/x/image"},
-	{name: "realnet/internal/socket", ours: "internal/host " + inRealnet("hostport"), modules: "golang.org/x/sys",
+	{name: "realnet/internal/socket", ours: "internal/sys/host " + inRealnet("hostport"), modules: "golang.org/x/sys",
 		tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
 	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/mailconfig realnet/internal/socket realnet/wire",
-		modules: "github.com/wneessen/go-mail", tests: "internal/host"},
+		modules: "github.com/wneessen/go-mail", tests: "internal/sys/host"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/searchtext", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
-	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "internal/disk realnet/wire"},
-	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/durable core/chat realnet/wire",
+	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "internal/sys/disk realnet/wire"},
+	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/sys/durable core/chat realnet/wire",
 		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
-	{name: "realnet/internal/transport", ours: "internal/host " +
+	{name: "realnet/internal/transport", ours: "internal/sys/host " +
 		inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
-	{name: "realnet/trust", ours: "internal/host " +
+	{name: "realnet/trust", ours: "internal/sys/host " +
 		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
-	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "internal/disk core/raft core/replica realnet/trust"},
+	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "internal/sys/disk core/raft core/replica realnet/trust"},
 	{name: "realnet/internal/timezone", ours: "core/replica"},
 	// Workers reach the server only through their host interfaces.
 	{name: "realnet/internal/worker", ours: "core/chat core/raft core/replica realnet/wire"},
@@ -226,21 +226,21 @@ var rooms = []room{
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
 		"core/chat core/replica internal/openid internal/secretscope realnet/wire"},
 	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
-		"core/chat core/raft core/replica core/session internal/disk internal/emojiname realnet/emoji realnet/wire",
+		"core/chat core/raft core/replica core/session internal/sys/disk internal/emojiname realnet/emoji realnet/wire",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
-	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
-		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
+	{name: "realnet/client", ours: "internal/sys/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
+		" internal/sys/durable internal/sys/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
-	{name: "realnet", ours: "internal/backup/logtap internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
+	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/latency internal/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
-		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
+		machines + " internal/sys/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
-	{name: "realnet/bot", ours: "core/chat core/replica core/session internal/host realnet/client " +
+	{name: "realnet/bot", ours: "core/chat core/replica core/session internal/sys/host realnet/client " +
 		"realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
@@ -250,7 +250,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/textfile internal/disk internal/exposure internal/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/textfile internal/sys/disk internal/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -273,10 +273,10 @@ var rooms = []room{
 	{name: "cmd/internal/shell"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
-	{name: "internal/junkfiles"},
-	{name: "internal/backup/objstore", ours: "internal/junkfiles internal/durable"},
+	{name: "internal/sys/junkfiles"},
+	{name: "internal/backup/objstore", ours: "internal/sys/junkfiles internal/sys/durable"},
 	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackarchive", ours: "internal/textfile internal/junkfiles realnet/slack",
+	{name: "cmd/internal/slackarchive", ours: "internal/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
 	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
 		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet realnet/emoji " +
@@ -284,22 +284,22 @@ var rooms = []room{
 	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "internal/backup/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
-	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/disk realnet/backup " +
+	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/sys/disk realnet/backup " +
 		"realnet/progress",
 		tests: "filippo.io/age"},
 	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/row internal/backup/backupcrypt internal/backup/backupfiles " +
-		"internal/backup/logtap internal/backup/objstore internal/disk internal/durable realnet/backup " +
+		"internal/backup/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
 		"realnet/progress realnet/sqlite",
-		tests: "internal/disk/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
-	{name: "internal/remembered", ours: "internal/durable"},
+		tests: "internal/testing/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
+	{name: "internal/remembered", ours: "internal/sys/durable"},
 	{name: "internal/textformat"},
-	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/host realnet"},
+	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/sys/host realnet"},
 	{name: "internal/backup/schedule", ours: "internal/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
-		"internal/backup/objstore/bucket internal/durable internal/health internal/host internal/remembered " +
+		"internal/backup/objstore/bucket internal/sys/durable internal/health internal/sys/host internal/remembered " +
 		"internal/textformat realnet realnet/backup realnet/trust realnet/wire",
-		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/disk " +
-			"internal/disk/platter pgregory.net/rapid"},
+		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/sys/disk " +
+			"internal/testing/platter pgregory.net/rapid"},
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/remembered realnet/sqlite"},
 	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
@@ -307,7 +307,7 @@ var rooms = []room{
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "cmd/internal/textio", ours: "internal/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
-	{name: "internal/backup/objstore/bucket", ours: "internal/durable internal/junkfiles internal/backup/objstore internal/host internal/secretscope internal/textfile",
+	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/secretscope internal/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
@@ -329,12 +329,12 @@ var rooms = []room{
 		"linearizability realnet/client core/session",
 		tests: examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
-		"internal/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
+		"internal/sys/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
-		"internal/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
+		"internal/sys/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
 		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
@@ -343,12 +343,12 @@ var rooms = []room{
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
 		"render safe textinput") +
-		"cmd/internal/suggest internal/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
+		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
 		"localfile profile render safe textinput when") + "cmd/internal/safename cmd/internal/textio realnet/client " +
-		"cmd/internal/suggest internal/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup",
+		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
@@ -370,24 +370,24 @@ var rooms = []room{
 		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/health", ours: "internal/textformat core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/adminsocket internal/exposure " +
+	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/sys/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/durable cmd/internal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable cmd/internal/shell core/chat " +
 		"cmd/internal/overview internal/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/adminsocket internal/mailconfig " +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/mailconfig " +
 		"internal/exposure internal/secretscope " +
 		"internal/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/overview cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
-		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/adminsocket " +
+		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
-		"internal/backup/objstore/bucket internal/backup/schedule internal/disk internal/durable " +
-		"internal/host internal/longtask internal/remembered internal/textformat realnet realnet/backup " +
+		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
+		"internal/sys/host internal/longtask internal/remembered internal/textformat realnet realnet/backup " +
 		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
@@ -398,11 +398,11 @@ var rooms = []room{
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/textfile internal/health " + inParleyd("cli") +
-		"internal/bootstrap core/raft internal/durable realnet realnet/wire"},
+		"internal/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
-		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/adminsocket " +
-		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/host " +
+		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/sys/adminsocket " +
+		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/sys/host " +
 		"internal/latency internal/textfile realnet realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
@@ -414,16 +414,16 @@ var rooms = []room{
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
-			"internal/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
+			"internal/sys/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
-			"filippo.io/age internal/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
+			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
 	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
-		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/revision internal/simnames internal/watchdog",
+		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/sys/revision internal/simnames internal/watchdog",
 		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
 	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +
@@ -437,12 +437,12 @@ var rooms = []room{
 		"internal/sys/process realnet/recording realnet/web realnet/wire",
 		modules: websocket + " github.com/go-json-experiment/json"},
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
-	{name: "cmd/parleystorm/internal/storm", ours: "cmd/internal/exitcode internal/host internal/sys/process " +
+	{name: "cmd/parleystorm/internal/storm", ours: "cmd/internal/exitcode internal/sys/host internal/sys/process " +
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
 		// Only the files for virtual time, which have build tags, import the rest.
-		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/disk/platter " +
-		"internal/disk realnet/backup realnet/bot realnet/sqlite cmd/parleystorm/internal/socketbot",
+		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/testing/platter " +
+		"internal/sys/disk realnet/backup realnet/bot realnet/sqlite cmd/parleystorm/internal/socketbot",
 		modules: "google.golang.org/grpc filippo.io/age github.com/johannesboyne/gofakes3"},
 	{name: "cmd/parleystorm/internal/webclient", ours: "core/chat core/replica core/session internal/webfailover realnet/client realnet/wire",
 		modules: websocket + " google.golang.org/protobuf"},
@@ -476,5 +476,5 @@ var testOnly = strings.Fields("testing internal/encodingtest internal/whentest i
 	"internal/attentiontest internal/mentiontest internal/refpage internal/proctest internal/tier " +
 	"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/socketbot cmd/parleystorm/internal/virtual " +
 	"cmd/internal/helppage cmd/internal/hinttest cmd/parleyd/internal/servertest internal/backup/objstore/bucket/buckettest core/replica/storagetest " +
-	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/disk/platter " +
+	"realnet/internal/testport realnet/internal/webpush/pushtest realnet/realnettest sim/internal/simtest internal/testing/platter " +
 	examples + " " + rapid + " " + goCmp + " " + goja + " " + chromedp + " " + testscript)

@@ -50,7 +50,7 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 		{"unlisted", pkg{}, true},
 		{"sim", pkg{TestImports: []string{"parley/realnet/wire"}}, false},
 		{"core/raft", pkg{TestImports: []string{"parley/internal/tier"}}, false},
-		{"realnet", pkg{Imports: []string{"os", "parley/internal/host", "parley/realnet/wire"}}, false},
+		{"realnet", pkg{Imports: []string{"os", "parley/internal/sys/host", "parley/realnet/wire"}}, false},
 	} {
 		if got := layerViolations(module, c.name, c.planted); (len(got) > 0) != c.rejected {
 			t.Errorf("%s with %+v: got %q, want rejected %t", c.name, c.planted, got, c.rejected)

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // Settings holds the settings that a server keeps across restarts. Values are in command-line form, and most keys are

@@ -21,7 +21,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // Record lists the services for which the secrets of one kind were saved. It is safe for concurrent use.

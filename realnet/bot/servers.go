@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )

@@ -13,7 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/trust"
 )

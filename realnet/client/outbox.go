@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"parley/core/session"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // Store keeps what a client must not forget. Its methods are called one at a time.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/session"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // OutboxDamage reports that an outbox file is corrupt. RepairOutbox rebuilds the file from its readable parts.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 )
 
 // owner is the goroutine that owns clients: their machines are stepped nowhere else. What arrives

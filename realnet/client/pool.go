@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 )

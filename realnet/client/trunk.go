@@ -12,7 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/watch"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/internal/transport"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

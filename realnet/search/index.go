@@ -20,7 +20,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/searchtext"
 )
 

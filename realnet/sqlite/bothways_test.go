@@ -3,7 +3,7 @@ package sqlite
 import (
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 )
 
 // BothWays reads all rows once more, from the pages and by way of SQLite.

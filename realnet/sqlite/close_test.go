@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 )
 
 // An orderly end does nothing to the data that a crash would not do. Each sync fails once, while the WAL is copied in

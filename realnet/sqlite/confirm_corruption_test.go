@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
 

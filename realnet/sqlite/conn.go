@@ -15,7 +15,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/shmguard"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/progress"
 )
 

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/progress"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // DiskSpace is what we may still write to the disk that path is on, and how large that is.

@@ -37,7 +37,7 @@
 //     stop neither the writer nor each other, but a WAL that is being read cannot be emptied; gate
 //     sees to it that a quiet moment comes.
 //
-// An open store reaches all files through a disk.Disk, SQLite's too. Tests put it on internal/disk/platter, a disk in
+// An open store reaches all files through a disk.Disk, SQLite's too. Tests put it on internal/testing/platter, a disk in
 // memory that stalls, fails and forgets what was not synced. Locks that are held across disk operations are of the type
 // disk.Mutex, so that a store can run in virtual time.
 //

@@ -11,8 +11,8 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
-	"parley/internal/disk/platter"
+	"parley/internal/sys/disk"
+	"parley/internal/testing/platter"
 )
 
 // PlatterDir is where the tests' processes see their platter.

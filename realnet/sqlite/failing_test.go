@@ -8,7 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )

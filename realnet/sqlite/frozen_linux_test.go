@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/disk"
 	"parley/internal/proctest"
+	"parley/internal/sys/disk"
 	"parley/internal/tier"
 )
 

@@ -3,7 +3,7 @@ package sqlite
 import (
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // gate counts the readers. A WAL that is being read cannot be emptied, and readers that overlap

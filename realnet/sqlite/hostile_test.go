@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"parley/core/row"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/internal/tier"
 )
 

@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Init makes a store in dir, which must be empty or not exist. A directory that is there stays what it is: a mount point, a

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // The marker is a small file that says how far the store has come, written after each Save and not

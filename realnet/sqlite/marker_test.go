@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Mend opens the store in dir like Open, and also one whose log entries or replicated rows are damaged:

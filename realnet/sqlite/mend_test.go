@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )

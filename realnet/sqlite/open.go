@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"parley/core/row"
-	"parley/internal/disk"
 	"parley/internal/longtask"
+	"parley/internal/sys/disk"
 )
 
 // Open opens the store in dir, which Init made with the same tables. Fields of want that are not

@@ -15,7 +15,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/progress"
 )
 

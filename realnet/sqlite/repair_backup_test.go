@@ -10,7 +10,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // This file rewrites the database into a new file while saves continue.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/internal/tier"
 	"parley/realnet/sqlite"
 )

@@ -13,7 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Remains is the intact data that can be salvaged from a store, however corrupt it is. Each row has a checksum that

@@ -13,8 +13,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
 	"parley/internal/longtask"
+	"parley/internal/sys/disk"
 )
 
 // scanTables adds a cold table with text keys, which are the hardest case for reused buffers.

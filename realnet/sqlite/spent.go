@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // SQLite begins a WAL that was copied whole anew at its front, over the old frames. That costs a save half as much

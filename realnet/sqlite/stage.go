@@ -14,8 +14,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
 	"parley/internal/longtask"
+	"parley/internal/sys/disk"
 )
 
 // The stage is a directory for snapshots: those that this store makes, to be given out piece by piece,

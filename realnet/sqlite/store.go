@@ -8,8 +8,8 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/disk"
 	"parley/internal/longtask"
+	"parley/internal/sys/disk"
 )
 
 // Store is an open directory. It implements replica.Store.

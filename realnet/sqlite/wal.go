@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // SQLite ends a WAL at the first frame whose checksum fails, and says nothing: usually that is a

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"

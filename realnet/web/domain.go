@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/media"

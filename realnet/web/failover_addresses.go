@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet"
 	"parley/realnet/internal/pages"
 	"parley/realnet/wire"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/web/internal/httpbase"
 )

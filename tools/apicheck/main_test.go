@@ -25,9 +25,9 @@ var released = map[string]string{
 		func (Send) isCommand() {}
 		type Late struct{}
 		type Lost struct{}`,
-	"record":         `package record; import "m/net"; func Of(*net.Client) (k net.Key) { return }`,
-	"internal/disk":  `package disk; func Sync() {}`,
-	"cmd/thecommand": `package main; func Run() {}; func main() {}`,
+	"record":            `package record; import "m/net"; func Of(*net.Client) (k net.Key) { return }`,
+	"internal/sys/disk": `package disk; func Sync() {}`,
+	"cmd/thecommand":    `package main; func Run() {}; func main() {}`,
 }
 
 // moved is a later version that breaks nothing. Types have moved to a public and to an internal package, and one has a

@@ -24,7 +24,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"parley/internal/junkfiles"
+	"parley/internal/sys/junkfiles"
 	"parley/realnet/slack"
 )
 

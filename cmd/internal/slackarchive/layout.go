@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/junkfiles"
+	"parley/internal/sys/junkfiles"
 )
 
 // This file classifies the files of an export by their paths. A "list" is a top-level file of users or conversations,

@@ -16,8 +16,8 @@ import (
 	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/adminsocket"
 	"parley/internal/proctest"
+	"parley/internal/sys/adminsocket"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )

@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // encryptedSuffix ends the name of an encrypted attachment copy, which encrypted backups share. The name consists of

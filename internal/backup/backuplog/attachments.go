@@ -15,7 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // An attachment is normally encrypted on its way from the server's disk to the backup location. Servers delete an

@@ -23,7 +23,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/logtap"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 )
 
 const testServer ServerID = "0123abcd-n1"

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/backup/objstore"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // A listing shows neither that an attachment is gone nor that an object has changed, so a server keeps a receipt for

@@ -17,7 +17,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Shipper copies one server's log entries and attachments to its backup location. Sealing, uploading segments and

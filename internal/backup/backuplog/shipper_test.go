@@ -15,7 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/logtap"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // fakeServer feeds batches to a Shipper.

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/disk"
-	"parley/internal/durable"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/durable"
 )
 
 // SpoolName is the folder in a data directory where ciphertext waits for its upload.

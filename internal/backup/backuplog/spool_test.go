@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // fillingDisk has room for a number of files, and counts those whose names are not synced.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // stamp is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only

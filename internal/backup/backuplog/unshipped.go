@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/backup/objstore"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Unshipped is what a stopped server had not uploaded. If its store became corrupt during an outage of the backup

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/durable"
-	"parley/internal/junkfiles"
+	"parley/internal/sys/durable"
+	"parley/internal/sys/junkfiles"
 )
 
 // Dir is a Store backed by a local directory. It creates subfolders but never the directory itself, whose absence may

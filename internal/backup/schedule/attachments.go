@@ -15,7 +15,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/internal/textformat"
 	"parley/realnet"
 )

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/realnet"
 )
 

@@ -16,8 +16,8 @@ import (
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
-	"parley/internal/host"
 	"parley/internal/remembered"
+	"parley/internal/sys/host"
 	"parley/internal/textformat"
 	"parley/realnet"
 )

@@ -26,9 +26,9 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
-	"parley/internal/disk"
-	"parley/internal/disk/platter"
 	"parley/internal/remembered"
+	"parley/internal/sys/disk"
+	"parley/internal/testing/platter"
 )
 
 // team is a server with a scheduler and a shipper, in virtual time. Its log and its backups contain no real data.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/lastcontact"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"

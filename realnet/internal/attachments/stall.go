@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/worker"
 )

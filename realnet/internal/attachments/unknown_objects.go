@@ -14,7 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

@@ -24,7 +24,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 )
 
 // failingStore is a Store on a simulated disk.

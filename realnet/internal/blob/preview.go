@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Previews can be regenerated, so they are not synced. Each preview file ends with the SHA-256 of its data, to detect

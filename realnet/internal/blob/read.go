@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // A file's SHA-256 can't verify a partial read, and a disk can corrupt a copy at any time. Whenever a whole file is

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // writeBack starts writeback of the chunk that ends at offset end, and waits for the previous chunk. Unlike a sync, it

@@ -2,7 +2,7 @@
 
 package blob
 
-import "parley/internal/disk"
+import "parley/internal/sys/disk"
 
 // writeBack syncs the file after every eighth chunk, because this system has no cheaper way to start writeback.
 func writeBack(f disk.File, end int64) error {

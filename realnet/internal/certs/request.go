@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
 )
 

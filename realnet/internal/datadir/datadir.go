@@ -4,8 +4,8 @@ package datadir
 import (
 	"path/filepath"
 
-	"parley/internal/disk"
-	"parley/internal/durable"
+	"parley/internal/sys/disk"
+	"parley/internal/sys/durable"
 )
 
 // StoreName is the name of the store's directory, which may be a symbolic link to another disk.

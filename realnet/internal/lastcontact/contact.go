@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

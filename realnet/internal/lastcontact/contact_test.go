@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // The time without a majority goes on while the server is down, and no clock makes it shorter.

@@ -13,9 +13,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/host"
 	"parley/internal/mailconfig"
 	"parley/internal/mailtest"
+	"parley/internal/sys/host"
 )
 
 // scriptedRelay is an in-memory network whose only server misbehaves at one step of the session.

@@ -21,7 +21,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )

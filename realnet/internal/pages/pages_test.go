@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/wire"
 )
 

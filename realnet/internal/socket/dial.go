@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/hostport"
 )
 

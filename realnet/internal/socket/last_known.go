@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/hostport"
 )
 

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/hostport"
 )
 

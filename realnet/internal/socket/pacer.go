@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 const (

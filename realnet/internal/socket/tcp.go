@@ -4,7 +4,7 @@ import (
 	"net"
 	"syscall"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // tcpOf returns the TCP state of a connection from Dial, Raw or a listener. Other connections report zeros.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // PingAfter is how long a connection may be silent before its owner must ping the other end.

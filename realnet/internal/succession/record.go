@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/blob"
 )
 

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 	grpcpeer "google.golang.org/grpc/peer"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"
 	"parley/realnet/wire"

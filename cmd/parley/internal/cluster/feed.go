@@ -15,7 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/client"
 )
 

@@ -25,7 +25,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )

@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/render"
 	"parley/core/replica"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"parley/cmd/parley/internal/attention"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 )
 
 // This file decides when line mode advances read marks. Package attention decides how far.

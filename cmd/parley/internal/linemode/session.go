@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/client"
 )
 

@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 	"parley/realnet/client"
 )
 

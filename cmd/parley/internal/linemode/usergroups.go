@@ -9,7 +9,7 @@ import (
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/format"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 )
 
 // At a terminal, the shell caches the user groups so that Tab completion and lines that start with a group such as

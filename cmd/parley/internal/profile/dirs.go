@@ -7,7 +7,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/realnet/client"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/event"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/realnet/client"
 )
 

@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden screens anew")

@@ -29,7 +29,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/render"
-	"parley/internal/onpanic"
+	"parley/internal/sys/onpanic"
 )
 
 func init() { hideterm.Restore() }

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/realnet"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"parley/internal/bootstrap"
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // recordFileName is the founder's state file. realnet.CreateHome treats a directory with only this file as empty.

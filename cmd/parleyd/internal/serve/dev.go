@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
-	"parley/internal/adminsocket"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -16,7 +16,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/trust"

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/host"
 	"parley/internal/proctest"
+	"parley/internal/sys/host"
 	"parley/realnet/realnettest"
 )
 

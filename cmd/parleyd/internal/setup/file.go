@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // ReplaceFile is like durable.Replace, for a file that must belong to the owner of its directory. It fails if it cannot

@@ -14,8 +14,8 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/adminsocket"
 	"parley/internal/health"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -18,8 +18,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/adminsocket"
 	"parley/internal/health"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/trust"

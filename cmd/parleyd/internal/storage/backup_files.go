@@ -15,9 +15,9 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/adminsocket"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -16,8 +16,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
-	"parley/internal/host"
 	"parley/internal/remembered"
+	"parley/internal/sys/host"
 )
 
 // DataDir describes a data directory for the backup scheduler.

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/replica"
-	"parley/internal/adminsocket"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"

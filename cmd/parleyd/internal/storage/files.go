@@ -17,8 +17,8 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/adminsocket"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 )
 

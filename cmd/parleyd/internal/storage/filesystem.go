@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 )
 
 // Publish makes draft available as file, and fails if file exists. It uses a hard link, because a rename would

@@ -22,7 +22,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/backup/schedule"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/client"

@@ -17,7 +17,7 @@ import (
 	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/localdisk"
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/adminsocket"
 	"parley/internal/backup/localdisk"
+	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -15,7 +15,7 @@ import (
 	"filippo.io/age"
 
 	"parley/cmd/parleyd/parleydtest"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // The oracle for backups knows nothing about the kinds of damage. Whenever Parley claims that something can be restored,

@@ -17,7 +17,7 @@ import (
 	"filippo.io/age"
 
 	"parley/cmd/parleyd/parleydtest"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // Scheduled backups, as docs/operating/backups.md sets them up. They continue throughout a seed's faults.

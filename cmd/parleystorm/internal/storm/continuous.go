@@ -22,7 +22,7 @@ import (
 
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleyd/parleydtest"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // Some seeds run continuous backup throughout their faults. A run can lose its servers only once, so each round also

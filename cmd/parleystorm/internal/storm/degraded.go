@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 )

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 	"parley/realnet"
 	"parley/realnet/sqlite"
 )

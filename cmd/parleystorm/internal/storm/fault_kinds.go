@@ -16,7 +16,7 @@ import (
 
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/core/chat"
-	"parley/internal/disk/platter"
+	"parley/internal/testing/platter"
 )
 
 // kind is a fault as the storm in virtual time draws it.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 	"parley/realnet/bot"
 	"parley/realnet/client"
 )

@@ -31,7 +31,7 @@ import (
 
 	"parley/cmd/parleyd/parleydtest"
 	"parley/cmd/parleystorm/internal/virtual"
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // All names end in .test, and only the virtual network knows them.

@@ -20,8 +20,8 @@ import (
 	"parley/cmd/parleyd/parleydtest"
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/core/replica"
-	"parley/internal/disk/platter"
-	"parley/internal/host"
+	"parley/internal/sys/host"
+	"parley/internal/testing/platter"
 	"parley/realnet"
 )
 

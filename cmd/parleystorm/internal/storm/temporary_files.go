@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 	"parley/realnet/sqlite"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/durable"
+	"parley/internal/sys/durable"
 	"parley/internal/textfile"
 )
 

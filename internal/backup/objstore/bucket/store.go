@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/backup/objstore"
-	"parley/internal/junkfiles"
+	"parley/internal/sys/junkfiles"
 )
 
 // OpenStore opens a backup location, which is a bucket's URL or else a directory. The credentials come from the data

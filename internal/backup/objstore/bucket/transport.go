@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 func (b *Bucket) newTransport() http.RoundTripper {

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/host"
+	"parley/internal/sys/host"
 )
 
 // Name is the socket's file name in the data directory.

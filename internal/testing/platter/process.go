@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Process is the view that one run of a program has of a platter. After Kill, all operations on the process and its

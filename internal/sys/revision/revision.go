@@ -16,7 +16,7 @@ func Describe() string {
 	commit, isModified := fromBuildInfo()
 	if commit == "" && isBuiltOnDemand() {
 		_, self, _, _ := runtime.Caller(0)
-		commit, isModified = fromCheckout(strings.TrimSuffix(self, "internal/revision/revision.go"))
+		commit, isModified = fromCheckout(strings.TrimSuffix(self, "internal/sys/revision/revision.go"))
 	}
 	if len(commit) < 12 {
 		return runtime.Version()

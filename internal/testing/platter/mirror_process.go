@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Process starts a process that sees the mirrored directory. At the path store, the process instead sees the platter's

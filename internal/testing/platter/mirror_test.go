@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // mirrorTest is a mirrored directory in which another program has written the file "a".

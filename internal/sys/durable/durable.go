@@ -12,7 +12,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Content writes the new content to the temporary file, draft, and leaves it open. If it fails, the target is

@@ -13,7 +13,7 @@ import (
 	"net/netip"
 	"time"
 
-	"parley/internal/disk"
+	"parley/internal/sys/disk"
 )
 
 // Host is one machine. A nil field selects the operating system's implementation.
