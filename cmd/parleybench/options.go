@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/internal/day"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // options are the flags.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/internal/refpage"
-	"parley/internal/settingtext"
+	"parley/internal/text/settingtext"
 )
 
 // settingsReference writes the tables of docs/reference/settings.md, and names the settings that lack a text.

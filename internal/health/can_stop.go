@@ -8,7 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/internal/latency"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet/wire"
 )
 

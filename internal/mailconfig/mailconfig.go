@@ -20,7 +20,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Options is the content of chat.MailRelay.Options. It is replicated and backed up, so it must contain no secrets.

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // The paths under Options.Page that must be registered with the provider.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // proposeName returns the preferred name for a new account, or "". A name grants no access, so an unverified email

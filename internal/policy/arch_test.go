@@ -51,7 +51,7 @@ var layers = map[string]int{
 // file, so these imports don't reach other packages. Every test may also import anyTest.
 var testsAgainstLayers = map[string]string{
 	// Shared test cases, and the generator of reference pages.
-	"core/chat": "internal/mentiontest internal/refpage internal/settingtext",
+	"core/chat": "internal/mentiontest internal/refpage internal/text/settingtext",
 	// Tests of the installed product, which connect as clients.
 	"internal/machinetest": "realnet/client realnet/recording realnet/trust realnet/wire",
 	// Checks that plans saved by released simulators still load.
@@ -76,13 +76,13 @@ var rooms = []room{
 	{name: "internal/sys/onpanic"},
 	{name: "internal/sys/revision"},
 	{name: "internal/watchdog"},
-	{name: "internal/textfile", modules: "golang.org/x/text"},
+	{name: "internal/text/textfile", modules: "golang.org/x/text"},
 	{name: "internal/encodingtest", modules: "golang.org/x/text"},
 	{name: "internal/policy", tests: "internal/refpage"},
 	{name: "internal/refpage"},
-	{name: "internal/settingtext"},
+	{name: "internal/text/settingtext"},
 	{name: "internal/oidctest"},
-	{name: "internal/mailconfig", ours: "core/chat internal/textfile"},
+	{name: "internal/mailconfig", ours: "core/chat internal/text/textfile"},
 	{name: "internal/mailtest", ours: "core/chat internal/mailconfig", modules: "github.com/emersion"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
@@ -102,7 +102,7 @@ var rooms = []room{
 	{name: "core/raft", ours: "core/checksum", std: coreStd},
 	{name: "core/feed", std: coreStd, tests: rapid},
 	{name: "core/session", ours: "core/row", std: coreStd, tests: rapid},
-	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage internal/settingtext " + examples},
+	{name: "core/chat", ours: "core/checksum core/row", std: coreStd, tests: rapid + " internal/mentiontest internal/refpage internal/text/settingtext " + examples},
 	{name: examples, std: coreStd},
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/raft", std: coreStd},
@@ -128,7 +128,7 @@ var rooms = []room{
 	{name: "internal/simnames", std: coreStd + " regexp"},
 	{name: "sim/internal/callers", std: simStd + " runtime"},
 	{name: "sim/internal/timing", std: simStd},
-	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/textfile", std: simStd},
+	{name: "sim/plan", ours: inSim("timing") + "core/chat core/raft internal/text/textfile", std: simStd},
 	{name: "sim/internal/describe", ours: machines + " sim/internal/timing " + judge, std: simStd + " reflect"},
 	{name: "sim/internal/disk", ours: ofSim("describe"), std: simStd, tests: "core/replica/storagetest"},
 	{name: "sim/internal/view", ours: ofSim("disk"), std: simStd},
@@ -161,15 +161,15 @@ var rooms = []room{
 	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
-	{name: "internal/markup", ours: "core/chat internal/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
+	{name: "internal/text/markup", ours: "core/chat internal/text/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
 	{name: "internal/exposure", ours: "core/chat"},
 	{name: "internal/passkeytest"},
-	{name: "internal/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
-	{name: "internal/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/markup " + goja},
+	{name: "internal/text/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
+	{name: "internal/text/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/text/markup " + goja},
 	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
-	{name: "internal/openid", ours: "internal/textfile internal/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
+	{name: "internal/openid", ours: "internal/text/textfile internal/text/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
 	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
@@ -180,7 +180,7 @@ var rooms = []room{
 	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/sys/disk internal/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/testing/platter " + rapid},
-	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/markup " + inRealnet("shmguard searchtext"),
+	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/text/markup " + inRealnet("shmguard searchtext"),
 		modules: "modernc.org/sqlite",
 		tests:   "realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
@@ -204,7 +204,7 @@ var rooms = []room{
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
 	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/mailconfig realnet/internal/socket realnet/wire",
 		modules: "github.com/wneessen/go-mail", tests: "internal/sys/host"},
-	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
+	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/text/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
 	{name: "realnet/internal/searchtext", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
@@ -226,7 +226,7 @@ var rooms = []room{
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
 		"core/chat core/replica internal/openid internal/secretscope realnet/wire"},
 	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
-		"core/chat core/raft core/replica core/session internal/sys/disk internal/emojiname realnet/emoji realnet/wire",
+		"core/chat core/raft core/replica core/session internal/sys/disk internal/text/emojiname realnet/emoji realnet/wire",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
 	{name: "realnet/client", ours: "internal/sys/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
 		" internal/sys/durable internal/sys/onpanic core/watch realnet/trust realnet/wire",
@@ -250,7 +250,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/textfile internal/sys/disk internal/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/onetime internal/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -275,15 +275,15 @@ var rooms = []room{
 	{name: "cmd/internal/exitcode"},
 	{name: "internal/sys/junkfiles"},
 	{name: "internal/backup/objstore", ours: "internal/sys/junkfiles internal/sys/durable"},
-	{name: "cmd/internal/safename"},
-	{name: "cmd/internal/slackarchive", ours: "internal/textfile internal/sys/junkfiles realnet/slack",
+	{name: "internal/text/safename"},
+	{name: "cmd/internal/slackarchive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
-	{name: "cmd/internal/slackimport", ours: "internal/accountname internal/textfile cmd/internal/overview cmd/internal/slackarchive " +
-		"cmd/internal/slackexport cmd/internal/textio core/chat core/replica internal/emojiname realnet realnet/emoji " +
+	{name: "cmd/internal/slackimport", ours: "internal/text/accountname internal/text/textfile cmd/internal/overview cmd/internal/slackarchive " +
+		"cmd/internal/slackexport internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
-	{name: "cmd/internal/slackexport", ours: "internal/slackid cmd/internal/safename cmd/internal/slackarchive core/chat realnet/slack",
+	{name: "cmd/internal/slackexport", ours: "internal/slackid internal/text/safename cmd/internal/slackarchive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
-	{name: "internal/backup/backupcrypt", ours: "internal/textfile", modules: "filippo.io/age"},
+	{name: "internal/backup/backupcrypt", ours: "internal/text/textfile", modules: "filippo.io/age"},
 	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/sys/disk realnet/backup " +
 		"realnet/progress",
 		tests: "filippo.io/age"},
@@ -292,12 +292,12 @@ var rooms = []room{
 		"realnet/progress realnet/sqlite",
 		tests: "internal/testing/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
 	{name: "internal/remembered", ours: "internal/sys/durable"},
-	{name: "internal/textformat"},
+	{name: "internal/text/textformat"},
 	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/sys/host realnet"},
-	{name: "internal/backup/schedule", ours: "internal/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
+	{name: "internal/backup/schedule", ours: "internal/text/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/sys/durable internal/health internal/sys/host internal/remembered " +
-		"internal/textformat realnet realnet/backup realnet/trust realnet/wire",
+		"internal/text/textformat realnet realnet/backup realnet/trust realnet/wire",
 		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/sys/disk " +
 			"internal/testing/platter pgregory.net/rapid"},
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/remembered realnet/sqlite"},
@@ -306,8 +306,8 @@ var rooms = []room{
 	{name: "cmd/internal/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
-	{name: "cmd/internal/textio", ours: "internal/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
-	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/secretscope internal/textfile",
+	{name: "internal/text/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
+	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/secretscope internal/text/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
@@ -316,26 +316,26 @@ var rooms = []room{
 	{name: "cmd/parley/internal/exit"},
 	{name: "cmd/parley/internal/safe"},
 	{name: "cmd/parley/internal/geotag"},
-	{name: "cmd/parley/internal/when", ours: "core/chat", tests: "internal/whentest " + goja},
-	{name: "cmd/parley/internal/localfile", ours: "cmd/internal/safename", modules: "golang.org/x/sys"},
-	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/accountname"},
+	{name: "internal/text/when", ours: "core/chat", tests: "internal/whentest " + goja},
+	{name: "cmd/parley/internal/localfile", ours: "internal/text/safename", modules: "golang.org/x/sys"},
+	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
 	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
-	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "cmd/internal/textio", tests: inParley("exit")},
+	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "internal/text/textio", tests: inParley("exit")},
 	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica", tests: "internal/mentiontest"},
 	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
 	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe when") +
-		"internal/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
+		"internal/text/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
 		"linearizability realnet/client core/session",
 		tests: examples},
 	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
-		"internal/sys/durable internal/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
+		"internal/sys/durable internal/text/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
 	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
 		"internal/sys/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
-		"internal/markup core/chat core/replica core/session realnet/client realnet/trust"},
+		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
 		"internal/sys/process realnet/loopback realnet/recording realnet/trust"},
@@ -343,18 +343,18 @@ var rooms = []room{
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
 		"render safe textinput") +
-		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/accountname realnet/emoji realnet/client realnet/progress",
+		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
-		"localfile profile render safe textinput when") + "cmd/internal/safename cmd/internal/textio realnet/client " +
-		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/accountname internal/emojiname internal/markup",
+		"localfile profile render safe textinput when") + "internal/text/safename internal/text/textio realnet/client " +
+		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
-		"localfile problem profile render safe textinput tui when") + "internal/settingtext " +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/safename cmd/internal/shell " +
-		"cmd/internal/slackexport internal/accountname internal/emojiname internal/markup internal/onetime internal/textfile " +
+		"localfile problem profile render safe textinput tui when") + "internal/text/settingtext " +
+		"cmd/internal/departure cmd/internal/invites cmd/internal/overview internal/text/safename cmd/internal/shell " +
+		"cmd/internal/slackexport internal/text/accountname internal/text/emojiname internal/text/markup internal/onetime internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
@@ -366,10 +366,10 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
-	{name: "cmd/parleyd/internal/cli", ours: "internal/textformat cmd/internal/exitcode cmd/internal/shell cmd/internal/textio " +
+	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textformat cmd/internal/exitcode cmd/internal/shell internal/text/textio " +
 		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "internal/health", ours: "internal/textformat core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
+	{name: "internal/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/sys/adminsocket internal/exposure " +
 		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
@@ -379,7 +379,7 @@ var rooms = []room{
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/mailconfig " +
 		"internal/exposure internal/secretscope " +
-		"internal/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"internal/text/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/overview cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
@@ -387,7 +387,7 @@ var rooms = []room{
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/sys/host internal/longtask internal/remembered internal/textformat realnet realnet/backup " +
+		"internal/sys/host internal/longtask internal/remembered internal/text/textformat realnet realnet/backup " +
 		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
@@ -397,13 +397,13 @@ var rooms = []room{
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/textfile internal/health " + inParleyd("cli") +
+	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/health " + inParleyd("cli") +
 		"internal/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/sys/adminsocket " +
 		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/sys/host " +
-		"internal/latency internal/textfile realnet realnet/client realnet/diary realnet/monitor " +
+		"internal/latency internal/text/textfile realnet realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
@@ -431,7 +431,7 @@ var rooms = []room{
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/openid internal/textfile cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/openid internal/text/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",

@@ -34,14 +34,14 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 		planted  pkg
 		rejected bool
 	}{
-		{"internal/markup", pkg{Imports: []string{"parley/realnet/emoji"}}, true},
-		{"internal/markup", pkg{TestImports: []string{"parley/realnet"}}, true},
-		{"internal/markup", pkg{XTestImports: []string{"parley/realnet"}}, true},
+		{"internal/text/markup", pkg{Imports: []string{"parley/realnet/emoji"}}, true},
+		{"internal/text/markup", pkg{TestImports: []string{"parley/realnet"}}, true},
+		{"internal/text/markup", pkg{XTestImports: []string{"parley/realnet"}}, true},
 		{"core/raft", pkg{Imports: []string{"parley/internal/tier"}}, true},
 		{"realnet", pkg{Imports: []string{"parley/sim/plan"}}, true},
 		{"sim", pkg{Imports: []string{"parley/realnet/wire"}}, true},
 		{"realnet", pkg{Imports: []string{"parley/internal/backup/backuplog"}}, true},
-		{"internal/markup", pkg{Imports: []string{"parley/internal/daemon"}}, true},
+		{"internal/text/markup", pkg{Imports: []string{"parley/internal/daemon"}}, true},
 		{"internal/backup/backuplog", pkg{Imports: []string{"parley/internal/daemon"}}, true},
 		{"internal/backup/logtap", pkg{Imports: []string{"parley/realnet"}}, true},
 		{"internal/daemon", pkg{Imports: []string{"parley/cmd/internal/shell"}}, true},

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 const knownTraits = replica.HasLink | replica.HasFile | replica.IsThread

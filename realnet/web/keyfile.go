@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // keyFile is the parsed content of a --web-cert or --web-key file. Either file may contain certificates and keys, in

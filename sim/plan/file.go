@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Read reads and validates one plan. Omitted fields default to three replicas, two clients, a reliable network and

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Each JSON file in an export is a list of records. Records are streamed one at a time, so a file may be larger than

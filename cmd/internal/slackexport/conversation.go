@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/safename"
 	"parley/core/chat"
+	"parley/internal/text/safename"
 	"parley/realnet/slack"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/safename"
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
+	"parley/internal/text/safename"
 )
 
 // userGroupRecord has the format of Slack's usergroups.list API method.

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/text/cases"
 	"golang.org/x/text/unicode/norm"
 
-	"parley/cmd/internal/safename"
 	"parley/core/chat"
 	"parley/internal/slackid"
+	"parley/internal/text/safename"
 	"parley/realnet/slack"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
-	"parley/internal/emojiname"
+	"parley/internal/text/emojiname"
 	"parley/realnet"
 	"parley/realnet/emoji"
 	"parley/realnet/progress"

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/cmd/internal/textio"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
+	"parley/internal/text/textio"
 )
 
 // Match maps a user in the export to an existing Parley account.

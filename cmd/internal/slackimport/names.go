@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 	"parley/realnet/wire"
 )
 

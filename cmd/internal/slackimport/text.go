@@ -9,7 +9,7 @@ import (
 
 	"parley/cmd/internal/slackarchive"
 	"parley/core/chat"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 	"parley/realnet/slack"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"filippo.io/age"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Magic is the prefix of every age-encrypted file.

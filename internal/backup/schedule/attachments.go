@@ -16,7 +16,7 @@ import (
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
 	"parley/internal/sys/durable"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 )
 

@@ -18,7 +18,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/remembered"
 	"parley/internal/sys/host"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 )
 

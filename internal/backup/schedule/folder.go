@@ -18,7 +18,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/remembered"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -16,8 +16,8 @@ import (
 
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/textfile"
-	"parley/internal/textformat"
+	"parley/internal/text/textfile"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"parley/internal/backup/backupfiles"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 )
 

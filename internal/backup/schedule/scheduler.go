@@ -17,7 +17,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/backup/backuplog"
 	"parley/internal/remembered"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 )
 
 // "At most 15 seconds" is a claim about the backup location, so the scheduler keeps comparing the location with what the

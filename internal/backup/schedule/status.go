@@ -12,7 +12,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/health"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"parley/core/chat"
-	"parley/internal/emojiname"
+	"parley/internal/text/emojiname"
 	"parley/realnet/emoji"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/transfer"

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 	"parley/realnet/emoji"
 )
 

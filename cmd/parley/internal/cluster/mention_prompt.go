@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 const (

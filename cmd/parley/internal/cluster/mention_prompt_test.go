@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 // A text asks if it may notify more than 20 members. A room about which no server has answered counts as large.

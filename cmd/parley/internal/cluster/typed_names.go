@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 // maxListed limits both the notes for one message and the users listed in one note.

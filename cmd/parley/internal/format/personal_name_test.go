@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // A proposal is a name that an account can have, and so is each that follows it.

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 	"parley/realnet/emoji"
 )
 

@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // atDoor takes 1|NAME, 2|NAME and 2|NAME!, which takes over. At a terminal, 1|Zoë Müller gets a proposal for the account's name,

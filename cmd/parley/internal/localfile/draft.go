@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/safename"
+	"parley/internal/text/safename"
 )
 
 // Draft is a temporary file for a download. It gets its final name only when it is complete, so a partial file is never

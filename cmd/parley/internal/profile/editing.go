@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Edited is a draft that parley tui has opened in an external editor. It has its own directory, which is kept until the

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // SavedPlace is a conversation or thread that parley tui restores at its next start. It is identified by name, because

@@ -10,9 +10,9 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/text/when"
 )
 
 // Scheduled formats a scheduled message, a reminder or a status expiry. Unless noted, its methods return text that is

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 	"parley/realnet/emoji"
 )
 

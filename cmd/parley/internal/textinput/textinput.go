@@ -4,8 +4,8 @@ package textinput
 import (
 	"io"
 
-	"parley/cmd/internal/textio"
 	"parley/cmd/parley/internal/problem"
+	"parley/internal/text/textio"
 )
 
 // Reader reads messages, passwords and the configuration.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/internal/textio"
 	"parley/cmd/parley/internal/exit"
+	"parley/internal/text/textio"
 )
 
 // The first line is read when it is there, and not when more comes.

@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 // draft is the unsent input for a conversation or thread.

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // These are the heights of list dialogs.

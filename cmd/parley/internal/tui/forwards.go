@@ -20,7 +20,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 const (

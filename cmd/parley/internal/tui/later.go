@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/textinput"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file implements the UI for scheduled messages and reminders. Its dialogs collect the input, and verbs make the

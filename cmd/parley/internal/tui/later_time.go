@@ -7,8 +7,8 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // These are the suggestions that askForTime shows before anything is typed.

@@ -10,12 +10,12 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/internal/safename"
 	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
+	"parley/internal/text/safename"
 )
 
 // link is a URL in a text. shown and target differ only by an https:// added before www, so a link can't hide its

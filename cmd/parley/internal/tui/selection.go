@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
-	"parley/internal/emojiname"
+	"parley/internal/text/emojiname"
 )
 
 // selection returns the selected message, or nil.

@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/settingtext"
+	"parley/internal/text/settingtext"
 )
 
 // This file implements the administrators' cluster-wide lists of accounts, rooms and settings.

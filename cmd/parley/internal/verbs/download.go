@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/overview"
-	"parley/cmd/internal/safename"
 	"parley/cmd/internal/shell"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
@@ -31,6 +30,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/text/safename"
 	"parley/realnet/client"
 	"parley/realnet/progress"
 )

@@ -27,7 +27,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/emojiname"
+	"parley/internal/text/emojiname"
 	"parley/realnet/client"
 	"parley/realnet/progress"
 )

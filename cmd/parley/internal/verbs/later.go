@@ -19,8 +19,8 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file implements "parley later", which lists and manages scheduled messages and reminders.

@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file holds (suspends) an account's scheduled messages and reminders until the user has reviewed them, and

@@ -15,8 +15,8 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file implements "parley remind" and its line-mode equivalents.

@@ -13,8 +13,8 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/textinput"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file manages the recurring reminders that belong to a room, and skips occurrences. An item has an Author only if

@@ -13,9 +13,9 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/render"
 	"parley/cmd/parley/internal/textinput"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/text/when"
 	"parley/realnet/client"
 )
 

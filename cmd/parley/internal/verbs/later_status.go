@@ -9,9 +9,9 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/text/when"
 )
 
 // This file implements statuses that expire automatically.

@@ -19,8 +19,8 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
+	"parley/internal/text/when"
 )
 
 // This file converts a TIME argument to an instant, choosing the time zone and the reference time for relative phrases.

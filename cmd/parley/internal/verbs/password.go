@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/cmd/parley/internal/textinput"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 	"parley/realnet/client"
 )
 

@@ -18,7 +18,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // peopleVerbs are the command table's entries for user profiles, the directory and room configuration.

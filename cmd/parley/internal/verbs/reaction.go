@@ -18,7 +18,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/emojiname"
+	"parley/internal/text/emojiname"
 )
 
 func reactCommand(a *app.App) *cobra.Command {

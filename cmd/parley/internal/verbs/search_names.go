@@ -11,7 +11,7 @@ import (
 
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/format"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 // maxAliasBytes is the size limit of replica.Search.Aliases.

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/textinput"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 	"parley/realnet/client"
 )
 

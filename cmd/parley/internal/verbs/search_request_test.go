@@ -3,7 +3,7 @@ package verbs
 import (
 	"testing"
 
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 // A minus in quotes excludes nothing, so an older server can still answer that search.

@@ -18,10 +18,10 @@ import (
 	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/textinput"
-	"parley/cmd/parley/internal/when"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/text/when"
 	"parley/realnet/client"
 )
 

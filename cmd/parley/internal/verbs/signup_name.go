@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // This file lets signup and join accept a full name such as "Zoë Müller". Line mode does the same in

@@ -18,7 +18,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/exposure"
-	"parley/internal/settingtext"
+	"parley/internal/text/settingtext"
 	lin "parley/linearizability"
 )
 

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Founders authenticate each other with mutual TLS, using one key derived from their shared secret. No cluster key is

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parley/cmd/internal/textio"
+	"parley/internal/text/textio"
 )
 
 // TerminalOf returns the file descriptor of standard input, and reports whether it is a terminal.

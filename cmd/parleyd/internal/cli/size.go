@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 )
 
 // Size is a number of bytes as people write it: 64MiB, 512KiB, 0. It is a pflag.Value.

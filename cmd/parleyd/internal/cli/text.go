@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 )
 
 // Either returns a if yes is true, and b otherwise.

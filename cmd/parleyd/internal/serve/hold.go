@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // This file implements the maintenance hold of parleyd found. Commands such as parleyd recover need a stopped server,

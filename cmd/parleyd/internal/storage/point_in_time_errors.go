@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
-	"parley/internal/textformat"
+	"parley/internal/text/textformat"
 )
 
 // A restore must never silently return less than a backup location contains. This file explains why a point can't be

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"parley/internal/secretscope"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // CredentialsFile is the name of the bucket credentials file in a server's data directory.

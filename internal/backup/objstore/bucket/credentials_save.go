@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"parley/internal/sys/durable"
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Typed returns Credentials that an operator has entered.

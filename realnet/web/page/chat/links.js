@@ -1,4 +1,4 @@
-// Finds where a URL in a message ends, using heuristics that match a reader's expectation. internal/markup/links.go
+// Finds where a URL in a message ends, using heuristics that match a reader's expectation. internal/text/markup/links.go
 // explains the rules.
 
 import { UNSPACED_SCRIPT } from './style_edges.js';

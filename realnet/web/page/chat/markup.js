@@ -1,4 +1,4 @@
-// Parses message formatting. It mirrors internal/markup, which explains the rules.
+// Parses message formatting. It mirrors internal/text/markup, which explains the rules.
 
 import { isLink, linkAt } from './links.js';
 import { closesStyle, opensStyle } from './style_edges.js';

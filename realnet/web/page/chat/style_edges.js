@@ -1,4 +1,4 @@
-// Decides where a delimiter such as * or _ may open or close a style. internal/markup/style_edges.go explains the
+// Decides where a delimiter such as * or _ may open or close a style. internal/text/markup/style_edges.go explains the
 // rules.
 
 export const UNSPACED_SCRIPT =

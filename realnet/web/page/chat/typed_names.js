@@ -1,4 +1,4 @@
-// Resolves typed mentions such as @João, @田中さん or ＠aiko to accounts. It mirrors internal/markup/typed_names.go, which
+// Resolves typed mentions such as @João, @田中さん or ＠aiko to accounts. It mirrors internal/text/markup/typed_names.go, which
 // explains the rules.
 
 import { fold } from '../lib/fold.js';

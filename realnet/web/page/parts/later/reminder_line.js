@@ -1,4 +1,4 @@
-// Splits a typed reminder into its time and its text. It mirrors cut.go and split.go in cmd/parley/internal/when, which
+// Splits a typed reminder into its time and its text. It mirrors cut.go and split.go in internal/text/when, which
 // explain the patterns.
 
 /** @import { Context, Reading } from './times.js' */

@@ -1,5 +1,5 @@
 // The vocabulary of typed times, and the rules that rewrite everyday phrases into the few canonical forms that times.js
-// parses. cmd/parley/internal/when has the same patterns, and its tests compare the two parsers.
+// parses. internal/text/when has the same patterns, and its tests compare the two parsers.
 
 export const WEEKDAYS = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
 export const MONTHS = 'January February March April May June July August September October November December'.split(

@@ -1,5 +1,5 @@
 // Parses natural-language times, such as "in 20 minutes" or "every mon 9:00". An unknown word is always an error and is
-// never skipped. The terminal client has the same grammar in cmd/parley/internal/when, whose tests compare the two.
+// never skipped. The terminal client has the same grammar in internal/text/when, whose tests compare the two.
 //
 // A "wall time" is the local clock reading in the user's zone, represented as if it were UTC, so every day has 24
 // hours.

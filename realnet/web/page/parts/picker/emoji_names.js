@@ -1,4 +1,4 @@
-// Normalises custom emoji names. These functions mirror internal/emojiname, where TestPageAgrees compares the two.
+// Normalises custom emoji names. These functions mirror internal/text/emojiname, where TestPageAgrees compares the two.
 
 /**
  * typedEmojiName returns the canonical name for a typed word such as :Party:.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/markup"
+	"parley/internal/text/markup"
 )
 
 var namesOfFiles = map[string]string{

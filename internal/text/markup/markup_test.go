@@ -33,7 +33,7 @@ func pageFunction(t testing.TB, target any, source string) {
 	script := "String.prototype.matchAll = function (re) { const all = []; for (let m; m = re.exec(this);) all.push(m); return all; };\n"
 	for _, name := range []string{"chat/style_edges.js", "chat/links.js", "chat/markup.js", "chat/blocks.js",
 		"lib/fold.js", "chat/typed_names.js", "parts/writing/clipboard.js"} {
-		text, err := os.ReadFile("../../realnet/web/page/" + name)
+		text, err := os.ReadFile("../../../realnet/web/page/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

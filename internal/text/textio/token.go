@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 	"parley/realnet/trust"
 )
 

@@ -42,7 +42,7 @@ func outcomeOf(typed string, now time.Time, was chat.Repeat) outcome {
 func webOutcomeOf(t testing.TB) func(testing.TB, string, time.Time, chat.Repeat) outcome {
 	var source []byte
 	for _, name := range []string{"time_words.js", "times.js", "reminder_line.js"} {
-		script, err := os.ReadFile("../../../../realnet/web/page/parts/later/" + name)
+		script, err := os.ReadFile("../../../realnet/web/page/parts/later/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 func TestPageProposesTheSameNames(t *testing.T) {
 	var source []byte
 	for _, name := range []string{"lib/fold.js", "chat/people_signup.js"} {
-		text, err := os.ReadFile("../../realnet/web/page/" + name)
+		text, err := os.ReadFile("../../../realnet/web/page/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/internal/accountname"
+	"parley/internal/text/accountname"
 )
 
 // Person is an entry in a Directory.

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parley/internal/textfile"
+	"parley/internal/text/textfile"
 )
 
 // Reader reads UTF-8, or UTF-16 with a byte-order mark as Windows programs write it. Lines may end with LF or CRLF.
