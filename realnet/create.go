@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/internal/auth/openid"
 	"parley/internal/mailconfig"
-	"parley/internal/openid"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/durable"
 	"parley/realnet/internal/attachments"

@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/realnet/internal/passkey"
 )
 
@@ -105,9 +105,9 @@ func (j factorJob) check(party passkey.Party, now time.Time) (proof chat.Proof, 
 	case chat.ByNewFactor:
 		return checkEnrolment(j.proof, party, now)
 	case chat.ByCode:
-		proof.Counter, ok = onetime.Step(j.Seed, j.proof, now)
+		proof.Counter, ok = totp.Step(j.Seed, j.proof, now)
 	case chat.ByRecoveryCode:
-		proof.Data, ok = onetime.HashRecovery(j.proof)
+		proof.Data, ok = totp.HashRecovery(j.proof)
 	}
 	if !ok {
 		return proof, errWrongCode
@@ -116,7 +116,7 @@ func (j factorJob) check(party passkey.Party, now time.Time) (proof chat.Proof, 
 }
 
 func checkEnrolment(text string, party passkey.Party, now time.Time) (proof chat.Proof, _ error) {
-	e, factor, err := onetime.ParseEnrolment(text)
+	e, factor, err := totp.ParseEnrolment(text)
 	switch {
 	case err != nil:
 	case e.Passkey != nil:
@@ -125,7 +125,7 @@ func checkEnrolment(text string, party passkey.Party, now time.Time) (proof chat
 		factor.Passkey.Name = e.Name
 	case factor.Seed != "":
 		var ok bool
-		if proof.Counter, ok = onetime.Step(factor.Seed, e.Code, now); !ok {
+		if proof.Counter, ok = totp.Step(factor.Seed, e.Code, now); !ok {
 			err = errWrongCode
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/internal/passkeytest"
 	"parley/internal/tier"
 	"parley/realnet"
@@ -76,23 +76,23 @@ var (
 func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 	tier.Slow(t)
 	c := startForFactors(t, realnettest.Options{})
-	app := onetime.New("", "ada")
+	app := totp.New("", "ada")
 	c.want(c.device(chat.ByNewFactor, app.Proof("wrong")), signupAda, chat.BadCode)
-	blank := c.device(chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
+	blank := c.device(chat.ByNewFactor, app.Proof(totp.Code(app.Seed, time.Now())))
 	blank.Secrets.Password = ""
 	c.want(blank, signupAda, chat.Code(replica.Short))
 	c.want(c.device(chat.ByNewFactor, blank.Secrets.Proof), signupAda, chat.OK)
 	c.want(c.device(chat.ByPassword, ""), loginAda, chat.CodeNeeded)
 
-	for i, code := range []string{onetime.Code(app.Seed, time.Now().Add(30*time.Second)), app.Recovery[0]} {
-		thief := c.device(onetime.WayOf(code), code)
+	for i, code := range []string{totp.Code(app.Seed, time.Now().Add(30*time.Second)), app.Recovery[0]} {
+		thief := c.device(totp.WayOf(code), code)
 		thief.Secrets.Password = "guess"
 		c.want(thief, loginAda, chat.Code(replica.BadPassword))
 		var racing sync.WaitGroup
 		devices := make([]*realnettest.Person, 4)
 		got := make([]chat.Code, 4)
 		for j := range devices {
-			devices[j] = c.device(onetime.WayOf(code), code)
+			devices[j] = c.device(totp.WayOf(code), code)
 			racing.Go(func() { got[j] = c.begins(devices[j], loginAda) })
 		}
 		c.killLeader()
@@ -102,7 +102,7 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 			t.Fatalf("four logins with one code: %q", got)
 		}
 		c.killLeader()
-		c.want(c.device(onetime.WayOf(code), code), loginAda, spent)
+		c.want(c.device(totp.WayOf(code), code), loginAda, spent)
 		c.want(devices[slices.Index(got, chat.OK)], loginAda, chat.OK) // as after a lost answer
 	}
 	for i := range 5 {
@@ -130,7 +130,7 @@ func TestPasskeyWhileTheLeaderDies(t *testing.T) {
 		}
 		return b
 	}
-	key := onetime.Enrolment{Passkey: browser.Create(challenge()), Name: "phone", Recovery: onetime.NewRecovery()}
+	key := totp.Enrolment{Passkey: browser.Create(challenge()), Name: "phone", Recovery: totp.NewRecovery()}
 	c.want(c.device(chat.ByNewFactor, key.Proof("")), signupAda, chat.OK)
 	c.want(c.device(chat.ByPassword, ""), loginAda, chat.CodeNeeded)
 	c.want(c.device(chat.ByPasskey, "{"), chat.SignIn{}, chat.BadProof)
@@ -150,7 +150,7 @@ func TestPasskeyWhileTheLeaderDies(t *testing.T) {
 func TestCodesOfOathtool(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startForFactors(t, realnettest.Options{Size: 1})
-	app := onetime.New("", "ada")
+	app := totp.New("", "ada")
 	oathtool := func(when string) string {
 		code, err := exec.Command("oathtool", "--totp", "--base32", "--now", when, app.Seed).Output()
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
+	"parley/internal/auth/openid"
 	"parley/internal/oidctest"
-	"parley/internal/openid"
 	"parley/realnet"
 )
 

@@ -69,7 +69,7 @@ var rooms = []room{
 	{name: "internal/sys/host", ours: "internal/sys/disk"},
 	{name: "internal/sys/adminsocket", ours: "internal/sys/host"},
 	{name: "internal/sys/durable", ours: "internal/sys/disk"},
-	{name: "internal/secretscope", ours: "internal/sys/durable"},
+	{name: "internal/auth/secretscope", ours: "internal/sys/durable"},
 	{name: "internal/latency"},
 	{name: "internal/backup/logtap", ours: "core/chat core/raft core/replica core/row"},
 	{name: "internal/longtask"},
@@ -166,10 +166,10 @@ var rooms = []room{
 	{name: "internal/passkeytest"},
 	{name: "internal/text/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
 	{name: "internal/text/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/text/markup " + goja},
-	{name: "internal/onetime", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
+	{name: "internal/auth/totp", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
 	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
-	{name: "internal/openid", ours: "internal/text/textfile internal/text/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
+	{name: "internal/auth/openid", ours: "internal/text/textfile internal/text/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
 	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
@@ -222,9 +222,9 @@ var rooms = []room{
 	{name: "realnet/internal/worker", ours: "core/chat core/raft core/replica realnet/wire"},
 	{name: "realnet/internal/pushworker", ours: inRealnet("logfilter timezone webpush worker") + "core/chat core/replica realnet/wire"},
 	{name: "realnet/internal/mailworker", ours: inRealnet("logfilter mail worker") +
-		"core/chat core/raft core/replica internal/mailconfig internal/secretscope realnet/wire", modules: "google.golang.org/grpc"},
+		"core/chat core/raft core/replica internal/mailconfig internal/auth/secretscope realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
-		"core/chat core/replica internal/openid internal/secretscope realnet/wire"},
+		"core/chat core/replica internal/auth/openid internal/auth/secretscope realnet/wire"},
 	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
 		"core/chat core/raft core/replica core/session internal/sys/disk internal/text/emojiname realnet/emoji realnet/wire",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
@@ -235,7 +235,7 @@ var rooms = []room{
 	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/latency internal/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
-		machines + " internal/sys/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
+		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
@@ -251,7 +251,7 @@ var rooms = []room{
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
-		"internal/onetime internal/openid realnet realnet/emoji realnet/trust realnet/wire " +
+		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests:   "core/raft internal/attentiontest internal/passkeytest realnet/realnettest " + goja},
@@ -264,7 +264,7 @@ var rooms = []room{
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
-	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/onetime internal/openid internal/passkeytest " +
+	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/auth/totp internal/auth/openid internal/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
 		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary realnet/internal/webpush/pushtest " +
 		"realnet/internal/lastcontact realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
@@ -307,7 +307,7 @@ var rooms = []room{
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "internal/text/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
-	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/secretscope internal/text/textfile",
+	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/auth/secretscope internal/text/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
@@ -334,7 +334,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
-		"internal/sys/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/onetime core/raft " +
+		"internal/sys/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
@@ -354,14 +354,14 @@ var rooms = []room{
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui when") + "internal/text/settingtext " +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview internal/text/safename cmd/internal/shell " +
-		"cmd/internal/slackexport internal/text/accountname internal/text/emojiname internal/text/markup internal/onetime internal/text/textfile " +
+		"cmd/internal/slackexport internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inParley("app verbs cluster demo exit format profile render") + testscript + " " +
-			"cmd/internal/hinttest internal/onetime internal/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
+			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
@@ -375,12 +375,12 @@ var rooms = []room{
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable cmd/internal/shell core/chat " +
-		"cmd/internal/overview internal/openid realnet realnet/trust realnet/web realnet/wire",
+		"cmd/internal/overview internal/auth/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/mailconfig " +
-		"internal/exposure internal/secretscope " +
+		"internal/exposure internal/auth/secretscope " +
 		"internal/text/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
-		"internal/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
+		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/overview cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
@@ -418,7 +418,7 @@ var rooms = []room{
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
 			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
-			"internal/onetime internal/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
+			"internal/auth/totp internal/auth/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
@@ -431,7 +431,7 @@ var rooms = []room{
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/openid internal/text/textfile cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/auth/openid internal/text/textfile cmd/internal/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/totp"
 	"parley/internal/oidctest"
-	"parley/internal/onetime"
-	"parley/internal/openid"
 	"parley/internal/passkeytest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -60,7 +60,7 @@ func storedCodes(t *testing.T, dir string, who func(home string) person, lastUse
 		t.Logf("hal's app is not tried: its codes up to %v count as used", lastUsed)
 		return
 	}
-	login("hal-app", `{"name":"hal"}`, "--code", onetime.Code(lineOf(t, dir, "seed-hal.txt"), time.Now()))
+	login("hal-app", `{"name":"hal"}`, "--code", totp.Code(lineOf(t, dir, "seed-hal.txt"), time.Now()))
 }
 
 // storedPasskey signs kim in with her passkey, and with her rescue link.

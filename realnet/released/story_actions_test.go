@@ -20,9 +20,9 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"parley/core/chat"
+	"parley/internal/auth/totp"
 	"parley/internal/mailtest"
 	"parley/internal/oidctest"
-	"parley/internal/onetime"
 	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
@@ -187,7 +187,7 @@ func (s *storyRun) answerWithCode(cmd *exec.Cmd) proctest.Result {
 	defer hung.Stop()
 	for lines := bufio.NewScanner(io.TeeReader(shown, &stderr)); lines.Scan(); {
 		if authenticatorKey.MatchString(lines.Text()) {
-			fmt.Fprintln(typed, onetime.Code(lines.Text(), time.Now()))
+			fmt.Fprintln(typed, totp.Code(lines.Text(), time.Now()))
 		}
 	}
 	_ = cmd.Wait() // the exit code tells

@@ -12,8 +12,8 @@ import (
 	"filippo.io/age"
 
 	"parley/core/chat"
+	"parley/internal/auth/totp"
 	"parley/internal/oidctest"
-	"parley/internal/onetime"
 	"parley/internal/proctest"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
@@ -167,8 +167,8 @@ func (y *year) returnFromHoliday() {
 
 func (y *year) losePhone() {
 	phone := y.openPage("cy")
-	app := onetime.New("Parley", "cy")
-	y.gives(phone, chat.AddFactor{}, chat.ByNewFactor, app.Proof(onetime.Code(app.Seed, time.Now())))
+	app := totp.New("Parley", "cy")
+	y.gives(phone, chat.AddFactor{}, chat.ByNewFactor, app.Proof(totp.Code(app.Seed, time.Now())))
 	contains(y.t, y.operator(0, "user", "reset-factors", "cy"), "signed out")
 	phone.Secrets.Way = chat.ByPassword
 	phone.Secrets.Proof = ""

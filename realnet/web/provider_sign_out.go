@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 )
 
 // These are the prefixes of the OAuth state parameter. "out." tells the web app to pass the provider's response to

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/auth/openid"
 	"parley/internal/oidctest"
-	"parley/internal/openid"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/totp"
 	"parley/internal/oidctest"
-	"parley/internal/onetime"
-	"parley/internal/openid"
 	"parley/internal/passkeytest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -91,7 +91,7 @@ func TestNewNameStrandsPasskeys(t *testing.T) {
 	browser := passkeytest.New("https://old.test", "old.test")
 	challenge, err := g.PasskeyChallenge(t.Context(), new(realnet.GatewayConn), browser.Origin, browser.Host)
 	check(t, err)
-	key := onetime.Enrolment{Passkey: browser.Create(challenge), Name: "phone", Recovery: onetime.NewRecovery()}
+	key := totp.Enrolment{Passkey: browser.Create(challenge), Name: "phone", Recovery: totp.NewRecovery()}
 	v.want(http.StatusOK, "POST", "/api/session",
 		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`, key.Proof("")))
 	contains(t, v.want(http.StatusForbidden, "POST", "/api/session", `{"login":{"name":"ada"},"password":"right"}`),

@@ -14,7 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/realnet/internal/pages"
 	"parley/realnet/web/internal/httpbase"
 )
@@ -80,14 +80,14 @@ func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusBadRequest, badRequest(errors.New("expected JSON with an account name")))
 		return
 	}
-	label := onetime.Label(asked.Name, r.Header.Get("Origin"))
-	enrolment := onetime.New(h.gateway.Hello().GetPolicy().GetTeamName(), label)
+	label := totp.Label(asked.Name, r.Header.Get("Origin"))
+	enrolment := totp.New(h.gateway.Hello().GetPolicy().GetTeamName(), label)
 	select {
 	case h.qrSlot <- struct{}{}:
 	case <-r.Context().Done():
 		return
 	}
-	qr, err := onetime.QR(enrolment.URI)
+	qr, err := totp.QR(enrolment.URI)
 	<-h.qrSlot
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))

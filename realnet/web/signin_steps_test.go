@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/realnet/realnettest"
 )
 
@@ -52,10 +52,10 @@ func TestSecondFactorThroughAFollower(t *testing.T) {
 	var drawn struct{ Seed, URI string }
 	check(t, json.Unmarshal([]byte(ada.want(http.StatusOK, "POST", "/api/authenticator", `{"name":"ada"}`)), &drawn))
 	contains(t, drawn.URI, "/Parley:ada%40127.0.0.1%20")
-	app := onetime.Enrolment{Seed: drawn.Seed, Recovery: onetime.NewRecovery()}
+	app := totp.Enrolment{Seed: drawn.Seed, Recovery: totp.NewRecovery()}
 	ada.want(http.StatusOK, "POST", "/api/session",
 		fmt.Sprintf(`{"signup":{"name":"ada"},"password":"right","way":"WAY_NEW_FACTOR","proof":%q}`,
-			app.Proof(onetime.Code(app.Seed, time.Now()))))
+			app.Proof(totp.Code(app.Seed, time.Now()))))
 	contains(t, ada.socket().call(`"dseq":2,"signIn":{},"way":"WAY_APPROVAL"`),
 		"signing in is a request to /api/session")
 

@@ -27,7 +27,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"

@@ -12,9 +12,9 @@ import (
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/totp"
 	"parley/internal/oidctest"
-	"parley/internal/onetime"
-	"parley/internal/openid"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -77,7 +77,7 @@ func (s *sitter) scan() (seed string) {
 	seed = seedText.FindString(s.see(render.AskCode))
 	s.press("12345\r")
 	s.see("wrong code")
-	s.answer(render.AskCode, onetime.Code(seed, time.Now()))
+	s.answer(render.AskCode, totp.Code(seed, time.Now()))
 	return seed
 }
 
@@ -89,7 +89,7 @@ func TestTerminalSecondFactor(t *testing.T) {
 	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
 	s := r.sit("desk", "factor add")
 	s.answer("Password: ", "secret")
-	next := onetime.Code(s.scan(), time.Now().Add(30*time.Second))
+	next := totp.Code(s.scan(), time.Now().Add(30*time.Second))
 	recovery := codeText.FindAllString(s.see("Authenticator app added"), -1)
 	r.ends(s, exit.OK)
 

@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/internal/passkeytest"
 	"parley/internal/tier"
 	"parley/realnet"
@@ -35,8 +35,8 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	laptop := realnettest.NewPerson("ada", "secret", c.Addresses())
 	defer phone.Close()
 	defer laptop.Close()
-	phone.Secrets.Proof = onetime.Enrolment{Passkey: browser.Create(challenge),
-		Recovery: onetime.NewRecovery()}.Proof("")
+	phone.Secrets.Proof = totp.Enrolment{Passkey: browser.Create(challenge),
+		Recovery: totp.NewRecovery()}.Proof("")
 	phone.Secrets.Way = chat.ByNewFactor
 	phone.Signup(t)
 

@@ -13,8 +13,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/auth/secretscope"
 	"parley/internal/mailconfig"
-	"parley/internal/secretscope"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/mail"
 	"parley/realnet/internal/worker"

@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"parley/core/chat"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )

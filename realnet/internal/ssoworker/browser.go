@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet/internal/worker"
 )
 

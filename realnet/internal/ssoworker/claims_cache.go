@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 )
 
 // An authorisation code can be exchanged only once, but a new user's sign-in takes two calls: the first returns

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"parley/core/chat"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet/internal/worker"
 )
 

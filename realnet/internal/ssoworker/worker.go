@@ -13,8 +13,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/openid"
-	"parley/internal/secretscope"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/secretscope"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/worker"

@@ -13,16 +13,16 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/realnet/client"
 )
 
 // Proof is a credential that supplements or replaces a password. One-shot commands and line mode obtain it in the same
 // way: they try with the credentials that they have, and NextQuestion derives the next prompt from the error.
 type Proof struct {
-	Code      string             // an authenticator app code or a recovery code
-	Enrolment *onetime.Enrolment // the authenticator app being enrolled, if Code is its first code
-	Browser   bool               // approve this device from a signed-in browser
+	Code      string          // an authenticator app code or a recovery code
+	Enrolment *totp.Enrolment // the authenticator app being enrolled, if Code is its first code
+	Browser   bool            // approve this device from a signed-in browser
 }
 
 // CodeQuestion is the text to print before prompting for a 2FA code.
@@ -30,7 +30,7 @@ type CodeQuestion struct {
 	QR   []string // lines of a QR code, which must not be wrapped
 	Text []string
 
-	enrolment *onetime.Enrolment
+	enrolment *totp.Enrolment
 	orBrowser bool
 }
 
@@ -71,11 +71,11 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 	if servers := s.ClientConfig().Servers; address == "" && len(servers) > 0 {
 		address = servers[0]
 	}
-	e := onetime.New(policy.TeamName, onetime.Label(name, address))
+	e := totp.New(policy.TeamName, totp.Label(name, address))
 	q := &CodeQuestion{enrolment: &e,
 		Text: []string{"Add this key to an authenticator app, and type its code:", e.Seed}}
 	locale := strings.ToUpper(cmp.Or(s.Getenv("LC_ALL"), s.Getenv("LC_CTYPE"), s.Getenv("LANG")))
-	if dark, err := onetime.QR(e.URI); err == nil && s.CanAsk() && !s.Settings.Plain &&
+	if dark, err := totp.QR(e.URI); err == nil && s.CanAsk() && !s.Settings.Plain &&
 		strings.Contains(locale, "UTF") {
 		q.QR = render.QR(dark)
 	}
@@ -97,7 +97,7 @@ func (s *Session) AwaitWith(
 		r.Way = chat.ByNewFactor
 		r.Proof = p.Enrolment.Proof(p.Code)
 	case p.Code != "":
-		r.Way = onetime.WayOf(p.Code)
+		r.Way = totp.WayOf(p.Code)
 		r.Proof = p.Code
 	}
 	return s.Await(ctx, r, d, nil)

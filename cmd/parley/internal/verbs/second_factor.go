@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/onetime"
+	"parley/internal/auth/totp"
 	"parley/realnet/client"
 )
 
@@ -141,7 +141,7 @@ func renewRecovery(ctx context.Context, s *cluster.Session, p *reauthenticator, 
 		return r, &problem.Error{Exit: exit.Refused,
 			Text: "you have no recovery codes because 2FA is not set up", Hint: "parley factor add"}
 	}
-	e := &onetime.Enrolment{Recovery: onetime.NewRecovery()}
+	e := &totp.Enrolment{Recovery: totp.NewRecovery()}
 	if err := addFactor(ctx, s, p, cluster.Proof{Enrolment: e}); err != nil {
 		return r, err
 	}

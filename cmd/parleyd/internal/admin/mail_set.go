@@ -21,9 +21,9 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/secretscope"
 	"parley/internal/mailconfig"
-	"parley/internal/openid"
-	"parley/internal/secretscope"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

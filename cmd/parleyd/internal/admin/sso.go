@@ -14,7 +14,7 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

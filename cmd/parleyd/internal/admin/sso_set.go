@@ -17,8 +17,8 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/internal/openid"
-	"parley/internal/secretscope"
+	"parley/internal/auth/openid"
+	"parley/internal/auth/secretscope"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

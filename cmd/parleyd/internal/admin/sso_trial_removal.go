@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet/wire"
 )
 

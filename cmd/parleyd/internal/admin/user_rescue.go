@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/internal/openid"
+	"parley/internal/auth/openid"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

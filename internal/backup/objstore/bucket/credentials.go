@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/internal/secretscope"
+	"parley/internal/auth/secretscope"
 	"parley/internal/text/textfile"
 )
 

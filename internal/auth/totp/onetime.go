@@ -1,7 +1,7 @@
-// Package onetime generates and verifies TOTP codes (RFC 6238) and recovery codes. Clients generate an Enrolment, and
+// Package totp generates and verifies TOTP codes (RFC 6238) and recovery codes. Clients generate an Enrolment, and
 // the leader's shell verifies the codes that users enter. The package is stateless: package chat ensures that each code
 // can be used only once.
-package onetime
+package totp
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package onetime
+package totp
 
 import (
 	"net/url"
