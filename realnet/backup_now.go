@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/realnet/progress"
 	"parley/realnet/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"parley/internal/auth/openid"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/durable"
 	"parley/realnet/internal/attachments"

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 )
 
 // exposureState is what logExposure last checked and logged. The loop owns it.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/testport"
 	"parley/realnet/wire"

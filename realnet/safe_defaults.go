@@ -17,7 +17,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

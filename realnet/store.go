@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"parley/core/replica"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/realnet/progress"
 	"parley/realnet/wire"
 )

@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"

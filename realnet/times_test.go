@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/internal/sys/disk"
 	"parley/realnet/wire"
 )

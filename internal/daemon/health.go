@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet"
 )
 

@@ -2,7 +2,7 @@ package mailtest
 
 import (
 	"parley/core/chat"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 )
 
 // From is the sender's address in Config and SetArgs.

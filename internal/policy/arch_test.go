@@ -34,15 +34,16 @@ const (
 // may import only from that subtree and from lower layers.
 // This rule applies in addition to rooms, so a new line there can't create a cycle.
 var layers = map[string]int{
-	"core":            1,
-	"linearizability": 2,
-	"internal":        3,
-	"realnet":         4,
-	"sim":             4,
-	"internal/health": 5,
-	"internal/backup": 6,
-	"internal/daemon": 7,
-	"cmd":             8,
+	"core":                   1,
+	"linearizability":        2,
+	"internal":               3,
+	"realnet":                4,
+	"sim":                    4,
+	"internal/server/health": 5,
+	"internal/backup":        6,
+	"internal/daemon":        7,
+	"internal/server/sample": 5,
+	"cmd":                    8,
 
 	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
@@ -70,9 +71,9 @@ var rooms = []room{
 	{name: "internal/sys/adminsocket", ours: "internal/sys/host"},
 	{name: "internal/sys/durable", ours: "internal/sys/disk"},
 	{name: "internal/auth/secretscope", ours: "internal/sys/durable"},
-	{name: "internal/latency"},
+	{name: "internal/server/latency"},
 	{name: "internal/backup/logtap", ours: "core/chat core/raft core/replica core/row"},
-	{name: "internal/longtask"},
+	{name: "internal/server/longtask"},
 	{name: "internal/sys/onpanic"},
 	{name: "internal/sys/revision"},
 	{name: "internal/watchdog"},
@@ -82,8 +83,8 @@ var rooms = []room{
 	{name: "internal/refpage"},
 	{name: "internal/text/settingtext"},
 	{name: "internal/oidctest"},
-	{name: "internal/mailconfig", ours: "core/chat internal/text/textfile"},
-	{name: "internal/mailtest", ours: "core/chat internal/mailconfig", modules: "github.com/emersion"},
+	{name: "internal/server/mailconfig", ours: "core/chat internal/text/textfile"},
+	{name: "internal/mailtest", ours: "core/chat internal/server/mailconfig", modules: "github.com/emersion"},
 	{name: "internal/geotagtest"},
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
@@ -118,7 +119,7 @@ var rooms = []room{
 		std:   coreStd + " crypto/sha256", // of whole snapshots
 		tests: "core/replica/storagetest " + rapid},
 	{name: "core/watch", ours: machines, std: coreStd},
-	{name: "internal/bootstrap", std: coreStd},
+	{name: "internal/server/bootstrap", std: coreStd},
 	{name: "core/successor", ours: "core/raft core/replica", std: coreStd},
 	// A contract for stores, run by their tests: it needs testing, and goroutines to test with.
 	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
@@ -153,7 +154,7 @@ var rooms = []room{
 		// The wire is a codec of packets that tests plug in.
 		tests: "internal/sys/revision internal/simnames internal/watchdog " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
-	{name: "sim/internal/bootstrapsearch", ours: "internal/bootstrap", std: coreStd},
+	{name: "sim/internal/bootstrapsearch", ours: "internal/server/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session internal/webfailover " + goja},
 	// The judge shares no code with what it judges.
@@ -162,7 +163,7 @@ var rooms = []room{
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/text/markup", ours: "core/chat internal/text/accountname", tests: examples + " internal/mentiontest " + goja + " " + goCmp},
-	{name: "internal/exposure", ours: "core/chat"},
+	{name: "internal/server/exposure", ours: "core/chat"},
 	{name: "internal/passkeytest"},
 	{name: "internal/text/accountname", ours: "core/chat", modules: "golang.org/x/text", tests: goja},
 	{name: "internal/text/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/text/markup " + goja},
@@ -172,12 +173,12 @@ var rooms = []room{
 	{name: "internal/auth/openid", ours: "internal/text/textfile internal/text/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
-	{name: "realnet/progress", ours: "internal/longtask", modules: "golang.org/x/term"},
+	{name: "realnet/progress", ours: "internal/server/longtask", modules: "golang.org/x/term"},
 	{name: "realnet/wire", ours: machines, modules: "google.golang.org/grpc google.golang.org/protobuf golang.org/x/text",
 		tests: goCmp},
 	// It stands between SQLite and its files, as does internal/testing/platter. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/sys/disk internal/longtask realnet/internal/shmguard realnet/progress",
+	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/sys/disk internal/server/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/testing/platter " + rapid},
 	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/text/markup " + inRealnet("shmguard searchtext"),
@@ -202,7 +203,7 @@ var rooms = []room{
 		tests: "golang.org/x/net/nettest"},
 	{name: "realnet/internal/pasted"},
 	{name: "realnet/internal/passkey", ours: "core/chat", modules: "github.com/go-webauthn/webauthn", tests: "internal/passkeytest"},
-	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/mailconfig realnet/internal/socket realnet/wire",
+	{name: "realnet/internal/mail", ours: "core/chat core/replica internal/server/mailconfig realnet/internal/socket realnet/wire",
 		modules: "github.com/wneessen/go-mail", tests: "internal/sys/host"},
 	{name: "realnet/internal/webpush", ours: "core/chat core/replica internal/text/markup realnet/emoji", tests: inRealnet("webpush/pushtest")},
 	{name: "realnet/internal/webpush/pushtest"},
@@ -222,7 +223,7 @@ var rooms = []room{
 	{name: "realnet/internal/worker", ours: "core/chat core/raft core/replica realnet/wire"},
 	{name: "realnet/internal/pushworker", ours: inRealnet("logfilter timezone webpush worker") + "core/chat core/replica realnet/wire"},
 	{name: "realnet/internal/mailworker", ours: inRealnet("logfilter mail worker") +
-		"core/chat core/raft core/replica internal/mailconfig internal/auth/secretscope realnet/wire", modules: "google.golang.org/grpc"},
+		"core/chat core/raft core/replica internal/server/mailconfig internal/auth/secretscope realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
 		"core/chat core/replica internal/auth/openid internal/auth/secretscope realnet/wire"},
 	{name: "realnet/internal/attachments", ours: inRealnet("blob lastcontact datadir logfilter media socket transfer worker") +
@@ -232,11 +233,11 @@ var rooms = []room{
 		" internal/sys/durable internal/sys/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
-	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/latency internal/mailconfig " +
+	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
 		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/trust " +
-		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
+		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/server/exposure internal/server/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -250,7 +251,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
 		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -262,7 +263,7 @@ var rooms = []room{
 
 	// Tests only: they run the commands as processes.
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client realnet/internal/webpush/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
-	{name: "realnet/monitor", ours: "internal/latency core/raft core/replica realnet/wire",
+	{name: "realnet/monitor", ours: "internal/server/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/refpage"},
 	{name: "realnet/released", tests: "core/chat core/replica core/session sim/plan internal/auth/totp internal/auth/openid internal/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
@@ -291,16 +292,16 @@ var rooms = []room{
 		"internal/backup/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
 		"realnet/progress realnet/sqlite",
 		tests: "internal/testing/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
-	{name: "internal/remembered", ours: "internal/sys/durable"},
+	{name: "internal/server/remembered", ours: "internal/sys/durable"},
 	{name: "internal/text/textformat"},
-	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/health internal/sys/host realnet"},
+	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/server/health internal/sys/host realnet"},
 	{name: "internal/backup/schedule", ours: "internal/text/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
-		"internal/backup/objstore/bucket internal/sys/durable internal/health internal/sys/host internal/remembered " +
+		"internal/backup/objstore/bucket internal/sys/durable internal/server/health internal/sys/host internal/server/remembered " +
 		"internal/text/textformat realnet realnet/backup realnet/trust realnet/wire",
 		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/sys/disk " +
 			"internal/testing/platter pgregory.net/rapid"},
-	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/remembered realnet/sqlite"},
+	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/server/remembered realnet/sqlite"},
 	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
 	{name: "cmd/internal/slacktest"},
@@ -369,16 +370,16 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textformat cmd/internal/exitcode cmd/internal/shell internal/text/textio " +
 		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "internal/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/latency realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/sys/adminsocket internal/exposure " +
-		"cmd/internal/overview core/chat core/raft core/replica core/row internal/latency internal/longtask " +
+	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
+	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
+		"cmd/internal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable cmd/internal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable cmd/internal/shell core/chat " +
 		"cmd/internal/overview internal/auth/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/mailconfig " +
-		"internal/exposure internal/auth/secretscope " +
+	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +
+		"internal/server/exposure internal/auth/secretscope " +
 		"internal/text/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
 		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
@@ -387,7 +388,7 @@ var rooms = []room{
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/sys/host internal/longtask internal/remembered internal/text/textformat realnet realnet/backup " +
+		"internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/backup " +
 		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
@@ -396,14 +397,14 @@ var rooms = []room{
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/health " + inParleyd("cli") +
-		"internal/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
+	{name: "internal/server/sample", ours: "core/chat realnet realnet/client realnet/progress"},
+	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/server/health " + inParleyd("cli") +
+		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
-		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
+		"internal/server/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/sys/adminsocket " +
-		"internal/backup/schedule internal/daemon internal/exposure internal/health internal/sys/host " +
-		"internal/latency internal/text/textfile realnet realnet/client realnet/diary realnet/monitor " +
+		"internal/backup/schedule internal/daemon internal/server/exposure internal/server/health internal/sys/host " +
+		"internal/server/latency internal/text/textfile realnet realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
@@ -467,7 +468,7 @@ func below(dir, names string) string { return dir + strings.Join(strings.Fields(
 // The rooms in which the same inputs must give the same outputs for ever.
 func deterministic(name string) bool {
 	return name == "sim" || name == "sim/plan" || strings.HasPrefix(name, "sim/internal/") || name == "sim/explore" ||
-		name == "internal/webfailover" || name == "internal/bootstrap" || name == "internal/simnames" ||
+		name == "internal/webfailover" || name == "internal/server/bootstrap" || name == "internal/simnames" ||
 		name == "linearizability/transcribe" || strings.HasPrefix(name, "core/") && name != "core/replica/storagetest"
 }
 

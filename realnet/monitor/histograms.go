@@ -3,7 +3,7 @@ package monitor
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 )
 
 // histograms is a Prometheus collector for the latencies of sends, saves and deliveries. It doesn't query the server,

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/net/netutil"
 
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

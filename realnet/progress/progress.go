@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 )
 
 // Line displays the progress of one step at a time. A nil Line displays nothing, so callers needn't check whether their

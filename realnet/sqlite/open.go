@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"parley/core/row"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 )
 
 // At a start every row is read. By way of SQLite one costs 1.5 to 3 µs, most of it for handing it over column by

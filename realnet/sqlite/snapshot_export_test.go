@@ -13,7 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
 

@@ -14,7 +14,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
 

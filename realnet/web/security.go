@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"

@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"

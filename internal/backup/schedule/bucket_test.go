@@ -13,7 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -16,7 +16,7 @@ import (
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
 	"parley/internal/text/textformat"
 	"parley/realnet"

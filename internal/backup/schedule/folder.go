@@ -17,7 +17,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/text/textformat"
 	"parley/realnet"
 	"parley/realnet/backup"

@@ -11,7 +11,7 @@ import (
 
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 )
 
 // A server's backups in a former location would keep erased data for ever, often unencrypted. They expire as if they had

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 )
 
 // lookAtFormerFolders does what watchFormerFolders does once, and returns the notes.

@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 )
 

@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 )
 

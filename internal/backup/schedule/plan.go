@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 )
 

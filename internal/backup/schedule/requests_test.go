@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet/backup"
 	"parley/realnet/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/tier"
 )
 

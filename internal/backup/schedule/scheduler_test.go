@@ -18,7 +18,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/backup/localdisk"
 	"parley/internal/proctest"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

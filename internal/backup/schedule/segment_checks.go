@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/internal/backup/backuplog"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/text/textformat"
 )
 

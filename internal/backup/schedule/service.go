@@ -22,7 +22,7 @@ import (
 
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

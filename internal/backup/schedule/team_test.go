@@ -26,7 +26,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/platter"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/wneessen/go-mail/smtp"
 
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 	"parley/realnet/internal/socket"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"parley/core/replica"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 )
 
 // Failure explains why the relay didn't accept an email. It is safe to log, because it contains no password, address

@@ -13,8 +13,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/mailconfig"
 	"parley/internal/mailtest"
+	"parley/internal/server/mailconfig"
 	"parley/internal/sys/host"
 )
 

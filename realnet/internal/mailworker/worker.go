@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/auth/secretscope"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/mail"
 	"parley/realnet/internal/worker"

@@ -3,7 +3,7 @@ package bootstrapsearch
 import (
 	"fmt"
 
-	"parley/internal/bootstrap"
+	"parley/internal/server/bootstrap"
 )
 
 // searchState is one state of the search. It is a comparable value, so it can be used as a map key.

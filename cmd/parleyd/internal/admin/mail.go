@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -23,7 +23,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/auth/openid"
 	"parley/internal/auth/secretscope"
-	"parley/internal/mailconfig"
+	"parley/internal/server/mailconfig"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

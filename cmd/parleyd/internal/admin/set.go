@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/internal/text/settingtext"
 	lin "parley/linearizability"
 )

@@ -1,4 +1,4 @@
-// Package bootstrapio performs the I/O for the cluster bootstrap state machine in internal/bootstrap. It runs in an
+// Package bootstrapio performs the I/O for the cluster bootstrap state machine in internal/server/bootstrap. It runs in an
 // uninitialized data directory until that directory contains a server.
 package bootstrapio
 
@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/bootstrap"
+	"parley/internal/server/bootstrap"
 	"parley/realnet"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/bootstrap"
+	"parley/internal/server/bootstrap"
 	"parley/internal/sys/durable"
 )
 

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"parley/internal/bootstrap"
+	"parley/internal/server/bootstrap"
 )
 
 // A message that is read survives another encoding. No single one makes a server of a founder that has not promised,

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet"
 )
 

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/storage"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/web"

@@ -12,8 +12,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/daemon"
-	"parley/internal/health"
-	"parley/internal/latency"
+	"parley/internal/server/health"
+	"parley/internal/server/latency"
 	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/monitor"

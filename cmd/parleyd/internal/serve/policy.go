@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet"
 )
 

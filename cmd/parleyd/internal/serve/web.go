@@ -8,7 +8,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/web"

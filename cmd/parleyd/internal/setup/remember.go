@@ -3,7 +3,7 @@ package setup
 import (
 	"slices"
 
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 )
 
 var (

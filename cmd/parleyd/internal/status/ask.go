@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

@@ -7,7 +7,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/internal/exposure"
+	"parley/internal/server/exposure"
 	"parley/realnet/wire"
 )
 

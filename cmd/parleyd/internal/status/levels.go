@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/internal/health"
+	"parley/internal/server/health"
 )
 
 // This file reports the progress of an upgrade: which servers support the newest feature level, and which don't support

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/wire"

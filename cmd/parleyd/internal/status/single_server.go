@@ -9,7 +9,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

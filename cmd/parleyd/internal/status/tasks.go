@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/realnet/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/health"
+	"parley/internal/server/health"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -23,7 +23,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/internal/longtask"
+	"parley/internal/server/longtask"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"

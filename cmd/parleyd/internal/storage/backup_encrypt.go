@@ -14,7 +14,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet/backup"
 )
 

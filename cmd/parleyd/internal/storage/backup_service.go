@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
 )
 

@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 )
 

@@ -22,7 +22,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/internal/remembered"
+	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

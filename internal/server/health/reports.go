@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"parley/core/raft"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/realnet/wire"
 )
 

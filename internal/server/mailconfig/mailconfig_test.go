@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parley/internal/encodingtest"
-	"parley/internal/mailconfig"
 	"parley/internal/mailtest"
+	"parley/internal/server/mailconfig"
 )
 
 // A password is the same in every supported encoding, and anything but one line of text is rejected.

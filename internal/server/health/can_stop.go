@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/latency"
+	"parley/internal/server/latency"
 	"parley/internal/text/textformat"
 	"parley/realnet/wire"
 )
