@@ -15,9 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/slacktest"
 	"parley/cmd/parleybench/gauge"
 	"parley/core/replica"
+	"parley/internal/testing/slacktest"
 	"parley/realnet/wire"
 )
 

@@ -43,8 +43,10 @@ var layers = map[string]int{
 	"internal/backup":        6,
 	"internal/daemon":        7,
 	"internal/server/sample": 5,
+	"internal/slack":         6,
 	"cmd":                    8,
 
+	"internal/slack/slackid": 3, // the Web API uses it too
 	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
 
@@ -89,7 +91,7 @@ var rooms = []room{
 	{name: "internal/mentiontest"},
 	{name: "internal/whentest"},
 	{name: "internal/attentiontest", ours: "core/chat core/replica"},
-	{name: "internal/slackid"},
+	{name: "internal/slack/slackid"},
 	{name: "internal/webfailover", std: coreStd},
 	{name: "internal/tier"},
 	{name: "internal/tier/choose"},
@@ -249,7 +251,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/httpbase", ours: "realnet"},
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
-		"internal/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
+		"internal/slack/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
@@ -277,12 +279,12 @@ var rooms = []room{
 	{name: "internal/sys/junkfiles"},
 	{name: "internal/backup/objstore", ours: "internal/sys/junkfiles internal/sys/durable"},
 	{name: "internal/text/safename"},
-	{name: "cmd/internal/slackarchive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
+	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
-	{name: "cmd/internal/slackimport", ours: "internal/text/accountname internal/text/textfile cmd/internal/overview cmd/internal/slackarchive " +
-		"cmd/internal/slackexport internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/emoji " +
-		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "cmd/internal/slacktest core/row " + goCmp},
-	{name: "cmd/internal/slackexport", ours: "internal/slackid internal/text/safename cmd/internal/slackarchive core/chat realnet/slack",
+	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
+		"internal/slack/exporter internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/emoji " +
+		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
+	{name: "internal/slack/exporter", ours: "internal/slack/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "internal/backup/backupcrypt", ours: "internal/text/textfile", modules: "filippo.io/age"},
 	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/sys/disk realnet/backup " +
@@ -304,7 +306,7 @@ var rooms = []room{
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/server/remembered realnet/sqlite"},
 	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
 		modules: "github.com/johannesboyne/gofakes3"},
-	{name: "cmd/internal/slacktest"},
+	{name: "internal/testing/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/tier", modules: "github.com/spf13"},
 	{name: "internal/text/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
@@ -355,7 +357,7 @@ var rooms = []room{
 	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
 		"localfile problem profile render safe textinput tui when") + "internal/text/settingtext " +
 		"cmd/internal/departure cmd/internal/invites cmd/internal/overview internal/text/safename cmd/internal/shell " +
-		"cmd/internal/slackexport internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
+		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
@@ -393,7 +395,7 @@ var rooms = []room{
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
-		"cmd/internal/overview cmd/internal/shell cmd/internal/slackarchive cmd/internal/slackexport cmd/internal/slackimport core/chat " +
+		"cmd/internal/overview cmd/internal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
@@ -418,7 +420,7 @@ var rooms = []room{
 			"internal/sys/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
-			"cmd/internal/slackexport cmd/internal/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
+			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/auth/totp internal/auth/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim/internal/challenge"},
@@ -427,12 +429,12 @@ var rooms = []room{
 		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/sys/revision internal/simnames internal/watchdog",
 		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
-	{name: "cmd/parleybench/internal/aged", ours: "cmd/internal/slacktest cmd/parleybench/gauge core/chat core/replica " +
+	{name: "cmd/parleybench/internal/aged", ours: "internal/testing/slacktest cmd/parleybench/gauge core/chat core/replica " +
 		"internal/sys/process realnet realnet/client realnet/loopback realnet/wire", modules: "golang.org/x/sys"},
 	{name: "cmd/parleybench/internal/delay"},
 	{name: "cmd/parleybench/internal/pushmock"},
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
-	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/auth/openid internal/text/textfile cmd/internal/slacktest " +
+	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/webfailover internal/oidctest internal/auth/openid internal/text/textfile internal/testing/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",

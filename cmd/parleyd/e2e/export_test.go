@@ -18,11 +18,11 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/internal/slackexport"
-	"parley/cmd/internal/slacktest"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/slack/exporter"
+	"parley/internal/testing/slacktest"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -103,7 +103,7 @@ func (s *exportSite) post(hash chat.InviteHash, text string) {
 }
 
 // export gives the zip, and what --json has printed.
-func (s *exportSite) export(flags ...string) (file string, result slackexport.Summary) {
+func (s *exportSite) export(flags ...string) (file string, result exporter.Summary) {
 	s.t.Helper()
 	file = filepath.Join(s.t.TempDir(), "export.zip")
 	var out, errs bytes.Buffer

@@ -27,7 +27,8 @@ func checkedProgram() hinttest.Program {
 		return nil
 	}
 	return hinttest.Program{Root: program.NewRoot(cli.Stdio{}), Top: "../../..",
-		Sources: []string{"cmd/parleyd", "core", "realnet"}, Requires: requires}
+		Sources: []string{"cmd/parleyd", "core", "realnet", "internal/backup", "internal/daemon", "internal/server",
+			"internal/slack"}, Requires: requires}
 }
 
 // Every parleyd command in a string of the programs or in the manual exists, and has what it needs.

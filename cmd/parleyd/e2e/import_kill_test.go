@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/internal/slacktest"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/proctest"
+	"parley/internal/testing/slacktest"
 	"parley/internal/tier"
 	"parley/realnet"
 )

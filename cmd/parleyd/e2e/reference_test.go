@@ -30,7 +30,7 @@ func TestParleydReference(t *testing.T) {
 		return cmd.Long
 	}
 	for _, name := range helppage.MissingVariables(
-		t, tree, topic("environment"), "cmd/parleyd", "cmd/internal", "realnet",
+		t, tree, topic("environment"), "cmd/parleyd", "cmd/internal", "internal/backup", "internal/slack", "realnet",
 	) {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/slackexport"
 	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
@@ -21,6 +20,7 @@ import (
 	"parley/cmd/parley/internal/problem"
 	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/slack/exporter"
 	"parley/realnet/client"
 	"parley/realnet/progress"
 )
@@ -60,12 +60,12 @@ type exportJSON struct {
 	V    int    `json:"v"`
 	T    string `json:"t"` // always "export"
 	File string `json:"file"`
-	slackexport.Summary
+	exporter.Summary
 }
 
 func exportTo(file string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		var sum slackexport.Summary
+		var sum exporter.Summary
 		if file == "-" {
 			sum, err = writeExport(ctx, s, s.Stdout, os.TempDir())
 			r.Notes = []string{fmt.Sprint("exported ", sum)}
@@ -96,7 +96,7 @@ func exportTo(file string) cluster.Job {
 	}
 }
 
-func saveExport(ctx context.Context, s *cluster.Session, file string) (sum slackexport.Summary, _ error) {
+func saveExport(ctx context.Context, s *cluster.Session, file string) (sum exporter.Summary, _ error) {
 	if _, err := os.Lstat(file); err == nil {
 		return sum, fs.ErrExist
 	}
@@ -114,7 +114,7 @@ func saveExport(ctx context.Context, s *cluster.Session, file string) (sum slack
 
 func writeExport(
 	ctx context.Context, s *cluster.Session, out io.Writer, scratch string,
-) (sum slackexport.Summary, _ error) {
+) (sum exporter.Summary, _ error) {
 	r := newExportReader(ctx, s)
 	from, messages, err := r.buildSource()
 	if err != nil {
@@ -122,7 +122,7 @@ func writeExport(
 	}
 	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return fetchForExport(ctx, s, f, to) }
 	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
-	if sum, err = slackexport.Write(ctx, out, scratch, from); err != nil {
+	if sum, err = exporter.Write(ctx, out, scratch, from); err != nil {
 		return sum, err
 	}
 	// After a restore, sequence numbers and IDs may refer to different things.
@@ -140,8 +140,8 @@ func fetchForExport(ctx context.Context, s *cluster.Session, f chat.File, to io.
 	if err == nil || ctx.Err() != nil || errors.As(err, new(*fs.PathError)) {
 		return "", err
 	}
-	if refused, is := errors.AsType[*client.FileError](err); is && slackexport.Gone(chat.Code(refused.Code)) != "" {
-		return slackexport.Gone(chat.Code(refused.Code)), nil
+	if refused, is := errors.AsType[*client.FileError](err); is && exporter.Gone(chat.Code(refused.Code)) != "" {
+		return exporter.Gone(chat.Code(refused.Code)), nil
 	}
 	if _, gone := s.Identity(ctx); gone != nil {
 		return "", gone

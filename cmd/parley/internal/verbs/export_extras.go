@@ -3,14 +3,14 @@ package verbs
 import (
 	"slices"
 
-	"parley/cmd/internal/slackexport"
 	"parley/core/replica"
+	"parley/internal/slack/exporter"
 )
 
 // readExtras reads user groups, custom emoji, scheduled messages, sidebar sections and the email address.
-func (r *exportReader) readExtras(from *slackexport.Source) error {
+func (r *exportReader) readExtras(from *exporter.Source) error {
 	from.Owner = r.me
-	for _, read := range []func(*slackexport.Source) (bool, error){
+	for _, read := range []func(*exporter.Source) (bool, error){
 		r.readUserGroupPage, r.readEmojiPage, r.readScheduledPage, r.readSections, r.readEmail,
 	} {
 		for more := true; more; {
@@ -24,7 +24,7 @@ func (r *exportReader) readExtras(from *slackexport.Source) error {
 	return nil
 }
 
-func (r *exportReader) readUserGroupPage(from *slackexport.Source) (more bool, _ error) {
+func (r *exportReader) readUserGroupPage(from *exporter.Source) (more bool, _ error) {
 	var q replica.ListUserGroups
 	if n := len(from.UserGroups); n > 0 {
 		q.After = from.UserGroups[n-1].Name
@@ -42,7 +42,7 @@ func (r *exportReader) readUserGroupPage(from *slackexport.Source) (more bool, _
 	return reply.UserGroups.More, nil
 }
 
-func (r *exportReader) readEmojiPage(from *slackexport.Source) (more bool, _ error) {
+func (r *exportReader) readEmojiPage(from *exporter.Source) (more bool, _ error) {
 	var q replica.ListEmoji
 	if n := len(from.Emoji); n > 0 {
 		q.After = from.Emoji[n-1].Name
@@ -55,7 +55,7 @@ func (r *exportReader) readEmojiPage(from *slackexport.Source) (more bool, _ err
 	return reply.Emoji.More, nil
 }
 
-func (r *exportReader) readScheduledPage(from *slackexport.Source) (more bool, _ error) {
+func (r *exportReader) readScheduledPage(from *exporter.Source) (more bool, _ error) {
 	var q replica.ListScheduled
 	if n := len(from.Scheduled); n > 0 {
 		q.After = from.Scheduled[n-1].ID
@@ -68,7 +68,7 @@ func (r *exportReader) readScheduledPage(from *slackexport.Source) (more bool, _
 	return reply.Scheduled.More, nil
 }
 
-func (r *exportReader) readSections(from *slackexport.Source) (more bool, _ error) {
+func (r *exportReader) readSections(from *exporter.Source) (more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ListChoices{})
 	if reply.Choices != nil {
 		from.Sections = reply.Choices.Sections
@@ -76,7 +76,7 @@ func (r *exportReader) readSections(from *slackexport.Source) (more bool, _ erro
 	return false, err
 }
 
-func (r *exportReader) readEmail(*slackexport.Source) (more bool, _ error) {
+func (r *exportReader) readEmail(*exporter.Source) (more bool, _ error) {
 	reply, err := r.s.Ask(r.ctx, replica.ShowEmail{})
 	if me, known := r.accounts[r.me]; known && reply.Email != nil {
 		me.Email = reply.Email.Address

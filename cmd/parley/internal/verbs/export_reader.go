@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/slackexport"
 	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/slack/exporter"
 	"parley/realnet/progress"
 )
 
@@ -27,19 +27,19 @@ type exportReader struct {
 	checkNotRestored func() error
 
 	summaries map[chat.ConversationID]chat.Summary
-	accounts  map[chat.UID]slackexport.Account
+	accounts  map[chat.UID]exporter.Account
 	byName    map[string]chat.UID // keyed by displayed name: "ada", "ada (deleted)"
 }
 
 func newExportReader(ctx context.Context, s *cluster.Session) *exportReader {
 	return &exportReader{ctx: ctx, s: s,
-		summaries: map[chat.ConversationID]chat.Summary{}, accounts: map[chat.UID]slackexport.Account{},
+		summaries: map[chat.ConversationID]chat.Summary{}, accounts: map[chat.UID]exporter.Account{},
 		byName: map[string]chat.UID{}}
 }
 
 // buildSource collects the accounts and conversations that the export writer needs, and returns them with the total
 // number of messages. The caller adds the function that fetches attachments.
-func (r *exportReader) buildSource() (from slackexport.Source, messages int64, _ error) {
+func (r *exportReader) buildSource() (from exporter.Source, messages int64, _ error) {
 	me, err := r.s.Identity(r.ctx)
 	if err != nil {
 		return from, 0, err
@@ -68,11 +68,11 @@ func (r *exportReader) buildSource() (from slackexport.Source, messages int64, _
 		return from, 0, err
 	}
 	for uid, a := range r.accounts {
-		if a.Kind != slackexport.Deleted {
+		if a.Kind != exporter.Deleted {
 			from.Living = append(from.Living, uid)
 		}
 	}
-	from.Account = func(uid chat.UID) slackexport.Account { return r.accounts[uid] }
+	from.Account = func(uid chat.UID) exporter.Account { return r.accounts[uid] }
 	from.Messages = r.messages
 	from.Cluster, err = r.clusterID()
 	return from, messages, err
@@ -95,12 +95,12 @@ func (r *exportReader) readPeople() error {
 			return err
 		}
 		for _, p := range reply.People.List {
-			a := slackexport.Account{Name: p.Name, Kind: slackexport.Member, DisplayName: p.DisplayName,
+			a := exporter.Account{Name: p.Name, Kind: exporter.Member, DisplayName: p.DisplayName,
 				Title: p.Title, Admin: p.Admin}
 			if p.Bot {
-				a.Kind = slackexport.Bot
+				a.Kind = exporter.Bot
 			} else if p.Guest {
-				a.Kind = slackexport.Guest
+				a.Kind = exporter.Guest
 			}
 			r.accounts[p.UID] = a
 			r.byName[p.Name] = p.UID
@@ -116,12 +116,12 @@ func (r *exportReader) readPeople() error {
 // can no longer see. It returns uid.
 func (r *exportReader) addAccount(uid chat.UID, shown string) chat.UID {
 	if _, known := r.accounts[uid]; !known && uid != 0 {
-		a := slackexport.Account{Kind: slackexport.Member}
+		a := exporter.Account{Kind: exporter.Member}
 		var mark string
 		if a.Name, mark, _ = strings.Cut(shown, " "); mark == "(bot)" {
-			a.Kind = slackexport.Label
+			a.Kind = exporter.Label
 		} else if mark != "" {
-			a.Kind = slackexport.Deleted
+			a.Kind = exporter.Deleted
 		}
 		r.accounts[uid] = a
 		r.byName[shown] = uid
@@ -172,10 +172,10 @@ func (r *exportReader) listConversations() error {
 	return nil
 }
 
-func (r *exportReader) describeConversation(sum chat.Summary) (slackexport.Conversation, error) {
-	c := slackexport.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
+func (r *exportReader) describeConversation(sum chat.Summary) (exporter.Conversation, error) {
+	c := exporter.Conversation{ID: sum.ID, Name: sum.Name, Topic: sum.Topic, Archived: sum.Archived}
 	if sum.Partner != 0 {
-		c.Type = slackexport.Direct
+		c.Type = exporter.Direct
 		c.Members = []chat.UID{r.me, r.addAccount(sum.Partner, sum.Name)}
 		return c, nil
 	}
@@ -190,12 +190,12 @@ func (r *exportReader) describeConversation(sum chat.Summary) (slackexport.Conve
 		}
 	}
 	if sum.Private {
-		c.Type = slackexport.PrivateRoom
+		c.Type = exporter.PrivateRoom
 		c.SharedHistory = sum.SharedHistory
 		c.FirstReadable = map[chat.UID]uint64{r.me: sum.First}
 	}
 	if sum.Group {
-		c.Type = slackexport.Group
+		c.Type = exporter.Group
 		for name := range strings.SplitSeq(sum.Name, ",") {
 			if !slices.ContainsFunc(l.Members, func(m chat.RoomMember) bool { return m.Name == name }) {
 				c.Members = append(c.Members, r.uidForName(name+" (deleted)"))
@@ -205,13 +205,13 @@ func (r *exportReader) describeConversation(sum chat.Summary) (slackexport.Conve
 	return c, nil
 }
 
-func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {
-	return func(yield func(slackexport.Message, error) bool) {
+func (r *exportReader) messages(c *exporter.Conversation) iter.Seq2[exporter.Message, error] {
+	return func(yield func(exporter.Message, error) bool) {
 		sum := r.summaries[c.ID]
 		for q := (replica.History{Conversation: c.ID, After: sum.First - 1, Limit: exportPageSize}); q.After < sum.Last; {
 			reply, err := r.s.Ask(r.ctx, q)
 			if err != nil {
-				yield(slackexport.Message{}, err)
+				yield(exporter.Message{}, err)
 				return
 			}
 			t := cmp.Or(reply.Thread, &replica.Thread{})
@@ -236,14 +236,14 @@ func (r *exportReader) messages(c *slackexport.Conversation) iter.Seq2[slackexpo
 // exportPageSize is the number of messages requested per query. The cluster may return fewer.
 const exportPageSize = 500
 
-func (r *exportReader) convertMessage(from *chat.Message) slackexport.Message {
-	m := slackexport.MessageOf(from)
+func (r *exportReader) convertMessage(from *chat.Message) exporter.Message {
+	m := exporter.MessageOf(from)
 	activity := cmp.Or(from.Activity, &chat.Activity{})
 	if m.Pinned = activity.PinnedBy != ""; m.Pinned {
 		m.PinnedBy = r.uidForName(activity.PinnedBy)
 	}
 	for _, shown := range activity.Reactions {
-		reaction := slackexport.Reaction{Emoji: shown.Emoji, Count: shown.Count}
+		reaction := exporter.Reaction{Emoji: shown.Emoji, Count: shown.Count}
 		for _, name := range shown.Names {
 			reaction.By = append(reaction.By, r.uidForName(name))
 		}

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/internal/slacktest"
 	"parley/core/replica"
+	"parley/internal/testing/slacktest"
 	"parley/realnet/client"
 )
 

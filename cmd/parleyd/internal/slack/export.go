@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/shell"
-	"parley/cmd/internal/slackexport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/internal/slack/exporter"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -38,7 +38,7 @@ type exportResult struct {
 	V        int    `json:"v"`
 	File     string `json:"file"`
 	Position uint64 `json:"position"`
-	slackexport.Summary
+	exporter.Summary
 }
 
 // ExportCommand returns parleyd export.
@@ -134,7 +134,7 @@ func (e *exportCommand) write(ctx context.Context, draft, scratch string) error 
 	from, messages, leftOut := rows.source(ctx, e.private)
 	if e.emails {
 		describe := from.Account
-		from.Account = func(uid chat.UID) slackexport.Account {
+		from.Account = func(uid chat.UID) exporter.Account {
 			a := describe(uid)
 			a.Email = rows.state.Mail().Email(uid).Address
 			return a
@@ -150,7 +150,7 @@ func (e *exportCommand) write(ctx context.Context, draft, scratch string) error 
 	e.skippedPrivate = leftOut
 	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
 	return storage.WriteSynced(draft, func(w io.Writer) (err error) {
-		e.result.Summary, err = slackexport.Write(ctx, w, scratch, from)
+		e.result.Summary, err = exporter.Write(ctx, w, scratch, from)
 		return err
 	})
 }
@@ -170,8 +170,8 @@ func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (m
 	if err == nil || ctx.Err() != nil {
 		return "", ctx.Err()
 	}
-	if refused, is := errors.AsType[*realnet.RefusedError](err); is && slackexport.Gone(refused.Code) != "" {
-		return slackexport.Gone(refused.Code), nil
+	if refused, is := errors.AsType[*realnet.RefusedError](err); is && exporter.Gone(refused.Code) != "" {
+		return exporter.Gone(refused.Code), nil
 	}
 	// The server is unavailable, so every download would fail.
 	if _, gone := cli.ReadSettings(ctx, e.data); gone != nil {

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"parley/cmd/internal/slackexport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/cmd/parleyd/internal/storage"
@@ -18,6 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/internal/slack/exporter"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"
@@ -105,19 +105,19 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot r
 
 func (r *exportRows) close() { _ = r.store.Close() } // nothing was written
 
-var exportedKinds = map[chat.ImportRole]slackexport.Kind{
-	chat.AsMember: slackexport.Member, chat.AsGuest: slackexport.Guest, chat.AsBot: slackexport.Bot,
-	chat.AsDeleted: slackexport.Deleted, chat.AsLabel: slackexport.Label,
+var exportedKinds = map[chat.ImportRole]exporter.Kind{
+	chat.AsMember: exporter.Member, chat.AsGuest: exporter.Guest, chat.AsBot: exporter.Bot,
+	chat.AsDeleted: exporter.Deleted, chat.AsLabel: exporter.Label,
 }
 
 // source returns the export's Source, without Fetch. It also returns the number of messages, and the number of private
 // conversations omitted.
-func (r *exportRows) source(ctx context.Context, private bool) (from slackexport.Source, messages int64, leftOut int) {
+func (r *exportRows) source(ctx context.Context, private bool) (from exporter.Source, messages int64, leftOut int) {
 	all := r.state.Exportable()
-	accounts := map[chat.UID]slackexport.Account{}
+	accounts := map[chat.UID]exporter.Account{}
 	spans := map[chat.ConversationID][2]uint64{}
 	for _, a := range all.Accounts {
-		accounts[a.UID] = slackexport.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName,
+		accounts[a.UID] = exporter.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName,
 			Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
 		if a.Role.Lives() {
 			from.Living = append(from.Living, a.UID)
@@ -131,7 +131,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 		if c.Group && c.Archived {
 			c.Members = r.archivedGroupMembers(&c)
 		}
-		from.Conversations = append(from.Conversations, slackexport.Conversation{
+		from.Conversations = append(from.Conversations, exporter.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived,
 			Members: c.Members, Owners: c.Owners, SharedHistory: r.state.RoomAccess(c.ID).Shared && !c.Group,
 			FirstReadable: c.FirstReadable})
@@ -141,8 +141,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 	from.Cluster = r.cluster
 	from.UserGroups = slices.Collect(r.state.UserGroupsAfter(0, ""))
 	from.Emoji, _ = r.state.Emoji().After(0, "", chat.MaxCustomEmoji)
-	from.Account = func(uid chat.UID) slackexport.Account { return accounts[uid] }
-	from.Messages = func(c *slackexport.Conversation) iter.Seq2[slackexport.Message, error] {
+	from.Account = func(uid chat.UID) exporter.Account { return accounts[uid] }
+	from.Messages = func(c *exporter.Conversation) iter.Seq2[exporter.Message, error] {
 		return r.messages(ctx, c.ID, spans[c.ID][0], spans[c.ID][1])
 	}
 	return from, messages, leftOut
@@ -159,16 +159,16 @@ func (r *exportRows) archivedGroupMembers(group *chat.ExportedConversation) []ch
 	})
 }
 
-func exportedType(c *chat.ExportedConversation) slackexport.Type {
+func exportedType(c *chat.ExportedConversation) exporter.Type {
 	switch {
 	case !c.Private:
-		return slackexport.PublicRoom
+		return exporter.PublicRoom
 	case c.Group:
-		return slackexport.Group
+		return exporter.Group
 	case c.Name == "":
-		return slackexport.Direct
+		return exporter.Direct
 	}
-	return slackexport.PrivateRoom
+	return exporter.PrivateRoom
 }
 
 // exportPageSize is the number of messages held in memory at a time.
@@ -176,20 +176,20 @@ const exportPageSize = 256
 
 func (r *exportRows) messages(
 	ctx context.Context, id chat.ConversationID, first, last uint64,
-) iter.Seq2[slackexport.Message, error] {
-	return func(yield func(slackexport.Message, error) bool) {
+) iter.Seq2[exporter.Message, error] {
+	return func(yield func(exporter.Message, error) bool) {
 		for from := first; from <= last; from += exportPageSize {
 			page, err := r.state.ReadMessages(id, from, min(from+exportPageSize-1, last), r.fetch)
 			if err != nil {
-				yield(slackexport.Message{}, err)
+				yield(exporter.Message{}, err)
 				return
 			}
 			for i := range page {
-				m := slackexport.MessageOf(&page[i].Message)
+				m := exporter.MessageOf(&page[i].Message)
 				m.Pinned = page[i].PinnedBy != 0
 				m.PinnedBy = page[i].PinnedBy
 				for _, reaction := range page[i].Reactions {
-					m.Reactions = append(m.Reactions, slackexport.Reaction{Emoji: reaction.Emoji, By: reaction.By})
+					m.Reactions = append(m.Reactions, exporter.Reaction{Emoji: reaction.Emoji, By: reaction.By})
 				}
 				progress.From(ctx).Add(1)
 				if !yield(m, nil) {

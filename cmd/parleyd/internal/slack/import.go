@@ -18,13 +18,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/overview"
-	"parley/cmd/internal/slackarchive"
-	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/admin"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/slack/archive"
+	"parley/internal/slack/importer"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/trust"
@@ -121,7 +121,7 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 type importResult struct {
 	V      int  `json:"v"`
 	DryRun bool `json:"dry_run"`
-	*slackimport.Report
+	*importer.Report
 	Invites []personalInvite `json:"invites"`
 	// Claimable lists, in sorted order, the accounts whose email addresses this run stored.
 	Claimable []string `json:"claimable,omitempty"`
@@ -151,7 +151,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if progress.From(ctx) == nil && !f.dryRun {
 		options.Progress = f.logProgress()
 	}
-	options.Confirm = func(q slackimport.Question) error {
+	options.Confirm = func(q importer.Question) error {
 		if _, terminal := cli.TerminalOf(f.io); !terminal && !q.Grave {
 			fmt.Fprintln(f.io.Err, "warning:", q.Text)
 			return nil
@@ -167,7 +167,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	var to slackimport.Cluster
+	var to importer.Cluster
 	if cluster != nil {
 		to = cluster
 		defer cluster.Close()
@@ -178,7 +178,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err := f.checkEmailInvites(ctx, site); err != nil {
 		return err
 	}
-	export, err := slackimport.Read(ctx, archive)
+	export, err := importer.Read(ctx, archive)
 	if err != nil {
 		return exportReadError(ctx, path, err)
 	}
@@ -248,7 +248,7 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 	return err
 }
 
-func (f *importFlags) options(ctx context.Context, export string) (o slackimport.Options, err error) {
+func (f *importFlags) options(ctx context.Context, export string) (o importer.Options, err error) {
 	o.Erased = f.allErased
 	o.WithDeletedRooms = f.withDeleted
 	if f.download {
@@ -262,7 +262,7 @@ func (f *importFlags) options(ctx context.Context, export string) (o slackimport
 		return o, cli.Usage("cannot read the match file: %w", err)
 	}
 	defer file.Close()
-	if o.Matches, err = slackimport.ReadMatches(file); err != nil {
+	if o.Matches, err = importer.ReadMatches(file); err != nil {
 		return o, cli.Fail(cli.ExitUsage, fmt.Errorf("cannot read the match file %s: %w", f.match, err), importHint(err))
 	}
 	if len(o.Matches) == 0 {
@@ -327,7 +327,7 @@ func exportReadError(ctx context.Context, path string, err error) error {
 }
 
 func importHint(err error) string {
-	if fault, ok := errors.AsType[*slackarchive.Error](err); ok {
+	if fault, ok := errors.AsType[*archive.Error](err); ok {
 		return fault.Hint
 	}
 	return ""
@@ -355,7 +355,7 @@ func (f *importFlags) explainError(ctx context.Context, err error) error {
 
 // createInvites creates an invite link for each unclaimed account, which revokes its previous one.
 func (f *importFlags) createInvites(
-	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
+	ctx context.Context, cluster *realnet.Import, accounts []importer.Account,
 ) ([]personalInvite, error) {
 	keys, err := realnet.ReadKeys(f.data)
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/slack/importer"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -41,8 +41,8 @@ func (f *importFlags) setUpClaims(ctx context.Context, cluster *realnet.Import, 
 
 // needInvites returns the unclaimed accounts that can't be claimed by email address, plus all unclaimed guests, who
 // rarely have an account at the identity provider.
-func (r *importResult) needInvites() []slackimport.Account {
-	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool {
+func (r *importResult) needInvites() []importer.Account {
+	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a importer.Account) bool {
 		_, claimable := slices.BinarySearch(r.Claimable, a.Name)
 		return !a.Unclaimed || (claimable && a.Role != "guest")
 	})
@@ -50,7 +50,7 @@ func (r *importResult) needInvites() []slackimport.Account {
 
 // uniqueAddresses returns the email address of each unclaimed account, by account name. It omits addresses shared by
 // several users in the export.
-func uniqueAddresses(accounts []slackimport.Account) map[string]string {
+func uniqueAddresses(accounts []importer.Account) map[string]string {
 	bearers := map[string]int{}
 	own := map[string]string{}
 	for _, a := range accounts {
@@ -69,7 +69,7 @@ func uniqueAddresses(accounts []slackimport.Account) map[string]string {
 // storeAddresses stores the claim addresses, replacing those of an earlier run. It returns the sorted names of the
 // accounts that now have one.
 func storeAddresses(
-	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
+	ctx context.Context, cluster *realnet.Import, accounts []importer.Account,
 ) (names []string, err error) {
 	asking, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"parley/cmd/internal/overview"
-	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/slack/importer"
 	"parley/realnet"
 	"parley/realnet/progress"
 )
@@ -28,7 +28,7 @@ func (f *importFlags) checkEmailInvites(ctx context.Context, site chat.ImportSit
 }
 
 // splitByAddress divides the accounts that need an invite into those with a valid address of their own and the rest.
-func (r *importResult) splitByAddress() (reachable, rest []slackimport.Account) {
+func (r *importResult) splitByAddress() (reachable, rest []importer.Account) {
 	addresses := uniqueAddresses(r.Accounts)
 	for _, a := range r.needInvites() {
 		if chat.CheckEmail(addresses[a.Name]) == nil {
@@ -50,7 +50,7 @@ func (r *importResult) planEmails() {
 
 // queueInvites emails the personal invites, and returns the accounts whose invites must be printed instead. It skips
 // accounts that have a valid invite, so repeating an import sends no duplicates.
-func (r *importResult) queueInvites(ctx context.Context, cluster *realnet.Import) ([]slackimport.Account, error) {
+func (r *importResult) queueInvites(ctx context.Context, cluster *realnet.Import) ([]importer.Account, error) {
 	reachable, rest := r.splitByAddress()
 	line := progress.From(ctx)
 	defer line.Start("queueing emails", int64(len(reachable)), progress.Items)()

@@ -8,9 +8,9 @@ import (
 	"io"
 	"os"
 
-	"parley/cmd/internal/slackarchive"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
+	"parley/internal/slack/archive"
 )
 
 // The export and the --match list can each be a file or a stream. If both are on standard input, the match list comes
@@ -49,12 +49,12 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 // openExport opens a zip, a folder or a stream. done closes it.
 func (f *importFlags) openExport(
 	ctx context.Context, path string,
-) (archive *slackarchive.Archive, done func() error, err error) {
+) (source *archive.Archive, done func() error, err error) {
 	if !cli.IsStandardInput(path) && !cli.IsPipe(path) {
-		if archive, err = slackarchive.Open(path); err != nil {
+		if source, err = archive.Open(path); err != nil {
 			return nil, nil, exportReadError(ctx, path, err)
 		}
-		return archive, archive.Close, nil
+		return source, source.Close, nil
 	}
 	spool := storage.StreamBuffer{Dirs: []string{storage.TempDir(f.scratch)}, Data: f.data}
 	if f.data != "" {
@@ -73,11 +73,11 @@ func (f *importFlags) openExport(
 	if err != nil {
 		return nil, nil, errors.Join(err, file.Close())
 	}
-	if archive, err = slackarchive.FromZip(file, info.Size()); err != nil {
+	if source, err = archive.FromZip(file, info.Size()); err != nil {
 		defer file.Close()
 		return nil, nil, streamReadError(ctx, path, file, info.Size(), err)
 	}
-	return archive, file.Close, nil
+	return source, file.Close, nil
 }
 
 // streamReadError explains why a piped export can't be read. It blames the transfer if the stream is empty, or starts

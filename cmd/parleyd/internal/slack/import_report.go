@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"parley/cmd/internal/overview"
-	"parley/cmd/internal/slackimport"
+	"parley/internal/slack/importer"
 )
 
 // print writes the human-readable import report. The most important parts, the totals and the invites, come last.
@@ -35,10 +35,10 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 		for _, a := range r.Adaptations {
 			fmt.Fprintln(w, " ", a.Text)
 		}
-		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a slackimport.Adaptation) bool {
+		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a importer.Adaptation) bool {
 			return a.Kind == "thread"
 		})
-		if r.DryRun && lacksRoots && r.Changes.Export != slackimport.OlderExport {
+		if r.DryRun && lacksRoots && r.Changes.Export != importer.OlderExport {
 			fmt.Fprintln(w,
 				"If you have an export that covers earlier dates, import it first, because replies cannot be reattached to their thread later.")
 		}
@@ -64,15 +64,15 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	return err
 }
 
-var relationWords = map[slackimport.Relation]string{
-	slackimport.LaterExport:    "This is a later export of a workspace that was imported before.",
-	slackimport.OlderExport:    "This export is older than one that was already imported. It only adds what is missing, and restores nobody's access.",
-	slackimport.OtherWorkspace: "This export comes from a different workspace than the earlier import, so it gets separate accounts and rooms.",
+var relationWords = map[importer.Relation]string{
+	importer.LaterExport:    "This is a later export of a workspace that was imported before.",
+	importer.OlderExport:    "This export is older than one that was already imported. It only adds what is missing, and restores nobody's access.",
+	importer.OtherWorkspace: "This export comes from a different workspace than the earlier import, so it gets separate accounts and rooms.",
 }
 
 func (r importResult) printVerdict(w io.Writer) {
-	if c := r.Changes; !r.onlyVerified && c.Export != slackimport.FirstExport &&
-		c.Export != slackimport.OtherWorkspace {
+	if c := r.Changes; !r.onlyVerified && c.Export != importer.FirstExport &&
+		c.Export != importer.OtherWorkspace {
 		fmt.Fprintf(w, "New: %s, %s, %s of reactions and pins, %s.\n",
 			overview.Count(c.Messages, "message"), overview.Count(c.Edits, "edit"),
 			overview.Count(c.Reactions, "change"), overview.Count(c.Files, "file"))

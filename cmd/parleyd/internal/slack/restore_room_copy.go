@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"time"
 
-	"parley/cmd/internal/slackimport"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/slack/importer"
 	"parley/realnet/progress"
 )
 
@@ -76,7 +76,7 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 
 	if c.continuesImport {
 		cmd.Origin = then.ImportOrigin(id, c.skipped)
-		for _, note := range slackimport.NotesOfCopy(
+		for _, note := range importer.NotesOfCopy(
 			then.ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped),
 		) {
 			list = append(list, note)
@@ -101,7 +101,7 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	}
 	c.notes = map[uint64]string{}
 	for i := range imported {
-		c.notes[imported[i].Basis.Message.Seq] = slackimport.NoteOfCopy(&imported[i])
+		c.notes[imported[i].Basis.Message.Seq] = importer.NoteOfCopy(&imported[i])
 	}
 	return then.ReadMessages(id, from, to, c.backupRows.fetch)
 }

@@ -49,7 +49,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slackid"
+	"parley/internal/slack/slackid"
 	"parley/realnet"
 	"parley/realnet/internal/transfer"
 	"parley/realnet/trust"
