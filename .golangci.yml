@@ -36,23 +36,23 @@ linters:
       - ^cmd/parley/e2e/pty_linux_test.go$
       - ^cmd/parley/e2e/record_test.go$
       - ^cmd/parley/e2e/servers_test.go$
-      - ^cmd/parley/internal/app/link.go$
-      - ^cmd/parley/internal/app/record.go$
-      - ^cmd/parley/internal/app/settings.go$
+      - ^internal/terminal/app/link.go$
+      - ^internal/terminal/app/record.go$
+      - ^internal/terminal/app/settings.go$
       - ^cmd/parley/internal/check/check.go$
       - ^cmd/parley/internal/check/join.go$
       - ^cmd/parley/internal/check/output.go$
       - ^cmd/parley/internal/demo/chatter.go$
       - ^cmd/parley/internal/demo/cluster.go$
-      - ^cmd/parley/internal/editor/display.go$
-      - ^cmd/parley/internal/editor/display_test.go$
-      - ^cmd/parley/internal/editor/editor.go$
-      - ^cmd/parley/internal/editor/editor_test.go$
-      - ^cmd/parley/internal/editor/fuzz_test.go$
-      - ^cmd/parley/internal/editor/history.go$
-      - ^cmd/parley/internal/editor/keys.go$
-      - ^cmd/parley/internal/editor/width.go$
-      - ^cmd/parley/internal/event/event.go$
+      - ^internal/terminal/editor/display.go$
+      - ^internal/terminal/editor/display_test.go$
+      - ^internal/terminal/editor/editor.go$
+      - ^internal/terminal/editor/editor_test.go$
+      - ^internal/terminal/editor/fuzz_test.go$
+      - ^internal/terminal/editor/history.go$
+      - ^internal/terminal/editor/keys.go$
+      - ^internal/terminal/editor/width.go$
+      - ^internal/terminal/event/event.go$
       - ^cmd/parley/internal/linemode/dialogue.go$
       - ^cmd/parley/internal/linemode/dialogue_test.go$
       - ^cmd/parley/internal/linemode/login_prompt.go$
@@ -60,16 +60,16 @@ linters:
       - ^cmd/parley/internal/linemode/shell.go$
       - ^cmd/parley/internal/linemode/typed_line.go$
       - ^cmd/parley/internal/linemode/words.go$
-      - ^cmd/parley/internal/problem/problem_test.go$
-      - ^cmd/parley/internal/profile/dirs.go$
-      - ^cmd/parley/internal/profile/inbox.go$
-      - ^cmd/parley/internal/profile/inbox_test.go$
-      - ^cmd/parley/internal/profile/profile.go$
-      - ^cmd/parley/internal/profile/receipts.go$
-      - ^cmd/parley/internal/render/color_test.go$
-      - ^cmd/parley/internal/render/json.go$
-      - ^cmd/parley/internal/safe/safe.go$
-      - ^cmd/parley/internal/safe/safe_test.go$
+      - ^internal/terminal/problem/problem_test.go$
+      - ^internal/terminal/profile/dirs.go$
+      - ^internal/terminal/profile/inbox.go$
+      - ^internal/terminal/profile/inbox_test.go$
+      - ^internal/terminal/profile/profile.go$
+      - ^internal/terminal/profile/receipts.go$
+      - ^internal/terminal/render/color_test.go$
+      - ^internal/terminal/render/json.go$
+      - ^internal/terminal/safe/safe.go$
+      - ^internal/terminal/safe/safe_test.go$
       - ^cmd/parley/internal/verbs/account.go$
       - ^cmd/parley/internal/verbs/history.go$
       - ^cmd/parley/internal/verbs/list.go$

@@ -49,20 +49,21 @@ func wantPlaces(t *testing.T) {
 			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
 			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
-		{ofClients, "cmd/parley cmd/internal/departure cmd/internal/overview realnet/trust", "chat.%s{",
+		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", ``},
-		{ofOperators, "cmd/parleyd cmd/internal realnet/trust", "chat.%s{",
+		{ofOperators, "cmd/parleyd internal/slack internal/terminal/departure internal/terminal/invites " +
+			"internal/terminal/overview realnet/trust", "chat.%s{",
 			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery RemoveEmoji
 			RequestReset StopMail`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
-		{signIns, "cmd/parley/internal/cluster/login.go", "chat.%s{", ``},
+		{signIns, "internal/terminal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
 		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
 		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil",
 			`Identity Invites Notify File Survey Preview Email`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
-		{fieldsOf[chat.Message](), "cmd/parley/internal/event", ".%s", `Index Time Date Chain Program`},
+		{fieldsOf[chat.Message](), "internal/terminal/event", ".%s", `Index Time Date Chain Program`},
 		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},
 		{codes, "realnet/web/page", "%s", `E_ORDER_NOT_DUE E_ORDER_ENDED E_BAD_DOMAIN E_NO_DOMAIN E_BAD_FILE E_QUOTA E_BAD_IMPORT E_DEVICE_IN_USE
 			E_NOT_BLOCKED E_BAD_INVITE`},

@@ -44,6 +44,7 @@ var layers = map[string]int{
 	"internal/daemon":        7,
 	"internal/server/sample": 5,
 	"internal/slack":         6,
+	"internal/terminal":      7,
 	"cmd":                    8,
 
 	"internal/slack/slackid": 3, // the Web API uses it too
@@ -273,7 +274,7 @@ var rooms = []room{
 		"realnet/internal/lastcontact realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
-	{name: "cmd/internal/shell"},
+	{name: "internal/terminal/shell"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
 	{name: "cmd/internal/exitcode"},
 	{name: "internal/sys/junkfiles"},
@@ -312,80 +313,79 @@ var rooms = []room{
 	{name: "internal/text/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
 	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/auth/secretscope internal/text/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
-	{name: "cmd/internal/departure", ours: "cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat realnet/wire",
+	{name: "internal/terminal/departure", ours: "internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/internal/invites", ours: "cmd/internal/shell core/chat core/replica realnet/trust realnet/wire"},
-	{name: "cmd/internal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
-	{name: "cmd/parley/internal/exit"},
-	{name: "cmd/parley/internal/safe"},
-	{name: "cmd/parley/internal/geotag"},
+	{name: "internal/terminal/invites", ours: "internal/terminal/shell core/chat core/replica realnet/trust realnet/wire"},
+	{name: "internal/terminal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
+	{name: "internal/terminal/exit"},
+	{name: "internal/terminal/safe"},
+	{name: "internal/terminal/geotag"},
 	{name: "internal/text/when", ours: "core/chat", tests: "internal/whentest " + goja},
-	{name: "cmd/parley/internal/localfile", ours: "internal/text/safename", modules: "golang.org/x/sys"},
-	{name: "cmd/parley/internal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
-	{name: "cmd/parley/internal/problem", ours: inParley("exit format safe") + "cmd/internal/shell core/replica core/chat core/session realnet/client realnet/trust",
+	{name: "internal/terminal/localfile", ours: "internal/text/safename", modules: "golang.org/x/sys"},
+	{name: "internal/terminal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
+	{name: "internal/terminal/problem", ours: inTerminal("exit format safe") + "internal/terminal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
-	{name: "cmd/parley/internal/textinput", ours: inParley("problem") + "internal/text/textio", tests: inParley("exit")},
-	{name: "cmd/parley/internal/event", ours: inParley("format") + "core/chat core/replica", tests: "internal/mentiontest"},
-	{name: "cmd/parley/internal/attention", ours: inParley("event") + "core/chat"},
-	{name: "cmd/parley/internal/render", ours: inParley("event format problem safe when") +
-		"internal/text/markup cmd/internal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
+	{name: "internal/terminal/textinput", ours: inTerminal("problem") + "internal/text/textio", tests: inTerminal("exit")},
+	{name: "internal/terminal/event", ours: inTerminal("format") + "core/chat core/replica", tests: "internal/mentiontest"},
+	{name: "internal/terminal/attention", ours: inTerminal("event") + "core/chat"},
+	{name: "internal/terminal/render", ours: inTerminal("event format problem safe when") +
+		"internal/text/markup internal/terminal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
 		"linearizability realnet/client core/session",
 		tests: examples},
-	{name: "cmd/parley/internal/profile", ours: inParley("editor event exit format problem safe") +
-		"internal/sys/durable internal/text/textfile cmd/internal/shell core/chat core/replica core/session realnet/client"},
-	{name: "cmd/parley/internal/editor", ours: inParley("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
-	{name: "cmd/parley/internal/app", ours: inParley("exit problem profile render safe textinput") + "cmd/internal/shell " +
+	{name: "internal/terminal/profile", ours: inTerminal("editor event exit format problem safe") +
+		"internal/sys/durable internal/text/textfile internal/terminal/shell core/chat core/replica core/session realnet/client"},
+	{name: "internal/terminal/editor", ours: inTerminal("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
+	{name: "internal/terminal/app", ours: inTerminal("exit problem profile render safe textinput") + "internal/terminal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parley/internal/cluster", ours: inParley("app attention event exit format problem profile render safe") +
-		"internal/sys/onpanic cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell internal/auth/totp core/raft " +
+	{name: "internal/terminal/cluster", ours: inTerminal("app attention event exit format problem profile render safe") +
+		"internal/sys/onpanic internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
-	{name: "cmd/parley/internal/demo", ours: inParley("app exit problem render") +
+	{name: "cmd/parley/internal/demo", ours: inTerminal("app exit problem render") +
 		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
 		"internal/sys/process realnet/loopback realnet/recording realnet/trust"},
-	{name: "cmd/parley/internal/check", ours: inParley("app exit problem render safe") +
+	{name: "cmd/parley/internal/check", ours: inTerminal("app exit problem render safe") +
 		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
-	{name: "cmd/parley/internal/linemode", ours: inParley("app attention cluster editor event exit format problem profile "+
-		"render safe textinput") +
+	{name: "cmd/parley/internal/linemode", ours: inTerminal("app attention cluster editor event exit format problem profile render safe textinput") +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inParley("app attention cluster editor event exit format hideterm linemode problem "+
-		"localfile profile render safe textinput when") + "internal/text/safename internal/text/textio realnet/client " +
+	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention cluster editor event exit format problem localfile profile render safe textinput when") +
+		inParley("hideterm linemode") + "internal/text/safename internal/text/textio realnet/client " +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/attentiontest realnet/client realnet/realnettest"},
-	{name: "cmd/parley/internal/verbs", ours: inParley("app attention check cluster demo editor event exit format geotag linemode "+
-		"localfile problem profile render safe textinput tui when") + "internal/text/settingtext " +
-		"cmd/internal/departure cmd/internal/invites cmd/internal/overview internal/text/safename cmd/internal/shell " +
+	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput when") +
+		inParley("check demo linemode tui") + "internal/text/settingtext " +
+		"internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
-		tests: inParley("app verbs cluster demo exit format profile render") + testscript + " " +
+		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " +
 			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
-	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textformat cmd/internal/exitcode cmd/internal/shell internal/text/textio " +
-		"cmd/internal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
+	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
+		"internal/terminal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
-		"cmd/internal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
+		"internal/terminal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable cmd/internal/shell core/chat " +
-		"cmd/internal/overview internal/auth/openid realnet realnet/trust realnet/web realnet/wire",
+	{name: "cmd/parleyd/internal/setup", ours: "internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
+		"internal/terminal/overview internal/auth/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +
 		"internal/server/exposure internal/auth/secretscope " +
-		"internal/text/settingtext internal/backup/backupcrypt cmd/internal/departure cmd/internal/invites cmd/internal/overview cmd/internal/shell core/chat core/raft core/replica linearizability " +
+		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
 		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: "cmd/internal/overview cmd/internal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
+	{name: "cmd/parleyd/internal/storage", ours: "internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
@@ -395,14 +395,14 @@ var rooms = []room{
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
-		"cmd/internal/overview cmd/internal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
+		"internal/terminal/overview internal/terminal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
 		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "internal/server/sample", ours: "core/chat realnet realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/server/health " + inParleyd("cli") +
 		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
-	{name: "cmd/parleyd/internal/serve", ours: "cmd/internal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
+	{name: "cmd/parleyd/internal/serve", ours: "internal/terminal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"internal/server/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/sys/adminsocket " +
 		"internal/backup/schedule internal/daemon internal/server/exposure internal/server/health internal/sys/host " +
@@ -419,7 +419,7 @@ var rooms = []room{
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/sys/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
-			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest cmd/internal/invites " +
+			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest internal/terminal/invites " +
 			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/refpage linearizability " +
 			"internal/auth/totp internal/auth/openid internal/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
@@ -455,10 +455,11 @@ var rooms = []room{
 	{name: "cmd/parleybench/gauge", modules: "github.com/HdrHistogram/hdrhistogram-go"},
 }
 
-// inRealnet, inParley, inParleyd and inSim write out the names of internal packages, each with a space behind it.
-func inRealnet(names string) string { return below("realnet/internal/", names) }
-func inParley(names string) string  { return below("cmd/parley/internal/", names) }
-func inParleyd(names string) string { return below("cmd/parleyd/internal/", names) }
+// These functions write out the names of internal packages, each followed by a space.
+func inRealnet(names string) string  { return below("realnet/internal/", names) }
+func inTerminal(names string) string { return below("internal/terminal/", names) }
+func inParley(names string) string   { return below("cmd/parley/internal/", names) }
+func inParleyd(names string) string  { return below("cmd/parleyd/internal/", names) }
 
 func inSim(names string) string { return below("sim/internal/", names) }
 

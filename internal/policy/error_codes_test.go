@@ -49,7 +49,7 @@ func readErrorCodes(t *testing.T, tree fs.FS) errorCodes {
 		case err != nil:
 			return err
 		case e.IsDir() && (e.Name() == "testdata" || e.Name() == "node_modules" ||
-			!slices.Contains([]string{".", "cmd", "core", "realnet"}, top)):
+			!slices.Contains([]string{".", "cmd", "core", "internal", "realnet"}, top)):
 			return fs.SkipDir
 		case strings.HasSuffix(name, "_test.go") || (path.Ext(name) != ".go" && path.Ext(name) != ".js"):
 			return nil

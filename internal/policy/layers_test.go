@@ -44,7 +44,7 @@ func TestLayersRejectPlantedImports(t *testing.T) {
 		{"internal/text/markup", pkg{Imports: []string{"parley/internal/daemon"}}, true},
 		{"internal/backup/backuplog", pkg{Imports: []string{"parley/internal/daemon"}}, true},
 		{"internal/backup/logtap", pkg{Imports: []string{"parley/realnet"}}, true},
-		{"internal/daemon", pkg{Imports: []string{"parley/cmd/internal/shell"}}, true},
+		{"internal/daemon", pkg{Imports: []string{"parley/internal/terminal/shell"}}, true},
 		{"internal/daemon", pkg{Imports: []string{"parley/internal/backup/backuplog", "parley/realnet"}}, false},
 		{"realnet", pkg{Imports: []string{"parley/internal/backup/logtap"}}, false},
 		{"unlisted", pkg{}, true},

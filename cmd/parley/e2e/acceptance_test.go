@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/demo"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 	"parley/realnet/client"
 )

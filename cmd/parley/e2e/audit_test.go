@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/exit"
 	"parley/core/replica"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/backup"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 	"parley/realnet"
 )

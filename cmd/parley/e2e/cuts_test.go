@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 	"parley/realnet/client"
 )

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/internal/mailtest"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"

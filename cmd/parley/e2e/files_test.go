@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/geotagtest"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"parley/cmd/internal/hinttest"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/profile"
 	"parley/internal/tier"
 	"parley/realnet/client"
 )

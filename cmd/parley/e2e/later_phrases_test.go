@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"

@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/terminal/profile"
 	"parley/internal/tier"
 )
 

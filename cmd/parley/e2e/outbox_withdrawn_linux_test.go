@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/internal/terminal/profile"
 	"parley/internal/tier"
 	"parley/realnet/client"
 )

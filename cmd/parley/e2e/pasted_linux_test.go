@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"

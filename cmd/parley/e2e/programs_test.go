@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 	"parley/realnet/client"

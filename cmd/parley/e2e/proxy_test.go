@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"parley/cmd/parley/internal/format"
+	"parley/internal/terminal/format"
 )
 
 // proxy is the network between clients and one server, and cuts it where a test wants.

@@ -13,9 +13,9 @@ import (
 	"time"
 	"unsafe"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/render"
 	"parley/internal/proctest"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 )
 

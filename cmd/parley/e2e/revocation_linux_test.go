@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 )
 

@@ -3,8 +3,8 @@ package e2e
 import (
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/realnet"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/profile"
 	"parley/cmd/parley/internal/verbs"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/profile"
 	"parley/internal/tier"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 )
 

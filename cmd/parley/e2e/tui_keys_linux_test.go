@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 )
 

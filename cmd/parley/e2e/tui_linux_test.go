@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/render"
 	"parley/internal/proctest"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/render"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/internal/proctest"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 	"parley/realnet"
 )

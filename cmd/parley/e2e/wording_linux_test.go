@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/exit"
 	"parley/internal/tier"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/internal/invites"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/invites"
 	"parley/internal/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/realnet/progress"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
 	lin "parley/linearizability"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/problem"
 )
 
 // An output is what a flag of check asks for besides the judgement: of one file, a file; of several,

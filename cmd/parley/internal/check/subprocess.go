@@ -12,8 +12,8 @@ import (
 	"strings"
 	"syscall"
 
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 	lin "parley/linearizability"
 )
 

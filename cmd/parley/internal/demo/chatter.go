@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/problem"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 )

@@ -11,10 +11,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"parley/cmd/parley/internal/app"
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/sys/process"
+	"parley/internal/terminal/app"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"

@@ -3,7 +3,7 @@ package linemode
 import (
 	"slices"
 
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/problem"
 	"parley/realnet/client"
 )
 

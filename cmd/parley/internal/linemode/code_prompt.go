@@ -3,10 +3,10 @@ package linemode
 import (
 	"context"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 )
 
 // codeWanted is the result of a sign-in attempt that needs a 2FA code. It occurs only if a user is at the terminal, so

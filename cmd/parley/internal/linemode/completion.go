@@ -8,12 +8,12 @@ import (
 	"time"
 	"unicode"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/format"
 	"parley/internal/text/accountname"
 	"parley/realnet/emoji"
 )

@@ -3,7 +3,7 @@ package linemode
 import (
 	"context"
 
-	"parley/cmd/parley/internal/cluster"
+	"parley/internal/terminal/cluster"
 )
 
 // Irreversible operations are described before they run. At a terminal the user is then asked to confirm, while a

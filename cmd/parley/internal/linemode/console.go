@@ -5,11 +5,11 @@ import (
 	"io"
 	"strings"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // console is line mode's input and output: a terminal or a pipe. At most one prompt is open at a time.

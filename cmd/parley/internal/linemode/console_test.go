@@ -13,11 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/profile"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 	"parley/realnet/progress"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/cmd/parley/internal/event"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
 )
 
 // Paths are read as a terminal pastes them, and the text stays as it was typed.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"parley/cmd/internal/suggest"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // This file contains the hints that line mode prints only at a terminal, in addition to its stable output: what to do

@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 )
 
 // The first screen explains itself: what may be typed is said before it is asked for.

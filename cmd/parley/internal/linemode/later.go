@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 )
 
 // This file contains the dialogue's support for scheduled messages and reminders.

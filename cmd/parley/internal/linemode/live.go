@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
 )
 
 // This file shows live reactions, pins and typing indicators at a terminal. None of them are written to a pipe.

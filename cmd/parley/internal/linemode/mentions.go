@@ -3,7 +3,7 @@ package linemode
 import (
 	"context"
 
-	"parley/cmd/parley/internal/cluster"
+	"parley/internal/terminal/cluster"
 )
 
 // Typed names in a message are resolved to account names. At a terminal, the user must also confirm a mention that

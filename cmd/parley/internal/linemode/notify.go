@@ -4,10 +4,10 @@ import (
 	"os"
 	"strings"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/render"
 )
 
 // This file alerts the user to new messages with a bell or a desktop notification. The profile remembers the last

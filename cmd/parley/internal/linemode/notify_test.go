@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
 )
 
 // alertUnder is the alert for an event that comes on monday, under an account's settings. It is empty if there is none.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/render"
 	"parley/core/replica"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
 	"parley/realnet/client"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
 	"parley/realnet/client"
 )
 

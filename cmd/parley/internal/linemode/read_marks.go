@@ -5,10 +5,10 @@ import (
 	"maps"
 	"time"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
 )
 
 // This file decides when line mode advances read marks. Package attention decides how far.

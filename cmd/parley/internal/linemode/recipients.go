@@ -3,8 +3,8 @@ package linemode
 import (
 	"strings"
 
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 )
 
 // Text goes only to the conversation that the user addressed. A script, or a user on a slow link, enters the next lines

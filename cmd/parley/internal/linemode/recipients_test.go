@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/problem"
 )
 
 // After a line that names another conversation in vain, nothing is sent: neither its text nor the next line.

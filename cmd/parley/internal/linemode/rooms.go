@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // This file handles line-mode input for rooms and replies, and prints the results of jobs.

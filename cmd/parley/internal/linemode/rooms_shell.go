@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"parley/cmd/internal/suggest"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // This file performs the I/O for the actions in rooms.go.

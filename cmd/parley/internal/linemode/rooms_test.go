@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 )
 
 var opsRoom = chat.Summary{ID: 9, Name: "#ops", Member: true, Members: 2}

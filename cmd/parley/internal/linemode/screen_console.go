@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // screenConsole buffers line mode's output for a Screen. It also replaces standard error.

@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"strings"
 
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 )
 
 // This file contains the wording that differs in the terminal UI. Line mode's own output is stable and can't change.

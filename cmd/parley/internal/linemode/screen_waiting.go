@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	"parley/realnet/client"
 )
 

@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/render"
 	"parley/realnet/client"
 )
 

@@ -6,14 +6,14 @@ import (
 	"errors"
 	"time"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	"parley/realnet/client"
 )
 

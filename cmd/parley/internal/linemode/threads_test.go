@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/profile"
 )
 
 // Only plain lines go into the thread of the prompt. Whoever names a conversation writes into that.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // This file lays out messages at a terminal. Each message appears once, with its time, under a heading for its day.

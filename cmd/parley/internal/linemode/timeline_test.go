@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
 	"parley/realnet/client"
 )
 

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/textinput"
 )
 
 // command takes a line of somebody who is logged in.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
 )
 
 // At a terminal, the shell caches the user groups so that Tab completion and lines that start with a group such as

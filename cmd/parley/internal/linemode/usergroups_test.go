@@ -3,7 +3,7 @@ package linemode
 import (
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
+	"parley/internal/terminal/cluster"
 )
 
 // At a room's prompt, a line that begins with a user group is a text, also if the group's name ends in punctuation.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
 )
 
 // Verb is a line-mode command.

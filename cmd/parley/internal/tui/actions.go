@@ -5,7 +5,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
+	"parley/internal/terminal/event"
 )
 
 // action is a command that can be bound to a key. Key handling, the key hint bar, the F1 help, the mouse and the key

@@ -10,15 +10,15 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/attentiontest"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/profile"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )

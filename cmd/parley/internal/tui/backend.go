@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 )
 
 // backend is the model's interface to the cluster and the local machine. The model does no other I/O.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 )
 
 // runCommand runs a slash command in the active pane. An upload or scheduled message counts as the next message, so it

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/render"
 )
 
 // completion holds the candidates for the word before the cursor. Line mode computes them.

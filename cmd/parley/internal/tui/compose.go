@@ -8,17 +8,17 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/textinput"
 	"parley/internal/text/markup"
 )
 

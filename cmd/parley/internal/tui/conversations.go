@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
 )
 
 // conversation is the UI's state for one conversation. Its pointer stays the same across a rename, and when the first

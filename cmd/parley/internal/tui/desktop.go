@@ -14,12 +14,12 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/localfile"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/localfile"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 	"parley/realnet/client"
 )
 

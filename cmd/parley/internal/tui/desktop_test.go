@@ -6,11 +6,11 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 )
 
 // fakeDesktop is the part of a team that stands for this machine. It opens nothing.

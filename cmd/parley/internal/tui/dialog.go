@@ -8,8 +8,8 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/event"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/event"
 )
 
 // dialog is a prompt or a list that temporarily replaces the draft field.

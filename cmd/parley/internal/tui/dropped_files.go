@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
+	"parley/internal/terminal/format"
 )
 
 // When a file is dropped on a terminal, the terminal pastes or types its path. Users also paste paths as ordinary text,

@@ -7,9 +7,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/editor"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/safe"
 )
 
 // fieldRow is one wrapped row of a field, as a byte range of its text.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
 )
 
 func (w *team) site() (clusterAddress, error) {

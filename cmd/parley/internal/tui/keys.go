@@ -9,8 +9,8 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"charm.land/lipgloss/v2"
 
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/safe"
 )
 
 // scope returns the context that has keyboard focus.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // This file parses the key bindings file. Each line, such as "go-to = alt+k ctrl+k", replaces the default keys of one

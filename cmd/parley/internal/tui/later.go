@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/textinput"
 	"parley/internal/text/when"
 )
 

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/textinput"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/textinput"
 )
 
 // askForText prompts for the new text of a scheduled message or reminder, or for the text with which to take over

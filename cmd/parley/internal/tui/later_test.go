@@ -7,10 +7,10 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
 )
 
 func (w *team) hasDone(want ...string) {

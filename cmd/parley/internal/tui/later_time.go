@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/safe"
 	"parley/internal/text/when"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
 )
 
 // An early hour is offered in the afternoon and in the morning.

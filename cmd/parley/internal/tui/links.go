@@ -10,10 +10,10 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	"parley/internal/text/markup"
 	"parley/internal/text/safename"
 )

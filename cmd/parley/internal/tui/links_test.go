@@ -9,8 +9,8 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
+	"parley/internal/terminal/event"
 )
 
 var hyperlink = regexp.MustCompile(`\x1b]8;id=\w+;([^\a]+)\a(.*?)\x1b]8;;\a`)

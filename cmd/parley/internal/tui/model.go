@@ -7,12 +7,12 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/render"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
 )
 
 // model is the UI's state. Update first handles a Bubble Tea message and then calls reconcile, which requests whatever

@@ -12,11 +12,11 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/event"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden screens anew")

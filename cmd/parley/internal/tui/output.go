@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // output holds the text that commands have printed. It never takes focus from the draft, because it can appear at any

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
 )
 
 // place identifies a conversation, or one of its threads if root is not 0.

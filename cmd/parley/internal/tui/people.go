@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
+	"parley/internal/terminal/format"
 )
 
 // peopleCache holds the display names and presence of the users visible in the sidebar. Both are polled, because

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
+	"parley/internal/terminal/event"
 )
 
 // This file handles the keys for stars, closed conversations, saved messages and "mark as unread". Each key runs the

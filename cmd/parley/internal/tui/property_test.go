@@ -13,10 +13,10 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/safe"
 )
 
 var seeds = flag.Int("seeds", 4, "how many sessions TestAnySession plays")

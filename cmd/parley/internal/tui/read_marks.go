@@ -1,8 +1,8 @@
 package tui
 
 import (
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/event"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/event"
 )
 
 // This file reports which messages were on screen while the user was present. Package attention decides how far that

@@ -3,10 +3,10 @@ package tui
 import (
 	"slices"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
 )
 
 // This file removes message text from the screen once the account can no longer read it. The text may be in a pane, in

@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
 )
 
 func (w *team) loseOps(deleted, told bool) {

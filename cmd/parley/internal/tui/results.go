@@ -7,9 +7,9 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/safe"
 	"parley/realnet/client"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
+	"parley/internal/terminal/event"
 )
 
 func (w *team) marks(word string) {

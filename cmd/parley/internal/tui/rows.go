@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // message is a message and its cached rendering.

@@ -18,18 +18,18 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/colorprofile"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/hideterm"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/render"
 	"parley/internal/sys/onpanic"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/render"
 )
 
 func init() { hideterm.Restore() }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"parley/cmd/parley/internal/profile"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/profile"
+	"parley/internal/terminal/safe"
 )
 
 // The profile stores the drafts and conversation names, so that the user can write before any server responds. It

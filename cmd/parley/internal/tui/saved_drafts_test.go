@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/internal/terminal/profile"
 )
 
 func (w *team) save(list []profile.SavedPlace) error {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	"parley/internal/text/emojiname"
 )
 

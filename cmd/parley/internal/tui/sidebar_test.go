@@ -8,9 +8,9 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/event"
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
 )
 
 // addMany adds conversations whose names have their ids.

@@ -9,7 +9,7 @@ import (
 	"charm.land/lipgloss/v2"
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/safe"
 )
 
 // The styles use only text attributes and the terminal's own palette. No information is conveyed by colour alone.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/cmd/parley/internal/attention"
-	"parley/cmd/parley/internal/event"
 	"parley/core/chat"
+	"parley/internal/terminal/attention"
+	"parley/internal/terminal/event"
 )
 
 // This file computes what is unread and implements the "next unread" key. Package attention makes the decisions, while

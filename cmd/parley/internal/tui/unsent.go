@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
 	"parley/core/chat"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
 )
 
 // This file tracks the user's input that hasn't reached the cluster yet: messages, changes to messages, commands and

@@ -9,9 +9,9 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 )
 
 // Messages, changes and commands that wait are counted, and each is shown. Leaving asks first.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/cmd/parley/internal/cluster"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
 )
 
 // Completion says who is in a user group. Enter asks before a group of many in a large room, and not

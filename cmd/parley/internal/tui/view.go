@@ -8,7 +8,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"parley/cmd/parley/internal/format"
+	"parley/internal/terminal/format"
 )
 
 // layout holds the positions and sizes of the screen's parts. The sidebar is on the left. To its right are the panes,

@@ -8,17 +8,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	hub "parley/core/feed"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 	"parley/realnet/client"
 )
 

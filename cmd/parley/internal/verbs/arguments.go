@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
 )
 
 // takesText is the annotation key for commands whose last arguments are free text. Its value is the usage of the

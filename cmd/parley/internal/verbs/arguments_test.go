@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 )
 
 // A shell variable that is not set is a mistake. It does not stand for the cluster, for the only webhook,

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 func blockCommand(a *app.App) *cobra.Command {

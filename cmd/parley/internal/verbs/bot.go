@@ -5,14 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 	"parley/realnet/trust"
 )
 

@@ -3,10 +3,10 @@ package verbs
 import (
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/check"
 	"parley/cmd/parley/internal/demo"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/problem"
 )
 
 func checkCommand(a *app.App) *cobra.Command {

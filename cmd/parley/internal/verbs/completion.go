@@ -9,12 +9,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
 )
 
 // This file implements shell completion of names, profiles and flag values. Cobra completes commands and flags.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 )
 
 // Commands address a conversation as alice, #ops, ada,bob (a group DM) or #ops:ID (an archived room whose name has been

@@ -8,17 +8,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/internal/overview"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // erasureVerbs are the command table's entries for erasure, moderation (moderate.go) and retention (retention.go).

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
+	"parley/internal/terminal/app"
 )
 
 var (

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/slack/exporter"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
 	"parley/realnet/progress"
 )
 

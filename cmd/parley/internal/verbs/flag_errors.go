@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
 )
 
 // badFlag converts a pflag error into a usage error, with a hint about what the user may have meant.

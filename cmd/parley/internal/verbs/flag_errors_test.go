@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/problem"
 )
 
 // Errors show no internals of cobra, pflag or strconv, and a usage error names the missing argument.

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/textinput"
 	"parley/internal/encodingtest"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/textinput"
 )
 
 // formats are the ways in which people's programs write the same text.

@@ -3,7 +3,7 @@ package verbs
 import (
 	"context"
 
-	"parley/cmd/parley/internal/cluster"
+	"parley/internal/terminal/cluster"
 )
 
 // These messages explain a guest's restricted access.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 )
 
 // commonCommands are the commands in the short help, in the order in which a new user needs them.

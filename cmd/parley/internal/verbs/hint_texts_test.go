@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"parley/cmd/internal/hinttest"
-	"parley/cmd/parley/internal/app"
+	"parley/internal/terminal/app"
 )
 
 const repository = "../../../.."
 
 func checkedProgram() hinttest.Program {
-	return hinttest.Program{Root: newRoot(&app.App{}), Top: repository, Sources: []string{"cmd/parley"}}
+	return hinttest.Program{Root: newRoot(&app.App{}), Top: repository, Sources: []string{"cmd/parley", "internal/terminal"}}
 }
 
 var typedVerb = regexp.MustCompile(`(?:^|\s)(\\[a-z][a-z-]+[a-z])`)

@@ -5,13 +5,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 )
 
 func historyCommand(a *app.App) *cobra.Command {

@@ -6,13 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // A webhook is paused when the user who knows its URL loses access to their account or to its private room.

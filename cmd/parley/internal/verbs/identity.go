@@ -3,9 +3,9 @@ package verbs
 import (
 	"fmt"
 
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/safe"
 )
 
 // describeIdentity returns the output of whoami. waiting is the number of new messages, and upTo is a

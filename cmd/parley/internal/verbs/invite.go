@@ -9,17 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/invites"
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/invites"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
 	"parley/realnet/trust"
 )
 

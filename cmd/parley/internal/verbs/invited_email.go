@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
 )
 
 // answerEmailOffer runs after a user has joined with an invite. If the invite was emailed, it asks whether the address

@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 	"parley/internal/text/when"
 )
 

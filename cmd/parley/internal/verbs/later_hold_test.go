@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/render"
 )
 
 // A held item resumes at its own time. Once that has passed, a recurring reminder resumes at its next occurrence, in

@@ -9,13 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 	"parley/internal/text/when"
 )
 

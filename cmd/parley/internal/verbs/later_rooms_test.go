@@ -3,8 +3,8 @@ package verbs
 import (
 	"testing"
 
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/render"
 )
 
 // The terminal UI puts -- before the text, even if the field is empty.

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/problem"
 )
 
 // --zone wins over TZ. A TZ that names no zone refuses just those times that depend on one.

@@ -3,11 +3,11 @@ package verbs
 import (
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 func listCommand(a *app.App) *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/check"
+	"parley/internal/terminal/app"
 )
 
 // Main runs parley as the current process and exits. It is outside package main so that the end-to-end tests can run

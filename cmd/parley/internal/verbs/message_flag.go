@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strconv"
 
-	"parley/cmd/parley/internal/cluster"
+	"parley/internal/terminal/cluster"
 )
 
 // messageFlag is the value of a flag that takes a message number or "last". The zero value means no message.

@@ -11,14 +11,14 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"parley/cmd/internal/shell"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/editor"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
-	"parley/cmd/parley/internal/textinput"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/editor"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
+	"parley/internal/terminal/textinput"
 	"parley/internal/text/textfile"
 	"parley/realnet/client"
 )

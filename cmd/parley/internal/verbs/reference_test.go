@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"parley/cmd/internal/helppage"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
 	"parley/internal/refpage"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/parley.md anew")
@@ -22,11 +22,11 @@ func TestParleyReference(t *testing.T) {
 	}
 	tree := os.DirFS(repository)
 	for _, name := range helppage.MissingVariables(
-		t, tree, environmentHelp, "cmd/parley", "realnet/client", "realnet/progress",
+		t, tree, environmentHelp, "cmd/parley", "internal/terminal", "realnet/client", "realnet/progress",
 	) {
 		t.Errorf("environmentHelp does not explain %s", name)
 	}
-	for _, name := range helppage.MissingExitCodes(t, tree, exit.Help, "cmd/parley/internal/exit/exit.go", "") {
+	for _, name := range helppage.MissingExitCodes(t, tree, exit.Help, "internal/terminal/exit/exit.go", "") {
 		t.Errorf("exit.Help does not explain %s", name)
 	}
 	refpage.Check(t, repository+"/docs/reference/parley.md",

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/safe"
 )
 
 // A command that revokes access to an account also stops what an intruder may have created with it. This file wraps

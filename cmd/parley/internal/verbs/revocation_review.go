@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // Users who revoke access to their own account know best what they created. At a terminal, they are shown the list and

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/cmd/internal/shell"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
 )
 
 // Some room changes have side effects that aren't obvious. The user is told about them afterwards, and at a terminal is

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/shell"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/event"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/event"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
 )
 
 // A private room is archived when its last member leaves, and then no user can read it. Such a command therefore needs

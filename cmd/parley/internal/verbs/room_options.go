@@ -5,14 +5,14 @@ import (
 	"context"
 	"fmt"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // optionTableEntry completes the command table entry of a command that takes a room and "on" or "off".

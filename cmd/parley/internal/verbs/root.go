@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/problem"
 )
 
 // Run runs parley with these arguments, and returns the exit code.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
 	"parley/internal/text/markup"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/profile"
 )
 
 // slowIndex returns one hit for each search, and stops ten entries further back.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/textinput"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/textinput"
 	"parley/realnet/client"
 )
 

@@ -11,13 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/profile"
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/profile"
 	"parley/realnet/client"
 )
 

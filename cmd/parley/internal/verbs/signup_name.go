@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"strings"
 
-	"parley/cmd/internal/shell"
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/safe"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
 	"parley/internal/text/accountname"
 )
 

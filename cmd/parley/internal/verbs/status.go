@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/exit"
-	"parley/cmd/parley/internal/problem"
-	"parley/cmd/parley/internal/render"
 	"parley/core/session"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/exit"
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/render"
 	"parley/realnet"
 	"parley/realnet/client"
 )

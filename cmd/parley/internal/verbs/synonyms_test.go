@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/hinttest"
-	"parley/cmd/parley/internal/app"
+	"parley/internal/terminal/app"
 )
 
 // Every synonym leads to its command, and so do typos, unless the command is destructive.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
-	"parley/cmd/parley/internal/problem"
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/problem"
 )
 
 // explainTooLarge adds the size of body and the cluster's limit to err, if body exceeds the limit.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/format"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/safe"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/format"
+	"parley/internal/terminal/safe"
 )
 
 // The terminal UI asks for confirmation before a command that revokes access or can't be undone, because its users may

@@ -3,8 +3,8 @@ package verbs
 import (
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/geotag"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/geotag"
 )
 
 // Photos and videos often record where they were taken. That metadata is removed before an upload, unless the user

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/parley/internal/app"
-	"parley/cmd/parley/internal/cluster"
 	"parley/cmd/parley/internal/linemode"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/cluster"
 )
 
 // verb is an entry in the command table: a one-shot command, a line-mode command, or both. TestEveryVerbIsComplete

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"parley/cmd/parley/internal/app"
 	"parley/cmd/parley/internal/linemode"
-	"parley/cmd/parley/internal/render"
 	"parley/core/chat"
+	"parley/internal/terminal/app"
+	"parley/internal/terminal/render"
 )
 
 // lacks says what is wrong with a row of a table.

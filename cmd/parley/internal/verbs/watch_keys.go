@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"parley/cmd/parley/internal/cluster"
-	"parley/cmd/parley/internal/problem"
+	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/problem"
 	"parley/realnet/client"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

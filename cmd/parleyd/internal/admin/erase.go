@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/wire"

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/invites"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/invites"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/trust"

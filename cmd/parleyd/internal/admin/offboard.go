@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/departure"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 )

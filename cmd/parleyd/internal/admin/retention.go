@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 )
 

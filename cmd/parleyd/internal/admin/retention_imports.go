@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/overview"
 	"parley/linearizability/transcribe"
 )
 

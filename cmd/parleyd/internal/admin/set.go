@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/server/exposure"
+	"parley/internal/terminal/overview"
 	"parley/internal/text/settingtext"
 	lin "parley/linearizability"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

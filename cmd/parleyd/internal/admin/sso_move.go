@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 )
 
 // This file handles the effect on linked accounts when the issuer is changed or removed.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/internal/terminal/departure"
 	"parley/realnet"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/overview"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
 	"parley/realnet/trust"

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/departure"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
+	"parley/internal/terminal/departure"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/departure"
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/departure"
+	"parley/internal/terminal/overview"
 	"parley/linearizability/transcribe"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"parley/cmd/internal/overview"
+	"parley/internal/terminal/overview"
 )
 
 // DurationFlag is like pflag's DurationVar, but also accepts days (such as 1d), as the cluster's settings do.

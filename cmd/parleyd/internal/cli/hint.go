@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

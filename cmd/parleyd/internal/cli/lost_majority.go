@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"parley/cmd/internal/shell"
+	"parley/internal/terminal/shell"
 	"parley/realnet/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"parley/cmd/internal/shell"
+	"parley/internal/terminal/shell"
 )
 
 // The Helm chart sets these environment variables.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/cmd/internal/shell"
+	"parley/internal/terminal/shell"
 )
 
 // Hints throughout the code assume a machine with a shell. This file rewrites them for a Kubernetes pod.

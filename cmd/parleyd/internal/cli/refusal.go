@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 
-	"parley/cmd/internal/shell"
 	"parley/core/replica"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/sqlite"
 )

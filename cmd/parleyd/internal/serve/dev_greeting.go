@@ -6,9 +6,9 @@ import (
 	"os/exec"
 	"strings"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/sys/host"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/trust"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/sys/host"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"parley/cmd/internal/shell"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

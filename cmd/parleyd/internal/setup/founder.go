@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/internal/slack/exporter"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -17,7 +17,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/admin"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
@@ -25,6 +24,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/slack/archive"
 	"parley/internal/slack/importer"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/trust"

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/slack/importer"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/overview"
 	"parley/internal/slack/importer"
+	"parley/internal/terminal/overview"
 )
 
 // print writes the human-readable import report. The most important parts, the totals and the invites, come last.

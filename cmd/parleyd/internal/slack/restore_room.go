@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/wire"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/overview"
 )
 
 // restoredAccess specifies who can read a restored room.

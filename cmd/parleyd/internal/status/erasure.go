@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/terminal/overview"
 	"parley/realnet/wire"
 )
 

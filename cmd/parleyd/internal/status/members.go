@@ -11,11 +11,11 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/server/health"
 	"parley/internal/sys/adminsocket"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/schedule"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

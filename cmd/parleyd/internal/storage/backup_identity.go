@@ -14,11 +14,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/terminal/shell"
 )
 
 // backupAccess holds the keys, credentials and options with which a command reads backups. It is stored in the

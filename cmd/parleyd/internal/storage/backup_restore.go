@@ -14,13 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
+	"parley/internal/terminal/shell"
 )
 
 // DataDir describes a data directory for the backup scheduler.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
@@ -20,6 +19,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/terminal/shell"
 )
 
 // checkLocation obtains the credentials or creates the directory, and tests the location. inUse has the URLs of the

@@ -10,11 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/replica"
 	"parley/internal/sys/adminsocket"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"

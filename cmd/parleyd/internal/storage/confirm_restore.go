@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

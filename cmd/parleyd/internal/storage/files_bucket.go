@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 

@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/schedule"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -3,10 +3,10 @@ package storage
 import (
 	"cmp"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 )
 
 // This file describes the changes that a restore finds in later data.

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/cmd/internal/overview"
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/raft"
@@ -23,6 +21,8 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
+	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/backuplog"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/trust"

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/shell"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/localdisk"
 	"parley/internal/sys/disk"
+	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
 )

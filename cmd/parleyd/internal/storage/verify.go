@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/cmd/internal/overview"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"

@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"parley/internal/terminal/problem"
+	"parley/internal/terminal/safe"
+	"parley/realnet/trust"
+)
+
+// ConfirmKey implements trust on first use. If the profile has never contacted a remote server, it shows the server's
+// public key and asks the user to confirm it. Without a terminal, it returns an error whose hint is the parley join
+// command that is equivalent to c.
+func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) error {
+	if s.Settings.Insecure || !slices.ContainsFunc(s.Settings.Servers, s.Keyring.Unknown) {
+		return nil
+	}
+	var p *problem.Error
+	if _, err := s.AnyServer(ctx); !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != trust.UnknownKey {
+		return nil // the next request reports any other error
+	}
+	if !s.StdinIsTerminal() {
+		switch d := s.Profile.Device; {
+		case d.Known() && !d.Over: // already signed in
+		case c.Browser:
+			p.Hint += " --browser"
+		case c.Signup:
+			p.Hint += " --name " + c.Name + passwordFlag
+		default:
+			p.Hint += " --login --name " + c.Name + passwordFlag
+		}
+		return p
+	}
+	fmt.Fprintf(s.Stderr, "This is your first connection to %s. Its key is\n\n  %v\n\n"+
+		"The server operator can see the key with parleyd status. ", safe.Text(p.TLS.Server), p.TLS.Got)
+	if err := s.Confirm(ctx, "Do the keys match?"); err != nil {
+		return err
+	}
+	s.Trust(problem.InvitationTo(p.TLS).ClusterKeys())
+	_, err := s.AnyServer(ctx) // fetches the other servers' keys
+	return err
+}
