@@ -327,8 +327,8 @@ linters:
       - ^internal/sys/disk/lock_other.go$
       - ^internal/sys/disk/lock_unix.go$
       - ^internal/sys/disk/reread_linux.go$
-      - ^internal/policy/arch_test.go$
-      - ^internal/policy/determinism_test.go$
+      - ^internal/testing/policy/arch_test.go$
+      - ^internal/testing/policy/determinism_test.go$
       - ^linearizability/axioms.go$
       - ^linearizability/blocks.go$
       - ^linearizability/brute_test.go$

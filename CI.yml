@@ -46,7 +46,7 @@ jobs:
           cache: false # each step compiles other things, so each has a cache of its own
       - uses: actions/cache@v4
         with:
-          key: ${{ matrix.step }}-${{ hashFiles('**/go.mod', 'internal/proctest/releases.txt') }}
+          key: ${{ matrix.step }}-${{ hashFiles('**/go.mod', 'internal/testing/proctest/releases.txt') }}
           path: |
             ~/go/pkg/mod
             ~/.cache/go-build

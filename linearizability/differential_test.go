@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var (

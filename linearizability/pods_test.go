@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A podPlan is for a history of many worlds that have nothing to do with each other: each with a

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )

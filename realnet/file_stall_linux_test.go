@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/realnettest"
 )

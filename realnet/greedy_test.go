@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )

@@ -8,7 +8,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/sqlite"

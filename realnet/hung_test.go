@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/disk"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/internal/socket"
 	"parley/realnet/realnettest"
 )

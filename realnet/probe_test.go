@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/internal/transport"

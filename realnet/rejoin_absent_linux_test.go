@@ -13,7 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

@@ -12,7 +12,7 @@ import (
 
 	"parley/core/raft"
 	"parley/internal/sys/disk"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
 	"parley/realnet/trust"

@@ -12,8 +12,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/auth/totp"
-	"parley/internal/passkeytest"
-	"parley/internal/tier"
+	"parley/internal/testing/passkeytest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

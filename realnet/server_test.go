@@ -9,7 +9,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/internal/sys/disk"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The ballast really takes room, goes when there is none, and what it held counts as missing until it is

@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/server/latency"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

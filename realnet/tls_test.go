@@ -23,7 +23,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/sys/disk"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"

@@ -19,11 +19,11 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/pushtest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/diary"
-	"parley/realnet/internal/webpush/pushtest"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/sim/plan"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 

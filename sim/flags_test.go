@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"parley/internal/simnames"
 	"parley/internal/sys/revision"
+	"parley/internal/testing/simnames"
 	"parley/sim/plan"
 )
 

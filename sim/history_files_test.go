@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/shrink"
 	"parley/sim/plan"
 )

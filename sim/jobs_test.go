@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/world"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/report"
 	"parley/sim/plan"
 )

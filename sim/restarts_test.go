@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Restarts during another server's silence pause writes no longer than documented, and rollbacks still lose nothing.

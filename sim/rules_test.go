@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"

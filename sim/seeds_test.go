@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/describe"
 	"parley/sim/plan"

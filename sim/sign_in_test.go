@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/report"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"parley/internal/sys/revision"
-	"parley/internal/watchdog"
+	"parley/internal/testing/watchdog"
 )
 
 // runs detects endless loops in the runs of seeds and saved plans. TestMain starts it.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 	"parley/sim/plan"
 )

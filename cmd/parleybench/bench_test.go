@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // connection performs the I/O for a tab's reconnection state machine (package webfailover): its sockets, HTTP requests

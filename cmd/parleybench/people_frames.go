@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"parley/core/chat"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // This file extracts fields from WebSocket frames without parsing their JSON. Real browsers parse frames on their own

@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"parley/core/chat"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // A page simulates one browser tab. It sends the same WebSocket frames as realnet/web/page, at the intervals below. It

@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
-	"parley/internal/oidctest"
+	"parley/internal/testing/oidctest"
 	"parley/realnet"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A mutant that few of the first seeds find is looked for further: by the seed that found it before, which is

@@ -13,7 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/diary"
 	"parley/sim"
 	"parley/sim/plan"

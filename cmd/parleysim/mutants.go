@@ -264,7 +264,7 @@ func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
 func (c *mutantsCommand) try(ctx context.Context, tree string, t *trial) error {
 	m := t.m
 	if m.policy != "" {
-		t.policy, _ = c.lab.red(ctx, tree, "^TestDeterminism$", "./internal/policy")
+		t.policy, _ = c.lab.red(ctx, tree, "^TestDeterminism$", "./internal/testing/policy")
 	}
 	if m.harness() {
 		return c.tryTests(ctx, tree, t, m.expects)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim"
 )
 
@@ -142,7 +142,7 @@ func TestPatchesApply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata", "internal/machinetest/testdata"} {
+	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata", "internal/testing/machinetest/testdata"} {
 		patches, err := findPatches(filepath.Join(root, dir))
 		if len(patches) == 0 {
 			t.Errorf("%s has no patches: %v", dir, err)

@@ -20,7 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // tab is a page in Chromium. Its methods end the test if they fail.

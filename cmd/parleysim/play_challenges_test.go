@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleysim/internal/challenge"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // playedRun is the part of a picture that these tests read.

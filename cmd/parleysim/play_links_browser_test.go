@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // A link on another site opens the playground, which runs and builds nothing until the user clicks.

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Tests of how the page moves, what it tells after a click, and how it looks.

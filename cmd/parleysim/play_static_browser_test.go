@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"parley/cmd/parleysim/internal/challenge"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // writeStaticFolder runs parleysim play --static.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim"
 	"parley/sim/plan"
 )

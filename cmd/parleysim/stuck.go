@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/watchdog"
+	"parley/internal/testing/watchdog"
 	"parley/sim"
 	"parley/sim/plan"
 )

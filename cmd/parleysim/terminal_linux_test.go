@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 )
 
 // A terminal and a pipe get the same report and exit code, whether the run passes or fails.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleystorm/internal/storm"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // These runs in virtual time follow a fixed plan instead of drawing one from a seed.

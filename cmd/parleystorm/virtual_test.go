@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"parley/cmd/parleystorm/internal/storm"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The storm in virtual time: docs/internals/virtual-storm.md. This file runs seeds and reports on them.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 const testDomain = "chat.example.test"

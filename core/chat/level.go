@@ -12,7 +12,7 @@ import (
 // docs/reference/compatibility.md explains the consequences for operators, and CONTRIBUTING.md how to add a level.
 //
 // A level is closed once it has been released, and release 0.8 includes all levels up to Oversight. A new command,
-// field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in realnet/released).
+// field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
 const (
 	// FirstLevel is supported by every version.
 	FirstLevel uint8 = 1

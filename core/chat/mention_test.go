@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat/texttest"
-	"parley/internal/mentiontest"
+	"parley/internal/testing/mentiontest"
 )
 
 // The table of examples says who is mentioned, by a message and by an edit.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The properties that need no model. TestRules in package sim compares what commands do with the model.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/internal/refpage"
+	"parley/internal/testing/refpage"
 	"parley/internal/text/settingtext"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // damaged gives the rows without some percent of them. Some tables are spared.

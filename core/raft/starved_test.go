@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // starve has a cluster work that gets little of its machines: servers stand still again and again, and saves take

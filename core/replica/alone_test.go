@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // alone is a replica that is its own majority, on the reference store. Whatever it asks for happens

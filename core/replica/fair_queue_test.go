@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // greedy is a server with somebody who has said much to himself, and bob, who has said little. What is read from the

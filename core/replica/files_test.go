@@ -12,7 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // folders are the disks of up to three servers, and a bucket. Jobs take no time.

@@ -10,7 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // stored is how far a store has come with a log, and which of its entries are damaged.

@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // trio is three replicas in one goroutine. What is sent arrives, and what is to be saved is saved, at

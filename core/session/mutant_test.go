@@ -3,7 +3,7 @@ package session
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Bugs planted on purpose: judge must see each of them within a few hundred worlds. A check that

@@ -9,7 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

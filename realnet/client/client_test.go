@@ -20,7 +20,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/internal/testport"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"

@@ -6,7 +6,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )
 

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // serverParts lists what a package links of the server and of SQLite. Of the packages below realnet, it

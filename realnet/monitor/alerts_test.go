@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // series has the values of metrics in promtool's notation, one for each minute of half an hour. A key is a metric

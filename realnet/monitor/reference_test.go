@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"parley/internal/refpage"
 	"parley/internal/server/latency"
+	"parley/internal/testing/refpage"
 	"parley/realnet/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/testing/platter"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/proctest"
 	"parley/internal/sys/disk"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // A statement that changes the WAL index on a frozen file system blocks only its own goroutine, and

@@ -13,7 +13,7 @@ import (
 
 	"parley/core/row"
 	"parley/internal/testing/platter"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Both kinds of table, with heads of records of 4 and 8 bytes.

@@ -12,7 +12,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 const childEnv = "PARLEY_SQLITE_KILL_ME"

@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The first two have the same keys.

@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/internal/testing/platter"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var pageFlips = flag.Int("flips", 150, "TestPagesAreReadAsSQLiteDoes flips so many bits, one at a time")

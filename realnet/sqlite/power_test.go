@@ -16,7 +16,7 @@ import (
 	"parley/core/replica/storagetest"
 	"parley/core/row"
 	"parley/internal/testing/platter"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

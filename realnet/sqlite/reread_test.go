@@ -9,7 +9,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

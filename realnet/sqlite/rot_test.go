@@ -11,7 +11,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/testing/platter"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // lockOut begins a write transaction of another program's; what it returns ends it.

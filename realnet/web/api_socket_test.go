@@ -10,7 +10,7 @@ import (
 	"github.com/coder/websocket"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/attentiontest"
+	"parley/internal/testing/attentiontest"
 	"parley/realnet/realnettest"
 )
 

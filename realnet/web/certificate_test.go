@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/encodingtest"
-	"parley/internal/tier"
+	"parley/internal/testing/encodingtest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

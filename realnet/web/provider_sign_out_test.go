@@ -15,7 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/auth/openid"
-	"parley/internal/oidctest"
+	"parley/internal/testing/oidctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

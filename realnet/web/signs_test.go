@@ -14,7 +14,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var rollbacksFlag = flag.String("rollbacks", tier.Size("quick", "all"), "how much TestRollbacks explores: quick or all")

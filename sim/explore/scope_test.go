@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var (

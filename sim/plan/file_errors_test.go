@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // An error in a plan's JSON names its line and its cause, whichever line ends the file has.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/tier"
-	"parley/internal/webfailover"
+	"parley/internal/testing/tier"
+	"parley/internal/testing/webfailover"
 )
 
 var (
@@ -321,7 +321,7 @@ func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	if err := firstDrift(connectionSource(), max(*seeds/12, 1)); err != nil {
-		t.Errorf("%v\nChange internal/webfailover together with the page, or benchmarks and worlds run other rules.", err)
+		t.Errorf("%v\nChange internal/testing/webfailover together with the page, or benchmarks and worlds run other rules.", err)
 	}
 }
 

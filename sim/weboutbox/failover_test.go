@@ -13,7 +13,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 func failoverSource() string {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dop251/goja"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000),

@@ -41,7 +41,7 @@ func main() {
 
 // incompatible returns apidiff's messages about the names that the manual shows, sorted.
 func incompatible(oldDir, newDir, manual string) ([]string, error) {
-	before, err := load(oldDir, "GOFLAGS=-buildvcs=false") // as internal/proctest builds it, so Go compiles it once
+	before, err := load(oldDir, "GOFLAGS=-buildvcs=false") // as internal/testing/proctest builds it, so Go compiles it once
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", oldDir, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"parley/internal/refpage"
+	"parley/internal/testing/refpage"
 )
 
 // The help repeats a flag's description in every command that has the flag. The page describes a widely shared flag

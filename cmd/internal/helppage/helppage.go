@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"parley/internal/refpage"
+	"parley/internal/testing/refpage"
 )
 
 // pageWriter accumulates a reference page and the problems found while writing it.

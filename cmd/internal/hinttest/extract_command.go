@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var placeholder = regexp.MustCompile(`'[^']*'|\b[A-Z][A-Z_:]+\b`)

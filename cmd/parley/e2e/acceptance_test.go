@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Every flag that takes a message number also takes "last", which keeps its meaning when a key is used again.

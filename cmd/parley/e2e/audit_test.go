@@ -14,7 +14,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

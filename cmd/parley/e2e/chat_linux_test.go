@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Ada leaves, and comes back to what was written meanwhile: counted, with times, once. Tab finds bob, her

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Stars, closed conversations and saved messages can be seen and changed by commands, and in line mode.

@@ -7,7 +7,7 @@ import (
 
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 

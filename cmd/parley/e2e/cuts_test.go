@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // At a terminal, the list of invites has headings and addresses, and joining asks whether the address is the user's.

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/mailtest"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

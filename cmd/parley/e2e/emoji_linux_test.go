@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // At a terminal, Tab completes the verb's words, the path, and then the new emoji's name.

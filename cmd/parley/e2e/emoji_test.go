@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/geotagtest"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/geotagtest"
+	"parley/internal/testing/tier"
 )
 
 // squarePNG differs for each side.

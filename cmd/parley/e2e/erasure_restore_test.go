@@ -13,7 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

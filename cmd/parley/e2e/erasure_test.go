@@ -15,7 +15,7 @@ import (
 	"parley/core/session"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

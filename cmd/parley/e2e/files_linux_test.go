@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // At a terminal, files are sent with Tab's help, shown with their size, and saved where parley was started.

@@ -16,10 +16,10 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/geotagtest"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/geotagtest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 )

@@ -15,7 +15,7 @@ import (
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/profile"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

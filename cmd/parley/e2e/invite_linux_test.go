@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

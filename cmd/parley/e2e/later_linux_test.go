@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The full screen schedules a draft and sends it from the list. A reminder rings, counts in the title,

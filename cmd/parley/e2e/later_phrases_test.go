@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A reminder's time can follow its text, name a zone and skip weeks. A status can end today.

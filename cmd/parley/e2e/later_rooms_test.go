@@ -6,7 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // bobReminds has Bob set a daily reminder in Ada's room, and returns its ID.

@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/session"
 	"parley/internal/terminal/profile"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // leaveInOutbox stores commands as a process does that ends before they are answered.

@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/terminal/profile"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

@@ -13,10 +13,10 @@ import (
 	"time"
 	"unsafe"
 
-	"parley/internal/proctest"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // sitter is parley at a terminal of its own, and a person who types and reads.

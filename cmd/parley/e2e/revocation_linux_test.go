@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // changePassword types the current password, and the same one again as the new password.

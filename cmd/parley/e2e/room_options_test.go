@@ -5,7 +5,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // An owner limits who writes, and an administrator has newcomers join. Each refusal says why.

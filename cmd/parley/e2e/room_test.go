@@ -14,7 +14,7 @@ import (
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/profile"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 )
 

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/profile"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Every way to show what has waited in the inbox has the texts that may be shown now, though a long queue

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // step is a command, its exit code, and a regular expression for all that it prints. With ! before it,

@@ -13,7 +13,7 @@ import (
 	"unsafe"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/realnet/realnettest"
 )
 

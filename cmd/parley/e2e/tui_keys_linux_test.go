@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Changed keys, another layout, links, files, the editor and questions, with the real terminal and programs.

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/proctest"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // An administrator makes a user group, and lets a bot rotate its members. Each refusal names its cause,

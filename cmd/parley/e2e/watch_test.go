@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Confirmations, notes, errors and hints have the same wording at a terminal and in a pipe.

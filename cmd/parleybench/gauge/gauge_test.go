@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Quantiles are within three digits of the truth, and nothing is lost above the longest.

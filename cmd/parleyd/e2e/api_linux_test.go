@@ -18,8 +18,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

@@ -17,7 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

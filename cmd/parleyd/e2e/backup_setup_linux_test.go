@@ -17,8 +17,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

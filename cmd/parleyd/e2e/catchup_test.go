@@ -16,7 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/session"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )

@@ -16,8 +16,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -16,9 +16,9 @@ import (
 	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/proctest"
 	"parley/internal/sys/adminsocket"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

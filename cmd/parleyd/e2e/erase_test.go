@@ -10,8 +10,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

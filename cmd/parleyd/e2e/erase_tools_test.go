@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 

@@ -23,7 +23,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/slack/exporter"
 	"parley/internal/testing/slacktest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

@@ -10,8 +10,8 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/auth/totp"
-	"parley/internal/passkeytest"
-	"parley/internal/tier"
+	"parley/internal/testing/passkeytest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -18,7 +18,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

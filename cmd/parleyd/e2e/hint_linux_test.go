@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

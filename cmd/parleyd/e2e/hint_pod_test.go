@@ -7,7 +7,7 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // podEnvironment is what the Helm chart gives to a pod.

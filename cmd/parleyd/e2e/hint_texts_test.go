@@ -10,7 +10,7 @@ import (
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/program"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 func checkedProgram() hinttest.Program {

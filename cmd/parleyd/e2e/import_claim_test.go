@@ -7,8 +7,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
-	"parley/internal/oidctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/tier"
 )
 
 // With --claim-by-email, also on a repeated import, a verified address that only one person has claims the account. The

@@ -10,9 +10,9 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/internal/testing/slacktest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 

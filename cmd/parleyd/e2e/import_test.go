@@ -10,7 +10,7 @@ import (
 	"testing/fstest"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A server serves, and ends when it is told to, while nobody reads its log, and after whoever did has gone.

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/mailtest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -11,8 +11,8 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/internal/mailtest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

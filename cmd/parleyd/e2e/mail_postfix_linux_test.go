@@ -11,9 +11,9 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/mailtest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/internal/mailtest"
+	"parley/internal/testing/mailtest"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )

@@ -20,8 +20,8 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/mailtest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/mailtest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // At a terminal, mail set and mail test say what they are waiting for, and succeed once the relay responds. Only

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/monitor"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"

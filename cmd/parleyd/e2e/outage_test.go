@@ -20,8 +20,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // As with sudo -u in a home directory: each command that takes a path says that its user may not enter

@@ -11,7 +11,7 @@ import (
 
 	"parley/cmd/parleyd/internal/program"
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

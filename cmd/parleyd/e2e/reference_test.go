@@ -8,7 +8,7 @@ import (
 	"parley/cmd/internal/helppage"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/program"
-	"parley/internal/refpage"
+	"parley/internal/testing/refpage"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/parleyd.md anew")

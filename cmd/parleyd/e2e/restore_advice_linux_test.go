@@ -7,8 +7,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/objstore/bucket/buckettest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // Without credentials, every way of reading a bucket names the file to create, even before its directory exists.

@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"

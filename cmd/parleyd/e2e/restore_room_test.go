@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/oidctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/tier"
 )
 
 // Only turning SSO off lets passwords work again. A provider that has moved keeps accounts and requirement.

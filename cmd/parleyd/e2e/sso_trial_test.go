@@ -9,8 +9,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/oidctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/status"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

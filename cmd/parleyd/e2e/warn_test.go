@@ -6,7 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

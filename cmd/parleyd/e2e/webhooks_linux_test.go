@@ -24,8 +24,8 @@ import (
 
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )

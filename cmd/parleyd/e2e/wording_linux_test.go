@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 )
 
 // A message is the same at a terminal and in a pipe.

@@ -17,8 +17,8 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/internal/encodingtest"
-	"parley/internal/oidctest"
+	"parley/internal/testing/encodingtest"
+	"parley/internal/testing/oidctest"
 )
 
 type (

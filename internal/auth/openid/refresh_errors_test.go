@@ -7,7 +7,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"parley/core/chat"
-	"parley/internal/oidctest"
+	"parley/internal/testing/oidctest"
 )
 
 // Every error is a refusal, but a time-out and 429. Only words that leave no doubt make it an expiry, or a departure.

@@ -6,7 +6,7 @@ import (
 
 	"filippo.io/age"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // A text that is nearly a key works, or its error says what it is. No error repeats a key.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"parley/internal/server/remembered"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // No backup goes below an empty mount point. A disk that is mounted over the folder gets backups, with a warning.

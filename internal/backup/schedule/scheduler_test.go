@@ -17,8 +17,8 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/backup/localdisk"
-	"parley/internal/proctest"
 	"parley/internal/server/remembered"
+	"parley/internal/testing/proctest"
 	"parley/realnet"
 	"parley/realnet/backup"
 )

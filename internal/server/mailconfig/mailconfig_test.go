@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/encodingtest"
-	"parley/internal/mailtest"
 	"parley/internal/server/mailconfig"
+	"parley/internal/testing/encodingtest"
+	"parley/internal/testing/mailtest"
 )
 
 // A password is the same in every supported encoding, and anything but one line of text is rejected.

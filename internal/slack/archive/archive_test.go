@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 type files map[string]string

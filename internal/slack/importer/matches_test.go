@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // Comments and Excel's line about the separator are skipped, however an editor or a spreadsheet writes them.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var seeds = flag.Int("seeds", tier.Size(15, 300), "how many random exports to import")

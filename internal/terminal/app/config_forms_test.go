@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // In the config file the case of a flag does not count, and a comment may follow any value but a path.

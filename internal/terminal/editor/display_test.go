@@ -11,7 +11,7 @@ import (
 
 	"github.com/clipperhouse/displaywidth"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // tube is a terminal: it obeys the few sequences that display sends, as a VT100 would, wide characters

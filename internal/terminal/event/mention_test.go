@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/mentiontest"
+	"parley/internal/testing/mentiontest"
 )
 
 // The server's word decides whether a message mentions its reader. Without it, the terminal guesses as the page does.

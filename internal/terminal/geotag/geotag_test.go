@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"parley/internal/geotagtest"
+	"parley/internal/testing/geotagtest"
 )
 
 func without(t *testing.T, file []byte) ([]byte, bool) {

@@ -5,7 +5,7 @@ package markup
 import (
 	"testing"
 
-	"parley/internal/mentiontest"
+	"parley/internal/testing/mentiontest"
 )
 
 // The server's word decides whether a message mentions its reader. Without it, the page guesses as the terminal does.

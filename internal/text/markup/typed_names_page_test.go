@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/internal/mentiontest"
+	"parley/internal/testing/mentiontest"
 )
 
 func inPage(t testing.TB) client {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/mentiontest"
+	"parley/internal/testing/mentiontest"
 )
 
 // client gives Sent and Told of a mentiontest.Mention.

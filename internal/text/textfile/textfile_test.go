@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // Each encoding and each line ending gives the same text.

@@ -13,7 +13,7 @@ import (
 	"github.com/dop251/goja"
 
 	"parley/core/chat"
-	"parley/internal/whentest"
+	"parley/internal/testing/whentest"
 )
 
 // outcome is all that a parser makes of a text, both as a time and as a whole reminder.

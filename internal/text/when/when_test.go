@@ -12,7 +12,7 @@ import (
 	_ "time/tzdata"
 
 	"parley/core/chat"
-	"parley/internal/whentest"
+	"parley/internal/testing/whentest"
 )
 
 func nowOf(t testing.TB, m whentest.Moment) time.Time {

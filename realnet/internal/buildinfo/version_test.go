@@ -3,7 +3,7 @@ package buildinfo
 import (
 	"testing"
 
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 )
 
 // A tag names a build. Other builds are named after the next release, with their commit or their build ID.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // What a server of root's writes while it runs belongs to the directory's owner at once: it may be killed. A link does

@@ -9,7 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/mailtest"
+	"parley/internal/testing/mailtest"
 )
 
 var secret = Secret("the cluster's secret")

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/internal/mailtest"
 	"parley/internal/server/mailconfig"
+	"parley/internal/testing/mailtest"
 )
 
 const (

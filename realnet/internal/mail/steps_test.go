@@ -13,9 +13,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/mailtest"
 	"parley/internal/server/mailconfig"
 	"parley/internal/sys/host"
+	"parley/internal/testing/mailtest"
 )
 
 // scriptedRelay is an in-memory network whose only server misbehaves at one step of the session.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/passkeytest"
+	"parley/internal/testing/passkeytest"
 )
 
 const (

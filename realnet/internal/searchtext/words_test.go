@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Matches covers what the index finds, with its marks and signs, and nothing else.

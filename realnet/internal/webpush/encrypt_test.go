@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
-	"parley/realnet/internal/webpush/pushtest"
+	"parley/internal/testing/pushtest"
+	"parley/internal/testing/tier"
 )
 
 // The example of RFC 8291, section 5 and appendix A.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"parley/core/replica"
-	"parley/realnet/internal/webpush/pushtest"
+	"parley/internal/testing/pushtest"
 )
 
 // No test here sends to anything but its own servers on loopback.

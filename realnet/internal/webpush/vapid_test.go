@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/realnet/internal/webpush/pushtest"
+	"parley/internal/testing/pushtest"
 )
 
 const service = "https://push.example.net"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Somebody with too many devices gets in. He is asked before he adds a guest, the others see that guest,

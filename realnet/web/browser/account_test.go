@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The link that dev prints makes an administrator. Her links work in a browser and in parley join, and

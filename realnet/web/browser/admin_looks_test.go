@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // troubledCluster is what /api/cluster says of files, backups and certificates in trouble. The dates are filled in.

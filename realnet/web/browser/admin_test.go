@@ -12,7 +12,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/oidctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/tier"
 )
 
 // personalInvite returns the NAME.CODE of a new one.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var axePath = flag.String("axe", os.Getenv("PARLEY_AXE"),

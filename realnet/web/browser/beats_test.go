@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // watchSockets notes new sockets. It makes searches hang, so that only the word of a standby can move the page.

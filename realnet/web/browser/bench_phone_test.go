@@ -16,7 +16,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 )
 
 // slowLine returns an address that leads to url with round trips of 150 ms, and 1.6 Mbit/s for each connection.

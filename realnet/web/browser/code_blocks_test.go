@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // colouredCode renders a code block, and returns its text with each token in brackets.

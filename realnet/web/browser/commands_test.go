@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Typing a slash lists the commands, each command does its job, and any text can still be sent as text.

@@ -17,9 +17,9 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/oidctest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A first message to somebody who is then deleted has no conversation to open. Its row still shows the

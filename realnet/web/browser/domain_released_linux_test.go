@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // A server keeps the domain and the certificates that a release got, and serves them while the CA is

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 const pebbleManagement = "https://ca.chat.example.test:15000"

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"testing"
 
-	"parley/internal/oidctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/tier"
 )
 
 // While the provider refuses everybody, people go on talking. An administrator sees who is in doubt, and signs one out.

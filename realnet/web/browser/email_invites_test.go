@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/mailtest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 )
 
 // With only the keyboard, an administrator finds an undelivered invite and revokes it, and resends another. Its

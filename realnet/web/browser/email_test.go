@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/mailtest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 )
 
 // startRelay turns email on, with links to the first server.

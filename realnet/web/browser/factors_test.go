@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/cdproto/webauthn"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // openWays opens Settings and Signing in, and clicks on from there.

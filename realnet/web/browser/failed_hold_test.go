@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // failHolds makes the server reject this tab's holds, by changing the account in each to one that doesn't exist. The

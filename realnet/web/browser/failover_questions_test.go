@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

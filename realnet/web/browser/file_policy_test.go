@@ -5,7 +5,7 @@ package browser
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Under its sandbox policy, a picture still shows in a tab of its own, and sound still plays there. The page loads both

@@ -16,7 +16,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/coder/websocket/wsjson"
 
-	"parley/realnet/internal/webpush/pushtest"
+	"parley/internal/testing/pushtest"
 	"parley/realnet/realnettest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/chat/texttest"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // asSeen renders a text, and writes the elements as the table of examples does. It gives a label's whole address, of

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // beginForward opens the dialog for a message, and chooses the recipient whose name begins with to.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 

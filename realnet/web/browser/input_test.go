@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The page takes an invite that mail has wrapped, and highlights what the index has found.

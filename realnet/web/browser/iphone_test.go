@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // An installed page hands a file to the share sheet, and asks for another tap if the first has expired.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/mailtest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/tier"
 )
 
 // These tests check that the web app acts on what the user enters, or says why it doesn't.

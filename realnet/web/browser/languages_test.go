@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The key for a style takes the selected word in any script, and a second press undoes it. Keys work on any layout.

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 const scheduledItems = "(await importFile('parts/later/items.js')).allItems()"

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A reminder is typed as one line, an early hour is asked about, and a change keeps the reminder's zone and weeks.

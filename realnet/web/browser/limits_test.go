@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The page names the limit that refuses something. It leaves the rooms of one inviter, and archives those

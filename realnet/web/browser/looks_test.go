@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var shots = flag.String("shots", "", "directory for the screenshots of TestLooks")

@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // internet is a bridge inside the network of .ci/isolate, with a DNS server and a CA. Machines are

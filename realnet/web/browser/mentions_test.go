@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Replies notify followers and those mentioned. With "Mentions only", @channel, @here and a quoted reply do too. The

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The names that .ci/isolate provides. Each server also has one below sharedName.

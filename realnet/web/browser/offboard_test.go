@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // The page says what a suspension stops, and shows it afterwards. Offboarding hands the room and the webhook over.

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // canResume waits until the page could start without a connection, with a conversation in its list.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // ignoresStylesOf checks that some elements, and all within them, look the same with and without the

@@ -5,7 +5,7 @@ package browser
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // recordBlobs records the type of each blob that a tab opens or saves. Not every browser under test has a PDF viewer.

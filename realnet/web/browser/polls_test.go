@@ -9,7 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // hasVotes waits for the count of each option. A * marks the user's own vote.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/oidctest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/oidctest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 

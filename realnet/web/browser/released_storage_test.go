@@ -16,8 +16,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 
@@ -55,7 +55,7 @@ func checkStoredBrowser(t *testing.T, dir string) *tab {
 }
 
 // startStoredServers runs today's servers on a release's data, and returns the directory with all that it has stored.
-// Their addresses cannot be chosen. It first takes the port that the tests of realnet/released hold as a lock.
+// Their addresses cannot be chosen. It first takes the port that the tests of internal/testing/released hold as a lock.
 func startStoredServers(t *testing.T, r proctest.Release, lockPort int) (dir string) {
 	program(t, "parleyd") // so that no other test waits for the build
 	dir = r.Data(t)

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/cdproto/page"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // heldFrames keeps back what the page sends, until a test passes it on. Probes pass, so that the page keeps its socket.

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/mailtest"
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/mailtest"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // believesLevel makes the tab behave as if the cluster were at an earlier feature level.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // An administrator finds a room with the filter, and sets its options. A newcomer is in it, sees the team's new name at

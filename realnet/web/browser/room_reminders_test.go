@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Offboarding lists a room's reminder and an emptied group. The administrator takes the reminder over with the text

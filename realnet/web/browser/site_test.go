@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 var secret = chat.Where{Name: "#secret"}

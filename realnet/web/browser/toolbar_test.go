@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // Each button of the toolbar formats the selection. The toolbar works by keyboard, is in every composer, and stays

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A name in any script reaches its person, or the page asks or warns. A room's name ends where the script changes.

@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // laterServer stands between the page and its WebSocket, and plays a server of a later version. Before each frame it

@@ -9,8 +9,8 @@ import (
 
 	"github.com/chromedp/cdproto/network"
 
-	"parley/internal/proctest"
-	"parley/internal/tier"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 func (p *tab) version() string { return value[string](p, "document.documentElement.dataset.version") }

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/internal/geotagtest"
-	"parley/internal/tier"
+	"parley/internal/testing/geotagtest"
+	"parley/internal/testing/tier"
 )
 
 // What servers get of a photo or a video has no location, and the same length, pixels, orientation and camera. Other

@@ -26,8 +26,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
-	"parley/internal/geotagtest"
-	"parley/internal/tier"
+	"parley/internal/testing/geotagtest"
+	"parley/internal/testing/tier"
 )
 
 // diskFile is a file that a user has.

@@ -3,7 +3,7 @@ package bootstrapsearch
 import (
 	"testing"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 func searchAll(t *testing.T, scopes ...Scope) {

@@ -8,7 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // gateway models the server side of the tabs' connections, as implemented in realnet's web gateway.

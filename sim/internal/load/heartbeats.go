@@ -6,7 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's

@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // chatState is a tab's state for the calls and the feed on its socket. The intervals in this file are those of the real

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/core/replica"
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"

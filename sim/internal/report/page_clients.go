@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 	lin "parley/linearizability"
 	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"

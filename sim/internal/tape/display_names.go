@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/simnames"
+	"parley/internal/testing/simnames"
 )
 
 // Name returns the display name of a server or client, such as n1 or ada.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"

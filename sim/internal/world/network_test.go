@@ -8,7 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )

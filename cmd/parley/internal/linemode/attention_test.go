@@ -11,13 +11,13 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/attentiontest"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/attention"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/profile"
+	"parley/internal/testing/attentiontest"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )

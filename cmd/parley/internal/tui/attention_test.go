@@ -13,12 +13,12 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/attentiontest"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/attention"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/profile"
+	"parley/internal/testing/attentiontest"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
-	"parley/internal/encodingtest"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/textinput"
+	"parley/internal/testing/encodingtest"
 )
 
 // formats are the ways in which people's programs write the same text.

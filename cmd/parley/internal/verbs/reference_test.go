@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"parley/cmd/internal/helppage"
-	"parley/internal/refpage"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
+	"parley/internal/testing/refpage"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/parley.md anew")

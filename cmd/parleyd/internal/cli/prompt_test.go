@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 // A file with a password is read as parley reads it, however it was saved.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/proctest"
+	"parley/internal/testing/proctest"
 	"parley/realnet/realnettest"
 )
 

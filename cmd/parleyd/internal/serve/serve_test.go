@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/proctest"
 	"parley/internal/sys/host"
+	"parley/internal/testing/proctest"
 	"parley/realnet/realnettest"
 )
 

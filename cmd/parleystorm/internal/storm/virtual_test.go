@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/internal/tier"
+	"parley/internal/testing/tier"
 )
 
 // A seed always gives the same plan, with a few kinds. Over many seeds every kind is drawn but those that are off, and

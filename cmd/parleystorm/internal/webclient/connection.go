@@ -13,7 +13,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 	"parley/realnet/wire"
 )
 

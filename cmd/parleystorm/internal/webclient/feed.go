@@ -5,7 +5,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 	"parley/realnet/client"
 	"parley/realnet/wire"
 )

@@ -1,5 +1,5 @@
 // Package webclient emulates the web app without a browser. It signs in over HTTP, maintains a WebSocket according to
-// internal/webfailover, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
+// internal/testing/webfailover, and numbers and retries commands like realnet/web/page/net/outbox.js. Callers use it like a
 // client.Client.
 //
 // It also acts as a checker: Run fails wherever the real web app would sign out, reload or report that something was
@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"parley/core/session"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 	"parley/realnet/client"
 )
 

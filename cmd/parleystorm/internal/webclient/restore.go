@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 )
 
 // ReloadAfterRestore does what the web app does when it finds a restored cluster: it reloads under the shared name and

@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/webfailover"
+	"parley/internal/testing/webfailover"
 	"parley/realnet/client"
 	"parley/realnet/wire"
 )

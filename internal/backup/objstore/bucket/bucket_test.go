@@ -24,7 +24,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"parley/internal/backup/objstore"
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
-	"parley/internal/encodingtest"
+	"parley/internal/testing/encodingtest"
 	"parley/realnet/slack"
 )
 

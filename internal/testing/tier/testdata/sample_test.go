@@ -1,0 +1,12 @@
+package sample
+
+import (
+	"testing"
+
+	"parley/internal/testing/tier"
+)
+
+func TestPlain(t *testing.T)   { t.Log("size", tier.Size(1, 2)) }
+func TestSlow(t *testing.T)    { tier.Slow(t) }
+func TestNightly(t *testing.T) { tier.Nightly(t, "disks") }
+func TestTool(t *testing.T)    { tier.Tool(t, "no-such-program") }

@@ -1,0 +1,31 @@
+package tier_test
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parley/internal/testing/tier"
+)
+
+// The go command runs the sample's tests as their tiers say.
+func TestTagsChooseTiers(t *testing.T) {
+	tier.Slow(t)
+	for _, c := range []struct{ ci, flags, want string }{
+		{"", "-run=.", "size 1, PASS: TestPlain, SKIP: TestSlow, SKIP: TestNightly, SKIP: TestTool"},
+		{"", "-tags=slow", "size 1, PASS: TestPlain, PASS: TestSlow, SKIP: TestNightly, SKIP: TestTool"},
+		{"true", "-tags=other,nightly", "size 2, PASS: TestPlain, PASS: TestSlow, PASS: TestNightly, FAIL: TestTool"},
+		{"", "-run=Slow|^TestNightly$", "SKIP: TestSlow, PASS: TestNightly"},
+	} {
+		cmd := exec.Command("go", "test", "-v", "-vet=off", "-count=1", "-tags=", c.flags, "./testdata")
+		cmd.Env = append(os.Environ(), "CI="+c.ci)
+		out, _ := cmd.CombinedOutput() // the output tells
+		if got := strings.Join(
+			regexp.MustCompile(`size \d|[A-Z]{4}: \w+`).FindAllString(string(out), -1), ", ",
+		); got != c.want {
+			t.Errorf("CI=%s go test %s:\n%s\nwant %s", c.ci, c.flags, out, c.want)
+		}
+	}
+}
