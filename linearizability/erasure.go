@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file models erasure, as specified in core/chat/rules/erasure.md: removing and reporting a message, deleting a
+// This file models erasure, as specified in docs/internals/rules/erasure.md: removing and reporting a message, deleting a
 // room, and erasing an account. A message whose text was erased is treated like one that its author deleted.
 // retention.go models messages that expire.
 

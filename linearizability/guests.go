@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file models guest accounts, as specified in core/chat/rules/conversations.md.
+// This file models guest accounts, as specified in docs/internals/rules/conversations.md.
 //
 // A history does not record which invite a sign-up used. Once a guest invite exists, a new account's role is therefore
 // unknown, and so is its membership of the rooms that new users join automatically. The model treats the account as a

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file models retention, as specified in core/chat/rules/erasure.md. The leader erases old messages automatically,
+// This file models retention, as specified in docs/internals/rules/erasure.md. The leader erases old messages automatically,
 // so no call represents their expiry. The model learns that a message expired from the first response that shows it,
 // and then requires a cause: a retention period that applied at a time when the message could have been that old. After
 // that, the message must never reappear. The model does not check how soon a message expires.

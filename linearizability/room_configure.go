@@ -12,7 +12,7 @@ import (
 )
 
 // This file models room names, renames, unarchiving and shared history, as specified in
-// core/chat/rules/conversations.md.
+// docs/internals/rules/conversations.md.
 
 const (
 	maxRoomName    = 80 // in characters, excluding '#'

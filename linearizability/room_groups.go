@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file models group DMs, as specified in core/chat/rules/conversations.md. A group DM is a private room without
+// This file models group DMs, as specified in docs/internals/rules/conversations.md. A group DM is a private room without
 // owners. Its name is the sorted, comma-separated list of its members' case-folded names.
 
 const (

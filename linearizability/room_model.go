@@ -2,7 +2,7 @@ package linearizability
 
 import "slices"
 
-// This file models rooms, edits and read marks, as specified in core/chat/rules/rooms.md. The model has no clock, so it
+// This file models rooms, edits and read marks, as specified in docs/internals/rules/rooms.md. The model has no clock, so it
 // does not verify E_TOO_LATE.
 
 const (

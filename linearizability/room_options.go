@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file models the room options owners-only and auto-join, as specified in core/chat/rules/conversations.md.
+// This file models the room options owners-only and auto-join, as specified in docs/internals/rules/conversations.md.
 
 // Kinds of OpRoom that set room options. The response has the Seq of the room's last message. For the first two kinds,
 // that message is a notice if anything changed. An Operator sends the last two as kinds of OpAdmin, with Room.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file models threads, as specified in core/chat/rules/conversations.md. A reply is a message in its conversation
+// This file models threads, as specified in docs/internals/rules/conversations.md. A reply is a message in its conversation
 // that refers to a root message. For reactions, pins, follows and thread read marks, the model checks only who may send
 // the command for which message.
 

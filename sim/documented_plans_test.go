@@ -24,18 +24,18 @@ var documentedPlans = map[string][]func(*testing.T, *Case){
 		}
 		wantAcknowledged(t, c, 1)
 	}},
-	"docs/members.md": {func(t *testing.T, c *Case) {
+	"../docs/internals/simulator/members.md": {func(t *testing.T, c *Case) {
 		if c.Result.Stats.Marks[raisedInChaos] == 0 || c.Result.Plan.Faults[0].Arg >= uint64(chat.NewestLevel) {
 			t.Errorf("the cluster is not upgraded: %v", c.Result.Stats.Marks)
 		}
 		wantAcknowledged(t, c, 2)
 	}},
-	"docs/people.md": {func(t *testing.T, c *Case) {
+	"../docs/internals/simulator/people.md": {func(t *testing.T, c *Case) {
 		if sizes := c.Result.Plan.Knobs.Sizes; sizes.KeptPosts != 2 || sizes.KeptNumbers != 3 {
 			t.Errorf("sizes: %+v", sizes)
 		}
 	}},
-	"docs/load.md": {func(t *testing.T, c *Case) {
+	"../docs/internals/simulator/load.md": {func(t *testing.T, c *Case) {
 		if s := c.Result.Stats; s.Faults[plan.Crash] != 1 || s.Elections == 0 || s.Acknowledged == 0 { // excludes set-up
 			t.Errorf("no failover under load: %v", c.Result.String())
 		}
@@ -66,7 +66,7 @@ func wantAcknowledged(t *testing.T, c *Case, n int) {
 func TestDocumentedPlans(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	pages, err := filepath.Glob("docs/*.md")
+	pages, err := filepath.Glob("../docs/internals/simulator/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// Erasure removes content from responses immediately, and from the servers' disks shortly afterwards. rules/erasure.md
+// Erasure removes content from responses immediately, and from the servers' disks shortly afterwards. docs/internals/rules/erasure.md
 // specifies what each command erases.
 //
 // A single entry cannot delete the rows of a large room. The transaction would block the log, and Apply does not know

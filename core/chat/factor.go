@@ -7,7 +7,7 @@ import (
 )
 
 // This file adds, removes and lists 2FA methods: authenticator apps (RFC 6238) and passkeys. An account's first factor
-// comes with recovery codes. factor_proof.go decides whether a code or signature is accepted, and rules/factors.md
+// comes with recovery codes. factor_proof.go decides whether a code or signature is accepted, and docs/internals/rules/factors.md
 // specifies the rules.
 
 // The errors for changes to second factors.

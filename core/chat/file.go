@@ -10,7 +10,7 @@ import (
 )
 
 // An attachment consists of a row in this package and content on the servers' disks or in a bucket. Apply never sees
-// the content: the leader reports when it is durable. core/replica/file-safety.md describes the protocol.
+// the content: the leader reports when it is durable. docs/internals/rules/file-safety.md describes the protocol.
 //
 // file_upload.go takes a file from reservation to the stored state. file_message.go attaches it to a message or profile
 // and checks read access. bucket.go configures object storage, and file_rows.go defines the tables.

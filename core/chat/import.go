@@ -10,7 +10,7 @@ import (
 )
 
 // An import copies accounts (import_account.go) and conversations from another chat system. Only operators can submit
-// its commands. rules/imports.md specifies the rules.
+// its commands. docs/internals/rules/imports.md specifies the rules.
 //
 // An import can take a million entries. It has to run alongside live traffic and survive crashes of the importer and
 // the servers, without duplicating messages or exposing a half-imported conversation.

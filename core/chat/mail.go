@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 )
 
-// This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them. rules/email.md
+// This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them. docs/internals/rules/email.md
 // specifies the rules.
 
 // Mail provides access to the email state of a State.

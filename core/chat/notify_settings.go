@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 )
 
-// This file stores what an account wants to be notified about, and when (see rules/notifications.md). Clients apply
+// This file stores what an account wants to be notified about, and when (see docs/internals/rules/notifications.md). Clients apply
 // these settings too. The rest of the feature is in:
 //
 //   - web_push.go: the cluster's key and the allowed push services.

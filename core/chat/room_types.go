@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file defines the names, limits, events and summaries of rooms. rules/rooms.md specifies the rules.
+// This file defines the names, limits, events and summaries of rooms. docs/internals/rules/rooms.md specifies the rules.
 
 // Where identifies a conversation by ID, or by Name if ID is 0. Name is "#room", an account name or a group DM (see
 // IsGroup). Archived rooms and conversations with deleted accounts can be identified only by ID.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see rules/later.md). Only
+// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see docs/internals/rules/later.md). Only
 // its author can see it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go contain
 // the author's commands, and scheduled_fire.go the leader's. scheduled_due.go tells the leader what is due, and
 // scheduled_rows.go stores the items.

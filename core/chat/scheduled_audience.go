@@ -11,7 +11,7 @@ import (
 
 // Scheduled messages and posts by bots and webhooks are sent unattended. From feature level Safeguards on, either
 // everyone whom they mention is notified as their settings allow, or a responsible user is told why not (see
-// rules/later.md).
+// docs/internals/rules/later.md).
 
 // maxMissedReasons is the maximum number of reasons that one notice gives for mentions that notified nobody.
 const maxMissedReasons = 10

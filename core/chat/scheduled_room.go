@@ -2,7 +2,7 @@ package chat
 
 import "fmt"
 
-// A recurring reminder belongs to its room once it has posted there (see rules/later.md). The room's managers can then
+// A recurring reminder belongs to its room once it has posted there (see docs/internals/rules/later.md). The room's managers can then
 // list it, cancel it, skip an occurrence or take it over. They never see its Body, which the author may have changed
 // since.
 

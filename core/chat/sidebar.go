@@ -11,7 +11,7 @@ import (
 )
 
 // An account's sidebar has one row for each section and one for each conversation that was moved into a section. A
-// command changes one property of one of them, so devices never overwrite each other. See rules/conversations.md.
+// command changes one property of one of them, so devices never overwrite each other. See docs/internals/rules/conversations.md.
 
 // SectionID identifies a section within its account's sidebar.
 type SectionID uint64

@@ -87,7 +87,7 @@ func (w *world) checkTold(l *line, done bool) error {
 		}
 		return nil
 	}
-	receiptsAreGone := (w.restore || w.rollback) && !stored // see sim/docs/exemptions.md
+	receiptsAreGone := (w.restore || w.rollback) && !stored // see docs/internals/simulator/exemptions.md
 	restoreHidesRollback := w.oldAnchors == assumedKept && w.rollback && w.present.Epoch > 1
 	switch code := codes[len(codes)-1]; {
 	case code == "" && !done && restoreHidesRollback:

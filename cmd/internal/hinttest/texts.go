@@ -41,7 +41,7 @@ func Texts(t testing.TB, top string) (texts []Text) {
 	tree := os.DirFS(top)
 	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet",
 		"internal/backup", "internal/daemon", "internal/server", "internal/slack", "internal/terminal",
-		"cmd/parleystorm/README.md", "linearizability/README.md", "sim/README.md", "sim/docs"} {
+		"cmd/parleystorm/README.md", "linearizability/README.md", "sim/README.md"} {
 		err := fs.WalkDir(tree, root, func(path string, e fs.DirEntry, err error) error {
 			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") &&
 				!strings.HasSuffix(path, ".pb.go")

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file generates the individual commands and queries of core/chat/rules/conversations.md.
+// This file generates the individual commands and queries of docs/internals/rules/conversations.md.
 
 // threadMove adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
 // round.

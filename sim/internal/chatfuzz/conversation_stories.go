@@ -11,7 +11,7 @@ import (
 )
 
 // runConversationStory runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room renames
-// (core/chat/rules/conversations.md).
+// (docs/internals/rules/conversations.md).
 func (c *fuzzer) runConversationStory() {
 	c.runOneOf(&c.unrunConversation, c.busyMessageStory, c.threadFollowersStory, c.lateJoinerStory,
 		c.interleavedReplies, c.mentionsStory, c.largeRoomStory,

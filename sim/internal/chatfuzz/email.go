@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file exercises the commands of core/chat/rules/email.md. Once email is set up, all other moves cause and cancel
+// This file exercises the commands of docs/internals/rules/email.md. Once email is set up, all other moves cause and cancel
 // emails.
 
 // MailRelay returns the configuration of the simulated relay.

@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file has the commands, queries and stories for core/chat/rules/erasure.md.
+// This file has the commands, queries and stories for docs/internals/rules/erasure.md.
 
 // erasureMove adds a random moderation, erasure or retention command to the round, with related queries.
 func (c *fuzzer) erasureMove(name string) {

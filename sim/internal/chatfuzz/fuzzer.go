@@ -94,11 +94,11 @@ type fuzzer struct {
 
 // Interests selects the rules on which the fuzzer spends most of its commands.
 type Interests struct {
-	// Conversation selects threads, reactions, group DMs and guests (core/chat/rules/conversations.md).
+	// Conversation selects threads, reactions, group DMs and guests (docs/internals/rules/conversations.md).
 	Conversation bool
-	// Erasure selects retention, moderation and the erasure of rooms and accounts (core/chat/rules/erasure.md).
+	// Erasure selects retention, moderation and the erasure of rooms and accounts (docs/internals/rules/erasure.md).
 	Erasure bool
-	// Later selects scheduled messages and reminders (core/chat/rules/later.md).
+	// Later selects scheduled messages and reminders (docs/internals/rules/later.md).
 	Later bool
 	// All adds the remaining features, which allRulesMoves lists.
 	All bool

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file exercises the commands of core/chat/rules/imports.md, including ones that no real importer would send.
+// This file exercises the commands of docs/internals/rules/imports.md, including ones that no real importer would send.
 
 // source returns an ID for an object in an export. The ID is usually new.
 func (c *fuzzer) source() string {

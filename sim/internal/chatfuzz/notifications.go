@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// This file exercises the commands of core/chat/rules/notifications.md. Once subscriptions exist, all other moves raise
+// This file exercises the commands of docs/internals/rules/notifications.md. Once subscriptions exist, all other moves raise
 // and end alerts.
 
 // changeSubscription subscribes all users. It uses few endpoints, so that devices take them from each other.

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file exercises the rules of core/chat/rules/user-groups.md.
+// This file exercises the rules of docs/internals/rules/user-groups.md.
 
 func (c *fuzzer) useUserGroups(name string) {
 	pick(c, c.manageUserGroup, c.mentionChangingGroups, c.mentionChangingGroups, c.competeForName, c.leaveUserGroup)(name)

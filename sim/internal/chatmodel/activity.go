@@ -12,7 +12,7 @@ import (
 )
 
 // This file models reactions, pins and threads (together, a message's activity), as specified in
-// core/chat/rules/conversations.md. The model computes each activity from the commands alone, so it detects a leader
+// docs/internals/rules/conversations.md. The model computes each activity from the commands alone, so it detects a leader
 // that attaches an outdated activity to an entry as evidence.
 
 // Emoji returns the emoji that workloads use. The model accepts no other Unicode emoji. The first two are different

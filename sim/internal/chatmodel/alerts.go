@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// This file models which messages notify which users, as specified in core/chat/rules/notifications.md. The
+// This file models which messages notify which users, as specified in docs/internals/rules/notifications.md. The
 // "notifications" checker compares what servers send with this model.
 
 // Alert is a pending notification of a message for an account. It ends when the message is read, deleted or erased,

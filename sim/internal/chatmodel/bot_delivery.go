@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file models a bot's open (unacknowledged) event envelopes, as specified in core/chat/rules/imports.md. The model
+// This file models a bot's open (unacknowledged) event envelopes, as specified in docs/internals/rules/imports.md. The model
 // doesn't check the format of texts or the length of lists.
 
 type botDeliveryState struct {

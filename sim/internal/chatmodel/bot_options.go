@@ -8,7 +8,7 @@ import (
 )
 
 // This file models a bot's settings, its deduplication window and its last error, as specified in
-// core/chat/rules/imports.md. The model doesn't check the format of the error's texts.
+// docs/internals/rules/imports.md. The model doesn't check the format of the error's texts.
 
 func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 	a := m.Named(c.Name, Now)

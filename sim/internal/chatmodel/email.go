@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// This file models email addresses and emailed links, as specified in core/chat/rules/email.md. email_queue.go models
+// This file models email addresses and emailed links, as specified in docs/internals/rules/email.md. email_queue.go models
 // the resulting emails.
 
 // mail is the cluster's email state.

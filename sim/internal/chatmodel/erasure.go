@@ -12,7 +12,7 @@ import (
 )
 
 // This file models retention, room deletion, account erasure and the leader's sweeps, as specified in
-// core/chat/rules/erasure.md. The model keeps every text, so that the "erasure" checker can search the disks for texts
+// docs/internals/rules/erasure.md. The model keeps every text, so that the "erasure" checker can search the disks for texts
 // that must be gone.
 
 // Erased returns the sequence number up to which the conversation's messages are erased at a log position.

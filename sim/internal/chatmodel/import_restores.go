@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file models restoring a room from a backup, as specified in core/chat/rules/imports.md. It doesn't model origins
+// This file models restoring a room from a backup, as specified in docs/internals/rules/imports.md. It doesn't model origins
 // with overlapping ranges of messages.
 
 func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the expiry of imported messages by their original dates, as specified in core/chat/rules/erasure.md.
+// This file models the expiry of imported messages by their original dates, as specified in docs/internals/rules/erasure.md.
 
 // dateAnchor pairs the date that an operator supplied with the cluster time of that entry.
 type dateAnchor struct{ dateMs, time int64 }

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models updates of finished imports, as specified in core/chat/rules/imports.md. The model uses its own copy
+// This file models updates of finished imports, as specified in docs/internals/rules/imports.md. The model uses its own copy
 // of each message instead of the basis that a step carries, so it detects when core trusts an outdated basis.
 
 // importUpdate is the import of a newer export. Its span runs from the entry that opens it to the entry that ends or

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models imports, as specified in core/chat/rules/imports.md. It doesn't model the size limits of sources,
+// This file models imports, as specified in docs/internals/rules/imports.md. It doesn't model the size limits of sources,
 // marks and reactions, or references to accounts that never existed.
 
 // CustomEmoji is the custom emoji that generated workspaces use. Users can react with it on a message that already has

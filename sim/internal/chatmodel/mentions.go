@@ -12,7 +12,7 @@ import (
 )
 
 // This file models whom user group mentions reach, and which mention flag each reader gets with a message, as specified
-// in core/chat/rules/user-groups.md. No simulated text reaches the limit of 20 groups.
+// in docs/internals/rules/user-groups.md. No simulated text reaches the limit of 20 groups.
 
 // mentionedText records whom one version of a message's text mentions.
 type mentionedText struct {

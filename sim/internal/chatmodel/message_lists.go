@@ -12,7 +12,7 @@ import (
 )
 
 // This file models the lists of mentions, followed threads, pins and files, as specified in
-// core/chat/rules/conversations.md and docs/using/messages.md.
+// docs/internals/rules/conversations.md and docs/using/messages.md.
 
 // listItem is a message in a list. Lists are in descending order of sortKey.
 type listItem struct {

@@ -1,5 +1,5 @@
 // Package chatmodel is the simulator's independent reference model of the chat, written from
-// docs/programming/guarantees.md, the specifications in core/chat/rules and docs/reference/limits.md. It uses only
+// docs/programming/guarantees.md, the specifications in docs/internals/rules and docs/reference/limits.md. It uses only
 // types, constants, the checksum function and row decoders from core.
 //
 // A Model follows the committed log, computes the expected result of each entry and compares it with core's result. It

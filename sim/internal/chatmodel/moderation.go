@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models message removal, reports and the audit log, as specified in core/chat/rules/erasure.md.
+// This file models message removal, reports and the audit log, as specified in docs/internals/rules/erasure.md.
 
 // report is one user's report of a message. Its span ends when the report is closed.
 type report struct {

@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models profiles, guests and group DMs, as specified in core/chat/rules/conversations.md.
+// This file models profiles, guests and group DMs, as specified in docs/internals/rules/conversations.md.
 
 type profile struct{ displayName, title, status string }
 

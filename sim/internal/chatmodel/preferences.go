@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file models an account's preferences (chat.Choice), as specified in core/chat/rules/conversations.md.
+// This file models an account's preferences (chat.Choice), as specified in docs/internals/rules/conversations.md.
 
 func (a *Account) choicesAt(pos uint64) []chat.Choice {
 	if list := a.preferences.at(pos); list != nil {

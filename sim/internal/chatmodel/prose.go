@@ -89,7 +89,7 @@ func cutAny(text string, prefixes ...string) (rest string, found bool) {
 	return "", false
 }
 
-// isLatin reports whether r is one of the non-ASCII letters and accents that core/chat/rules/conversations.md lists.
+// isLatin reports whether r is one of the non-ASCII letters and accents that docs/internals/rules/conversations.md lists.
 func isLatin(r rune) bool {
 	within := func(first, last rune) bool { return first <= r && r <= last }
 	isAccent := within(0x300, 0x36f) || within(0x1ab0, 0x1aff) || within(0xfe20, 0xfe2f)

@@ -12,7 +12,7 @@ import (
 )
 
 // This file models room names, renaming, unarchiving and shared history, as specified in
-// core/chat/rules/conversations.md.
+// docs/internals/rules/conversations.md.
 
 const sharedNotice = "let all members read the room's history"
 

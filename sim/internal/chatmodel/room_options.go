@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file models room options, as specified in core/chat/rules/conversations.md.
+// This file models room options, as specified in docs/internals/rules/conversations.md.
 
 const ownersOnlyNotice = "let only owners begin messages"
 

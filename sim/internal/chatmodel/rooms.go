@@ -188,7 +188,7 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	return m.changeMember(v, by, user, c)
 }
 
-// validateRoomChange checks a room change, in the order given in core/chat/rules/rooms.md. A non-member can't distinguish a
+// validateRoomChange checks a room change, in the order given in docs/internals/rules/rooms.md. A non-member can't distinguish a
 // private room from one that doesn't exist.
 func (m *Model) validateRoomChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
 	if v == nil || (v.archived.now() && op != chat.LeaveRoom) {

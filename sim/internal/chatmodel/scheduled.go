@@ -10,7 +10,7 @@ import (
 )
 
 // This file models the commands for scheduled messages, reminders and status expiries (together, items), as specified
-// in core/chat/rules/later.md. scheduled_delivery.go covers what happens when an item is due, and scheduled_queries.go
+// in docs/internals/rules/later.md. scheduled_delivery.go covers what happens when an item is due, and scheduled_queries.go
 // what its author sees.
 
 // Item is a scheduled message, a reminder or a status expiry. The model keeps it after it has ended.

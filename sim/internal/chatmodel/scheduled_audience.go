@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the audience rule of core/chat/rules/later.md: when a scheduled item is due, either everyone whom it
+// This file models the audience rule of docs/internals/rules/later.md: when a scheduled item is due, either everyone whom it
 // addresses is alerted as their settings allow, or someone responsible is told why not.
 //
 // The model decides whom an item addresses from the user groups that its author meant, whatever they are called now.

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the repeating reminders that belong to a room, as specified in core/chat/rules/later.md.
+// This file models the repeating reminders that belong to a room, as specified in docs/internals/rules/later.md.
 
 // repeatsInRoom reports whether the item is a repeating reminder in a room that is neither archived nor deleted.
 func (it *Item) repeatsInRoom(pos uint64) bool {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file models session time limits, as specified in core/chat/rules/sign-in.md.
+// This file models session time limits, as specified in docs/internals/rules/sign-in.md.
 
 // parsePeriod parses a duration setting in the forms that workloads use: "off", minutes or days.
 func parsePeriod(text string) int64 {

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file models an account's sidebar sections, as specified in core/chat/rules/conversations.md.
+// This file models an account's sidebar sections, as specified in docs/internals/rules/conversations.md.
 
 var defaultSidebar = []chat.Section{{ID: 1}, {ID: 2}, {ID: 3}}
 

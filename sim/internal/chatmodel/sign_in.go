@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models authentication methods, fresh proofs and grants, as specified in core/chat/rules/sign-in.md. The
+// This file models authentication methods, fresh proofs and grants, as specified in docs/internals/rules/sign-in.md. The
 // model trusts an entry's evidence, which the "sign-in" checker verifies.
 
 const recentAuthLifetime = hour / 6

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models SSO, as specified in core/chat/rules/sign-in.md. Workloads use only valid providers, addresses and
+// This file models SSO, as specified in docs/internals/rules/sign-in.md. Workloads use only valid providers, addresses and
 // names, and no display names.
 
 const byProvider = "your company's sign-in"

@@ -11,7 +11,7 @@ import (
 )
 
 // This file models the SSO rules of feature level Continuity, which keep former employees out and preserve account
-// links when the identity provider moves. See core/chat/rules/sign-in.md.
+// links when the identity provider moves. See docs/internals/rules/sign-in.md.
 
 // isAddressList validates a list of addresses. It detects only the errors that the chat fuzzer produces.
 func isAddressList(text string) bool {

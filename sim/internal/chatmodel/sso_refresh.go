@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models SSO refresh tokens and unconfirmed sign-ins, as specified in core/chat/rules/sign-in.md. The model
+// This file models SSO refresh tokens and unconfirmed sign-ins, as specified in docs/internals/rules/sign-in.md. The model
 // trusts the leader's decision that a rejection is final. The "sign-in" checker verifies that decision.
 
 // refreshToken is the refresh token of one session at the provider. Unset times are 0.

@@ -11,7 +11,7 @@ import (
 )
 
 // This file models what happens when users lose the SSO domain or group that admitted them, from level Everyday on, as
-// specified in core/chat/rules/sign-in.md. Workloads give a provider at most one rule, and never omit groups or change
+// specified in docs/internals/rules/sign-in.md. Workloads give a provider at most one rule, and never omit groups or change
 // subjects.
 
 // ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models 2FA, as specified in core/chat/rules/factors.md. Workloads generate only valid, new seeds and
+// This file models 2FA, as specified in docs/internals/rules/factors.md. Workloads generate only valid, new seeds and
 // passkeys.
 
 // Factors holds the second factors of one account.

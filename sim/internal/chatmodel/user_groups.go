@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models user groups, as specified in core/chat/rules/user-groups.md. No simulation run has 20 managers, or
+// This file models user groups, as specified in docs/internals/rules/user-groups.md. No simulation run has 20 managers, or
 // more groups than fit on a page.
 
 // UserGroup is an existing or deleted user group.

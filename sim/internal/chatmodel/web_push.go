@@ -13,7 +13,7 @@ import (
 )
 
 // This file models the cluster's web push key, subscriptions and notification preferences, as specified in
-// core/chat/rules/notifications.md. alerts.go models which messages notify whom.
+// docs/internals/rules/notifications.md. alerts.go models which messages notify whom.
 
 // webPush is the cluster's notification state, apart from its settings.
 type webPush struct {

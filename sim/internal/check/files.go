@@ -14,7 +14,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The "files" checker verifies the rules of core/replica/file-safety.md. This file checks the stored bytes:
+// The "files" checker verifies the rules of docs/internals/rules/file-safety.md. This file checks the stored bytes:
 //
 //   - In every committed configuration, a majority of the voters has synced each stored file, unless a bucket has it. A
 //     copy that an injected fault has destroyed still counts, but there are no other exceptions.

@@ -41,7 +41,7 @@ const (
 	reminderLacksZone   plan.Mark = "repeating reminder due under a leader that lacks its zone"
 )
 
-// The time limits that core/chat/rules/later.md promises, allowing for the slowest clock. They are not imported from
+// The time limits that docs/internals/rules/later.md promises, allowing for the slowest clock. They are not imported from
 // core, where they could be wrong.
 const (
 	readingLifetime = time.Second * slowestClock / 1_000_000

@@ -45,7 +45,7 @@ const (
 	testNotified     plan.Mark = "test notification accepted"
 )
 
-// The limits that core/chat/rules/notifications.md promises. They are not imported from core, where they could be
+// The limits that docs/internals/rules/notifications.md promises. They are not imported from core, where they could be
 // wrong.
 const (
 	alertRetention = 7 * Day

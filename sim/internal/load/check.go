@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// checker verifies that the cluster recovers from faults without intervention. sim/docs/load.md lists its rules, and
+// checker verifies that the cluster recovers from faults without intervention. docs/internals/simulator/load.md lists its rules, and
 // limits.go has their time limits.
 type checker struct {
 	*Cluster

@@ -7,7 +7,7 @@ import (
 )
 
 // The CPU time of each operation at a speed of 100 %. Each value is a function's total time in profiles of real
-// servers, divided by its call count. sim/docs/load.md explains how to measure them again.
+// servers, divided by its call count. docs/internals/simulator/load.md explains how to measure them again.
 const (
 	handshakeCost = 1408 * time.Microsecond
 	requestCost   = 536 * time.Microsecond

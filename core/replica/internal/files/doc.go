@@ -5,7 +5,7 @@
 // An acknowledged file must be as durable as a message (G17). Files are too large for the Raft log, where they would
 // delay messages and inflate snapshots, so the log contains only one metadata row per file. Raft therefore protects
 // the rows but not the contents. This package provides the equivalent protection for the contents, across crashes,
-// corrupt disks, membership changes and restores. core/replica/file-safety.md specifies the protocol in full.
+// corrupt disks, membership changes and restores. docs/internals/rules/file-safety.md specifies the protocol in full.
 //
 // # Replication
 //

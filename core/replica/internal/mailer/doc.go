@@ -4,7 +4,7 @@
 //
 // Sending an email cannot be made atomic with a log entry, and a relay can be slow or unavailable for hours.
 // Nevertheless, a failover must not lose an email, and an email must not report a message that has since been read or
-// erased. core/chat/rules/email.md specifies which emails are sent.
+// erased. docs/internals/rules/email.md specifies which emails are sent.
 //
 // # Mechanism
 //

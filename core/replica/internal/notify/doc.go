@@ -6,7 +6,7 @@
 // can crash between the request and the record of it. A leader that has been cut off can keep running with old state,
 // and might then send a message's text to a device that has since been signed out. Push services can also be slow or
 // unavailable for hours. Nevertheless, notifications must not be lost, and must reach only devices that may read the
-// message (G18). core/chat/rules/notifications.md specifies which messages cause an alert.
+// message (G18). docs/internals/rules/notifications.md specifies which messages cause an alert.
 //
 // # Mechanism
 //
