@@ -68,7 +68,7 @@ type lateMessages struct {
 	direct map[convID]map[uint64]bool
 }
 
-func (l *lateMessages) add(c imported, o *operation) {
+func (l *lateMessages) add(c importedConversation, o *operation) {
 	if l.inRoom == nil {
 		*l = lateMessages{map[roomSeq]bool{}, map[convID]map[uint64]bool{}}
 	}

@@ -214,22 +214,24 @@ func (sp *spec) finishDirectImport(s *state, hidden room, a, b int32) string {
 	return ""
 }
 
-// imported describes an imported conversation by its calls. The zero value means that the conversation was not
-// imported.
-type imported struct {
+// importedConversation describes an imported conversation by its calls. The zero value means that the conversation was not
+// importedConversation.
+type importedConversation struct {
 	begin, finish *operation
 	last          uint64 // sequence number of the last imported message
 }
 
-func (c imported) isDirect() bool {
+func (c importedConversation) isDirect() bool {
 	return c.finish != nil && c.finish.spelt == "" && len(c.begin.Conv) > 0
 }
 
-func (c imported) isPrivate() bool {
+func (c importedConversation) isPrivate() bool {
 	return c.finish != nil && (c.begin.adminKind() == AdminImportPrivate || c.finish.spelt == "")
 }
 
-func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spelt) == general }
+func (c importedConversation) isGeneral() bool {
+	return c.finish != nil && fold(c.finish.spelt) == general
+}
 
 // mayHaveRetentionOf reports whether a retention period that was set on the room other may apply to the room id. An
 // imported #general inherits the retention period of the #general that it replaces.
@@ -239,7 +241,7 @@ func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
 }
 
 // hasMember reports whether the account with the given uid was a member when the import finished.
-func (c imported) hasMember(uid uint64) bool {
+func (c importedConversation) hasMember(uid uint64) bool {
 	if c.finish != nil {
 		for listed := range c.finish.eachMember {
 			if listed == uid {
@@ -256,7 +258,7 @@ func (f *roomFacts) noteImport(o *operation) {
 	c := f.imports[o.roomID]
 	switch {
 	case o.beginsImport() && o.ok() && o.ans.Room != 0:
-		f.imports[o.ans.Room] = imported{begin: o}
+		f.imports[o.ans.Room] = importedConversation{begin: o}
 		f.began[o.ans.Room] = o
 		return
 	case o.updatesImport():

@@ -31,8 +31,8 @@ func (ev *evidence) missing() string {
 
 const noSignupSuffix = "whom nobody signed up here"
 
-// census lists the accounts and devices that a history's own commands account for.
-type census struct {
+// accountInventory lists the accounts and devices that a history's own commands account for.
+type accountInventory struct {
 	ev *evidence
 
 	// opened is true for each device that tried to sign up or sign in, or that needs no session.
@@ -51,8 +51,8 @@ type census struct {
 	hasUserGroups bool // a user group may have been created
 }
 
-func newCensus(ev *evidence) *census {
-	c := &census{
+func newCensus(ev *evidence) *accountInventory {
+	c := &accountInventory{
 		ev: ev, opened: make([]bool, len(ev.devices)), seenFromStart: make([]bool, len(ev.devices)),
 		createdNames: map[string]bool{}, firstSignup: map[int32]uint64{}, suspended: map[int32]bool{}, firstPos: forever,
 	}
@@ -66,7 +66,7 @@ func newCensus(ev *evidence) *census {
 	return c
 }
 
-func (c *census) add(o *operation) {
+func (c *accountInventory) add(o *operation) {
 	if o.isKind(AdminSuspend, AdminOffboard) {
 		c.suspended[o.key] = true
 	}
@@ -92,24 +92,24 @@ func (c *census) add(o *operation) {
 	}
 }
 
-func (c *census) isRegisteredName(name string) bool { return c.createdNames[fold(name)] }
+func (c *accountInventory) isRegisteredName(name string) bool { return c.createdNames[fold(name)] }
 
 // mayBeUnrecorded reports whether an account may exist even though the history has no sign-up for it. If every
 // participant was recorded, the account must be older than the first command. The uid shows this, because it is the log
 // position of the sign-up.
-func (c *census) mayBeUnrecorded(uid uint64) bool {
+func (c *accountInventory) mayBeUnrecorded(uid uint64) bool {
 	isOlder := c.ev.meta.Positions == PositionsEvery && 0 < uid && uid < c.firstPos
 	return !c.ev.whole || isOlder
 }
 
 // isUnrecordedAuthor reports whether a message's author has no sign-up in the history but may still exist.
-func (c *census) isUnrecordedAuthor(uid uint64) bool {
+func (c *accountInventory) isUnrecordedAuthor(uid uint64) bool {
 	return !c.hasUnknownSignup && uid != 0 && c.ev.signupOf[uid] == nil && c.mayBeUnrecorded(uid)
 }
 
 // missingInCall describes how one operation shows that the history is incomplete, or returns "" if it doesn't. A
 // rejection contains no uid, so it is never such a sign in a history that is declared whole.
-func (c *census) missingInCall(o *operation) string {
+func (c *accountInventory) missingInCall(o *operation) string {
 	partial := !c.ev.whole
 	switch {
 	case o.isKind(AdminOther) && o.outside():
@@ -128,7 +128,7 @@ func (c *census) missingInCall(o *operation) string {
 }
 
 // mayHaveUserGroup reports whether the user group that o refers to may have been created in this history.
-func (c *census) mayHaveUserGroup(o *operation) bool {
+func (c *accountInventory) mayHaveUserGroup(o *operation) bool {
 	return c.hasUserGroups && (o.text() == "" || c.isRegisteredName(o.text()))
 }
 
@@ -141,14 +141,14 @@ func (o *operation) findsNameTaken() bool {
 // refusedInSession reports whether o was rejected for a reason that the model covers, other than a missing session.
 func (o *operation) refusedInSession() bool { return inTable(o.code()) && o.code() != codeNoSession }
 
-func (c *census) findsUnknownSuspension(o *operation) bool {
+func (c *accountInventory) findsUnknownSuspension(o *operation) bool {
 	findsSuspension := (o.op == opLogin || o.op == opAdmin) && o.code() == codeSuspended
 	return findsSuspension && !(c.suspended[o.key] && c.isRegisteredName(o.userName()))
 }
 
 // missingNamedAccount describes an account that a successful command names although the history has no sign-up for it,
 // or returns "".
-func (c *census) missingNamedAccount(o *operation) string {
+func (c *accountInventory) missingNamedAccount(o *operation) string {
 	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // AdminSet names a setting
 	isOutsidePartner := func(uid uint64) bool { return c.mayBeUnrecorded(uid) && c.ev.deviceUID[o.device] != uid }
 	switch {
@@ -169,7 +169,7 @@ func (c *census) missingNamedAccount(o *operation) string {
 
 // missingShownAccount describes an account that a successful read returns although the history has no sign-up for it,
 // or returns "".
-func (c *census) missingShownAccount(o *operation) string {
+func (c *accountInventory) missingShownAccount(o *operation) string {
 	switch o.op {
 	case opList:
 		for _, name := range o.ans.Names {
@@ -187,7 +187,7 @@ func (c *census) missingShownAccount(o *operation) string {
 	return ""
 }
 
-func (c *census) missingInFeed(f *feed) string {
+func (c *accountInventory) missingInFeed(f *feed) string {
 	if !c.opened[f.device] {
 		return fmt.Sprintf("device %s has a feed, but it never signed up or logged in here", shortened(f.dev))
 	}

@@ -226,8 +226,8 @@ type roomFacts struct {
 
 	// withoutDevice is true if the history has webhooks, bots, imports, scheduled messages or user groups.
 	withoutDevice  bool
-	imports        map[uint64]imported // by room ID
-	importedDirect map[convID]uint64   // last imported sequence number of each DM
+	imports        map[uint64]importedConversation // by room ID
+	importedDirect map[convID]uint64               // last imported sequence number of each DM
 	late           lateMessages
 
 	guests []*operation // commands that may have created guests
@@ -250,7 +250,7 @@ func newRoomFacts(ops []*operation) roomFacts {
 		used: true, readMarksSince: forever, level7Since: forever,
 		private: map[string]bool{}, renamed: map[string]bool{},
 		names: map[uint64]string{}, began: map[uint64]*operation{},
-		imports: map[uint64]imported{}, importedDirect: map[convID]uint64{},
+		imports: map[uint64]importedConversation{}, importedDirect: map[convID]uint64{},
 	}
 	for _, o := range ops {
 		f.withoutDevice = f.withoutDevice || o.withoutDevice()
@@ -350,8 +350,8 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 	return ""
 }
 
-// roomCensus lists the rooms and messages that a history's own commands account for.
-type roomCensus struct {
+// roomInventory lists the rooms and messages that a history's own commands account for.
+type roomInventory struct {
 	ev           *evidence
 	accountNames map[string]bool // names that accounts may have had
 	roomNames    map[string]bool // names that rooms may have had
@@ -359,8 +359,8 @@ type roomCensus struct {
 	messages map[uint64]uint64
 }
 
-func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
-	c := &roomCensus{ev: ev, accountNames: made, roomNames: map[string]bool{general: true}, messages: map[uint64]uint64{}}
+func newRoomCensus(ev *evidence, made map[string]bool) *roomInventory {
+	c := &roomInventory{ev: ev, accountNames: made, roomNames: map[string]bool{general: true}, messages: map[uint64]uint64{}}
 	maps.Copy(c.roomNames, ev.rooms.renamed)
 	for o := range each(ev.ops, ev.scheduled.sends) {
 		switch {
@@ -383,11 +383,11 @@ func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
 
 // exceedsSent reports whether too few messages were sent to explain sequence number seq, in a room that may predate the
 // history.
-func (c *roomCensus) exceedsSent(id, seq uint64) bool {
+func (c *roomInventory) exceedsSent(id, seq uint64) bool {
 	return c.ev.rooms.began[id] == nil && seq > c.messages[id]+c.messages[0]
 }
 
-func (c *roomCensus) missingInCall(o *operation) string {
+func (c *roomInventory) missingInCall(o *operation) string {
 	if o.op != opRoom {
 		return ""
 	}
@@ -416,7 +416,7 @@ func (c *roomCensus) missingInCall(o *operation) string {
 
 // mentionsUnknownAccount reports whether a call or its response contains an account name that was not registered in the
 // history.
-func (c *roomCensus) mentionsUnknownAccount(o *operation) bool {
+func (c *roomInventory) mentionsUnknownAccount(o *operation) bool {
 	stranger := func(name string) bool { return !c.accountNames[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
 	namesStranger := (o.key != nobody && stranger(o.userName())) ||
 		(o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger))

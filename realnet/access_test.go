@@ -66,7 +66,7 @@ var everyCall = map[string]struct {
 	"prove":                  {command: chat.Prove{}},
 	"link_provider":          {command: chat.LinkProvider{}},
 	"unlink":                 {command: chat.Unlink{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
-	"approve_device":         {command: chat.ApproveDevice{Code: chat.Approval{1}}},
+	"approve_device":         {command: chat.ApproveDevice{Code: chat.ApprovalCode{1}}},
 	"create_single_password": {command: chat.CreateSinglePassword{Hash: chat.InviteHash{6}}},
 
 	"react":          {command: chat.React{In: chat.Where{Name: "victim"}, Seq: 1, Emoji: "👍"}},

@@ -37,7 +37,7 @@ func (e *MissingAddressError) Unwrap() error { return e.Err }
 
 func listenAt(ctx context.Context, address string) (net.Listener, error) {
 	l, err := socket.Listen(ctx, address)
-	if socket.Missing(err) {
+	if socket.IsAddressMissing(err) {
 		err = &MissingAddressError{address, err}
 	}
 	return l, err
@@ -53,9 +53,9 @@ func TryListen(ctx context.Context, address string) (loopback bool, err error) {
 	return hostport.IsLoopback(l.Addr().String()), l.Close()
 }
 
-// MeansLoopback reports whether an address is explicitly a loopback address, such as localhost:2056. It does no DNS
+// IsLoopbackAddress reports whether an address is explicitly a loopback address, such as localhost:2056. It does no DNS
 // lookup.
-func MeansLoopback(address string) bool { return hostport.MeansLoopback(address) }
+func IsLoopbackAddress(address string) bool { return hostport.IsLoopbackAddress(address) }
 
 const (
 	watchLinksEvery = 500 * time.Millisecond
@@ -119,7 +119,7 @@ type ownAddress struct{ advertised, listen, bound string }
 // isAccidentalLoopback reports whether the server is bound to loopback only because its advertised name resolves to a
 // loopback address on this machine. Debian and Ubuntu map a machine's own name to 127.0.1.1.
 func (a ownAddress) isAccidentalLoopback() bool {
-	return a.listen == a.advertised && hostport.IsLoopback(a.bound) && !hostport.MeansLoopback(a.listen)
+	return a.listen == a.advertised && hostport.IsLoopback(a.bound) && !hostport.IsLoopbackAddress(a.listen)
 }
 
 // loopbackWarning returns the warning about an accidental loopback address. There is none once a peer has reached the
@@ -143,7 +143,7 @@ func (a ownAddress) reachWarning(cutOff []string) string {
 		a.bound, port,
 	)
 	switch {
-	case hostport.MeansLoopback(a.advertised):
+	case hostport.IsLoopbackAddress(a.advertised):
 		remedy += ". Other machines cannot reach a loopback address"
 	case hostport.IsLoopback(a.bound):
 		remedy = fmt.Sprintf("It listens only on the loopback address %s: start it once with  --advertise %s --listen :%s",

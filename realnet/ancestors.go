@@ -72,12 +72,12 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 // stored in Ancestor.Claim.
 func (h *Home) BackupClaim() string { return h.encodeClaim(false, &succession.Grant{}) }
 
-// InPlace reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
+// IsInPlaceRecovery reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
 // its directory. At a different address it requires evidence that the directory is the original, because a false
 // positive would stop a healthy cluster permanently.
-func (h *Home) InPlace(address string) bool {
+func (h *Home) IsInPlaceRecovery(address string) bool {
 	last, _ := lastcontact.Read(disk.System{}, h.dir) // a missing record just means no evidence
-	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
+	return last.IsOriginal(h.dir) || (!last.IsCopy(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
 // RecoveryClaim returns the secret (Ancestor.Claim) that a cluster recovered at address uses to stop the old servers.
@@ -86,7 +86,7 @@ func (h *Home) InPlace(address string) bool {
 func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
 	h := w.Home
 	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
-	inPlace := h.InPlace(address) && !runs(h.ID)
+	inPlace := h.IsInPlaceRecovery(address) && !runs(h.ID)
 	switch {
 	case runs(h.ID) || h.Configuration().Quorum(runs):
 		return h.encodeClaim(inPlace, nil), false

@@ -45,7 +45,7 @@ func BackUpNow(ctx context.Context, dir string) (*wire.BackupResult, error) {
 		step := reply.GetProgress()
 		if step.GetName() != shown.GetName() || step.GetTotal() != shown.GetTotal() {
 			endStep()
-			endStep = line.Start(step.GetName(), step.GetTotal(), progress.Share)
+			endStep = line.Start(step.GetName(), step.GetTotal(), progress.Percent)
 			shown = step
 		}
 		line.Set(step.GetDone())

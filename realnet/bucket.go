@@ -29,9 +29,9 @@ type Bucket interface {
 	List(ctx context.Context, prefix string) (map[string]int64, error)
 }
 
-// Outside describes the external resources that a cluster uses. A restored cluster shares them with its ancestor (the
+// ExternalServices describes the external resources that a cluster uses. A restored cluster shares them with its ancestor (the
 // cluster that it was restored from) until the operator confirms the restore: see chat.ConfirmRestore.
-type Outside struct {
+type ExternalServices struct {
 	// Bucket is the object store for attachments. Its Since field is not filled in.
 	Bucket chat.Bucket
 	Domain string // empty if the cluster has no domain
@@ -59,15 +59,15 @@ type Outside struct {
 	MailInherited bool
 }
 
-// ReadOutside returns the cluster's external resources, as reported by the server running in dir.
-func ReadOutside(ctx context.Context, dir string) (Outside, error) {
+// ReadExternalServices returns the cluster's external resources, as reported by the server running in dir.
+func ReadExternalServices(ctx context.Context, dir string) (ExternalServices, error) {
 	home, err := LoadHome(dir)
 	if err != nil {
-		return Outside{}, err
+		return ExternalServices{}, err
 	}
 	r, err := callAdmin(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
-	return Outside{
+	return ExternalServices{
 		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(),
 		r.GetKeysInherited(),
 		r.GetProviderInherited(), r.GetScheduledInherited(), r.GetMailInherited(),

@@ -18,7 +18,7 @@ import (
 //
 // gRPC limits its buffers per stream, but a client may open thousands of streams. The server therefore accounts for
 // memory per connection: requests that are incomplete or not yet handled, responses that are not yet written, and
-// streams other than sessions. When the total exceeds Limits.Buffers, it closes the connections that replica.Shed
+// streams other than sessions. When the total exceeds Limits.Buffers, it closes the connections that replica.ConnsToEvict
 // selects.
 
 // Approximate memory overheads, in bytes.
@@ -72,19 +72,19 @@ func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.otherBytes
 
 // shedConnections closes client connections until buffered memory is down to seven eighths of the limit.
 func (g *guests) shedConnections() {
-	var holders []replica.Holder[*guestConn]
+	var holders []replica.ConnMemory[*guestConn]
 	g.mu.Lock()
 	if g.buffered.Load() > int64(g.limits.Buffers) { // another goroutine may have shed already
 		for c := range g.open {
 			c.buffered.mu.Lock()
 			holders = append(holders,
-				replica.Holder[*guestConn]{Of: c, Origin: c.origin, Known: c.isSignedIn, Bytes: c.buffered.total()})
+				replica.ConnMemory[*guestConn]{Handle: c, Origin: c.origin, IsAuthenticated: c.isSignedIn, Bytes: c.buffered.total()})
 			c.buffered.mu.Unlock()
 		}
 	}
-	holders = replica.Shed(holders, g.limits.Buffers/8*7)
+	holders = replica.ConnsToEvict(holders, g.limits.Buffers/8*7)
 	for _, h := range holders {
-		g.untrackLocked(h.Of)
+		g.untrackLocked(h.Handle)
 	}
 	g.mu.Unlock()
 	for _, h := range holders {
@@ -93,7 +93,7 @@ func (g *guests) shedConnections() {
 		if g.server.refusals.IsNews(h.Origin+" "+text, g.server.now()) {
 			g.server.log.Warn("closed a connection", "from", h.Origin, "why", text)
 		}
-		g.evict(h.Of, status.Error(codes.ResourceExhausted, text))
+		g.evict(h.Handle, status.Error(codes.ResourceExhausted, text))
 	}
 }
 
@@ -113,7 +113,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	}
 	// Only a complete frame counts as activity, so that a trickle of bytes can't keep a connection open.
 	if c.frames.completeFrames != before {
-		c.watchdog.Heard()
+		c.watchdog.RecordActivity()
 	}
 	return n, err
 }

@@ -13,7 +13,7 @@ import (
 	"parley/realnet/wire"
 )
 
-func dialedRaw(t *testing.T, address string) *realnettest.Raw {
+func dialedRaw(t *testing.T, address string) *realnettest.RawConn {
 	t.Helper()
 	r, err := realnettest.DialRaw(address)
 	if err != nil {
@@ -24,7 +24,7 @@ func dialedRaw(t *testing.T, address string) *realnettest.Raw {
 }
 
 // awaitClosed waits until the server closes a connection whose client is alive.
-func awaitClosed(t *testing.T, r *realnettest.Raw) {
+func awaitClosed(t *testing.T, r *realnettest.RawConn) {
 	t.Helper()
 	realnettest.Until(t, "the end of the connection", func() bool {
 		select {
@@ -50,13 +50,13 @@ func TestBuffersAreBounded(t *testing.T) {
 	ada.Say(t, "ada", strings.Repeat("x", 8000))
 	page := replica.History{With: "ada", Latest: true}
 	bystander := dialed(t, address)
-	for name, stream := range map[string]func(*realnettest.Raw){
-		"frames without an end": func(r *realnettest.Raw) {
+	for name, stream := range map[string]func(*realnettest.RawConn){
+		"frames without an end": func(r *realnettest.RawConn) {
 			r.Session(&wire.ClientFrame{})
 			r.Message(wire.MaxFrame, make([]byte, 20<<10))
 		},
-		"streams without a request": func(r *realnettest.Raw) { r.Open(wire.Chat_Status_FullMethodName) },
-		"short answers not taken":   func(r *realnettest.Raw) { r.Session(ada.Asking(3, page)) },
+		"streams without a request": func(r *realnettest.RawConn) { r.Open(wire.Chat_Status_FullMethodName) },
+		"short answers not taken":   func(r *realnettest.RawConn) { r.Session(ada.QueryFrame(3, page)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := dialedRaw(t, address)
@@ -96,7 +96,7 @@ func TestClientThatDoesNotReadIsCut(t *testing.T) {
 	}
 	page := replica.History{With: "ada", Latest: true, Limit: 20}
 	r := dialedRaw(t, c.Addresses()[0])
-	r.Session(ada.Asking(30, page))
+	r.Session(ada.QueryFrame(30, page))
 	awaitClosed(t, r)
 	if _, err := ada.Query(patient(t), page); err != nil {
 		t.Error(err)

@@ -23,7 +23,7 @@ import (
 // This file enforces the limits on connections and sessions. A "guest" here is any connection that hasn't proved that
 // it belongs to another server. It has nothing to do with guest accounts.
 //
-// When a limit is exceeded, replica.Crowd evicts the oldest connection or session that hasn't signed in, so idle
+// When a limit is exceeded, replica.ConnLimiter evicts the oldest connection or session that hasn't signed in, so idle
 // unauthenticated clients can't lock others out. Signed-in clients are never evicted to make room for a new one.
 // Unauthenticated connections are also rate-limited, and their sessions expire after Limits.Login.
 
@@ -33,32 +33,32 @@ type guests struct {
 	limits   Limits
 	buffered atomic.Int64 // bytes held by all connections; see buffers.go
 
-	freshness transport.Freshness // coalesces the clients' read probes
+	freshness transport.ProbeCoalescer // coalesces the clients' read probes
 
 	mu                sync.Mutex
 	open              map[*guestConn]struct{} // the connections counted in conns
 	plaintextSessions map[string]int          // number of plaintext sessions from other machines, by origin
-	conns             replica.Crowd[*guestConn]
-	sessions          replica.Crowd[*chatSession]
-	links             replica.Crowd[chan error] // peer links that haven't authenticated yet
-	evictingConns     int                       // number of evicted connections not yet closed
+	conns             replica.ConnLimiter[*guestConn]
+	sessions          replica.ConnLimiter[*chatSession]
+	links             replica.ConnLimiter[chan error] // peer links that haven't authenticated yet
+	evictingConns     int                             // number of evicted connections not yet closed
 }
 
 type (
-	connGuest    = replica.Guest[*guestConn]
-	sessionGuest = replica.Guest[*chatSession]
-	linkGuest    = replica.Guest[chan error]
+	connLimitEntry = replica.LimitedConn[*guestConn]
+	sessionGuest   = replica.LimitedConn[*chatSession]
+	linkGuest      = replica.LimitedConn[chan error]
 )
 
 func newGuests(s *Server) *guests {
 	limits, knocks := s.cfg.Limits.withDefaults(fdlimit.Current(), len(s.roster.now().Servers)-1)
 	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, plaintextSessions: map[string]int{}}
-	g.sessions.Most = limits.Connections
-	g.sessions.MostOfOne = limits.OfOne
-	g.conns.Most = limits.Connections + knocks
-	g.conns.MostOfOne = limits.OfOne + knocks
-	g.links.Most = maxUnidentified
-	g.links.MostOfOne = maxUnidentified
+	g.sessions.MaxTotal = limits.Connections
+	g.sessions.MaxPerSource = limits.OfOne
+	g.conns.MaxTotal = limits.Connections + knocks
+	g.conns.MaxPerSource = limits.OfOne + knocks
+	g.links.MaxTotal = maxUnidentified
+	g.links.MaxPerSource = maxUnidentified
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
 		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
 			"connections", limits.Connections, "descriptors", fdlimit.Current())
@@ -78,7 +78,7 @@ func (g *guests) count() uint64 {
 type guestConn struct {
 	net.Conn
 	guests *guests
-	guest  connGuest
+	guest  connLimitEntry
 	// origin is the client's IPv4 address or IPv6 /64 network, to which per-address limits are charged.
 	origin string
 
@@ -99,9 +99,9 @@ type guestConn struct {
 	signedIn chan struct{} // closed once a client on the connection has signed in
 
 	// guests.mu guards the remaining fields.
-	isSignedIn bool         // whether signedIn is closed
-	pace       replica.Pace // rate limit that applies until a client signs in
-	session    *chatSession // the most recent session
+	isSignedIn bool                // whether signedIn is closed
+	pace       replica.TokenBucket // rate limit that applies until a client signs in
+	session    *chatSession        // the most recent session
 }
 
 // guestListener wraps accepted connections in guestConn and applies the connection limits.
@@ -118,7 +118,7 @@ func (l guestListener) Accept() (net.Conn, error) {
 		}
 		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()),
 			signedIn: make(chan struct{}), closed: make(chan struct{}),
-			pace: replica.Pace{Burst: callBurst, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
+			pace: replica.TokenBucket{Burst: callBurst, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		c.guest.Of = c
 		c.watchdog = socket.NewWatchdog(conn, func() { _ = conn.Close() })
 		if l.guests.addConn(c) {
@@ -135,7 +135,7 @@ const evictionGrace = 200 * time.Millisecond
 func (g *guests) addConn(c *guestConn) bool {
 	g.mu.Lock()
 	g.open[c] = struct{}{}
-	goes, why := g.conns.Arrive(&c.guest, c.origin)
+	goes, why := g.conns.Add(&c.guest, c.origin)
 	g.mu.Unlock()
 	if goes == nil {
 		return true
@@ -170,7 +170,7 @@ func (g *guests) evict(c *guestConn, why error) {
 
 // untrackLocked stops counting a connection and its memory against the limits. The caller holds g.mu.
 func (g *guests) untrackLocked(c *guestConn) {
-	g.conns.Leave(&c.guest)
+	g.conns.Remove(&c.guest)
 	delete(g.open, c)
 	c.account(func(b *buffered) { b.isExempt = true })
 }
@@ -185,10 +185,10 @@ func (c *guestConn) Close() error {
 }
 
 // limitError returns the error for a client that exceeds a connection limit. It also logs the event, at a limited rate.
-func (g *guests) limitError(why replica.Excess, origin string) error {
+func (g *guests) limitError(why replica.ExceededLimit, origin string) error {
 	text := fmt.Sprintf("%s has reached its limit of %d connections (--max-connections)",
 		NodeName(g.server.home.ID), g.limits.Connections)
-	if why == replica.TooManyOfOne {
+	if why == replica.SourceLimitExceeded {
 		text = fmt.Sprintf("%s has reached its limit of %d connections from one address (--max-per-address)",
 			NodeName(g.server.home.ID), g.limits.OfOne)
 	}
@@ -202,7 +202,7 @@ func (g *guests) limitError(why replica.Excess, origin string) error {
 // begin registers a new session, evicting one if a limit is exceeded. It returns an error if c itself is rejected.
 func (g *guests) begin(c *chatSession) error {
 	g.mu.Lock()
-	goes, why := g.sessions.Arrive(&c.guest, c.origin)
+	goes, why := g.sessions.Add(&c.guest, c.origin)
 	if c.socket != nil {
 		c.socket.session = c
 	}
@@ -225,7 +225,7 @@ func (g *guests) begin(c *chatSession) error {
 func (g *guests) showOut(c *chatSession) *time.Timer {
 	return time.AfterFunc(g.limits.Login, func() {
 		g.mu.Lock()
-		known := c.guest.IsKnown()
+		known := c.guest.IsAuthenticated()
 		g.mu.Unlock()
 		if !known {
 			c.finish(status.Errorf(codes.DeadlineExceeded,
@@ -238,7 +238,7 @@ func (g *guests) showOut(c *chatSession) *time.Timer {
 func (g *guests) end(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.sessions.Leave(&c.guest)
+	g.sessions.Remove(&c.guest)
 	if c.socket.isRemotePlaintext() {
 		if g.plaintextSessions[c.origin]--; g.plaintextSessions[c.origin] == 0 {
 			delete(g.plaintextSessions, c.origin)
@@ -254,7 +254,7 @@ func (g *guests) end(c *chatSession) {
 func (g *guests) loggedIn(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.sessions.Known(&c.guest)
+	g.sessions.MarkAuthenticated(&c.guest)
 	g.markSignedInLocked(c.socket)
 }
 
@@ -268,7 +268,7 @@ func (g *guests) connLoggedIn(conn *guestConn) {
 func (g *guests) markSignedInLocked(conn *guestConn) {
 	if conn != nil && !conn.isSignedIn {
 		conn.isSignedIn = true
-		g.conns.Known(&conn.guest)
+		g.conns.MarkAuthenticated(&conn.guest)
 		close(conn.signedIn)
 	}
 }
@@ -278,7 +278,7 @@ func (g *guests) markSignedInLocked(conn *guestConn) {
 func (g *guests) knock(l *linkGuest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if goes, _ := g.links.Arrive(l, ""); goes != nil {
+	if goes, _ := g.links.Add(l, ""); goes != nil {
 		// The channel is buffered.
 		goes.Of <- status.Error(codes.ResourceExhausted, "too many servers are connecting at the same time")
 	}
@@ -289,7 +289,7 @@ func (g *guests) knock(l *linkGuest) {
 func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.links.Leave(l)
+	g.links.Remove(l)
 	if conn != nil {
 		g.untrackLocked(conn)
 	}

@@ -274,4 +274,4 @@ func writeHome(path string, h *Home) error {
 
 // NotOurs finds a file that prevents the current user from running a server in dir, because another user owns it. It
 // returns the file's path, its owner and the current user's name, or empty strings if there is no such file.
-func NotOurs(dir string) (path, owner, us string) { return datadir.NotOurs(dir) }
+func NotOurs(dir string) (path, owner, us string) { return datadir.FindForeignFile(dir) }

@@ -17,49 +17,49 @@ import (
 
 // logArrivals records when recent entries were appended to this server's log. The loop owns it.
 type logArrivals struct {
-	// runs is sorted by index. The last run ends where the log ended at the last call of note.
-	runs []arrivalRun
+	// batches is sorted by index. The last run ends where the log ended at the last call of note.
+	batches []arrivalBatch
 }
 
-// arrivalRun covers the entries that arrived in one round of the loop: those after the previous run, up to last.
-type arrivalRun struct {
+// arrivalBatch covers the entries that arrived in one round of the loop: those after the previous run, up to last.
+type arrivalBatch struct {
 	last raft.Index
 	term raft.Term // term of entry last
 	at   time.Duration
 }
 
-const maxArrivalRuns = 4096
+const maxArrivalBatches = 4096
 
-// markedLog is the part of raft.Machine that logArrivals reads.
-type markedLog interface {
+// raftLogView is the part of raft.Machine that logArrivals reads.
+type raftLogView interface {
 	Mark(raft.Index) (raft.Mark, bool)
 	Stored() (saved, written raft.Index)
 }
 
 // note records the entries that were appended to or removed from the log since the last call.
-func (a *logArrivals) note(log markedLog, now time.Duration) {
+func (a *logArrivals) note(log raftLogView, now time.Duration) {
 	// Drop runs whose entries were replaced by a new leader or a snapshot.
-	for len(a.runs) > 0 && !a.runs[len(a.runs)-1].isIn(log) {
-		a.runs = a.runs[:len(a.runs)-1]
+	for len(a.batches) > 0 && !a.batches[len(a.batches)-1].isIn(log) {
+		a.batches = a.batches[:len(a.batches)-1]
 	}
 	_, next := log.Stored()
-	if len(a.runs) > 0 {
-		next = a.runs[len(a.runs)-1].last + 1
+	if len(a.batches) > 0 {
+		next = a.batches[len(a.batches)-1].last + 1
 	}
-	var run arrivalRun
+	var run arrivalBatch
 	for mark, ok := log.Mark(next); ok; mark, ok = log.Mark(mark.Index + 1) {
-		run = arrivalRun{mark.Index, mark.Term, now}
+		run = arrivalBatch{mark.Index, mark.Term, now}
 	}
 	if run.last == 0 {
 		return
 	}
-	if len(a.runs) == maxArrivalRuns {
-		a.runs = slices.Delete(a.runs, 0, maxArrivalRuns/2)
+	if len(a.batches) == maxArrivalBatches {
+		a.batches = slices.Delete(a.batches, 0, maxArrivalBatches/2)
 	}
-	a.runs = append(a.runs, run)
+	a.batches = append(a.batches, run)
 }
 
-func (r arrivalRun) isIn(log markedLog) bool {
+func (r arrivalBatch) isIn(log raftLogView) bool {
 	mark, ok := log.Mark(r.last)
 	return ok && mark.Term == r.term
 }
@@ -67,13 +67,13 @@ func (r arrivalRun) isIn(log markedLog) bool {
 // arrivalTime returns when an entry arrived. For an entry older than all recorded runs, it returns the earliest
 // recorded time.
 func (a *logArrivals) arrivalTime(index raft.Index) (at time.Duration, known bool) {
-	i, _ := slices.BinarySearchFunc(a.runs, index, func(r arrivalRun, index raft.Index) int {
+	i, _ := slices.BinarySearchFunc(a.batches, index, func(r arrivalBatch, index raft.Index) int {
 		return cmp.Compare(r.last, index)
 	})
-	if i == len(a.runs) {
+	if i == len(a.batches) {
 		return 0, false
 	}
-	return a.runs[i].at, true
+	return a.batches[i].at, true
 }
 
 // feedStart is the applied index and the time at which a client subscribed to its event feed. Earlier entries are

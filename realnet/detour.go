@@ -80,7 +80,7 @@ func (p *peer) watchRoute() {
 			}
 		case p.main.linked.Load() != nil:
 			timeout = shortestRouteCheck
-		case fingerprint.Known(p.server.keys.of(p.id)):
+		case fingerprint.IsSet(p.server.keys.of(p.id)):
 			p.findDetour(timeout)
 			timeout = min(2*timeout, longestRouteCheck)
 		}
@@ -150,7 +150,7 @@ func (p *peer) hasDirectLinkToUs() bool { return p.linked.Load() > p.detoured.Lo
 // isLocalLink reports whether an incoming link comes from this machine. A tunnel shows only the relay's address, so it
 // counts as remote.
 func isLocalLink(stream context.Context, local, remote net.Addr) bool {
-	return !isDetour(stream) && pages.OneMachine(local, remote)
+	return !isDetour(stream) && pages.IsLocalConn(local, remote)
 }
 
 // isDetour reports whether an incoming link comes through a tunnel.
@@ -168,7 +168,7 @@ func (p *peer) isDetoured() bool {
 // the stream ends.
 func (s *Server) countDetour(stream context.Context, header metadata.MD) {
 	key := connOf(stream).shown()
-	if len(header[detourHeader]) == 0 || !fingerprint.Known(key) {
+	if len(header[detourHeader]) == 0 || !fingerprint.IsSet(key) {
 		return
 	}
 	for id, p := range *s.roster.peers.Load() {

@@ -84,7 +84,7 @@ func (s *erasureScene) operate(cmd chat.Command) {
 	s.t.Helper()
 	s.Until("an operator's command", func() bool {
 		_, err := realnet.Operate(patient(s.t), s.Dir(0), cmd)
-		if err != nil && !errors.Is(err, realnet.ErrUndecided) {
+		if err != nil && !errors.Is(err, realnet.ErrOutcomeUnknown) {
 			s.t.Fatalf("%T: %v", cmd, err)
 		}
 		return err == nil
@@ -214,7 +214,7 @@ func (s *erasureScene) addLeftovers(i int) {
 		}
 		s.awaitCopies(m.file, m.data, i)
 		if err := errors.Join(
-			store.KeepPreview(m.file.Key(), "small", m.data[:100]),
+			store.PutPreview(m.file.Key(), "small", m.data[:100]),
 			os.WriteFile(s.path(i, m.file)+".damaged", m.data[1:], 0o600),
 		); err != nil {
 			s.t.Fatal(err)

@@ -11,7 +11,7 @@ import (
 type exposureState struct {
 	webURL   string
 	settings *chat.Settings
-	unchosen *unchosen
+	unchosen *unsafeDefaults
 	warning  string
 	defaults []string // see Server.safeDefaults
 }

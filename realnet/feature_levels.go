@@ -39,7 +39,7 @@ func (s *Server) mayJoin(id raft.ID, told uint32) error {
 // requireLevel returns an error if a peer has announced a lower feature level than needed. Release 0.1 announces none.
 func requireLevel(id raft.ID, told uint32, needed uint8) error {
 	if knows := max(wire.Level(told), chat.FirstLevel); knows < needed {
-		return &replica.OlderProgram{Level: needed, Knows: knows, Where: NodeName(id)}
+		return &replica.OlderProgram{Level: needed, MaxLevel: knows, Where: NodeName(id)}
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
 	if err != nil {
-		return 0, adminError(err, ErrUndecided)
+		return 0, adminError(err, ErrOutcomeUnknown)
 	}
 	return reply.GetLevel(), nil
 }

@@ -52,9 +52,9 @@ func CheckFiles(ctx context.Context, dir string, each func(key chat.FileKey, siz
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{}, each)
 }
 
-// FindFiles is like CheckFiles, but only makes the server rescan its directory. The server verifies newly found
+// RescanFiles is like CheckFiles, but only makes the server rescan its directory. The server verifies newly found
 // attachments after the call returns.
-func FindFiles(ctx context.Context, dir string) error {
+func RescanFiles(ctx context.Context, dir string) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{ListOnly: true}, func(chat.FileKey, int64, bool) {})
 }
 

@@ -49,7 +49,7 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 // memberWithKey reports whether key belongs to a member, which may be this server. For a peer, the returned context is
 // cancelled when the peer is removed.
 func (s *Server) memberWithKey(key trust.Key) (context.Context, bool) {
-	if !fingerprint.Known(key) {
+	if !fingerprint.IsSet(key) {
 		return nil, false
 	}
 	for id, p := range *s.roster.peers.Load() {

@@ -15,7 +15,7 @@ func openFiles(s *Server) (*attachments.Service, error) {
 	limits := s.guests.limits
 	return attachments.Open(fileHost{workerHost{s}}, attachments.Config{
 		Dir: s.cfg.Dir, Disk: s.cfg.disk(), Logged: &s.refusals,
-		Uploads: limits.Uploads, Downloads: limits.Downloads, Stall: limits.Stall,
+		Uploads: limits.Uploads, Downloads: limits.Downloads, StallTimeout: limits.Stall,
 		Applied: func() uint64 {
 			applied, _, _, _ := s.machine.Progress()
 			return uint64(applied)
@@ -59,7 +59,7 @@ func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bu
 	return rows, s.machine.Chat().Bucket()
 }
 
-func (h fileHost) IsAlone() bool { return h.server.roster.now().Alone(h.ID()) }
+func (h fileHost) IsAlone() bool { return h.server.roster.now().IsSoleVoter(h.ID()) }
 
 func (h fileHost) FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error) {
 	return h.server.fetchFrom(ctx, peer, key, size)

@@ -53,7 +53,7 @@ func sendUpload(
 	}
 	switch {
 	case err != nil:
-		return chat.File{}, socketError(stream.Context(), dir, err, ErrUndecided)
+		return chat.File{}, socketError(stream.Context(), dir, err, ErrOutcomeUnknown)
 	case answer.GetRefusal() != nil:
 		return chat.File{}, transferError(stream.Context(), dir, answer.GetRefusal())
 	}

@@ -48,12 +48,12 @@ func FilesIn(dir string) FileFolder {
 	return FileFolder{store, err}
 }
 
-// Mounted returns an error, including the remedy, if the folder is on a disk that isn't mounted.
-func (d FileFolder) Mounted() error {
+// CheckMounted returns an error, including the remedy, if the folder is on a disk that isn't mounted.
+func (d FileFolder) CheckMounted() error {
 	if d.err != nil {
 		return nil // Get and Put report it
 	}
-	if err := d.store.Mounted(); err != nil {
+	if err := d.store.CheckMounted(); err != nil {
 		return fmt.Errorf("%w. %s", err, attachments.MountRemedy(d.store))
 	}
 	return nil
@@ -71,7 +71,7 @@ func (d FileFolder) Get(_ context.Context, f chat.File) (io.ReadCloser, error) {
 	return opened, nil
 }
 
-// Put verifies the contents of r and stores them durably as attachment f. Call FindFiles to make a running server
+// Put verifies the contents of r and stores them durably as attachment f. Call RescanFiles to make a running server
 // notice the new copy.
 func (d FileFolder) Put(ctx context.Context, f chat.File, r io.Reader) error {
 	if d.err != nil {
@@ -80,9 +80,9 @@ func (d FileFolder) Put(ctx context.Context, f chat.File, r io.Reader) error {
 	return d.store.Put(ctx, f.Key(), f.Size, r)
 }
 
-// SpareOthers copies every attachment that isn't in files into the directory to, and returns how many it copied. It
+// CopyUnreferenced copies every attachment that isn't in files into the directory to, and returns how many it copied. It
 // skips those that are known or found to be corrupt.
-func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to string) (n int64, err error) {
+func (d FileFolder) CopyUnreferenced(ctx context.Context, files []chat.File, to string) (n int64, err error) {
 	if d.err != nil {
 		return 0, d.err
 	}
@@ -104,7 +104,7 @@ func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to strin
 		}
 		if err := linkOrCopy(ctx, d.store, spare, c); err == nil {
 			n++
-		} else if !errors.Is(err, blob.ErrWrong) {
+		} else if !errors.Is(err, blob.ErrMismatch) {
 			return n, err
 		}
 	}
@@ -161,7 +161,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 		return nil, err
 	}
 	for _, m := range h.Servers() {
-		if m.ID == h.ID || !fingerprint.Known(keys.of(m.ID)) {
+		if m.ID == h.ID || !fingerprint.IsSet(keys.of(m.ID)) {
 			continue
 		}
 		peers = append(peers, FilePeer{m.ID, &filePeerConn{to: memberTarget{m.Address, keys.of(m.ID)}, own: own}})

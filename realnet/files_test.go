@@ -54,7 +54,7 @@ func someBytes(size int) []byte {
 
 // mayRepeat is true of the refusals that a slow machine can cause.
 func mayRepeat(err error) bool {
-	r, ok := errors.AsType[realnettest.Refused](err)
+	r, ok := errors.AsType[realnettest.TransferError](err)
 	return ok && (r.GetCode() == string(replica.Busy) || r.GetCode() == string(replica.Unavailable))
 }
 
@@ -137,7 +137,7 @@ func (c *fileCluster) damage(i int, file chat.File, data []byte) {
 
 func wantRefusal(t *testing.T, err error, code, text string) {
 	t.Helper()
-	if r, ok := errors.AsType[realnettest.Refused](err); !ok || r.GetCode() != code ||
+	if r, ok := errors.AsType[realnettest.TransferError](err); !ok || r.GetCode() != code ||
 		!strings.Contains(r.Error(), text) {
 		t.Errorf("got %v, want %s with %q", err, code, text)
 	}
@@ -214,15 +214,15 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 		!strings.Contains(err.Error(), "at most 16384") {
 		t.Errorf("a long head: %v", err)
 	}
-	for why, send := range map[string]func(*realnettest.Uploading){
-		"match the SHA-256": func(u *realnettest.Uploading) { u.Write(make([]byte, len(data))) },
-		"end after 99999":   func(u *realnettest.Uploading) { u.Write(data[1:]) },
-		"more than 100000":  func(u *realnettest.Uploading) { u.Write(append(data, 0)) },
-		"neither data":      func(u *realnettest.Uploading) { _ = u.Stream.Send(&wire.UploadPart{}) },
-		"a part of": func(u *realnettest.Uploading) {
+	for why, send := range map[string]func(*realnettest.UploadStream){
+		"match the SHA-256": func(u *realnettest.UploadStream) { u.Write(make([]byte, len(data))) },
+		"end after 99999":   func(u *realnettest.UploadStream) { u.Write(data[1:]) },
+		"more than 100000":  func(u *realnettest.UploadStream) { u.Write(append(data, 0)) },
+		"neither data":      func(u *realnettest.UploadStream) { _ = u.Stream.Send(&wire.UploadPart{}) },
+		"a part of": func(u *realnettest.UploadStream) {
 			_ = u.Stream.Send(&wire.UploadPart{Data: make([]byte, 1<<20+100)})
 		},
-		"ends without its SHA": func(u *realnettest.Uploading) { u.Write(data); _ = u.Stream.CloseSend() },
+		"ends without its SHA": func(u *realnettest.UploadStream) { u.Write(data); _ = u.Stream.CloseSend() },
 	} {
 		u, err := c.ada.BeginUpload(patient(t), address, 1, "bad", len(data))
 		if err != nil {
@@ -230,7 +230,7 @@ func TestBadUploadsLeaveNothing(t *testing.T) {
 		}
 		send(u)
 		if strings.HasPrefix(why, "ends") {
-			_, err = u.Answer()
+			_, err = u.NextResponse()
 		} else {
 			_, err = u.Finish(sha256.Sum256(data))
 		}
@@ -265,7 +265,7 @@ func TestStalledUploadEnds(t *testing.T) {
 	if err == nil {
 		defer time.AfterFunc(cutWithin, cancel).Stop()
 		u.Write(make([]byte, 10))
-		_, err = u.Answer()
+		_, err = u.NextResponse()
 	}
 	wantRefusal(t, err, "E_STALLED", "of 1000 bytes")
 	if c.onDisk(0) != 0 {
@@ -299,7 +299,7 @@ func TestUploadsInProgress(t *testing.T) {
 }
 
 // download opens a download on a connection that reads no more than 64 KiB.
-func (c *fileCluster) download(raw *realnettest.Raw, file chat.File) {
+func (c *fileCluster) download(raw *realnettest.RawConn, file chat.File) {
 	b, _ := wire.Codec{}.Marshal(&wire.DownloadRequest{Device: c.ada.Device[:], Secret: c.ada.Secrets.Device[:],
 		Key: file.Key().String()})
 	raw.Open(wire.Files_Download_FullMethodName)
@@ -434,7 +434,7 @@ func TestFilesOutliveTheLeader(t *testing.T) {
 	}
 	u.Write(during[:2_000_000])
 	c.Abort(leader)
-	if _, err := u.Answer(); err == nil {
+	if _, err := u.NextResponse(); err == nil {
 		t.Fatal("half of a file was acknowledged")
 	}
 	second, _ := c.share(other, "ada", during)
@@ -480,7 +480,7 @@ func TestReplacementWaitsForFiles(t *testing.T) {
 		t.Errorf("the survey is %+v, %v", survey, err)
 	}
 	if err := errors.Join(
-		os.Rename(unreadable+".away", unreadable), realnet.FindFiles(patient(t), c.Dir(0)),
+		os.Rename(unreadable+".away", unreadable), realnet.RescanFiles(patient(t), c.Dir(0)),
 	); err != nil {
 		t.Fatal(err)
 	}

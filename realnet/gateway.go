@@ -91,11 +91,11 @@ func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
 // SetWebOpen records in the server's status whether the web app's port accepts connections.
 func (g *Gateway) SetWebOpen(open bool) { g.server.webIsOpen.Store(open) }
 
-// PortTaken records in the server's status that the web app's default address was already in use.
-func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) }
+// ReportPortInUse records in the server's status that the web app's default address was already in use.
+func (g *Gateway) ReportPortInUse(address string) { g.server.pageTaken.Store(address) }
 
-// Pages returns the directory of web app addresses that the members have exchanged.
-func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
+// WebAddresses returns the directory of web app addresses that the members have exchanged.
+func (g *Gateway) WebAddresses() *pages.Directory { return g.server.pages }
 
 // Certificates returns the component that holds the cluster's domain and obtains its TLS certificates.
 func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
@@ -124,9 +124,9 @@ func (s *Server) reachesMajority(ctx context.Context) bool {
 	}
 }
 
-// Look performs a linearizable read by calling look on the loop's goroutine. look must be fast, must not modify the
+// ReadState performs a linearizable read by calling look on the loop's goroutine. look must be fast, must not modify the
 // state, and must not retain any part of it.
-func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
+func (g *Gateway) ReadState(ctx context.Context, look func(*chat.State)) error {
 	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
 		look(s)
 		return true
@@ -134,15 +134,15 @@ func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
 	return err
 }
 
-// Votes reports whether this server is a voter.
-func (g *Gateway) Votes() bool { return g.server.roster.now().Votes(g.server.home.ID) }
+// IsVoter reports whether this server is a voter.
+func (g *Gateway) IsVoter() bool { return g.server.roster.now().Votes(g.server.home.ID) }
 
 // Warn adds a warning about the web app to the server's status and log. An empty text clears the topic's warning.
 func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
 
-// Limit wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections from a
+// LimitListener wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections from a
 // proxy aren't charged to the proxy's address. Their sessions are charged to the address passed to Open.
-func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
+func (g *Gateway) LimitListener(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
 	return gatewayListener{guestListener{proxyListener{skipAbandonedListener{l}, isProxy}, g.server.guests}, g}
 }
 
@@ -166,7 +166,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	} else {
 		l.gateway.throttleAccept()
 	}
-	spiller := socket.NewSpiller(bare, c.hold)
+	spiller := socket.NewBufferedConn(bare, c.hold)
 	return &GatewayConn{spiller, c, spiller}, nil
 }
 
@@ -174,7 +174,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 // connections wait in the kernel's accept queue.
 func (g *Gateway) throttleAccept() {
 	for begin := time.Now(); ; {
-		pause := replica.AcceptPause(g.server.pressure(), time.Since(begin))
+		pause := replica.AcceptDelay(g.server.pressure(), time.Since(begin))
 		if pause == 0 {
 			return
 		}
@@ -182,10 +182,10 @@ func (g *Gateway) throttleAccept() {
 	}
 }
 
-func (s *Server) pressure() replica.Pressure {
+func (s *Server) pressure() replica.LoadSample {
 	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(runnable)
-	return replica.Pressure{
+	return replica.LoadSample{
 		Sessions: int(s.sessions.Load()), Queued: len(s.clients),
 		Runnable: int(runnable[0].Value.Uint64()), Processors: runtime.GOMAXPROCS(0),
 	}
@@ -195,7 +195,7 @@ func (s *Server) pressure() replica.Pressure {
 type GatewayConn struct {
 	net.Conn
 	guest   *guestConn
-	spiller *socket.Spiller // same value as Conn
+	spiller *socket.BufferedConn // same value as Conn
 }
 
 // Close closes the connection and releases its slot.
@@ -215,7 +215,7 @@ type skipAbandonedListener struct{ net.Listener }
 func (l skipAbandonedListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
-		if err != nil || !socket.Abandoned(conn) {
+		if err != nil || !socket.IsAbandoned(conn) {
 			return conn, err
 		}
 		_ = conn.Close()

@@ -13,13 +13,13 @@ import (
 
 // This file has the gateway methods for the Web API, whose callers authenticate with a bot token instead of a device.
 
-// LookAsBot authenticates a bot token and calls look on the loop's goroutine. On failure it returns an error code
+// ReadStateAsBot authenticates a bot token and calls look on the loop's goroutine. On failure it returns an error code
 // instead: one from chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the state,
 // and must check the bot's permissions itself.
 //
 // If current is set, the read is linearizable. A token is only ever rejected after a linearizable read, because it may
 // have just been created.
-func (g *Gateway) LookAsBot(
+func (g *Gateway) ReadStateAsBot(
 	ctx context.Context, conn *GatewayConn, hash chat.InviteHash, current bool, look func(*replica.Machine, chat.UID),
 ) string {
 	s := g.server
@@ -58,7 +58,7 @@ func (s *Server) testLocalState(test func(*chat.State) bool) bool {
 
 // AskAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The reply
 // is E_RATE only if no attempt can still take effect. Every query except Post is served from this server's possibly
-// stale state, so call LookAsBot first.
+// stale state, so call ReadStateAsBot first.
 func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
 	// An attempt is never cancelled. A cancelled post would have an unknown outcome, and a long reply holds memory
 	// until the replica is told that it was consumed.

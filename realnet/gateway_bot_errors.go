@@ -33,7 +33,9 @@ func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string
 		_, code := state.BotOf(hash)
 		return code != chat.NoSuchHook
 	}
-	line := func(text string) string { return chat.CleanLine(chat.CutText(text, 1<<10), chat.MaxRefusalText) }
+	line := func(text string) string {
+		return chat.SanitizeLine(chat.TruncateText(text, 1<<10), chat.MaxRefusalText)
+	}
 	// Check the token, or unauthenticated clients could fill the queue.
 	if g.server.testLocalState(isBot) {
 		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
@@ -77,7 +79,7 @@ func (g *Gateway) writeRefusals(ctx context.Context) {
 			case <-g.refusals.wake:
 			case <-ctx.Done():
 			}
-		case s.testLocalState(func(state *chat.State) bool { return state.IsWorthNoting(c) }):
+		case s.testLocalState(func(state *chat.State) bool { return state.ShouldRecordRefusal(c) }):
 			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
 			spentUntil = max(spentUntil, s.now()) + refusalEvery
 			rest(ctx, spentUntil-s.now()-refusalBurst*refusalEvery)

@@ -8,7 +8,7 @@ import (
 )
 
 // MayUpload returns nil if an upload would currently be accepted. As with Upload and OpenFile, its error is a
-// *transfer.Refusal.
+// *transfer.Rejection.
 func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer.Caller, key uint64, size int64) error {
 	return g.server.files.MayUpload(ctx, transferConn{conn.guest}, who, key, size)
 }

@@ -161,7 +161,7 @@ func (l *leaderConn) hangUp(p *peer) {
 // it uses plaintext, but only on loopback or with --insecure.
 func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error) {
 	ctx = p.server.onHost(ctx)
-	if fingerprint.Known(to.key) {
+	if fingerprint.IsSet(to.key) {
 		return p.connect(ctx, to, false)
 	}
 	if !hostport.IsLoopback(to.address) && !p.server.cfg.Insecure {
@@ -306,7 +306,7 @@ func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
 		return origin
 	}
 	for _, m := range s.hello().GetMembers() {
-		if fingerprint.Known(c.key) && c.key == fingerprint.From(m.GetKey()) {
+		if fingerprint.IsSet(c.key) && c.key == fingerprint.From(m.GetKey()) {
 			return named[0]
 		}
 	}

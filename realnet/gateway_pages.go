@@ -50,7 +50,7 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 	for view := range s.pages.Watch(ctx) {
 		if view.Own() != told {
 			told = view.Own()
-			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader reports a failure
+			_ = link.send(&wire.PeerFrame{Page: view.Announcement()}) // the link's reader reports a failure
 		}
 	}
 }
@@ -58,9 +58,9 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 // newCerts connects package certs to a server.
 func newCerts(s *Server) *certs.Cluster {
 	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log,
-		Warn: s.warn, Look: s.certSituation}
+		Warn: s.warn, View: s.certSituation}
 	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
-	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
+	c.Propose = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
 		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
 		return chat.Code(r.Code), err
 	}
@@ -73,13 +73,13 @@ func newCerts(s *Server) *certs.Cluster {
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
-		s.files.NoteBucket(s.machine.Chat().Bucket())
+		s.files.UpdateBucket(s.machine.Chat().Bucket())
 	}
 }
 
 // certSituation returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
 // the loop has exited.
-func (s *Server) certSituation(ctx context.Context) (now certs.Situation, ok bool) {
+func (s *Server) certSituation(ctx context.Context) (now certs.ClusterView, ok bool) {
 	clusterTime := make(chan int64, 1)
 	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
 	select {

@@ -47,35 +47,35 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	return r, nil
 }
 
-// Disarm truncates the body of a bot's post and escapes each @ at the offsets in literals that would otherwise mention
-// someone. It calls chat.Disarm with the current members of the conversation.
-func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (string, error) {
+// EscapeMentions truncates the body of a bot's post and escapes each @ at the offsets in literals that would otherwise mention
+// someone. It calls chat.EscapeMentions with the current members of the conversation.
+func (g *Gateway) EscapeMentions(ctx context.Context, q replica.Post, literals []int) (string, error) {
 	type rules struct {
 		maxBody  int
 		mentions func(string) bool
 	}
 	r, err := readChat(ctx, g.server, func(s *chat.State) rules {
 		// 1 KiB exceeds any valid name.
-		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.CutText(q.To, 1<<10))}
+		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.TruncateText(q.To, 1<<10))}
 	})
 	if err != nil {
 		return "", err
 	}
-	return chat.Disarm(q.Body, literals, r.maxBody, r.mentions), nil
+	return chat.EscapeMentions(q.Body, literals, r.maxBody, r.mentions), nil
 }
 
-// MissedByPost explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
+// ExplainMissedMentions explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
 // It reads this server's possibly stale state, and also returns "" on failure, because the post must still be reported
 // as stored.
-func (g *Gateway) MissedByPost(ctx context.Context, token chat.InviteHash, in chat.ConversationID, body string) string {
+func (g *Gateway) ExplainMissedMentions(ctx context.Context, token chat.InviteHash, in chat.ConversationID, body string) string {
 	if !strings.Contains(body, "@") {
 		return ""
 	}
 	missed := make(chan string, 1)
 	g.server.post(happening{reached: func() {
 		s := g.server.machine.Chat()
-		sender, _ := s.Posted(token, chat.PostKey{})
-		missed <- s.MissedByPost(sender.UID, in, body)
+		sender, _ := s.FindPost(token, chat.PostKey{})
+		missed <- s.ExplainMissedMentions(sender.UID, in, body)
 	}})
 	select {
 	case text := <-missed:

@@ -14,7 +14,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// reachCheck is the state of the readiness check (Gateway.Reached) that waits until a restarted server is linked with
+// reachCheck is the state of the readiness check (Gateway.CheckPeerLinks) that waits until a restarted server is linked with
 // every running voter.
 type reachCheck struct {
 	passed atomic.Bool
@@ -26,12 +26,12 @@ type reachCheck struct {
 // peerStatusTimeout is the initial timeout of fetchPeerStatuses. It doubles after each failed attempt, up to three times.
 const peerStatusTimeout = 2 * time.Second
 
-// Reached returns nil once this server has had links in both directions with every running voter. When a server
+// CheckPeerLinks returns nil once this server has had links in both directions with every running voter. When a server
 // restarts at a new IP address, its peers reach it at different times because they cache DNS results.
 //
 // After its first success it always returns nil. A link that fails later concerns only two servers, and must not take a
 // healthy majority out of service.
-func (g *Gateway) Reached(ctx context.Context) error {
+func (g *Gateway) CheckPeerLinks(ctx context.Context) error {
 	check := &g.server.reach
 	if check.passed.Load() {
 		return nil

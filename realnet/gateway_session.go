@@ -26,7 +26,7 @@ import (
 type GatewaySession struct {
 	gateway     *Gateway
 	session     *chatSession
-	conn        *socket.Spiller
+	conn        *socket.BufferedConn
 	cancel      context.CancelFunc
 	releaseSlot func() // releases the session's slot; nil if it wasn't admitted
 	admitErr    error  // why the session wasn't admitted, or nil
@@ -90,7 +90,7 @@ func (s *GatewaySession) sendNow() bool {
 }
 
 func (s *GatewaySession) unwritten() bool {
-	return s.delivering.Load() || (s.serving.Load() && s.conn.Behind())
+	return s.delivering.Load() || (s.serving.Load() && s.conn.HasBacklog())
 }
 
 // Send passes a client frame to the server and blocks until it is accepted. It adds the hello to the first frame. If
@@ -182,8 +182,8 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 // Frames aren't copied while Serve runs. deliver must not modify its frame, and Send takes ownership of the frame that
 // it is passed.
 func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
-	s.conn.Spill(true)
-	defer s.conn.Spill(false)
+	s.conn.SetNonBlocking(true)
+	defer s.conn.SetNonBlocking(false)
 	s.deliver = func(f *wire.ServerFrame) error {
 		if f.Hello == nil && f.Beat == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
 			// The frame's only reply was a redirect, and that command has been forwarded.
@@ -252,7 +252,7 @@ func (s *GatewaySession) deliverAll() error {
 // frameWriters call it.
 func (s *GatewaySession) deliverWithoutBlocking() {
 	c := s.session
-	if s.conn.Behind() || s.pausedUntil.Load() != nil || !s.deliverMu.TryLock() {
+	if s.conn.HasBacklog() || s.pausedUntil.Load() != nil || !s.deliverMu.TryLock() {
 		c.out.signal()
 		return
 	}

@@ -7,14 +7,14 @@ import (
 	"parley/core/chat"
 )
 
-// SignInPage returns the origin to which the identity provider redirects browsers. It is empty while SSO is off.
-func (g *Gateway) SignInPage() string { return g.server.provider.Page() }
+// SignInOrigin returns the origin to which the identity provider redirects browsers. It is empty while SSO is off.
+func (g *Gateway) SignInOrigin() string { return g.server.provider.Page() }
 
-// SignInAddress returns the identity provider's URL for signing in. challenge is the S256 challenge of the browser's
+// SignInURL returns the identity provider's URL for signing in. challenge is the S256 challenge of the browser's
 // PKCE verifier. If fresh is set, the provider is asked to authenticate the user again. The cause of an error appears
 // only in the server's log.
-func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fresh bool) (string, error) {
-	return g.server.provider.SignInAddress(ctx, state, challenge, fresh)
+func (g *Gateway) SignInURL(ctx context.Context, state, challenge string, fresh bool) (string, error) {
+	return g.server.provider.SignInURL(ctx, state, challenge, fresh)
 }
 
 // BeginSignOut returns the URL at which a browser obtains an authorisation code for FinishSignOut. If silent is set,

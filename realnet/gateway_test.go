@@ -53,7 +53,7 @@ func serveSession(t *testing.T, g *Gateway) (s *GatewaySession, replies chan uin
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, err := g.Limit(l, func(netip.Addr) bool { return true }).Accept()
+	near, err := g.LimitListener(l, func(netip.Addr) bool { return true }).Accept()
 	if err != nil {
 		t.Fatal(err)
 	}

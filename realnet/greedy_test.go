@@ -37,7 +37,7 @@ func TestMoreThanTheServerKeeps(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Close()
-	ask := ada.Asking(pages, replica.History{With: "ada", Latest: true, Limit: messages})
+	ask := ada.QueryFrame(pages, replica.History{With: "ada", Latest: true, Limit: messages})
 	ask.Hello = &wire.ClientHello{Protocol: wire.Protocol}
 	if err := p.Stream.Send(ask); err != nil {
 		t.Fatal(err)

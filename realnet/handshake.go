@@ -39,7 +39,7 @@ func (s *sender) shakeHands(stream peerStream) error {
 	if err != nil {
 		return err
 	}
-	if err := s.peer.verifyAndPinKey(w.GetKey(), w.GetProof(), fingerprint.Known(shown), shown); err != nil {
+	if err := s.peer.verifyAndPinKey(w.GetKey(), w.GetProof(), fingerprint.IsSet(shown), shown); err != nil {
 		return err
 	}
 	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
@@ -90,7 +90,7 @@ func (s *Server) exchangeHello(stream peerStream, to raft.ID, bulk bool) (*wire.
 		return nil, trust.Key{}, fmt.Errorf("%s does not know the cluster's secret", NodeName(to))
 	}
 	acceptor, _ := grpcpeer.FromContext(stream.Context())
-	return w, transport.ShownKey(acceptor), nil
+	return w, transport.PresentedKey(acceptor), nil
 }
 
 func nonce() []byte {

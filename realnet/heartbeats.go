@@ -66,7 +66,7 @@ func (l *loop) sendBeats() {
 		return
 	}
 	now := l.now()
-	if lost := l.machine.Lost(now); !slices.Equal(lost, b.lostServers) {
+	if lost := l.machine.DownMembers(now); !slices.Equal(lost, b.lostServers) {
 		isNew := func(id raft.ID) bool { return !slices.Contains(b.lostServers, id) }
 		if slices.ContainsFunc(lost, isNew) {
 			l.announceLost()
@@ -122,8 +122,8 @@ func beatChanged(beat, last *wire.Beat) bool {
 }
 
 func (l *loop) newBeat(current bool) *wire.Beat {
-	beat := &wire.Beat{Current: current, ReturnMs: uint32(replica.ReturnWindow(len(l.conns)).Milliseconds())}
-	for _, id := range l.machine.Lost(l.now()) {
+	beat := &wire.Beat{Current: current, ReturnMs: uint32(replica.ReconnectWindow(len(l.conns)).Milliseconds())}
+	for _, id := range l.machine.DownMembers(l.now()) {
 		beat.Lost = append(beat.Lost, uint64(id))
 	}
 	return beat

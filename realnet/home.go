@@ -144,13 +144,13 @@ const teamPrefix = "parley3-"
 // upkeepPrefix is the same for the settings of level Upkeep.
 const upkeepPrefix = "parley4-"
 
-// continuityPrefix is the same for those of level Continuity.
+// continuityPrefix is the same for those of level 9.
 const continuityPrefix = "parley5-"
 
-// everydayPrefix is the same for those of level Everyday.
+// everydayPrefix is the same for those of level 10.
 const everydayPrefix = "parley6-"
 
-// oversightPrefix is the same for those of level Oversight.
+// oversightPrefix is the same for those of level 12.
 const oversightPrefix = "parley7-"
 
 // anyTokenPrefix also matches those of later versions.

@@ -22,7 +22,7 @@ import (
 // Import is a connection to a server's admin socket that is reused for the many calls of an import. It is safe for
 // concurrent use.
 //
-// Calls wait out elections until their context is done, after which a write fails with ErrUndecided. A call fails with
+// Calls wait out elections until their context is done, after which a write fails with ErrOutcomeUnknown. A call fails with
 // ErrNotRunning if the server has exited, and with a *RefusedError if the cluster rejects it. Every call is safe to
 // retry.
 type Import struct {
@@ -155,7 +155,7 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 
 func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (chat.Result, error) {
 	if err != nil {
-		return chat.Result{}, socketError(ctx, im.dir, err, ErrUndecided)
+		return chat.Result{}, socketError(ctx, im.dir, err, ErrOutcomeUnknown)
 	}
 	return resultOf(answer)
 }
@@ -163,7 +163,7 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 // Upload stores an attachment for an imported message, reading body once. Repeating it with the same key, name and
 // contents returns the same file, until a message refers to that file.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
-	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
+	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.SanitizeFileName(name), Size: size}, body)
 }
 
 // UploadEmoji is like Upload, for the image of the named custom emoji. To create the emoji, pass a chat.AddEmoji with
@@ -179,7 +179,7 @@ func (im *Import) upload(ctx context.Context, head *wire.UploadHead, body io.Rea
 	defer cancel()
 	stream, err := im.admin.UploadFile(ctx)
 	if err != nil {
-		return chat.File{}, socketError(ctx, im.dir, err, ErrUndecided)
+		return chat.File{}, socketError(ctx, im.dir, err, ErrOutcomeUnknown)
 	}
 	return sendUpload(im.dir, stream, head, body)
 }

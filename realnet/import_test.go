@@ -153,7 +153,7 @@ func TestImportOfAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range []*realnettest.Person{ada, {}} {
-		if got, err := p.Download(ctx, c.Addresses()[0], file.Key(), 0); !errors.As(err, new(realnettest.Refused)) ||
+		if got, err := p.Download(ctx, c.Addresses()[0], file.Key(), 0); !errors.As(err, new(realnettest.TransferError)) ||
 			len(got) > 0 {
 			t.Errorf("%q gets %d bytes of a hidden room's file, %v", p.Name, len(got), err)
 		}

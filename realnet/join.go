@@ -166,7 +166,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 	if c == nil {
 		return nil, cmp.Or(err, errors.New("the response lists no members"))
 	}
-	h := &Home{Birth: birth, ID: replica.WithKey(c, raft.Key(fingerprint.Of(cert.Leaf))), Listen: listen}
+	h := &Home{Birth: birth, ID: replica.MemberWithKey(c, raft.Key(fingerprint.Of(cert.Leaf))), Listen: listen}
 	if h.ID == 0 {
 		return nil, ErrRemoved
 	}
@@ -220,7 +220,7 @@ func (t JoinToken) requestJoin(
 		case err == nil:
 			return reply, nil
 		case answer.Code() == codes.FailedPrecondition:
-			return nil, &ChangeRefused{answer.Message()}
+			return nil, &ChangeRejectedError{answer.Message()}
 		case ctx.Err() != nil:
 			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no response: %w", t.Servers[i], ctx.Err()))
 		case called:
@@ -268,7 +268,7 @@ const mostJoining = 16
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
 	conn := connOf(ctx)
 	conn.keepPace(ctx, 1)
-	if !fingerprint.Known(conn.shown()) {
+	if !fingerprint.IsSet(conn.shown()) {
 		return nil, status.Error(codes.FailedPrecondition, "a joining server must use TLS and present its key")
 	}
 	if err := CheckAdvertised(r.GetAddress()); err != nil {
@@ -285,6 +285,6 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 		s.refused(originOf(ctx), errors.New(status.Convert(err).Message()))
 		return nil, err
 	}
-	roster.Voucher = s.keys.signVoucher(replica.WithKey(s.roster.now(), raft.Key(conn.key)), conn.key)
+	roster.Voucher = s.keys.signVoucher(replica.MemberWithKey(s.roster.now(), raft.Key(conn.key)), conn.key)
 	return &wire.JoinReply{Birth: s.home.Token(), Roster: roster}, nil
 }

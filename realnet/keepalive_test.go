@@ -14,7 +14,7 @@ func TestSilentClientIsDisconnected(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
-	dial := func() *realnettest.Raw {
+	dial := func() *realnettest.RawConn {
 		r, err := realnettest.DialRaw(c.Addresses()[0])
 		if err != nil {
 			t.Fatal(err)

@@ -59,13 +59,13 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 		_ = d.Rename(filepath.Join(dir, joinKeyName), path) // fails harmlessly if it was already renamed
 	}
 	private, err := readPrivateKey(d, path)
-	if errors.Is(err, fs.ErrNotExist) && !fingerprint.Known(had) {
+	if errors.Is(err, fs.ErrNotExist) && !fingerprint.IsSet(had) {
 		private, err = makePrivateKey(d, path)
 	}
 	if err == nil {
 		k.cert, err = selfSignedCert(private, h)
 	}
-	if err == nil && fingerprint.Known(had) && had != fingerprint.Of(k.cert.Leaf) {
+	if err == nil && fingerprint.IsSet(had) && had != fingerprint.Of(k.cert.Leaf) {
 		err = fmt.Errorf("%s contains the key %v, but the other servers expect %v",
 			path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
 	}
@@ -140,7 +140,7 @@ func (k *serverKeys) of(id raft.ID) trust.Key {
 // hasAllKeys reports whether the keys of all members are known. From then on, clients must use TLS.
 func (k *serverKeys) hasAllKeys() bool {
 	for _, m := range k.roster().Servers {
-		if !fingerprint.Known(k.of(m.ID)) {
+		if !fingerprint.IsSet(k.of(m.ID)) {
 			return false
 		}
 	}
@@ -155,7 +155,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	switch had := k.of(id); {
 	case had == key:
 		return nil
-	case fingerprint.Known(had):
+	case fingerprint.IsSet(had):
 		return &trust.TLSError{Server: NodeName(id), Problem: trust.ChangedKey, Got: key, Want: had}
 	}
 	members := map[string]trust.Key{}
@@ -191,7 +191,7 @@ func ReadKeys(dir string) (trust.ClusterKeys, error) {
 		return trust.ClusterKeys{}, err
 	}
 	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{},
-		Required: k.hasAllKeys(), Chosen: true}
+		Required: k.hasAllKeys(), UserConfirmed: true}
 	keys.StatusKey = wire.StatusKey(h.Secret)
 	for _, m := range h.Servers() {
 		keys.Servers[m.Address] = k.of(m.ID)

@@ -46,15 +46,15 @@ func (l *loop) noteRound() {
 
 func (l *loop) noteWait(of string, took time.Duration) {
 	l.pauses.Note(of, took)
-	if took >= pause.Long {
+	if took >= pause.Threshold {
 		l.adviseOnBurst()
 	}
 }
 
 // noteDeposed is called when this server has lost leadership without resigning.
 func (l *loop) noteDeposed() {
-	if l.streamSessions() >= pause.Crowd {
-		l.pauses.Deposed()
+	if l.streamSessions() >= pause.ManyClients {
+		l.pauses.LostLeadership()
 	}
 	l.adviseOnBurst()
 }

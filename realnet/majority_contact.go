@@ -26,7 +26,7 @@ func (s *Server) recallContact(cfg *replica.Config) {
 			"err", err)
 	}
 	cfg.StaleFor = s.staleFor()
-	cfg.CutOff = r.CutOff(s.cfg.WallDate())
+	cfg.CutOff = r.TimeWithoutQuorum(s.cfg.WallDate())
 }
 
 func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }
@@ -41,8 +41,8 @@ func (s *Server) watchContact(ctx context.Context) {
 		var cutOff time.Duration
 		var why string
 		s.inspectReplica(func(m *replica.Machine) {
-			cutOff = m.CutOff(s.now())
-			why = m.TooStale(s.now())
+			cutOff = m.TimeWithoutQuorum(s.now())
+			why = m.StaleReadRejection(s.now())
 		})
 		s.warn("stale reads", why)
 		if ended || s.now() >= writeAt {

@@ -17,14 +17,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// ChangeRefused is the error for a rejected membership change. Why gives the reason and the remedy.
-type ChangeRefused struct{ Why string }
+// ChangeRejectedError is the error for a rejected membership change. Why gives the reason and the remedy.
+type ChangeRejectedError struct{ Why string }
 
-func (e *ChangeRefused) Error() string { return e.Why }
+func (e *ChangeRejectedError) Error() string { return e.Why }
 
 // Is reports the cause of the rejection, if it is ErrAwaitingFiles or ErrDisksFull. The leader may run version 0.8, and
 // sends nothing but the text, so these phrases are part of the protocol between servers.
-func (e *ChangeRefused) Is(target error) bool {
+func (e *ChangeRejectedError) Is(target error) bool {
 	switch target {
 	case ErrAwaitingFiles:
 		return strings.Contains(e.Why, "must have all files first") || strings.Contains(e.Why, "folder of files")
@@ -34,14 +34,14 @@ func (e *ChangeRefused) Is(target error) bool {
 	return false
 }
 
-// These are the causes of a ChangeRefused that a caller can act on.
+// These are the causes of a ChangeRejectedError that a caller can act on.
 var (
 	ErrAwaitingFiles = errors.New("attachments must be replicated first")
 	ErrDisksFull     = errors.New("too many disks are full")
 )
 
 // ChangeMembers submits a membership change to the server running in dir, which need not be the leader. It returns the
-// members once the change has taken effect. It is safe to retry after ErrUndecided.
+// members once the change has taken effect. It is safe to retry after ErrOutcomeUnknown.
 func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
 	members, err := requestChange(ctx, dir, c)
 	if h, unknown := LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {
@@ -62,9 +62,9 @@ func requestChange(ctx context.Context, dir string, c replica.Change) (*raft.Mem
 	roster, err := wire.NewAdminClient(cc).Change(ctx, wire.EncodeChange(&replica.ChangeRequest{Change: c}))
 	switch {
 	case status.Code(err) == codes.FailedPrecondition:
-		return nil, &ChangeRefused{status.Convert(err).Message()}
+		return nil, &ChangeRejectedError{status.Convert(err).Message()}
 	case err != nil:
-		return nil, adminError(err, ErrUndecided)
+		return nil, adminError(err, ErrOutcomeUnknown)
 	}
 	return raft.DecodeMembers(roster.GetMembers())
 }
@@ -109,5 +109,5 @@ func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Ros
 	}
 }
 
-// Runs reports whether a server, even a frozen one, holds the admin socket in dir.
-func Runs(dir string) bool { return adminsocket.IsOpen(context.Background(), dir) }
+// IsServerRunning reports whether a server, even a frozen one, holds the admin socket in dir.
+func IsServerRunning(dir string) bool { return adminsocket.IsOpen(context.Background(), dir) }

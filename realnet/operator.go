@@ -15,8 +15,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// ErrUndecided means that an operator's command got no response, so its outcome is unknown. It is safe to retry.
-var ErrUndecided = fmt.Errorf("%w. The command may still take effect", ErrNoMajority)
+// ErrOutcomeUnknown means that an operator's command got no response, so its outcome is unknown. It is safe to retry.
+var ErrOutcomeUnknown = fmt.Errorf("%w. The command may still take effect", ErrNoMajority)
 
 // ErrBadPassword means that a new password was rejected.
 var ErrBadPassword = errors.New("cannot set the password")
@@ -26,7 +26,7 @@ type RefusedError struct{ Code chat.Code }
 
 func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 
-// Operate submits an operator command (see chat.OperatorMay) to the server running in dir, which need not be the
+// Operate submits an operator command (see chat.IsOperatorCommand) to the server running in dir, which need not be the
 // leader, and waits until that server has applied it.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
 	return operate(ctx, dir, cmd, "")
@@ -59,7 +59,7 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 		return chat.Result{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
 	}
 	if err != nil {
-		return chat.Result{}, adminError(err, ErrUndecided)
+		return chat.Result{}, adminError(err, ErrOutcomeUnknown)
 	}
 	return resultOf(answer)
 }
@@ -91,7 +91,7 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	if cmd, err = a.server.completeCommand(cmd, w.GetNewPassword()); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	recordsChoices := a.server.level.Load() >= uint32(chat.SafeDefaults)
+	recordsChoices := a.server.level.Load() >= uint32(chat.Level13)
 	r, err := a.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
 	if err != nil {
 		return nil, err

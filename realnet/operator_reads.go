@@ -219,7 +219,7 @@ func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (
 // Preview implements wire.AdminServer.
 func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Reply, error) {
 	q := wire.DecodePreviewErasure(w)
-	if !q.Kind.Known() { // the request is from a newer version
+	if !q.Kind.IsValid() { // the request is from a newer version
 		return nil, status.Errorf(codes.Unimplemented, "a preview of kind %d", q.Kind)
 	}
 	r, err := a.server.askUntilDecided(ctx, replica.PreviewForOperator{PreviewErasure: q})

@@ -38,7 +38,7 @@ func TestBurstLeavesRoomInTheRunQueue(t *testing.T) {
 	}
 	for name, send := range map[string]func(*chatSession) error{
 		"web app": func(c *chatSession) error {
-			return (&GatewaySession{session: c, conn: socket.NewSpiller(nil, nil), deliver: deliver}).deliverAll()
+			return (&GatewaySession{session: c, conn: socket.NewBufferedConn(nil, nil), deliver: deliver}).deliverAll()
 		},
 		"gRPC": func(c *chatSession) error {
 			return (&streamSession{chatSession: c, stream: deliveringStream{deliver: deliver}}).drainOutbox()

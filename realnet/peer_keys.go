@@ -31,11 +31,11 @@ var errUseTLS = errors.New("reconnecting with TLS, because both servers now have
 func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, error) {
 	s := p.server
 	want := s.keys.of(p.id)
-	if !fingerprint.Known(want) && !s.home.TLS {
+	if !fingerprint.IsSet(want) && !s.home.TLS {
 		return &transport.Conn{Conn: conn}, nil
 	}
 	c, err := startTLS(ctx, conn, p.address(), want, func(certs []*x509.Certificate) error {
-		if fingerprint.Known(want) && fingerprint.Of(certs[0]) != want {
+		if fingerprint.IsSet(want) && fingerprint.Of(certs[0]) != want {
 			return wrongKeyError(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
 		}
 		return nil
@@ -61,7 +61,7 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 	s := p.server
 	key := fingerprint.From(named.GetKey())
 	switch {
-	case !fingerprint.Known(key):
+	case !fingerprint.IsSet(key):
 		return fmt.Errorf("%s did not declare its key", NodeName(p.id))
 	case !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
 		return fmt.Errorf("the key of %s was modified in transit", NodeName(p.id))

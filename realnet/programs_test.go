@@ -83,7 +83,7 @@ func (p *posting) poster(i int) func(context.Context, replica.Post) (replica.Rep
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	conn, err := g.Limit(listener, func(netip.Addr) bool { return false }).Accept()
+	conn, err := g.LimitListener(listener, func(netip.Addr) bool { return false }).Accept()
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -25,13 +25,13 @@ import (
 type OldDirectory struct {
 	Path      string
 	Recovered time.Time
-	Expires   bool // see LetExpire
+	Expires   bool // see MarkExpirable
 }
 
 // oldDirectoryPattern captures the date of the copy or the epoch of the recovered cluster, in Unix milliseconds.
 var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?(?:` + oldFilesPrefix + `|` + floorCopyPrefix + `)(\d+)$`)
 
-// expiresName is the marker file that LetExpire creates.
+// expiresName is the marker file that MarkExpirable creates.
 const expiresName = "EXPIRES"
 
 // OldDirectories lists what recoveries have kept in the data directory dir.
@@ -48,8 +48,8 @@ func OldDirectories(dir string) (list []OldDirectory, err error) {
 	return list, err
 }
 
-// LetExpire marks the directory that ReplaceHome has returned as holding nothing that the new cluster lacks.
-func LetExpire(kept string) error {
+// MarkExpirable marks the directory that ReplaceHome has returned as holding nothing that the new cluster lacks.
+func MarkExpirable(kept string) error {
 	const text = "The recovered cluster has all the data in this directory, so the server deletes it together with " +
 		"the backups of its time. Without this file, the directory is kept.\n"
 	path := filepath.Join(kept, expiresName)

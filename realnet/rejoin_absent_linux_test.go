@@ -106,7 +106,7 @@ func TestRestartWhileAMachineIsOff(t *testing.T) {
 	began = time.Now()
 	ctx, cancel := n1.WithClusterTimeout(t.Context(), timeout)
 	defer cancel()
-	if err := n1.Look(ctx, func(*chat.State) {}); err != nil || time.Since(began) < timeout {
+	if err := n1.ReadState(ctx, func(*chat.State) {}); err != nil || time.Since(began) < timeout {
 		t.Errorf("the request ended after %v: %v", time.Since(began), err)
 	}
 }

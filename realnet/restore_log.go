@@ -37,7 +37,7 @@ func AmendStore(dir string, h *Home, commands []chat.Command) (err error) {
 		return err
 	}
 	rows := &rowWriter{Store: s, seq: rec.Seq}
-	if _, err := follow(context.Background(), h, rows, rec); err != nil || level >= chat.SafeDefaults {
+	if _, err := follow(context.Background(), h, rows, rec); err != nil || level >= chat.Level13 {
 		return err
 	}
 	// The previous release must be able to open this store, and can't decode the entries.
@@ -78,5 +78,5 @@ func (h *Home) ChosenSettings() []string {
 // server first ran. It can't detect a clone of a whole disk.
 func IdentifyDir(dir string) (inode uint64, isCopy bool) {
 	last, _ := lastcontact.Read(disk.System{}, dir) // a missing record just means no evidence
-	return lastcontact.Inode(dir), last.Copied(dir)
+	return lastcontact.Inode(dir), last.IsCopy(dir)
 }

@@ -111,7 +111,7 @@ func (h *Home) Servers() []Member { return serversOf(h.Configuration()) }
 func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).Address }
 
 // Alone reports whether this server is the only voter.
-func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
+func (h *Home) Alone() bool { return h.Configuration().IsSoleVoter(h.ID) }
 
 // ListenFor returns the default listen address for the given advertised address. If the server originally listened on
 // its advertised address or port, it follows a change of that address or port.

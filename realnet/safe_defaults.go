@@ -30,20 +30,20 @@ import (
 //
 // Only the server that receives a request knows where it came from, so none of this is part of chat.State.Apply, and
 // it applies at every feature level. A choice is recorded in one of three places: in Birth.Chosen when the cluster is
-// created, in the replicated state from level chat.SafeDefaults, and below that level in a file on the server where the
+// created, in the replicated state from level chat.Level13, and below that level in a file on the server where the
 // operator ran the command.
 
 const choicesName = "chosen-settings.json"
 
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
-	mu       sync.Mutex               // held while local is saved
-	local    atomic.Pointer[[]string] // names of the settings in choicesName
-	unchosen atomic.Pointer[unchosen] // as of the last applied entry; only the loop changes it
+	mu       sync.Mutex                     // held while local is saved
+	local    atomic.Pointer[[]string]       // names of the settings in choicesName
+	unchosen atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
 }
 
-// unchosen says which settings have an unsafe value that nobody chose.
-type unchosen struct{ openRegistration, noBackups bool }
+// unsafeDefaults says which settings have an unsafe value that nobody chose.
+type unsafeDefaults struct{ openRegistration, noBackups bool }
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (s *Server) loadChoices() {
@@ -56,11 +56,11 @@ func (s *Server) loadChoices() {
 		s.log.Warn("cannot read "+choicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
 	}
 	s.choices.local.Store(&names)
-	s.choices.unchosen.Store(&unchosen{openRegistration: !s.home.Settings.OpenAuth})
+	s.choices.unchosen.Store(&unsafeDefaults{openRegistration: !s.home.Settings.OpenAuth})
 }
 
 // saveChoice records an operator's command on this server if it chooses an unsafe value. It is needed only for a
-// command that was applied below level chat.SafeDefaults.
+// command that was applied below level chat.Level13.
 func (s *Server) saveChoice(cmd chat.Command) error {
 	set, ok := cmd.(chat.Set)
 	if !ok || !exposure.NeedsChoice(set) {
@@ -83,15 +83,15 @@ func (s *Server) saveChoice(cmd chat.Command) error {
 
 // findUnchosen evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
 // to any account, so it keeps its settings on any address.
-func (s *Server) findUnchosen(state *chat.State) unchosen {
+func (s *Server) findUnchosen(state *chat.State) unsafeDefaults {
 	set := state.Settings()
 	if set.OpenAuth {
-		return unchosen{}
+		return unsafeDefaults{}
 	}
 	isChosen := func(name string) bool {
-		return state.Chosen(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(*s.choices.local.Load(), name)
+		return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(*s.choices.local.Load(), name)
 	}
-	return unchosen{
+	return unsafeDefaults{
 		openRegistration: exposure.AdmitsAnyone(set) && !isChosen(exposure.Registration),
 		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !isChosen(exposure.Backups),
 	}
@@ -107,7 +107,7 @@ func (s *Server) noteChoices() {
 // safeDefaults returns the names of the settings that this server currently overrides.
 func (s *Server) safeDefaults() (names []string) {
 	now := *s.choices.unchosen.Load()
-	if now == (unchosen{}) || !s.isOnNetwork() {
+	if now == (unsafeDefaults{}) || !s.isOnNetwork() {
 		return nil
 	}
 	if now.openRegistration {

@@ -21,9 +21,9 @@ import (
 // consistent rows to a snapshot, builds a temporary store from that snapshot, and applies the rest of the log to it.
 // If lost rows may have restricted access, it finally rebuilds that store without the doubtful access.
 
-// ReadDamaged is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
+// ReadCorrupt is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
 // can, and passes look a description of what is missing.
-func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, missing []string) error) (err error) {
+func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, missing []string) error) (err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return err
@@ -41,14 +41,14 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
 	at, known := salvagedPosition(left)
-	rows, lost := replica.Sound(h.Settings, left.Rows, left.Entries, at.Index)
+	rows, lost := replica.SalvageRows(h.Settings, left.Rows, left.Entries, at.Index)
 	missing := describeMissing(left, lost, at.Index, known)
 	snap, load, done, err := writeSnapshot(filepath.Join(made, "snapshot"), at, rows)
 	if err != nil {
 		return err
 	}
 	defer done()
-	behind, gone := replica.Behind(at, left.Entries, rows)
+	behind, gone := replica.RechainEntries(at, left.Entries, rows)
 	for _, index := range gone {
 		missing = append(missing,
 			fmt.Sprintf("log entry %d, which was a recent message or another command", index))
@@ -67,7 +67,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 			missing = append(missing, fmt.Sprintf("some or all of the log entries %d to %d",
 				LogEnd(w.Found).Index+1, end))
 		}
-		gaps := chat.Gaps{Tables: left.Incomplete, Rows: left.Rows, Applied: uint64(at.Index)}
+		gaps := chat.SalvageGaps{Tables: left.Incomplete, Rows: left.Rows, Applied: uint64(at.Index)}
 		closed, err := w.failClosed(ctx, made, gaps)
 		if err == nil {
 			err = look(w, append(missing, closed...))
@@ -78,7 +78,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 }
 
 // failClosed replaces the store with one under scratch in which lost rows give nobody access, and describes the changes.
-func (w *Whole) failClosed(ctx context.Context, scratch string, gaps chat.Gaps) (changes []string, _ error) {
+func (w *Whole) failClosed(ctx context.Context, scratch string, gaps chat.SalvageGaps) (changes []string, _ error) {
 	if !slices.ContainsFunc(gaps.Tables, func(t *row.Table) bool { return t.Hot }) {
 		return nil, nil
 	}
@@ -130,7 +130,7 @@ func salvagedPosition(left *sqlite.Remains) (at raft.Mark, known bool) {
 	r := &left.Recover.Raft
 	at = raft.Mark{Index: r.Applied, Term: r.Compact.Term, Chain: r.Compact.Chain, Time: r.Compact.Time}
 	if !left.Known {
-		at.Index = raft.Index(chat.Reached(left.Rows))
+		at.Index = raft.Index(chat.MinAppliedIndex(left.Rows))
 	}
 	for _, row := range left.Rows {
 		if msg, err := chat.MessageOf(row); err == nil {
@@ -158,7 +158,7 @@ func lastKnownIndex(left *sqlite.Remains, at raft.Mark) raft.Index {
 	return end
 }
 
-func describeMissing(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bool) (missing []string) {
+func describeMissing(left *sqlite.Remains, lost []chat.LostData, at raft.Index, known bool) (missing []string) {
 	for _, l := range lost {
 		text := l.String()
 		if l.Date != 0 {

@@ -38,7 +38,7 @@ func TestSalvageFailsClosed(t *testing.T) {
 			c.Stop(0)
 			corruptStore(t, c.Dir(0), corrupt)
 
-			err := realnet.ReadDamaged(m.ctx, c.Dir(0), t.TempDir(), func(w *realnet.Whole, missing []string) error {
+			err := realnet.ReadCorrupt(m.ctx, c.Dir(0), t.TempDir(), func(w *realnet.Whole, missing []string) error {
 				list := strings.Join(missing, "\n")
 				steps := slices.DeleteFunc(slices.Clone(missing), func(s string) bool { return !strings.Contains(s, "parleyd ") })
 				if !strings.Contains(list, want) || len(steps) != min(len(want), 1) {

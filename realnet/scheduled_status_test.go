@@ -65,7 +65,7 @@ func TestScheduledAfterARestore(t *testing.T) {
 	epoch := c.restore()
 	c.ada.Pos = replica.Pos{}
 	c.Leader()
-	outside, err := realnet.ReadOutside(c.ctx, c.Dir(0))
+	outside, err := realnet.ReadExternalServices(c.ctx, c.Dir(0))
 	if st := c.Status(0); err != nil || !outside.ScheduledInherited ||
 		!slices.Contains(st.GetWarningTopics(), "cluster scheduled messages unconfirmed") {
 		t.Errorf("unconfirmed: the warnings %q, %+v, %v", st.GetWarnings(), outside, err)

@@ -20,7 +20,7 @@ func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 		Rows: s.store.Rows, Log: s.log,
 		Opened: s.giveToOwner, Off: s.cfg.NoSearch,
 		// Keep a margin, so that the index is dropped well before a full disk causes messages to be rejected.
-		Spare: func() int64 {
+		FreeBytes: func() int64 {
 			if free, ok := s.space.free(); ok {
 				return free - 2*s.space.soft
 			}

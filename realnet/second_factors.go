@@ -28,8 +28,8 @@ func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origi
 	return s.relyingParty().Challenge(origin, host, uint64(r.Pos.Index), time.UnixMilli(s.cfg.WallDate()))
 }
 
-func (s *Server) relyingParty() passkey.Party {
-	return passkey.Party{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
+func (s *Server) relyingParty() passkey.RelyingParty {
+	return passkey.RelyingParty{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
 }
 
 // factorChecker verifies 2FA codes and passkeys one at a time, outside the loop. It has its own goroutine so that these
@@ -97,7 +97,7 @@ func factorErrorCode(err error) chat.Code {
 	return chat.BadProof
 }
 
-func (j factorJob) check(party passkey.Party, now time.Time) (proof chat.Proof, _ error) {
+func (j factorJob) check(party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
 	var ok bool
 	switch j.Way {
 	case chat.ByPasskey:
@@ -115,7 +115,7 @@ func (j factorJob) check(party passkey.Party, now time.Time) (proof chat.Proof, 
 	return proof, nil
 }
 
-func checkEnrolment(text string, party passkey.Party, now time.Time) (proof chat.Proof, _ error) {
+func checkEnrolment(text string, party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
 	e, factor, err := totp.ParseEnrolment(text)
 	switch {
 	case err != nil:

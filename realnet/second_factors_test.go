@@ -85,14 +85,14 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 	c.want(c.device(chat.ByPassword, ""), loginAda, chat.CodeNeeded)
 
 	for i, code := range []string{totp.Code(app.Seed, time.Now().Add(30*time.Second)), app.Recovery[0]} {
-		thief := c.device(totp.WayOf(code), code)
+		thief := c.device(totp.MethodOf(code), code)
 		thief.Secrets.Password = "guess"
 		c.want(thief, loginAda, chat.Code(replica.BadPassword))
 		var racing sync.WaitGroup
 		devices := make([]*realnettest.Person, 4)
 		got := make([]chat.Code, 4)
 		for j := range devices {
-			devices[j] = c.device(totp.WayOf(code), code)
+			devices[j] = c.device(totp.MethodOf(code), code)
 			racing.Go(func() { got[j] = c.begins(devices[j], loginAda) })
 		}
 		c.killLeader()
@@ -102,7 +102,7 @@ func TestCodeWorksOnceWhicheverServerDies(t *testing.T) {
 			t.Fatalf("four logins with one code: %q", got)
 		}
 		c.killLeader()
-		c.want(c.device(totp.WayOf(code), code), loginAda, spent)
+		c.want(c.device(totp.MethodOf(code), code), loginAda, spent)
 		c.want(devices[slices.Index(got, chat.OK)], loginAda, chat.OK) // as after a lost answer
 	}
 	for i := range 5 {

@@ -207,7 +207,7 @@ type Server struct {
 	rollbacks map[string]time.Duration // the loop's: when each account last reported a rollback
 
 	page      atomic.Value // string: see Gateway.Announce
-	pageTaken atomic.Value // string: see Gateway.PortTaken
+	pageTaken atomic.Value // string: see Gateway.ReportPortInUse
 	webIsOpen atomic.Bool  // see Gateway.SetWebOpen
 	pages     *pages.Directory
 	certs     *certs.Cluster

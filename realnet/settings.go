@@ -29,8 +29,8 @@ func (s *Server) noteSettings() {
 		s.machine.Chat().ExpectsOffSiteBackup()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
-	s.provider.Use(s.machine.Chat().Provider())
-	s.mailer.NoteSettings(s.machine.Chat())
+	s.provider.SetProvider(s.machine.Chat().Provider())
+	s.mailer.UpdateSettings(s.machine.Chat())
 }
 
 // BackupRecipient returns the cluster's backup-recipient setting, the public key to which backups are encrypted, as of

@@ -63,9 +63,9 @@ func DiskFull(err error) bool {
 	return what != "" && !slices.ContainsFunc(others, func(o error) bool { return errors.Is(err, o) })
 }
 
-// AwaitAgain logs err, which stopped the server in dir, and waits until a restart is worth trying, but at least for
+// WaitBeforeRestart logs err, which stopped the server in dir, and waits until a restart is worth trying, but at least for
 // pause. It returns false if ctx is done first.
-func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
+func WaitBeforeRestart(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
 	what, remedy := Shortage(err)
 	if what == "" {
 		log.Error("the server cannot read or write its data and will retry. The stored data is unchanged",
@@ -78,14 +78,14 @@ func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration,
 	),
 		"data", dir, "err", err)
 	if DiskFull(err) {
-		return AwaitRoom(ctx, dir, pause, log)
+		return WaitForDiskSpace(ctx, dir, pause, log)
 	}
 	return rest(ctx, pause)
 }
 
-// AwaitRoom waits until dir has enough free space to restart a server that stopped with a DiskFull error, but at least
+// WaitForDiskSpace waits until dir has enough free space to restart a server that stopped with a DiskFull error, but at least
 // for pause. It returns false if ctx is done first.
-func AwaitRoom(ctx context.Context, dir string, pause time.Duration, log *slog.Logger) bool {
+func WaitForDiskSpace(ctx context.Context, dir string, pause time.Duration, log *slog.Logger) bool {
 	s := newSpace(host.From(ctx).Store(), dir, 0, log)
 	free, _, _ := s.disk.Space(dir)
 	// Release reserved space however much is free, because that evidently wasn't enough.

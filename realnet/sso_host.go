@@ -31,7 +31,7 @@ func (h providerHost) Inspect(read func(*chat.State)) {
 
 // handOutToProvider starts the replica's SSO jobs. Each job gets exactly one response.
 func (l *loop) handOutToProvider() {
-	l.provider.NoteReplies(l.out.Replies)
+	l.provider.ObserveReplies(l.out.Replies)
 	for _, job := range l.out.Proofs {
 		if job.Way != chat.ByProvider {
 			continue

@@ -76,7 +76,7 @@ func probeAddress(
 	cc, hangUp, err := dialOnce(ctx, address, own, func(certs []*x509.Certificate) error {
 		m.cluster = certs[0].Subject.SerialNumber
 		m.key = fingerprint.Of(certs[0])
-		if fingerprint.Known(want) && m.key != want {
+		if fingerprint.IsSet(want) && m.key != want {
 			return wrongKeyError(address, certs[0], want, "")
 		}
 		return nil
@@ -104,7 +104,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		return &wire.MeetReply{Proof: l.proofForAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
 	}
 	p, err := succession.Verify(r.GetProof())
-	if err == nil && !member && (!fingerprint.Known(conn.shown()) || p.Successor.Key != conn.shown()) {
+	if err == nil && !member && (!fingerprint.IsSet(conn.shown()) || p.Successor.Key != conn.shown()) {
 		err = errors.New("the proof of succession is another server's")
 	}
 	if err != nil {
@@ -112,13 +112,13 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	if member && r.GetAsks() {
-		return &wire.MeetReply{Objects: l.step(successor.Asked(l.annotateProof(p, r.GetAtMember())), p).Objects}, nil
+		return &wire.MeetReply{Objects: l.step(successor.ObjectionRequest(l.annotateProof(p, r.GetAtMember())), p).Objects}, nil
 	}
 	return &wire.MeetReply{Objects: !l.evaluateProof(ctx, p, member && r.GetAtMember())}, nil
 }
 
 func (l *lineage) isMember(key trust.Key) bool {
-	return fingerprint.Known(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool {
+	return fingerprint.IsSet(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool {
 		return l.keys.of(m.ID) == key
 	})
 }
@@ -260,8 +260,8 @@ func (l *lineage) untilTick() time.Duration {
 
 // watchMembers ticks the state machine and probes the addresses of members that have no link, until ctx is done.
 func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
-	answers := make(chan successor.Met)
-	leaders := make(chan successor.Leader, 1)
+	answers := make(chan successor.ProbeResult)
+	leaders := make(chan successor.LeaderStatus, 1)
 	asking := map[raft.ID]bool{}
 	for {
 		select {
@@ -278,7 +278,7 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 		known := slices.ContainsFunc(slices.Collect(maps.Keys(peers)), func(id raft.ID) bool {
 			return l.witness.of(id).Boot != 0
 		})
-		if !l.step(successor.Tick{Peers: len(peers), Known: known}, nil).Look {
+		if !l.step(successor.Tick{Peers: len(peers), WasConnected: known}, nil).Probe {
 			continue
 		}
 		if l.isStartupCheckDone() {
@@ -327,7 +327,7 @@ func (l *lineage) await(ctx context.Context) error {
 // runLoop calls run, the replica's event loop. A sole voter can acknowledge writes without any peer link, so it first
 // waits for the check that no restored cluster has replaced it.
 func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) error {
-	if l.roster.now().Alone(l.home.ID) {
+	if l.roster.now().IsSoleVoter(l.home.ID) {
 		if err := l.await(ctx); errors.Is(err, ErrSuperseded) {
 			return &FatalError{"serve as " + NodeName(l.home.ID), err}
 		}
@@ -337,10 +337,10 @@ func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) 
 
 // askLeader asks the loop whether a leader is known. The result arrives on a channel, because the loop must not wait
 // for l.mu, which is held during disk I/O.
-func (l *lineage) askLeader(answer chan<- successor.Leader) {
+func (l *lineage) askLeader(answer chan<- successor.LeaderStatus) {
 	l.post(happening{reached: func() {
 		select {
-		case answer <- successor.Leader{Known: l.machine.Role().Leader != 0}:
+		case answer <- successor.LeaderStatus{Known: l.machine.Role().Leader != 0}:
 		default:
 		}
 	}})
@@ -348,13 +348,13 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 
 // probeMember probes a member's address. If a server of a replacement cluster responds there, it evaluates that
 // server's proof of succession.
-func (l *lineage) probeMember(ctx context.Context, p *peer) successor.Met {
-	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
+func (l *lineage) probeMember(ctx context.Context, p *peer) successor.ProbeResult {
+	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.DialResult{RoundTrip: took}, nil) })
 	m := probeAddress(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
 		l.evaluateProof(ctx, proof, true)
 	}
-	return successor.Met{Member: p.id, Present: m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(p.id), m.key),
+	return successor.ProbeResult{Member: p.id, Present: m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(p.id), m.key),
 		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
@@ -364,7 +364,7 @@ func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Pr
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
 		l.keys.verifyVoucher(g.Voucher, g.Signer, g.SignerKey())
-	return successor.Proof{Of: g.Cluster, By: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
+	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
 		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
 
@@ -377,7 +377,7 @@ func (l *lineage) saveRecord() {
 // evaluateProof decides whether a replacement cluster's proof of succession must stop this server, polling the other
 // members if the state machine asks for that. It reports whether this server has stopped as a result.
 func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMember bool) bool {
-	polled := successor.Polled{Poll: l.step(successor.Shown(l.annotateProof(p, atMember)), p).Poll}
+	polled := successor.PollResult{Poll: l.step(successor.Shown(l.annotateProof(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
 		return false
 	}
@@ -390,7 +390,7 @@ func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMemb
 		}
 	}
 	for id, m := range probeMembers(l.onHost(context.WithoutCancel(ctx)), l.home, l.keys, question, linked...) {
-		polled.Answers = append(polled.Answers, successor.Answer{Member: id, Objects: m.reply.GetObjects()})
+		polled.Responses = append(polled.Responses, successor.ObjectionResponse{Member: id, Objects: m.reply.GetObjects()})
 	}
 	return l.step(polled, p).Stop
 }
@@ -399,7 +399,7 @@ func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMemb
 
 const (
 	// ancestorCallInterval is the time between calls to a server of the replaced cluster while it doesn't respond.
-	ancestorCallInterval = successor.CallEvery
+	ancestorCallInterval = successor.ContactInterval
 	ancestorEagerPeriod  = 7 * 24 * time.Hour
 	// ancestorSlowInterval replaces ancestorCallInterval once this server has been up for ancestorEagerPeriod.
 	ancestorSlowInterval = time.Minute
@@ -427,7 +427,7 @@ func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
 	}
 	claim := succession.DecodeClaim(a.Claim)
 	for _, old := range claim.Servers {
-		if fingerprint.Known(shown) && old.Key == shown {
+		if fingerprint.IsSet(shown) && old.Key == shown {
 			l.noteOldServerSeen(oldServerTopic(cluster, old.ID))
 		}
 	}

@@ -23,7 +23,7 @@ func encodeTask(r longtask.Report) *wire.Task {
 
 // logWaitForSnapshot logs periodically while a joining server is idle because its snapshot hasn't started to arrive.
 func (s *Server) logWaitForSnapshot(ctx context.Context) {
-	for rest(ctx, longtask.LogEvery) {
+	for rest(ctx, longtask.LogInterval) {
 		p := s.JoinProgress(ctx)
 		if !p.Joining {
 			return
@@ -53,7 +53,7 @@ func RelayProgress(ctx context.Context, dir, operation string) (_ context.Contex
 	relaying.Go(func() {
 		for hasReported := false; ; hasReported = true {
 			select {
-			case <-time.After(longtask.RelayEvery):
+			case <-time.After(longtask.RelayInterval):
 			case <-ended:
 				if hasReported {
 					reportTask(ctx, dir, longtask.Report{})
@@ -68,7 +68,7 @@ func RelayProgress(ctx context.Context, dir, operation string) (_ context.Contex
 			reportTask(ctx, dir, r)
 		}
 	})
-	return progress.With(ctx, line), func() {
+	return progress.NewContext(ctx, line), func() {
 		close(ended)
 		relaying.Wait()
 	}

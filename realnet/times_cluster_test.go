@@ -112,7 +112,7 @@ func (p *posting) sendByPage(g *realnet.Gateway, text string) {
 	browser, err := net.Dial("tcp", listener.Addr().String())
 	must(err)
 	defer browser.Close()
-	conn, err := g.Limit(listener, func(netip.Addr) bool { return false }).Accept()
+	conn, err := g.LimitListener(listener, func(netip.Addr) bool { return false }).Accept()
 	must(err)
 	defer conn.Close()
 	ctx, cancel := context.WithCancel(p.ctx)

@@ -121,10 +121,10 @@ func TestTimingAllocatesNothing(t *testing.T) {
 	deliveries := openDeliveries{server: s}
 	call := replica.Call{Command: chat.Send{}}
 	terms := make(termsLog, 2)
-	var log markedLog = &terms
+	var log raftLogView = &terms
 	var arrivals logArrivals
 	push := pushAt(1)
-	allocations := testing.AllocsPerRun(3*maxArrivalRuns, func() {
+	allocations := testing.AllocsPerRun(3*maxArrivalBatches, func() {
 		call.ID++
 		terms = append(terms, 0)
 		sends.arrived(&call, 0)
@@ -134,8 +134,8 @@ func TestTimingAllocatesNothing(t *testing.T) {
 		deliveries.taken = 1
 		deliveries.sent()
 	})
-	if allocations > 0 || len(arrivals.runs) > maxArrivalRuns {
-		t.Errorf("%v allocations for each message, and %d runs are kept", allocations, len(arrivals.runs))
+	if allocations > 0 || len(arrivals.batches) > maxArrivalBatches {
+		t.Errorf("%v allocations for each message, and %d runs are kept", allocations, len(arrivals.batches))
 	}
 }
 

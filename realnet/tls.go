@@ -33,9 +33,9 @@ func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key
 func wrongKeyError(server string, cert *x509.Certificate, want trust.Key, cluster string) *trust.TLSError {
 	e := &trust.TLSError{Server: server, Problem: trust.ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
-	case !fingerprint.Known(want):
+	case !fingerprint.IsSet(want):
 		e.Problem = trust.UnknownKey
-	case transport.OfOtherCluster(cert, cluster):
+	case transport.IsOtherCluster(cert, cluster):
 		e.Problem = trust.OtherCluster
 	}
 	return e

@@ -70,8 +70,8 @@ func dialClear(address string) (*grpc.ClientConn, error) {
 func newPair(t *testing.T, insecure bool) *pair {
 	p := &pair{T: t, port: testport.Listen(t)}
 	own := testport.Listen(t)
-	p.birth = must(NewBirth("test", []Member{{1, testport.Far(own.Addr().String())},
-		{2, testport.Far(p.port.Addr().String())}}, chat.DefaultSettings()))
+	p.birth = must(NewBirth("test", []Member{{1, testport.AsRemote(own.Addr().String())},
+		{2, testport.AsRemote(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
 	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure,
 		Logger: slog.New(slog.DiscardHandler)}
@@ -129,7 +129,7 @@ func (p *pair) link(d dialer, reason string) {
 		Boot: 1, Life: make([]byte, 16), Level: uint32(chat.NewestLevel),
 		Nonce: nonce(), Seen: wire.EncodeSeen(&replica.Seen{})}
 	h.Proof = wire.Prove(p.birth.Secret, must(stream.Recv()).GetChallenge().GetNonce(), h, nil)
-	if fingerprint.Known(d.names) {
+	if fingerprint.IsSet(d.names) {
 		h.Key = &wire.PeerKey{Key: d.names[:], Proof: wire.ProveKey(p.birth.Secret, h.Proof, d.names[:])}
 	}
 	if d.alter != nil {
@@ -171,7 +171,7 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 	p.link(dialer{names: key, alter: func(h *wire.PeerHello) {
 		h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf))
 	}}, "was modified in transit")
-	if fingerprint.Known(p.n1.keys.of(2)) {
+	if fingerprint.IsSet(p.n1.keys.of(2)) {
 		t.Error("n1 has taken a key for n2")
 	}
 }
@@ -231,7 +231,7 @@ func TestPageNotesNeedTLS(t *testing.T) {
 func TestPeerWithAnotherKey(t *testing.T) {
 	p := newPair(t, false)
 	p.link(showing(p.n2), accepted)
-	conn := must(net.Dial("tcp", testport.Answer(t, p.port, certificate(p.birth, 2))))
+	conn := must(net.Dial("tcp", testport.Accept(t, p.port, certificate(p.birth, 2))))
 	defer conn.Close()
 	var wrong *trust.TLSError
 	if _, err := p.n1.roster.peer(2).secure(t.Context(), conn); !errors.As(err, &wrong) ||
@@ -291,7 +291,7 @@ func TestClientLearnsKeys(t *testing.T) {
 	saves := make(chan trust.ClusterKeys, 1)
 	ring := trust.NewKeyring(must(ReadKeys(p.cfg.Dir)), func(k trust.ClusterKeys) { saves <- k })
 	p.link(showing(p.n2), accepted)
-	testport.Answer(t, p.port, p.n2)
+	testport.Accept(t, p.port, p.n2)
 	c := must(client.New(client.Config{Servers: []string{n2}, Keys: ring}))
 	defer c.Close()
 	c.Submit(chat.Logout{})

@@ -178,7 +178,7 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 		Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))}))
 	d := c.subscribe(c.bob)
 	other := pushtest.Start(t)
-	c.service.AnswerAll(pushtest.Answer{Status: http.StatusTemporaryRedirect,
+	c.service.SetDefaultResponse(pushtest.Response{Status: http.StatusTemporaryRedirect,
 		Header: http.Header{"Location": {other.Origin}}, Body: d.Endpoint})
 	c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed))
 	why := c.ask(c.bob, replica.TryNotify{}, string(replica.PushFailed)).Why
@@ -190,7 +190,7 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 		t.Errorf("the test says %q, and the status %v. The redirect's target has %d connections",
 			why, services, other.Connections())
 	}
-	c.service.AnswerAll(pushtest.Answer{})
+	c.service.SetDefaultResponse(pushtest.Response{})
 	c.ask(c.bob, replica.TryNotify{}, "")
 	toAda := fmt.Sprintf("%+v", *c.ask(c.ada, replica.ShowNotify{}, "").Notify)
 	c.Close()
@@ -273,7 +273,7 @@ func TestPushOfAMention(t *testing.T) {
 	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: 1}}, chat.OK)
 	c.ada.Say(t, "bob", "before the subscription")
 	d := c.subscribe(c.bob)
-	d.Answer(pushtest.Answer{Status: http.StatusInternalServerError})
+	d.QueueResponses(pushtest.Response{Status: http.StatusInternalServerError})
 	text := "@bob " + strings.Repeat("ü", 2000)
 	sent := c.ada.Say(t, chat.General, text).Result
 	c.ada.Say(t, chat.General, "for nobody")
@@ -304,7 +304,7 @@ func TestPushSurvivesLeaders(t *testing.T) {
 	c := startPush(t, realnettest.Options{})
 	d := c.subscribe(c.bob)
 	hold := make(chan struct{})
-	c.service.AnswerAll(pushtest.Answer{Hold: hold})
+	c.service.SetDefaultResponse(pushtest.Response{Hold: hold})
 	c.ada.Say(t, chat.General, "@bob are you there?")
 	first := c.Leader()
 	c.Abort(first)
@@ -411,7 +411,7 @@ func TestPushAfterARestore(t *testing.T) {
 	}
 	c.ask(c.bob, replica.TryNotify{}, string(chat.PushOff))
 	c.Until("the message is overdue", func() bool { return c.Status(0).GetLeaderForMs() > 1500 })
-	outside, err := realnet.ReadOutside(c.ctx, c.Dir(0))
+	outside, err := realnet.ReadExternalServices(c.ctx, c.Dir(0))
 	if st := c.Status(0); err != nil || !outside.PushInherited || c.service.Connections() != 0 ||
 		!slices.Contains(st.GetWarningTopics(), "cluster notifications unconfirmed") {
 		t.Errorf("unconfirmed: %d connections, the warnings %q, %+v, %v",

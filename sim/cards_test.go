@@ -34,7 +34,7 @@ func TestCrowdShrinksToACardWithTheWholeLog(t *testing.T) {
 	o := Options{Checks: []Check{{Name: "third-message", Begin: thirdMessage}}}
 	s := Shrink(ShrinkOptions{Options: o,
 		Plan: Plan{Format: 1, Profile: plan.Lite, Seed: 1, Voters: 1, Clients: 1, Chaos: plan.Span(time.Second),
-			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{ID: 1, Kind: "crowd"}}}})
+			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []plan.Op{{ID: 1, Kind: "crowd"}}}})
 	small, err := o.ReadPlan(bytes.NewReader(s.Now.Plan.Encode()))
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func withUniqueIdentifiers(seed uint64, profile Profile) Plan {
 // onlyJob is a plan in which nothing else happens. Its seed draws the short log, with which a catch-up
 // needs a snapshot.
 func onlyJob(kind int) Plan {
-	return Plan{Seed: 1, Voters: 4, Chaos: 1, Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(),
+	return Plan{Seed: 1, Voters: 4, Chaos: 1, Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(),
 		Faults: []Fault{{ID: 1, Kind: world.MeetJob, Arg: uint64(kind)}}}
 }
 
@@ -53,7 +53,7 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 			return describe.FileJob(&m.Out.FileJobs[i])
 		}
 		if i := slices.IndexFunc(m.Out.Notifications, func(n replica.Notification) bool {
-			return n.Content.Kind == replica.OfMessage
+			return n.Content.Kind == replica.MessageContent
 		}); i >= 0 {
 			return describe.Notification(&m.Out.Notifications[i])
 		}

@@ -21,7 +21,7 @@ func TestLaterUnderFaults(t *testing.T) {
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *laterWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !world.HasLater(&p) {
+		if !world.HasScheduledItems(&p) {
 			continue
 		}
 		n++

@@ -20,7 +20,7 @@ func TestTheLowestVoterTakesOver(t *testing.T) {
 		for seed := from; seed <= to; seed++ {
 			r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1,
 				Chaos: Span(5 * timing.ElectionBase),
-				Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
+				Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
 				Failovers: true, Prefer: prefer})
 			if r.Failure != nil {
 				t.Fatalf("seed %d: %v", seed, r.Failure)
@@ -44,7 +44,7 @@ func TestHeldChanges(t *testing.T) {
 	marks := map[Mark]int{}
 	for seed := from; seed <= to; seed++ {
 		r := Run(Plan{Format: 1, Seed: seed, Voters: 3 + 2*int(seed%2), Clients: 1, Chaos: Span(timing.ElectionBase),
-			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
+			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}},
 			Faults: []Fault{{ID: 1, Kind: "held-changes"}}})
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", seed, r.Failure)

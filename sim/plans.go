@@ -48,10 +48,10 @@ func SeedOf(text string) uint64 {
 func FaultKinds() []FaultKind { return Options{}.catalog().DrawnFaults() }
 
 // Points returns the crash points of a plan: every moment in its fault phase just after a replica or its disk changed.
-func Points(p Plan) []Point { return Options{}.newWorld(p).Points() }
+func Points(p Plan) []Point { return Options{}.newWorld(p).CrashPoints() }
 
 // ClientPoints returns the crash points of clients: the moments after each step of a client, its outbox or its cursor.
-func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientPoints() }
+func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientCrashPoints() }
 
 // Canary returns a plan that must fail, to prove that a batch of runs can detect bugs. It takes the seed's plan, makes
 // one disk acknowledge saves that it doesn't keep, and removes other faults so that nothing else can cause the failure.

@@ -54,7 +54,7 @@ func TestRoomsUnderFaults(t *testing.T) {
 	for _, m := range []Mark{
 		coverage.RoomCatchUp, coverage.RoomJoinDeferred, coverage.RoomLeftBehind, coverage.RoomPastHidden,
 		coverage.RoomAdministered, coverage.RoomOnOldDevice, coverage.EditShown, coverage.EditTooLate,
-		coverage.EditOfUnsent, coverage.MentionCounted, coverage.MarkPushedOn, coverage.BlockedEditHidden,
+		coverage.EditOfUnsent, coverage.MentionCounted, coverage.ReadMarkForcedForward, coverage.BlockedEditHidden,
 		coverage.OlderOwnCounted, coverage.MembersAnnounced,
 	} {
 		t.Logf("%5d worlds: %s", met[m], m)

@@ -24,8 +24,8 @@ var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs (
 // twenty, the crowd tries the ways to sign in instead.
 func rulesPlan(seed uint64) Plan {
 	p := Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond),
-		Knobs:   plan.PlainKnobs(),
-		Network: plan.PlainNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
+		Knobs:   plan.DefaultKnobs(),
+		Network: plan.ReliableNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
 	if seed%2 == 1 {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
 	}
@@ -81,7 +81,7 @@ func eventName(kind chat.EventKind) string { return fmt.Sprint("an event of kind
 // countMet adds the outcomes, limits, events and marks of a world.
 func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 	for index := range r.Stats.Committed {
-		cmd, result := m.Decided(index + 1)
+		cmd, result := m.CommandAt(index + 1)
 		for cmd != nil {
 			met[outcomeName(reflect.TypeOf(cmd).Name(), result.Code)]++
 			by, _ := cmd.(chat.ByOperator)
@@ -205,7 +205,7 @@ func unmet(met map[string]int) []string {
 			wanted = append(wanted, eventName(kind))
 		}
 	}
-	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertTakenBack, coverage.HookPosted, coverage.BotPosted,
+	for _, mark := range []Mark{coverage.AlertRead, coverage.AlertMessageDeleted, coverage.HookPosted, coverage.BotPosted,
 		coverage.BotCommanded, coverage.BotLoggedIn,
 		coverage.RoomHandedOver, coverage.HookHandedOver, coverage.LeaversTokenRevoked, coverage.BotRead,
 		coverage.ManyMentioned,

@@ -41,7 +41,7 @@ func TestSignInUnderFaults(t *testing.T) {
 	}
 }
 
-var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.WayTooWeak, coverage.RemovedAtProvider,
+var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.AuthMethodTooWeak, coverage.RemovedAtProvider,
 	coverage.RefusalWithdrawn,
 	"authorization code comes again after its exchange", "refresh token rotated", "request to the provider times out"}
 

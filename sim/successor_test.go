@@ -15,7 +15,7 @@ func TestServersStopOnlyForASuccessor(t *testing.T) {
 	t.Parallel()
 	for seed := range *successorWorlds {
 		r := Run(Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 3 + int(seed%3), Clients: 1, Chaos: 1e9,
-			Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(),
+			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(),
 			Faults: []Fault{{ID: 1, Kind: world.Successor, On: "n1", Arg: seed}}})
 		if marks := r.Stats.Marks; r.Failure != nil || marks[world.StoppedForGood] == 0 ||
 			marks[world.OutlivedDrill] == 0 {

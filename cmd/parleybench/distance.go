@@ -82,7 +82,7 @@ func p50AndP99(l *gauge.Latencies) string {
 // the leader.
 type pageReader struct {
 	load      *load
-	page      *page
+	page      *browserTab
 	latencies *gauge.Latencies
 }
 
@@ -96,7 +96,7 @@ func openReaders(ctx context.Context, own *cluster, l *load) (readers []*pageRea
 		d.pages = append(d.pages, newPage(d, i))
 		readers = append(readers, &pageReader{l, d.pages[i], gauge.NewLatencies()})
 	}
-	return readers, each(ctx, d.pages, (*page).signUp)
+	return readers, each(ctx, d.pages, (*browserTab).signUp)
 }
 
 // read issues reads for the duration of the run. Random pauses keep them from synchronising with heartbeats.

@@ -133,7 +133,7 @@ func httpsRoute(ctx context.Context, own *cluster, _ *conn) (transferRoute, erro
 			hash := sha256.New()
 			err := v.request(ctx, "GET", "/api/files/"+key.String(), nil, 0, hash)
 			if err == nil && [sha256.Size]byte(hash.Sum(nil)) != key.Sum {
-				return client.ErrWrongBytes
+				return client.ErrChecksumMismatch
 			}
 			return err
 		},

@@ -89,12 +89,12 @@ func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error)
 	return f, err
 }
 
-func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmock.Service) error {
+func (f *flooder) subscribe(ctx context.Context, pages []*browserTab, service *pushmock.Service) error {
 	key, err := f.do(ctx, chat.AskPushKey{})
 	if err != nil {
 		return err
 	}
-	return each(ctx, pages, func(p *page, ctx context.Context) error {
+	return each(ctx, pages, func(p *browserTab, ctx context.Context) error {
 		d := service.Subscribe()
 		text := base64.StdEncoding.EncodeToString
 		p.locked(func() {

@@ -29,8 +29,8 @@ var roomSizes = day.RoomSizes
 // backgroundActions lists what users do besides posting, and how often per 100 messages.
 var backgroundActions = []struct {
 	percent float64
-	do      func(p *page, in *benchRoom, due time.Duration)
-}{{50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
+	do      func(p *browserTab, in *benchRoom, due time.Duration)
+}{{50, (*browserTab).react}, {100, (*browserTab).typeIn}, {50, (*browserTab).scroll}}
 
 const (
 	visibleEvery     = day.ActiveEvery // only users with a visible tab are active
@@ -51,8 +51,8 @@ type workday struct {
 	load       *load    // accounts that don't use the web app
 	origins    []string // each server's web origin
 	people     []*person
-	pages      []*page  // the users' browser tabs; empty with --terminals
-	downServer *process // the server stopped by a fault, or nil
+	pages      []*browserTab // the users' browser tabs; empty with --terminals
+	downServer *process      // the server stopped by a fault, or nil
 
 	actionGoroutines sync.WaitGroup
 	clientGoroutines sync.WaitGroup
@@ -66,7 +66,7 @@ type workday struct {
 func withWorkday(ctx context.Context, o *options, do func(context.Context, *workday, *cluster) error) error {
 	return withCluster(ctx, o, func(own *cluster, l *load) error {
 		d := &workday{o: o, load: l}
-		defer day.CollectSeldom()()
+		defer day.ReduceGC()()
 		ctx, cancel := context.WithCancel(ctx)
 		defer d.disconnectAll()
 		defer d.actionGoroutines.Wait()
@@ -233,8 +233,8 @@ func (d *workday) delivered(to *person, body string) {
 
 func (d *workday) bench(own *cluster) *day.Bench {
 	b := &day.Bench{
-		People: len(d.people), Write: d.write, Count: d.phase.Store,
-		Warmup: d.o.warmup, Duration: d.o.duration, Patience: d.o.timeout,
+		People: len(d.people), Write: d.write, SetPhase: d.phase.Store,
+		Warmup: d.o.warmup, Duration: d.o.duration, DeliveryTimeout: d.o.timeout,
 	}
 	for _, p := range own.replicas {
 		b.Servers = append(b.Servers, p.child.Pid)
@@ -244,7 +244,7 @@ func (d *workday) bench(own *cluster) *day.Bench {
 
 // runAtRate performs an action at a fixed rate until ctx is done.
 func (d *workday) runAtRate(ctx context.Context, seed int, perSecond float64, do day.Action) {
-	day.Habit{People: len(d.people), PerSecond: perSecond, Seed: uint64(seed), Do: do}.Pace(ctx, clock(), math.MaxInt64)
+	day.OpenLoopLoad{People: len(d.people), PerSecond: perSecond, Seed: uint64(seed), Do: do}.Run(ctx, clock(), math.MaxInt64)
 }
 
 func (d *workday) startBackgroundActions(ctx context.Context) {

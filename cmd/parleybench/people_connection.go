@@ -16,12 +16,12 @@ import (
 // connection performs the I/O for a tab's reconnection state machine (package webfailover): its sockets, HTTP requests
 // and timer. It is guarded by page.mu.
 type connection struct {
-	rules   *webfailover.Page // nil if the tab is closed
+	rules   *webfailover.Tab // nil if the tab is closed
 	timer   *time.Timer
 	timerAt time.Duration
 
 	ws                    *pageSocket   // socket's WebSocket; nil unless it is open
-	socket, standbySocket *line         // main socket, and a second one to a standby server; nil if absent
+	socket, standbySocket *socketConn   // main socket, and a second one to a standby server; nil if absent
 	calls                 []pendingCall // oldest first
 	commandInFlight       bool          // one of the pending calls is a command
 
@@ -29,14 +29,14 @@ type connection struct {
 	searchCancels []context.CancelFunc // cancels the current search's requests
 }
 
-// line is a WebSocket connection, from the moment that dialling starts.
-type line struct {
+// socketConn is a WebSocket connection, from the moment that dialling starts.
+type socketConn struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	ws     *pageSocket // nil until the handshake completes
 }
 
-func (l *line) close() {
+func (l *socketConn) close() {
 	if l != nil {
 		l.cancel()
 	}
@@ -48,7 +48,7 @@ type pendingCall struct {
 	then  func(reply) // may be nil
 }
 
-func (p *page) open(context.Context) error {
+func (p *browserTab) open(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	cfg := webfailover.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
@@ -61,7 +61,7 @@ func (p *page) open(context.Context) error {
 	return nil
 }
 
-func (p *page) quit() {
+func (p *browserTab) quit() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.rules == nil {
@@ -76,7 +76,7 @@ func (p *page) quit() {
 	p.rules = nil
 }
 
-func (p *page) tick() {
+func (p *browserTab) tick() {
 	p.locked(func() {
 		p.timerAt = webfailover.Never
 		p.step(webfailover.Tick{})
@@ -85,7 +85,7 @@ func (p *page) tick() {
 
 // lockedUnlessCancelled runs do under the lock to handle an event on a socket or request, unless the tab has abandoned
 // it by cancelling ctx.
-func (p *page) lockedUnlessCancelled(ctx context.Context, do func()) {
+func (p *browserTab) lockedUnlessCancelled(ctx context.Context, do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if ctx.Err() == nil {
@@ -95,7 +95,7 @@ func (p *page) lockedUnlessCancelled(ctx context.Context, do func()) {
 
 // run dials a socket and reads from it until it closes. A standby socket may be promoted to the main socket in the
 // meantime.
-func (p *page) run(l *line, server int) {
+func (p *browserTab) run(l *socketConn, server int) {
 	defer p.lockedUnlessCancelled(l.ctx, func() {
 		if l == p.socket {
 			p.step(webfailover.Closed{})
@@ -112,7 +112,7 @@ func (p *page) run(l *line, server int) {
 			if f := skimFrame(text); l == p.socket {
 				p.receive(f)
 			} else if f.reportsLost(p.rules.Server()) {
-				p.step(webfailover.Lost{})
+				p.step(webfailover.ServerLost{})
 			}
 		})
 	}
@@ -121,20 +121,20 @@ func (p *page) run(l *line, server int) {
 }
 
 // askSession probes one server during the search for a usable one.
-func (p *page) askSession(ctx context.Context, browser *http.Transport, origin string) webfailover.Verdict {
+func (p *browserTab) askSession(ctx context.Context, browser *http.Transport, origin string) webfailover.Readiness {
 	request, err := http.NewRequestWithContext(ctx, "GET", origin+"/api/session", nil)
 	if err != nil {
-		return webfailover.NoAnswer
+		return webfailover.NoResponse
 	}
 	request.Header = p.header(origin)
 	answer, err := browser.RoundTrip(request)
 	if err != nil {
-		return webfailover.NoAnswer
+		return webfailover.NoResponse
 	}
 	defer answer.Body.Close()
 	switch text, err := io.ReadAll(answer.Body); {
 	case err != nil || !bytes.Contains(text, []byte(`"hello":`)):
-		return webfailover.NoAnswer
+		return webfailover.NoResponse
 	case bytes.Contains(text, []byte(`"ready":true`)):
 		return webfailover.Ready
 	}
@@ -143,10 +143,10 @@ func (p *page) askSession(ctx context.Context, browser *http.Transport, origin s
 
 // The remaining methods require p.mu to be held.
 
-func (p *page) isOnline() bool { return p.rules != nil && p.rules.Online() }
+func (p *browserTab) isOnline() bool { return p.rules != nil && p.rules.Online() }
 
 // step feeds an input to the state machine and carries out its output.
-func (p *page) step(in webfailover.Input) {
+func (p *browserTab) step(in webfailover.Input) {
 	if p.rules == nil {
 		return
 	}
@@ -162,7 +162,7 @@ func (p *page) step(in webfailover.Input) {
 
 const heartbeatRequestFormat = `{"beats":{"everyMs":%d}}`
 
-func (p *page) applyOutput(out *webfailover.Output) {
+func (p *browserTab) applyOutput(out *webfailover.Output) {
 	if out.EndSearch {
 		p.endSearch()
 	}
@@ -182,8 +182,8 @@ func (p *page) applyOutput(out *webfailover.Output) {
 		p.standbySocket = nil
 		p.useSocket()
 	}
-	if out.Beats > 0 {
-		p.send(heartbeatRequestFormat, out.Beats.Milliseconds())
+	if out.HeartbeatInterval > 0 {
+		p.send(heartbeatRequestFormat, out.HeartbeatInterval.Milliseconds())
 	}
 	if out.Probe {
 		p.send(`{"calls":[{"whoami":{},"id":0}]}`)
@@ -193,24 +193,24 @@ func (p *page) applyOutput(out *webfailover.Output) {
 	}
 }
 
-func (p *page) startSocket(server int) *line {
-	l := &line{}
+func (p *browserTab) startSocket(server int) *socketConn {
+	l := &socketConn{}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	p.day.clientGoroutines.Go(func() { p.run(l, server) })
 	return l
 }
 
-func (p *page) opened(l *line, ws *pageSocket) {
+func (p *browserTab) opened(l *socketConn, ws *pageSocket) {
 	l.ws = ws
 	if l == p.standbySocket {
-		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, webfailover.VisibleBeat.Milliseconds()))
+		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, webfailover.VisibleHeartbeat.Milliseconds()))
 		return
 	}
 	p.step(webfailover.Opened{})
 	p.useSocket()
 }
 
-func (p *page) useSocket() {
+func (p *browserTab) useSocket() {
 	p.ws = p.socket.ws
 	p.identify()
 	if p.visible {
@@ -218,24 +218,24 @@ func (p *page) useSocket() {
 	}
 }
 
-func (p *page) startRequest(r webfailover.Request) {
+func (p *browserTab) startRequest(r webfailover.Request) {
 	ctx, cancel := context.WithCancel(context.Background())
 	browser := p.browser
 	p.searchCancels = append(p.searchCancels, cancel)
 	p.day.clientGoroutines.Go(func() {
 		verdict := p.askSession(ctx, browser, p.day.origins[r.Server])
-		p.lockedUnlessCancelled(ctx, func() { p.step(webfailover.Answered{Request: r, Verdict: verdict}) })
+		p.lockedUnlessCancelled(ctx, func() { p.step(webfailover.SearchResponse{Request: r, Readiness: verdict}) })
 	})
 }
 
-func (p *page) endSearch() {
+func (p *browserTab) endSearch() {
 	for _, cancel := range p.searchCancels {
 		cancel()
 	}
 	p.searchCancels = nil
 }
 
-func (p *page) dropSocket() {
+func (p *browserTab) dropSocket() {
 	p.socket.close()
 	p.ws = nil
 	p.socket = nil
@@ -244,13 +244,13 @@ func (p *page) dropSocket() {
 	p.feed.lost(clock())
 }
 
-func (p *page) receive(f frame) {
+func (p *browserTab) receive(f frame) {
 	if code := f.firstErrorCode(); code != "" && p.day.phase.Load() != nil {
 		p.day.lastErrorCode.Store(code)
 	}
 	if f.heartbeat != nil {
 		spread := time.Duration(f.heartbeat.number(`"returnMs":`)) * time.Millisecond
-		p.step(webfailover.Beat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
+		p.step(webfailover.Heartbeat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
 			Lost: len(f.lostServers())})
 	}
 	answered := p.takeAnswered(f)
@@ -269,7 +269,7 @@ func (p *page) receive(f frame) {
 }
 
 // takeAnswered removes and returns the pending calls that a frame responds to.
-func (p *page) takeAnswered(f frame) (answered []pendingCall) {
+func (p *browserTab) takeAnswered(f frame) (answered []pendingCall) {
 	p.calls = slices.DeleteFunc(p.calls, func(c pendingCall) bool {
 		_, ok := f.replyTo(c.id)
 		if ok {
@@ -284,7 +284,7 @@ func (p *page) takeAnswered(f frame) (answered []pendingCall) {
 }
 
 // callThen sends a call once, without retries. If the socket closes before the response arrives, then is not called.
-func (p *page) callThen(fields string, then func(reply)) {
+func (p *browserTab) callThen(fields string, then func(reply)) {
 	if p.ws == nil {
 		return
 	}
@@ -294,8 +294,8 @@ func (p *page) callThen(fields string, then func(reply)) {
 	p.reportBusy()
 }
 
-func (p *page) reportBusy() {
-	busy := webfailover.Busy{Since: webfailover.Never}
+func (p *browserTab) reportBusy() {
+	busy := webfailover.PendingCalls{Since: webfailover.Never}
 	if len(p.calls) > 0 {
 		busy.Since = p.calls[0].since
 	}

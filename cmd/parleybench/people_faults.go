@@ -186,7 +186,7 @@ type roundSchedule struct {
 
 // faultRound tracks the deliveries around one fault.
 type faultRound struct {
-	ledger day.Ledger
+	ledger day.DeliveryTracker
 	// Affected records, by user, whether their feed was on the failed server. It is written before recovery opens.
 	affected      []bool
 	recovery      window

@@ -19,7 +19,7 @@ type faultResult struct {
 	Takes     float64 `json:"fault_s"`        // until the process exited or resumed
 	Visible   float64 `json:"visible_away_s"` // longest time without a feed, for a visible tab or terminal
 	Hidden    float64 `json:"hidden_away_s"`
-	CaughtUp  float64 `json:"caught_up_s"` // see day.Ledger.CaughtUp
+	CaughtUp  float64 `json:"caught_up_s"` // see day.DeliveryTracker.CaughtUp
 	Elections float64 `json:"elections"`   // includes terms without a winner
 
 	CutOff    float64 `json:"others_cut_off"` // users on other servers who lost their feed

@@ -105,10 +105,10 @@ func (f frame) classOf(call uint64) string {
 }
 
 // probeVerdict returns the frame's response to a probe, which has call ID 0.
-func (f frame) probeVerdict() webfailover.Verdict {
+func (f frame) probeVerdict() webfailover.Readiness {
 	switch r, ok := f.replyTo(0); {
 	case !ok:
-		return webfailover.NoAnswer
+		return webfailover.NoResponse
 	case r.code() == "E_UNAVAILABLE", r.code() == "E_NOT_LEADER":
 		return webfailover.NotReady
 	}

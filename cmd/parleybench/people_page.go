@@ -30,8 +30,8 @@ const (
 	peopleShown             = 20
 )
 
-// page is one user's browser tab. people_connection.go manages its socket.
-type page struct {
+// browserTab is one user's browser tab. people_connection.go manages its socket.
+type browserTab struct {
 	*person
 	cookie    *http.Cookie
 	shownRoom int // index in teams of the room on screen
@@ -47,9 +47,9 @@ type page struct {
 	lastEvent, acked uint64 // the last event received, and the last acknowledged
 }
 
-func newPage(d *workday, i int) *page {
+func newPage(d *workday, i int) *browserTab {
 	// The sign-up uses device sequence number 1.
-	p := &page{shownRoom: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
+	p := &browserTab{shownRoom: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
 	p.person = newPerson(d, i, p)
 	return p
 }
@@ -58,7 +58,7 @@ func newPage(d *workday, i int) *page {
 var signupClient = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64,
 	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
-func (p *page) signUp(ctx context.Context) error {
+func (p *browserTab) signUp(ctx context.Context) error {
 	answer, body, err := p.post(ctx, p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (p *page) signUp(ctx context.Context) error {
 	return nil
 }
 
-func (p *page) header(origin string) http.Header {
+func (p *browserTab) header(origin string) http.Header {
 	header := http.Header{"Origin": {origin}}
 	if p.cookie != nil {
 		header.Set("Cookie", p.cookie.Name+"="+p.cookie.Value)
@@ -84,7 +84,7 @@ func (p *page) header(origin string) http.Header {
 	return header
 }
 
-func (p *page) post(ctx context.Context, origin, body string) (*http.Response, []byte, error) {
+func (p *browserTab) post(ctx context.Context, origin, body string) (*http.Response, []byte, error) {
 	request, err := http.NewRequestWithContext(ctx, "POST", origin+"/api/session", strings.NewReader(body))
 	if err != nil {
 		return nil, nil, err
@@ -99,13 +99,13 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 	return answer, text, err
 }
 
-func (p *page) dial(ctx context.Context, origin string) (*pageSocket, error) {
+func (p *browserTab) dial(ctx context.Context, origin string) (*pageSocket, error) {
 	// The cookie's value starts with the device ID.
 	return dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin))
 }
 
 // startPeriodicCalls schedules the calls that a visible tab makes periodically, until ctx is done.
-func (p *page) startPeriodicCalls(ctx context.Context) {
+func (p *browserTab) startPeriodicCalls(ctx context.Context) {
 	repeat := func(every time.Duration, do func()) {
 		var again func()
 		again = func() {
@@ -127,7 +127,7 @@ func (p *page) startPeriodicCalls(ctx context.Context) {
 }
 
 // identify makes the first call on a socket. After a successful response, it requests the feed.
-func (p *page) identify() {
+func (p *browserTab) identify() {
 	p.callThen(`"whoami":{}`, func(r reply) {
 		if r.code() != "" {
 			p.step(webfailover.Frame{Ended: true})
@@ -138,7 +138,7 @@ func (p *page) identify() {
 	})
 }
 
-func (p *page) attached(after uint64) {
+func (p *browserTab) attached(after uint64) {
 	p.lastEvent = after
 	p.acked = after
 	if p.visible {
@@ -154,13 +154,13 @@ func (p *page) attached(after uint64) {
 }
 
 // catchUp makes the calls that the web app makes on its "online", "listed" and "reconnected" events.
-func (p *page) catchUp() {
+func (p *browserTab) catchUp() {
 	p.call(`"listChoices":{}`)
 	p.call(`"showNotify":{}`)
 	p.callThen(`"listConversations":{"groups":true}`, func(reply) {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
-		yield := p.rules.Yield() // see afterRush in connection.js
+		yield := p.rules.HiddenDelay() // see afterRush in connection.js
 		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shownRoom], 0) })
 		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(unreadRecountWindow), func() { p.locked(func() { p.fetchUnread(0) }) })
 	})
@@ -168,7 +168,7 @@ func (p *page) catchUp() {
 
 // fetchUnread fetches the unread messages of each room in turn, starting at index kind. Users read only the room on
 // screen.
-func (p *page) fetchUnread(kind int) {
+func (p *browserTab) fetchUnread(kind int) {
 	if kind == len(p.teams) {
 		return
 	}
@@ -186,7 +186,7 @@ func (p *page) fetchUnread(kind int) {
 	p.callThen(query, func(reply) { p.fetchUnread(kind + 1) })
 }
 
-func (p *page) handlePushes(pushes jsonText) {
+func (p *browserTab) handlePushes(pushes jsonText) {
 	settled := p.lastEvent == p.acked
 	for event := range pushes.each(`"event":{`) {
 		p.lastEvent = event.number(`"n":`)
@@ -202,14 +202,14 @@ func (p *page) handlePushes(pushes jsonText) {
 	}
 }
 
-func (p *page) acknowledge() {
+func (p *browserTab) acknowledge() {
 	if p.isOnline() && p.lastEvent > p.acked {
 		p.acked = p.lastEvent
 		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, p.lastEvent)
 	}
 }
 
-func (p *page) show(m message) {
+func (p *browserTab) show(m message) {
 	p.seen[m.conversation] = m.seq
 	p.day.delivered(p.person, m.body)
 	mayMarkRead := p.visible && !p.day.o.messagesOnly && !p.markReadPending
@@ -227,24 +227,24 @@ func (p *page) show(m message) {
 
 // The next four methods are the user's actions.
 
-func (p *page) write(in *benchRoom, body string) {
+func (p *browserTab) write(in *benchRoom, body string) {
 	p.locked(func() {
 		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`,
 			in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
 	})
 }
 
-func (p *page) react(in *benchRoom, _ time.Duration) {
+func (p *browserTab) react(in *benchRoom, _ time.Duration) {
 	p.locked(func() {
 		p.command(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id, max(p.seen[in.id], initialHistory))
 	})
 }
 
-func (p *page) typeIn(in *benchRoom, _ time.Duration) {
+func (p *browserTab) typeIn(in *benchRoom, _ time.Duration) {
 	p.locked(func() { p.call(`"typing":{"in":{"id":%d}}`, in.id) })
 }
 
-func (p *page) scroll(in *benchRoom, _ time.Duration) {
+func (p *browserTab) scroll(in *benchRoom, _ time.Duration) {
 	p.locked(func() { p.call("%s", historyQuery(in)) })
 }
 
@@ -253,7 +253,7 @@ func historyQuery(t *benchRoom) string {
 		t.id, initialHistory)
 }
 
-func (p *page) locked(do func()) {
+func (p *browserTab) locked(do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	do()
@@ -261,13 +261,13 @@ func (p *page) locked(do func()) {
 
 // The remaining methods require p.mu to be held.
 
-func (p *page) command(format string, args ...any) {
+func (p *browserTab) command(format string, args ...any) {
 	if p.commands = append(p.commands, fmt.Sprintf(format, args...)); len(p.commands) == 1 {
 		p.sendCommand()
 	}
 }
 
-func (p *page) sendCommand() {
+func (p *browserTab) sendCommand() {
 	if len(p.commands) == 0 || p.commandInFlight || !p.isOnline() {
 		return
 	}
@@ -284,9 +284,9 @@ func (p *page) sendCommand() {
 	})
 }
 
-func (p *page) call(format string, args ...any) { p.callThen(fmt.Sprintf(format, args...), nil) }
+func (p *browserTab) call(format string, args ...any) { p.callThen(fmt.Sprintf(format, args...), nil) }
 
-func (p *page) send(format string, args ...any) {
+func (p *browserTab) send(format string, args ...any) {
 	if p.ws != nil {
 		p.ws.write(textFrame, fmt.Appendf(nil, format, args...))
 	}

@@ -303,17 +303,17 @@ func measureSilentService(ctx context.Context, o *options) (rows []string, err e
 	return rows, err
 }
 
-// weight holds the maximum of each statistic across all servers, because the leader may change.
-type weight struct {
+// peakStats holds the maximum of each statistic across all servers, because the leader may change.
+type peakStats struct {
 	residentMB, peakMB float64
 	waiting, term      int64
 }
 
-func (c *cluster) maxStats(ctx context.Context) (w weight) {
+func (c *cluster) maxStats(ctx context.Context) (w peakStats) {
 	for _, p := range c.replicas {
 		pid := p.child.Pid
 		status := p.status(ctx)
-		w = weight{
+		w = peakStats{
 			max(w.residentMB, gauge.ResidentMB(pid)), max(w.peakMB, gauge.PeakMB(pid)),
 			max(w.waiting, status.GetWebPush().GetWaiting()), max(w.term, int64(status.GetTerm())),
 		}

@@ -110,8 +110,8 @@ func (c *ssoSetup) run(ctx context.Context, o *options, own *cluster) (rest, bur
 	for round, want := 0, chat.OK; round <= o.rounds; round++ {
 		if round == o.rounds {
 			want = chat.ProviderAway
-			c.provider.Behave(
-				oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Hang}},
+			c.provider.SetBehavior(
+				oidctest.Behavior{Handlers: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Hang}},
 			)
 			if err := c.refreshEvery(ctx, own, time.Second); err != nil {
 				return nil, nil, err

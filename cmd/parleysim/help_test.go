@@ -10,7 +10,7 @@ import (
 
 // Every command that takes arguments has an example, and every example parses.
 func TestHelpExamplesParse(t *testing.T) {
-	for _, fault := range hinttest.ExampleFaults(func() *cobra.Command { return newRoot(stdio{}) }) {
+	for _, fault := range hinttest.ExampleProblems(func() *cobra.Command { return newRoot(stdio{}) }) {
 		t.Error(fault)
 	}
 }

@@ -47,7 +47,7 @@ func TestBrowserAsksBeforeRunningACrossSiteLink(t *testing.T) {
 func TestBrowserOpensReleasedLinks(t *testing.T) {
 	tier.Nightly(t, "play")
 	url := startPlay(t)
-	for _, r := range proctest.Releases(chat.Everyday) {
+	for _, r := range proctest.Releases(chat.Level10) {
 		open := func(link, plan string) tab {
 			_, fragment, _ := strings.Cut(strings.TrimSpace(link), "#")
 			p := openTab(t, url+"#"+fragment, 1280)

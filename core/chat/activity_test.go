@@ -82,8 +82,8 @@ func TestMarkThreadUnread(t *testing.T) {
 	for range 4 {
 		w.must(dev("eve"), inThread(General, 1))
 	}
-	w.at.Level = Continuity
-	w.internal(Raise{Level: Continuity})
+	w.at.Level = Level9
+	w.internal(Raise{Level: Level9})
 	for _, step := range []struct{ seq, mark uint64 }{{99, 5}, {3, 3}, {4, 3}, {0, 1}} {
 		equal(t, "mark", w.must(dev("bob"), MarkThread{In: general, Root: 1, Seq: step.seq, Back: true}).Seq, step.mark)
 	}

@@ -55,7 +55,7 @@ type SetRole struct {
 	Admin bool
 	Guest bool
 	// Rooms is a comma-separated list of the rooms that a new guest stays in, each with its '#'. From feature level
-	// SafeDefaults on, which a non-empty list requires, the guest is removed from all other rooms.
+	// Level13 on, which a non-empty list requires, the guest is removed from all other rooms.
 	Rooms string
 }
 
@@ -68,7 +68,7 @@ const (
 func (c SetRole) info() Info {
 	level := featureLevelForRole(c.Guest)
 	if c.Rooms != "" {
-		level = SafeDefaults
+		level = Level13
 	}
 	return Info{Kind: 11, Name: "setrole", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
 		Bytes: len(c.Rooms)}
@@ -104,7 +104,7 @@ func (c SetRole) apply(s *State, x execution) {
 	}
 	kept, unknown := s.roomsNamed(c.Rooms)
 	if c.Guest && unknown != "" {
-		x.out.Result = Result{Code: NoSuchRoom, Label: CutText(unknown, maxLabel)}
+		x.out.Result = Result{Code: NoSuchRoom, Label: TruncateText(unknown, maxLabel)}
 		return
 	}
 	wasAdmin := a.admin
@@ -133,7 +133,7 @@ func (c SetRole) audit(*Outcome) string {
 }
 
 // Suspend signs out an account's devices and prevents it from signing in. Messages to the account are queued. From
-// feature level SafeDefaults on, it also pauses the account's bots and webhooks, and revokes the shared invites.
+// feature level 13 on, it also pauses the account's bots and webhooks, and revokes the shared invites.
 type Suspend struct{ Name string }
 
 func (Suspend) info() Info {
@@ -381,7 +381,7 @@ type Account struct {
 
 	Email string `json:"email,omitempty"` // confirmed or SSO-verified address
 
-	Paused Pause `json:"paused,omitempty"` // why a bot is paused
+	Paused PauseReason `json:"paused,omitempty"` // why a bot is paused
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -408,7 +408,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		link, linked := s.linkOf(a)
 		shown.Linked = linked
 		shown.Removed = s.isKnownRemoved(link)
-		shown.OutsideRules = linked && !link.matchedRule && !s.provider.Passes(Claims{})
+		shown.OutsideRules = linked && !link.matchedRule && !s.provider.MatchesRules(Claims{})
 		shown.InDoubt = s.isUnconfirmed(a)
 		shown.Email = s.Mail().Email(a.uid).Address
 		shown.FileBytes = s.files.bytesOf[a.uid]

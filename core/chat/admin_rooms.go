@@ -53,7 +53,7 @@ func (s *State) roomOverview(r *room, but *account) RoomOverview {
 // ManageRoom lets an operator appoint an owner for a room that has none, or archive it, as an administrator can. It
 // posts no notice, because an operator has no account. It is idempotent.
 //
-// From feature level SafeDefaults on, the owner of a private room that all members have left need not be a member. The
+// From feature level 13 on, the owner of a private room that all members have left need not be a member. The
 // owner joins the room and can read its whole history, which would otherwise be lost.
 type ManageRoom struct {
 	Room  ConversationID
@@ -77,7 +77,7 @@ func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageR
 func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	r := s.room(Where{ID: c.Room})
 	user := s.recipient(c.Owner)
-	if at.Level >= SafeDefaults && c.Owner != "" && r.isAdoptableBy(user) {
+	if at.Level >= Level13 && c.Owner != "" && r.isAdoptableBy(user) {
 		return s.adoptRoom(at, r, user, out)
 	}
 	switch appoints := c.Owner != ""; {

@@ -73,7 +73,7 @@ func TestManagingARoomIsLogged(t *testing.T) {
 // its name is taken.
 func TestOperatorReopensAnEmptyPrivateRoom(t *testing.T) {
 	for _, isNameTaken := range []bool{false, true} {
-		w := administeredAt(t, SafeDefaults)
+		w := administeredAt(t, Level13)
 		create := ChangeRoom{Op: CreateRoom, Room: Where{Name: "#contracts"}, Private: true}
 		in := Where{ID: w.must(dev("bob"), create).Conversation}
 		w.send("bob", "#contracts", "signed")

@@ -50,7 +50,7 @@ func (v *invite) row() row.Row {
 }
 
 // GenesisWithInvite returns the rows of Genesis plus the founding invite. The invite's first user becomes an
-// administrator, but from feature level Oversight on only if the team has no administrator who can sign in.
+// administrator, but from feature level 12 on only if the team has no administrator who can sign in.
 // settings.InviteOnly must be set.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}

@@ -18,14 +18,14 @@ type Alert struct {
 	Seq          uint64
 	Root         uint64 // sequence number of the thread's root; 0 if not a thread reply
 	Author       UID
-	Reasons      Reasons
+	Reasons      NotifyReasons
 }
 
 // The maximum number of alerts per account, and per conversation or thread. A notification shows only the newest
 // message of a conversation. Older alerts are the fallback if that message is deleted.
 const (
-	MaxAlerts        = 256
-	MaxAlertsInPlace = 16
+	MaxAlerts                = 256
+	MaxAlertsPerConversation = 16
 )
 
 // AlertLifeNs is how long an alert may wait for a push service to accept it, or for paused notifications to resume.
@@ -111,7 +111,7 @@ func (s *State) createAlerts(msg *Message, out *Outcome) {
 	var accounts []UID
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = Reasons{
+		alert.Reasons = NotifyReasons{
 			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}
@@ -140,7 +140,7 @@ func (v view) isMentioned(msg *Message, level uint8, mentions *StoredMentions) b
 
 func (s *State) addAlert(a *account, alert Alert) {
 	n := a.editNotifying()
-	neighbours := make([]Alert, 0, MaxAlertsInPlace)
+	neighbours := make([]Alert, 0, MaxAlertsPerConversation)
 	for i := range n.alerts {
 		if other := &n.alerts[i]; other.Conversation == alert.Conversation && other.Root == alert.Root {
 			neighbours = append(neighbours, *other)
@@ -301,7 +301,7 @@ type storedAlert struct {
 	Alert
 }
 
-func (a *storedAlert) columns(c *columns) {
+func (a *storedAlert) columns(c *columnVisitor) {
 	numberColumn(c, "message", &a.Message)
 	numberColumn(c, "account", &a.account)
 	numberColumn(c, "time", &a.Time)

@@ -45,7 +45,7 @@ type storedSharedAlert struct {
 	accounts string
 }
 
-func (a *storedSharedAlert) columns(c *columns) {
+func (a *storedSharedAlert) columns(c *columnVisitor) {
 	numberColumn(c, "message", &a.Message)
 	numberColumn(c, "time", &a.Time)
 	numberColumn(c, "conversation", &a.Conversation)

@@ -25,10 +25,10 @@ const (
 	ByNewFactor
 )
 
-// Ways is a set of authentication methods.
-type Ways uint16
+// AuthMethods is a set of authentication methods.
+type AuthMethods uint16
 
-func waysOf(list ...Way) (set Ways) {
+func waysOf(list ...Way) (set AuthMethods) {
 	for _, w := range list {
 		set |= 1 << w
 	}
@@ -36,7 +36,7 @@ func waysOf(list ...Way) (set Ways) {
 }
 
 // Has reports whether w is in the set.
-func (set Ways) Has(w Way) bool { return set&(1<<w) != 0 }
+func (set AuthMethods) Has(w Way) bool { return set&(1<<w) != 0 }
 
 // The errors for an authentication method that is too weak.
 const (

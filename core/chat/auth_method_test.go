@@ -104,7 +104,7 @@ func underDemand(t *testing.T, impose func(*world)) *world {
 	w.addEmail("ada", adasAddress)
 	w.requestReset(emailedCode)
 	w.provePassword("ada")
-	w.must(dev("ada"), ApproveDevice{Approval{1}})
+	w.must(dev("ada"), ApproveDevice{ApprovalCode{1}})
 	w.must(dev("ada"), CreateSinglePassword{InviteHash{5}})
 	w.operateAll(CreateBot{"bot", InviteHash{6}}, CreateReset{"ada", linkCode, dayNs})
 	impose(w)
@@ -124,7 +124,7 @@ func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
 	case ByProvider:
 		p = w.vouched(employee("ada"), code).Proof
 	case ByCode:
-		_, p.Version = w.s.AppSeed(p.Account)
+		_, p.Version = w.s.TOTPSecret(p.Account)
 		p.Counter = 1
 	case ByRecoveryCode:
 		p.Data = adasApp.Recovery[:recoveryHashLen]

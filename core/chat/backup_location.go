@@ -24,7 +24,7 @@ var (
 	backupLocationSetting = &textSetting{
 		name: BackupLocationName, meaning: "S3 URL or directory for each server's backups; only operators set it",
 		allowed: "default, an S3 URL or an absolute path", unset: defaultBackupLocation, isForOperators: true,
-		maxBytes: 1000, level: SafeDefaults, checkForm: checkBackupLocation,
+		maxBytes: 1000, level: Level13, checkForm: checkBackupLocation,
 		value: func(s *State) *string { return &s.backupLocation },
 		table: &row.Table{Name: "backup_location", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
@@ -32,7 +32,7 @@ var (
 		name:    OffSiteBackupName,
 		meaning: "whether status expects a backup outside the default folders; only operators set it",
 		allowed: "off or on", unset: "off", isForOperators: true,
-		maxBytes: 1000, level: SafeDefaults, checkForm: checkOffSiteBackup,
+		maxBytes: 1000, level: Level13, checkForm: checkOffSiteBackup,
 		value: func(s *State) *string { return &s.offSiteBackup },
 		table: &row.Table{Name: "backup_off_site", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// Only an operator sets the backup location, from level SafeDefaults on. It survives a restart, and has no credentials.
+// Only an operator sets the backup location, from level 13 on. It survives a restart, and has no credentials.
 func TestBackupLocation(t *testing.T) {
 	bucket := Set{BackupLocationName, "https://s3.example.com/backups/chat"}
-	old := administeredAt(t, Oversight)
+	old := administeredAt(t, Level12)
 	equal(t, "an operator below its level", old.operate(bucket).Code, BadSetting)
 	old.refused(dev("ada"), bucket, BadSetting)
 
-	w := administeredAt(t, SafeDefaults)
+	w := administeredAt(t, Level13)
 	w.refused(dev("ada"), bucket, NotAllowed)
 	for _, good := range []string{"/mnt/backups", `D:\backups`, bucket.Value} {
 		w.operated(Set{BackupLocationName, good}, OK)
@@ -31,7 +31,7 @@ func TestBackupLocation(t *testing.T) {
 
 // Only an operator's choice ends the expectation of an off-site backup.
 func TestOffSiteBackupEndsByAnOperatorsChoice(t *testing.T) {
-	w := administeredAt(t, SafeDefaults)
+	w := administeredAt(t, Level13)
 	for _, choice := range []Set{{OffSiteBackupName, "off"}, {"backup-every", "off"}, {BackupLocationName, "default"}} {
 		w.operated(Set{OffSiteBackupName, "on"}, OK)
 		w.do(dev("ada"), choice)

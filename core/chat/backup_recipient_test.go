@@ -25,15 +25,15 @@ func TestBackupRecipient(t *testing.T) {
 	equal(t, "keys", w.reload().BackupRecipient(), "")
 }
 
-// Only an operator turns on continuous backup, from level Oversight on, and it is never on without a recipient.
+// Only an operator turns on continuous backup, from level 12 on, and it is never on without a recipient.
 func TestContinuousBackupNeedsARecipient(t *testing.T) {
 	on := Set{"backup-continuous", "on"}
 	recipient := Set{"backup-recipient", "age1" + strings.Repeat("q", 58)}
-	old := administeredAt(t, Safeguards)
+	old := administeredAt(t, Level11)
 	old.operated(recipient, OK)
 	equal(t, "below its level", old.operate(on).Code, BadSetting)
 
-	w := administeredAt(t, Oversight)
+	w := administeredAt(t, Level12)
 	w.operated(on, BadSetting)
 	w.operated(recipient, OK)
 	w.refused(dev("ada"), on, NotAllowed)

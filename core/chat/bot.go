@@ -128,12 +128,12 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 }
 
 // recordTokenHolder records who received a bot's new token, which is normally the caller. If the caller is itself a bot
-// below feature level SafeDefaults, the account responsible for the caller's own token is recorded instead.
+// below feature level 13, the account responsible for the caller's own token is recorded instead.
 func (s *State) recordTokenHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	switch caller := s.program(x.by()); {
 	case caller == nil:
-	case s.level < SafeDefaults:
+	case s.level < Level13:
 		holder = cmp.Or(caller.responsible, holder)
 	case s.descendsFrom(caller, bot):
 		return // two bots that held each other's tokens would escape the revocation of their real holder

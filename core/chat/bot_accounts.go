@@ -31,9 +31,9 @@ type program struct {
 	room ConversationID
 	date int64
 
-	lastDate        int64  // date of the last post
-	posts           []post // idempotency records of the last KeptPosts posts, oldest first
-	lastEvictedPost uint64 // log index of the newest post that was evicted from posts
+	lastDate        int64        // date of the last post
+	posts           []postRecord // idempotency records of the last KeptPosts posts, oldest first
+	lastEvictedPost uint64       // log index of the newest post that was evicted from posts
 }
 
 // programs holds all non-human accounts (bots, webhooks and imported integrations), including revoked and deleted ones.
@@ -150,7 +150,7 @@ type storedProgram struct {
 	program
 }
 
-func (p *storedProgram) columns(c *columns) {
+func (p *storedProgram) columns(c *columnVisitor) {
 	numberColumn(c, "account", &p.uid)
 	numberColumn(c, "room", &p.room)
 	numberColumn(c, "maker", &p.responsible)

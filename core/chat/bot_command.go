@@ -19,9 +19,9 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	}
 }
 
-// Carried decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
+// InnerCommand decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
 // newest feature level.
-func (c Post) Carried() Command {
+func (c Post) InnerCommand() Command {
 	if cmd, _ := DecodeCommand([]byte(c.Command)); isBotCommand(cmd, NewestLevel) {
 		return cmd
 	}
@@ -33,21 +33,21 @@ func isBotCommand(cmd Command, level uint8) bool {
 	case Send, Edit, Unsend, React:
 		return true
 	case Schedule:
-		return level >= Everyday && c.Kind == ScheduledMessage
+		return level >= Level10 && c.Kind == ScheduledMessage
 	case ChangeScheduled, ManageScheduled:
-		return level >= Everyday
+		return level >= Level10
 	case Pin:
-		return level >= Continuity
+		return level >= Level9
 	case ChangeUserGroup:
-		return level >= Everyday
+		return level >= Level10
 	case ChangeRoom:
-		return c.Op == JoinRoom || (level >= Continuity && c.Op != RemoveMember && c.Op != SetMemberRole)
+		return c.Op == JoinRoom || (level >= Level9 && c.Op != RemoveMember && c.Op != SetMemberRole)
 	}
 	return false
 }
 
 func (s *State) applyBotCommand(x execution, p *program, c *Post) {
-	cmd := c.Carried()
+	cmd := c.InnerCommand()
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	if !isBotCommand(cmd, x.at.Level) || err != nil || p.room != 0 {
 		x.out.Result = Result{Code: NotAllowed}
@@ -67,8 +67,8 @@ func (s *State) applyBotCommand(x execution, p *program, c *Post) {
 	record(x.at, p.account.name, cmd, x.out)
 }
 
-// WaitingFile returns the stored but unattached file that an account uploaded with this key, or nil.
-func (s *State) WaitingFile(owner UID, key uint64) *File {
+// UnattachedFile returns the stored but unattached file that an account uploaded with this key, or nil.
+func (s *State) UnattachedFile(owner UID, key uint64) *File {
 	for _, f := range s.files.unattached {
 		if f.owner == owner && f.upload == key && f.State == FileStored {
 			return new(f.File)
@@ -77,20 +77,20 @@ func (s *State) WaitingFile(owner UID, key uint64) *File {
 	return nil
 }
 
-// FileOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike WaitingFile, it
-// also finds files that are already attached to a message, which keep their key from feature level Continuity on.
+// FileOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
+// also finds files that are already attached to a message, which keep their key from feature level 9 on.
 func (s *State) FileOfUpload(bot UID, key uint64) FileID {
 	if sent := s.files.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
 		return sent[0].ID
 	}
-	if f := s.WaitingFile(bot, key); f != nil {
+	if f := s.UnattachedFile(bot, key); f != nil {
 		return f.ID
 	}
 	return 0
 }
 
-// PlacedFile is a file together with its owner and the message that it is attached to.
-type PlacedFile struct {
+// AttachedFile is a file together with its owner and the message that it is attached to.
+type AttachedFile struct {
 	File
 	Owner        UID
 	Conversation ConversationID // 0 if the file is not attached yet
@@ -98,10 +98,10 @@ type PlacedFile struct {
 }
 
 // FindFile describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
-func (s *State) FindFile(uid UID, id FileID) (PlacedFile, bool) {
+func (s *State) FindFile(uid UID, id FileID) (AttachedFile, bool) {
 	f := s.files.byID(id)
 	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
-		return PlacedFile{}, false
+		return AttachedFile{}, false
 	}
-	return PlacedFile{f.File, f.owner, f.conversation, f.seq}, true
+	return AttachedFile{f.File, f.owner, f.conversation, f.seq}, true
 }

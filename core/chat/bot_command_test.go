@@ -11,10 +11,10 @@ func (w *world) carry(cmd Command, attachmentsLine uint64, want Code) Result {
 		Command: string(EncodeCommand(cmd)), AttachmentsLine: attachmentsLine}, want)
 }
 
-// A post changes rooms only from level Continuity on, and never their roles.
+// A post changes rooms only from level 9 on, and never their roles.
 func TestWhatAPostMayCarry(t *testing.T) {
 	room := Where{Name: "#fire"}
-	for level, want := range map[uint8]Code{Upkeep: NotAllowed, Continuity: OK} {
+	for level, want := range map[uint8]Code{Upkeep: NotAllowed, Level9: OK} {
 		w := withLeaver(t, level)
 		w.carry(ChangeRoom{Op: CreateRoom, Room: room}, 0, want)
 		w.carry(ChangeRoom{Op: InviteMember, Room: room, User: "bob"}, 0, want)
@@ -24,7 +24,7 @@ func TestWhatAPostMayCarry(t *testing.T) {
 
 // What a bot does as an administrator is recorded, also if it comes with the token alone.
 func TestCarriedCommandIsRecorded(t *testing.T) {
-	w := withLeaver(t, Continuity)
+	w := withLeaver(t, Level9)
 	w.operated(SetRole{Name: "digest", Admin: true}, OK)
 	w.carry(ChangeRoom{Op: SetTopic, Room: Where{Name: General}, Topic: "hi"}, 0, OK)
 	equal(t, "recorded", w.stores(actionTable, "account", row.S("digest")), true)
@@ -34,8 +34,8 @@ func TestCarriedCommandIsRecorded(t *testing.T) {
 func TestLayoutIsErased(t *testing.T) {
 	for _, eraseAuthor := range []bool{false, true} {
 		g := newGenerator(t, seeded(1), true)
-		g.internal(Raise{Level: Continuity})
-		g.at.Level = Continuity
+		g.internal(Raise{Level: Level9})
+		g.at.Level = Level9
 		bot := g.operated(CreateBot{"digest", botHash}, OK).UID
 		room := g.carry(ChangeRoom{Op: CreateRoom, Room: Where{Name: "#fire"}}, 1, OK).Conversation
 		g.carry(Send{To: "#fire", Body: "a\nb"}, 2, OK)

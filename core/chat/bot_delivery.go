@@ -138,7 +138,7 @@ type NoteDelivery struct {
 }
 
 func (NoteDelivery) info() Info {
-	return Info{Kind: 145, Name: "notedelivery", Level: Everyday, From: FromOperators,
+	return Info{Kind: 145, Name: "notedelivery", Level: Level10, From: FromOperators,
 		Rate: Unlimited, Background: true}
 }
 
@@ -235,13 +235,13 @@ var deliveryTable = &row.Table{Name: "bot_delivery", Key: 1, Hot: true, Later: t
 var deliveryState = func() *table {
 	t := rowSetTable(deliveryTable, func(s *State) *rowSet[deliveryRecord] { return &s.deliveries },
 		validatingDecoder((*State).canHaveDelivery))
-	t.salvage = salvagedAt(Everyday, t.loadRow)
+	t.salvage = salvagedAt(Level10, t.loadRow)
 	return t
 }()
 
 func (r deliveryRecord) key() rowKey { return rowKey{uint64(r.account)} }
 
-func (r *deliveryRecord) columns(c *columns) {
+func (r *deliveryRecord) columns(c *columnVisitor) {
 	numberColumn(c, "account", &r.account)
 	c.blob("delivery", &r.delivery)
 	numberColumn(c, "given_up", &r.givenUp.Count)

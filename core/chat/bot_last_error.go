@@ -38,7 +38,7 @@ type NoteRefusal struct {
 }
 
 func (NoteRefusal) info() Info {
-	return Info{Kind: 144, Name: "noterefusal", Level: Continuity, From: FromOperators, Rate: Unlimited}
+	return Info{Kind: 144, Name: "noterefusal", Level: Level9, From: FromOperators, Rate: Unlimited}
 }
 
 func (c NoteRefusal) appendTo(b []byte) []byte {
@@ -70,9 +70,9 @@ func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 	return botRecord{}, false
 }
 
-// IsWorthNoting reports whether a rejected call should be written to the log. It limits identical errors to one entry
+// ShouldRecordRefusal reports whether a rejected call should be written to the log. It limits identical errors to one entry
 // per minute.
-func (s *State) IsWorthNoting(c NoteRefusal) bool {
+func (s *State) ShouldRecordRefusal(c NoteRefusal) bool {
 	b, found := s.botWithToken(c.Hash)
 	last := b.refusal
 	if ageMs := c.Refusal.Date - last.Date; max(ageMs, -ageMs) < minuteMs {

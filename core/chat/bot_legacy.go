@@ -2,7 +2,7 @@ package chat
 
 // Releases 0.6 to 0.8 had three legacy settings for bots and webhooks. They no longer have any effect, but their rows
 // are part of the digest, so Apply still writes them: for commands in stored logs, and when a cluster is raised from
-// below level Everyday.
+// below level 10.
 
 // WithoutRemovedOption replaces a legacy setting in a command with an option that never existed, which Apply rejects
 // with BadSetting. The leader does this when it admits a command, because the rules of a closed level cannot change.
@@ -41,9 +41,9 @@ var legacySettings = []legacySetting{
 	{LegacyRetries, BotLegacyRetries},
 }
 
-// defaultLegacy returns the legacy settings that a bot or webhook had below feature level Everyday.
+// defaultLegacy returns the legacy settings that a bot or webhook had below feature level 10.
 //
-// LegacyAPI is for bots that predate feature level Continuity. No row records when the cluster reached that level, so
+// LegacyAPI is for bots that predate feature level 9. No row records when the cluster reached that level, so
 // from then on a bot counts as old only if its token has no recorded holder. Holders are recorded from level Upkeep on.
 func defaultLegacy(p *program, level uint8) LegacySet {
 	switch {
@@ -51,7 +51,7 @@ func defaultLegacy(p *program, level uint8) LegacySet {
 		return LegacyMentions
 	case p.account.ended != 0:
 		return 0
-	case level < Continuity, p.hasToken() && p.responsible == 0:
+	case level < Level9, p.hasToken() && p.responsible == 0:
 		return allLegacy
 	}
 	return LegacyMentions | LegacyRetries

@@ -2,7 +2,7 @@ package chat
 
 import "parley/core/row"
 
-// laterBotOptions holds the bot options that were added at feature level Everyday or later, for which the bot table has
+// laterBotOptions holds the bot options that were added at feature level 10 or later, for which the bot table has
 // no columns. Each non-zero value has its own row, so a new option needs no new table.
 type laterBotOptions struct{ rows rowSet[botOptionValue] }
 
@@ -45,7 +45,7 @@ var botOptionTable = &row.Table{
 
 var botOptionState = func() *table {
 	rows := func(s *State) *rowSet[botOptionValue] { return &s.botOptions.rows }
-	t := unownedRowSetTable(botOptionTable, Everyday, rows, readBotOption) // webhook accounts are never live
+	t := unownedRowSetTable(botOptionTable, Level10, rows, readBotOption) // webhook accounts are never live
 	t.forget = func(s *State, d deletion) { rows(s).removeAll(s, d.account) }
 	t.salvage = func(m *mender, stored []row.Row) {
 		for i, r := range stored {
@@ -63,7 +63,7 @@ func (v botOptionValue) row() row.Row {
 
 func readBotOption(s *State, values []row.Value) (botOptionValue, bool) {
 	v := botOptionValue{UID(values[0].Int), BotOption(values[1].Int), uint64(values[2].Int)}
-	isLater := int64(v.option) == values[1].Int && v.option.level() > Continuity
+	isLater := int64(v.option) == values[1].Int && v.option.level() > Level9
 	inRange := v.value > 0 && v.value <= v.option.Max()
 	p := s.program(v.bot)
 	return v, p != nil && p.hasOption(v.option) && isLater && inRange

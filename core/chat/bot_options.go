@@ -54,11 +54,11 @@ func (o BotOption) Max() uint64 {
 func (o BotOption) level() uint8 {
 	switch o {
 	case BotLegacyAPI, BotEvents, BotRetryForever:
-		return Everyday
+		return Level10
 	case BotLegacyMentions, BotLegacyRetries:
-		return Safeguards
+		return Level11
 	}
-	return Continuity
+	return Level9
 }
 
 // SetBotOption changes one setting of a bot. It is idempotent.
@@ -89,7 +89,7 @@ func (c SetBotOption) apply(s *State, x execution) {
 		x.out.Result = Result{Code: NotBot}
 	case c.Option.Max() == 0 || c.Value > c.Option.Max():
 		x.out.Result = Result{Code: BadSetting}
-	case c.Option.level() > Continuity:
+	case c.Option.level() > Level9:
 		s.botOptions.change(s, x, a, c)
 	default:
 		b := s.botRecord(a.uid)
@@ -117,12 +117,12 @@ func (c SetBotOption) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	name, value := c.Words()
+	name, value := c.NameAndValue()
 	return fmt.Sprintf("changed the bot %s: %s is %s", out.Name, name, value)
 }
 
-// Words returns the option's name and value in command-line form.
-func (c SetBotOption) Words() (name, value string) {
+// NameAndValue returns the option's name and value in command-line form.
+func (c SetBotOption) NameAndValue() (name, value string) {
 	switch c.Option {
 	case BotRepeatWindow:
 		return "repeat-window", secondsOr(c.Value, "off")
@@ -167,7 +167,7 @@ func (s *State) BotOptions(bot UID) BotOptions {
 // botRecord holds a live bot's options and last error. It has no row until either is set.
 type botRecord struct {
 	account UID
-	// options holds only the options that existed at feature level Continuity. Newer ones are in laterBotOptions.
+	// options holds only the options that existed at feature level 9. Newer ones are in laterBotOptions.
 	options BotOptions
 	refusal BotRefusal // the most recent rejected call
 }
@@ -182,13 +182,13 @@ var botTable = &row.Table{Name: "bot", Key: 1, Hot: true, Later: true, Columns: 
 
 var botState = func() *table {
 	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, validatingDecoder((*State).canHaveBotRecord))
-	t.salvage = salvagedAt(Continuity, t.loadRow)
+	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t
 }()
 
 func (b botRecord) key() rowKey { return rowKey{uint64(b.account)} }
 
-func (b *botRecord) columns(c *columns) {
+func (b *botRecord) columns(c *columnVisitor) {
 	numberColumn(c, "account", &b.account)
 	numberColumn(c, "repeat_sec", &b.options.RepeatSec)
 	numberColumn(c, "backlog_sec", &b.options.BacklogSec)

@@ -8,11 +8,11 @@ import (
 
 var roboHash = InviteHash{7}
 
-// withRobo is withFiles at level Continuity, with the bot robo.
+// withRobo is withFiles at level 9, with the bot robo.
 func withRobo(t *testing.T) *world {
 	w := withFiles(t)
-	w.at.Level = Continuity
-	w.internal(Raise{Level: Continuity})
+	w.at.Level = Level9
+	w.internal(Raise{Level: Level9})
 	w.operated(CreateBot{"robo", roboHash}, OK)
 	return w
 }
@@ -44,9 +44,9 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	}
 	again := NoteRefusal{roboHash, refusal}
 	again.Refusal.Date += 59_000
-	equal(t, "the same within a minute", w.s.IsWorthNoting(again), false)
+	equal(t, "the same within a minute", w.s.ShouldRecordRefusal(again), false)
 	again.Refusal.Date += 1000
-	equal(t, "the same later", w.s.IsWorthNoting(again), true)
+	equal(t, "the same later", w.s.ShouldRecordRefusal(again), true)
 
 	w.operated(SetBotToken{Name: "robo"}, OK)
 	shown := w.reload().Accounts("robo", 1)[0]
@@ -56,7 +56,7 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	equal(t, "records", len(w.reload().bots), 0)
 }
 
-// A bot has legacy-api from the start if the state tells that it is older than level Continuity. The
+// A bot has legacy-api from the start if the state tells that it is older than level 9. The
 // upgrade keeps that.
 func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 	for _, c := range []struct {
@@ -64,9 +64,9 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 		want           bool
 	}{
 		{Teams, Upkeep, true}, {Upkeep, Upkeep, true},
-		{Teams, Continuity, true},   // its token has no holder
-		{Upkeep, Continuity, false}, // nothing tells it from the next
-		{Continuity, Continuity, false}, {Everyday, Everyday, false},
+		{Teams, Level9, true},   // its token has no holder
+		{Upkeep, Level9, false}, // nothing tells it from the next
+		{Level9, Level9, false}, {Level10, Level10, false},
 	} {
 		w := administeredAt(t, Teams)
 		raise := func(level uint8) {
@@ -76,7 +76,7 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 		raise(c.made)
 		bot := w.operated(CreateBot{"robo", roboHash}, OK).UID
 		raise(c.upgraded)
-		for _, level := range []uint8{Everyday, Everyday} {
+		for _, level := range []uint8{Level10, Level10} {
 			raise(level)
 			w.s = w.reload()
 			equal(t, fmt.Sprintf("%+v at level %d", c, level), storedLegacy(w.s, bot) == LegacyAPI, c.want)
@@ -87,13 +87,13 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 	}
 }
 
-// From level Everyday on, legacy-api can be switched, and ends with its bot. An older entry knows no such option.
+// From level 10 on, legacy-api can be switched, and ends with its bot. An older entry knows no such option.
 func TestSetLegacyAPI(t *testing.T) {
 	w := withRobo(t)
 	w.operated(SetRole{Name: "ada", Admin: true}, OK)
 	w.refused(dev("ada"), SetBotOption{"robo", BotLegacyAPI, 1}, BadSetting)
-	w.at.Level = Everyday
-	w.internal(Raise{Level: Everyday})
+	w.at.Level = Level10
+	w.internal(Raise{Level: Level10})
 	w.operated(SetBotOption{"robo", BotEditEvents, 1}, OK)
 	w.operated(SetBotOption{"robo", BotLegacyAPI, 2}, BadSetting)
 	w.operated(SetBotOption{"ada", BotLegacyAPI, 1}, NotBot)

@@ -17,8 +17,8 @@ type Bucket struct {
 	Epoch  uint64 // epoch of the cluster that may write; a restore changes the epoch
 }
 
-// Place returns the URL of the folder, or "" if files are stored on the servers' disks.
-func (b Bucket) Place() string {
+// FolderURL returns the URL of the folder, or "" if files are stored on the servers' disks.
+func (b Bucket) FolderURL() string {
 	if b.URL == "" {
 		return ""
 	}

@@ -16,7 +16,7 @@ var (
 	callURLSetting = &textSetting{
 		name:     "call-url",
 		meaning:  "HTTPS pattern for meeting links, such as https://meet.example.com/{id}; visible before sign-in",
-		maxBytes: 200, level: Safeguards, value: func(s *State) *string { return &s.callURL }, checkForm: checkCallURL,
+		maxBytes: 200, level: Level11, value: func(s *State) *string { return &s.callURL }, checkForm: checkCallURL,
 		table: &row.Table{Name: "call_url", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 	callURLState = callURLSetting.state()

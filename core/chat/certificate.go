@@ -34,9 +34,9 @@ type Certificate struct {
 	Chain, Key              string // PEM; empty until a certificate is issued
 	NotBeforeMs, NotAfterMs int64  // validity period, in Unix milliseconds
 	Directory               string // directory URL of the issuing CA
-	// Proven holds the IP addresses that the name resolved to when the CA last validated it.
-	Proven string
-	Wanted bool // an operator has requested renewal
+	// ValidatedAddresses holds the IP addresses that the name resolved to when the CA last validated it.
+	ValidatedAddresses string
+	RenewalRequested   bool // an operator has requested renewal
 
 	// The remaining fields describe the last order.
 
@@ -54,14 +54,14 @@ type Certificate struct {
 	HoldNs   int64 // retry delay requested by the CA
 
 	id          uint64 // row key
-	validations validations
+	validations validationTimes
 }
 
-// validations holds the cluster times of the last validation attempts for a name, newest first. Unused slots are 0.
+// validationTimes holds the cluster times of the last validation attempts for a name, newest first. Unused slots are 0.
 // Let's Encrypt allows five failures per hour.
-type validations [5]int64
+type validationTimes [5]int64
 
-func (v *validations) add(time int64) {
+func (v *validationTimes) add(time int64) {
 	copy(v[1:], v[:])
 	v[0] = max(time, 1)
 }
@@ -92,7 +92,7 @@ const (
 	OrderEnded Code = "E_ORDER_ENDED"
 )
 
-// BeginOrder starts a server's ACME certificate order for a DNS name. It is rejected unless Domain.Wait says that an
+// BeginOrder starts a server's ACME certificate order for a DNS name. It is rejected unless Domain.OrderDelay says that an
 // order is due.
 type BeginOrder struct {
 	Name      string
@@ -137,7 +137,7 @@ func (c BeginOrder) apply(s *State, x execution) {
 	switch {
 	case cert.Open && cert.Order == c.Order: // a retry
 	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order,
-		s.domain.Wait(c, x.at.Time) > 0:
+		s.domain.OrderDelay(c, x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:
 		cert.Name = c.Name
@@ -175,16 +175,16 @@ func (d *Domain) withoutExpired(now, dateMs int64) *Domain {
 	return d
 }
 
-// OrderWithin is how long a server may work on an order. Another server may take over shortly afterwards.
-const OrderWithin = 90 * time.Second
+// OrderTimeout is how long a server may work on an order. Another server may take over shortly afterwards.
+const OrderTimeout = 90 * time.Second
 
 // retryBackoff is the backoff after the first, second and later consecutive failures.
 var retryBackoff = [...]time.Duration{15 * time.Second, 2 * time.Minute, 10 * time.Minute, 50 * time.Minute, time.Hour,
 	2 * time.Hour, 4 * time.Hour}
 
-// Wait returns how long a server must wait, from cluster time now, before it may order a certificate. The result is 0
+// OrderDelay returns how long a server must wait, from cluster time now, before it may order a certificate. The result is 0
 // or less if an order is due.
-func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
+func (d *Domain) OrderDelay(c BeginOrder, now int64) time.Duration {
 	cert := d.Certificate(c.Name)
 	if cert.Name == "" {
 		return 0
@@ -196,7 +196,7 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	if current {
 		wait = min(wait, max(cert.lifetime()/20, milliseconds(c.DateMs-cert.NotAfterMs)/2)-since)
 	}
-	if current && !cert.Wanted {
+	if current && !cert.RenewalRequested {
 		wait = max(wait, milliseconds(cert.RenewAtMs()-c.DateMs))
 		if cert.Error == "" && !cert.Open { // otherwise a server whose clock is far ahead would renew endlessly
 			wait = max(wait, min(cert.lifetime()/3, time.Hour)-since)
@@ -204,14 +204,14 @@ func (d *Domain) Wait(c BeginOrder, now int64) time.Duration {
 	}
 	switch {
 	case cert.Open && c.Down != cert.Server:
-		return max(wait, OrderWithin+30*time.Second-since)
+		return max(wait, OrderTimeout+30*time.Second-since)
 	case cert.Open:
 		return max(wait, 10*time.Second-since)
 	}
 	return max(wait, time.Duration(cert.HoldNs)-since)
 }
 
-// retryWait returns the part of Wait that is caused by failures. Of the five validations allowed per hour, one is
+// retryWait returns the part of OrderDelay that is caused by failures. Of the five validations allowed per hour, one is
 // reserved for a change in the name's addresses, in the reachable servers, or an operator's renewal request. Two are
 // reserved while the DNS records look wrong.
 func (c Certificate) retryWait(next BeginOrder, now int64) time.Duration {
@@ -312,11 +312,11 @@ func (c UpdateOrder) apply(s *State, x execution) {
 		cert.NotBeforeMs = c.NotBeforeMs
 		cert.NotAfterMs = c.NotAfterMs
 		cert.Directory = s.domain.Directory
-		cert.Wanted = false
+		cert.RenewalRequested = false
 		cert.Failures = 0
 		// Without a challenge token, the CA reused an earlier validation and did not check these addresses.
 		if cert.Token != "" {
-			cert.Proven = cert.Addresses
+			cert.ValidatedAddresses = cert.Addresses
 		}
 		cert.end(x.at.Time, UpdateOrder{})
 	case c.Error != "":
@@ -362,7 +362,7 @@ func (RenewCertificates) apply(s *State, x execution) {
 	}
 	next := s.domain.clone()
 	for i := range next.Certificates {
-		next.Certificates[i].Wanted = true
+		next.Certificates[i].RenewalRequested = true
 		next.Certificates[i].Failures = 0
 	}
 	s.putDomain(next)
@@ -372,7 +372,7 @@ var certificateTable = &row.Table{
 	Name: "certificate", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(Certificate)),
 }
 
-func (cert *Certificate) columns(c *columns) {
+func (cert *Certificate) columns(c *columnVisitor) {
 	numberColumn(c, "id", &cert.id)
 	numberColumn(c, "last_order", &cert.Order)
 	numberColumn(c, "server", &cert.Server)
@@ -387,14 +387,14 @@ func (cert *Certificate) columns(c *columns) {
 	numberColumn(c, "validation3", &cert.validations[2])
 	numberColumn(c, "validation4", &cert.validations[3])
 	numberColumn(c, "validation5", &cert.validations[4])
-	c.flag("wanted", &cert.Wanted)
+	c.flag("wanted", &cert.RenewalRequested)
 	c.flag("open", &cert.Open)
 	c.flag("away", &cert.Away)
 	c.blob("name", &cert.Name)
 	c.blob("chain", &cert.Chain)
 	c.blob("private_key", &cert.Key)
 	c.blob("directory", &cert.Directory)
-	c.blob("proven", &cert.Proven)
+	c.blob("proven", &cert.ValidatedAddresses)
 	c.blob("addresses", &cert.Addresses)
 	c.blob("token", &cert.Token)
 	c.blob("error", &cert.Error)

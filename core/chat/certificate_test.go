@@ -122,9 +122,9 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	ahead := c.DateMs
 	from := o.now
 	for c.Name, c.Order = testDomain,
-		o.order; ; o.now += max(time.Second, o.s.Domain().Wait(c, int64(o.now))/2).Truncate(time.Second) {
+		o.order; ; o.now += max(time.Second, o.s.Domain().OrderDelay(c, int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
-		if o.s.Domain().Wait(c, int64(o.now)) <= 0 {
+		if o.s.Domain().OrderDelay(c, int64(o.now)) <= 0 {
 			break
 		}
 	}

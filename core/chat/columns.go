@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// columns is a visitor for the fields of a stored value, in the order of its table's columns. The same method describes
+// columnVisitor is a visitor for the fields of a stored value, in the order of its table's columns. The same method describes
 // the table, writes a row and reads a row, so the three cannot disagree.
 //
 // To store a type, add a method that lists each column once, starting with the key:
@@ -23,7 +23,7 @@ import (
 // The method must only list columns, without conditions, computation or validation. If a row contains more than the
 // value, such as its owner, wrap both in a struct like storedAlert. Once a table has been released, its columns must
 // never change.
-type columns struct {
+type columnVisitor struct {
 	pass        columnPass
 	list        []row.Column // the columns collected by the describing pass
 	values      []row.Value  // the values that remain to be written or read
@@ -39,7 +39,7 @@ const (
 )
 
 // storedValue is a pointer to a value that is stored as one row.
-type storedValue interface{ columns(*columns) }
+type storedValue interface{ columns(*columnVisitor) }
 
 // storedPointer is a storedValue that points at a T.
 type storedPointer[T any] interface {
@@ -49,7 +49,7 @@ type storedPointer[T any] interface {
 
 // columnsOf returns the columns of the table that stores values like v.
 func columnsOf(v storedValue) []row.Column {
-	c := columns{pass: describingColumns}
+	c := columnVisitor{pass: describingColumns}
 	v.columns(&c)
 	return c.list
 }
@@ -57,14 +57,14 @@ func columnsOf(v storedValue) []row.Column {
 // rowOf returns v as a row of its table.
 func rowOf(t *row.Table, v storedValue) row.Row {
 	values := make([]row.Value, len(t.Columns))
-	v.columns(&columns{pass: writingColumns, values: values})
+	v.columns(&columnVisitor{pass: writingColumns, values: values})
 	return row.Row{Table: t, Values: values}
 }
 
 // readRow sets the stored fields of v from a row, without aliasing the row's memory. It reports whether all array
 // values had the right length. A value of the wrong length is copied as far as it fits.
 func readRow(values []row.Value, v storedValue) (arraysFit bool) {
-	c := columns{pass: readingColumns, values: values}
+	c := columnVisitor{pass: readingColumns, values: values}
 	v.columns(&c)
 	return !c.wrongLength
 }
@@ -89,7 +89,7 @@ func rowsWhere[T any, P storedPointer[T]](rows []row.Row, keep func(T) bool) []r
 }
 
 // next advances to the next column and returns its value. In the describing pass, the value is a dummy.
-func (c *columns) next(name string, kind row.Kind) *row.Value {
+func (c *columnVisitor) next(name string, kind row.Kind) *row.Value {
 	if c.pass == describingColumns {
 		c.list = append(c.list, row.Column{Name: name, Kind: kind})
 		return new(row.Value)
@@ -100,7 +100,7 @@ func (c *columns) next(name string, kind row.Kind) *row.Value {
 }
 
 // numberColumn visits an integer column. It is a function because a method cannot have a type parameter.
-func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columns, name string, field *N) {
+func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columnVisitor, name string, field *N) {
 	if v := c.next(name, row.Int); c.pass == readingColumns {
 		*field = N(v.Int)
 	} else {
@@ -109,7 +109,7 @@ func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columns, name
 }
 
 // flag visits a boolean column, which is stored as 0 or 1.
-func (c *columns) flag(name string, field *bool) {
+func (c *columnVisitor) flag(name string, field *bool) {
 	if v := c.next(name, row.Int); c.pass == readingColumns {
 		*field = v.Int != 0
 	} else {
@@ -118,12 +118,12 @@ func (c *columns) flag(name string, field *bool) {
 }
 
 // text visits a column that contains valid UTF-8.
-func (c *columns) text(name string, field *string) { c.stringColumn(name, row.Text, field) }
+func (c *columnVisitor) text(name string, field *string) { c.stringColumn(name, row.Text, field) }
 
 // blob visits a column that contains arbitrary bytes.
-func (c *columns) blob(name string, field *string) { c.stringColumn(name, row.Blob, field) }
+func (c *columnVisitor) blob(name string, field *string) { c.stringColumn(name, row.Blob, field) }
 
-func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
+func (c *columnVisitor) stringColumn(name string, kind row.Kind, field *string) {
 	if v := c.next(name, kind); c.pass == readingColumns {
 		// Copy the string, because it may point into a large buffer that it would otherwise keep alive.
 		*field = strings.Clone(v.Str)
@@ -133,7 +133,7 @@ func (c *columns) stringColumn(name string, kind row.Kind, field *string) {
 }
 
 // bytes is like blob, for a field that is a byte slice.
-func (c *columns) bytes(name string, field *[]byte) {
+func (c *columnVisitor) bytes(name string, field *[]byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		*field = []byte(v.Str)
 	} else {
@@ -142,7 +142,7 @@ func (c *columns) bytes(name string, field *[]byte) {
 }
 
 // array visits a fixed-length blob column, such as a hash. field must be a slice of the whole array, such as f.Sum[:].
-func (c *columns) array(name string, field []byte) {
+func (c *columnVisitor) array(name string, field []byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		copy(field, v.Str)
 		c.wrongLength = c.wrongLength || len(v.Str) != len(field)

@@ -18,7 +18,7 @@ type sampleRow struct {
 	sum          [2]byte
 }
 
-func (v *sampleRow) columns(c *columns) {
+func (v *sampleRow) columns(c *columnVisitor) {
 	numberColumn(c, "group", &v.group)
 	numberColumn(c, "place", &v.place)
 	numberColumn(c, "offset", &v.offset)
@@ -80,7 +80,7 @@ func TestWritingARowOnlyReadsTheValue(t *testing.T) {
 // their number goes.
 func TestRowSetHoldsUnownedRows(t *testing.T) {
 	var set rowSet[sampleRow]
-	samples := unownedRowSetTable(sampleTable, Continuity, func(*State) *rowSet[sampleRow] { return &set },
+	samples := unownedRowSetTable(sampleTable, Level9, func(*State) *rowSet[sampleRow] { return &set },
 		validatingDecoder(func(_ *State, v sampleRow) bool { return v.name != "" }))
 	equal(t, "fields that the table lacks", len(missing(samples)), 0)
 	rows := []row.Row{
@@ -97,7 +97,7 @@ func TestRowSetHoldsUnownedRows(t *testing.T) {
 	set = nil
 	samples.keepSound(&mender{s: s}, damaged)
 	equal(t, "salvaged rows", len(set), 3)
-	equal(t, "the level that they prove", s.Level(), Continuity)
+	equal(t, "the level that they prove", s.Level(), Level9)
 
 	samples.forget(s, deletion{account: &account{uid: 7}})
 	equal(t, "rows of group 7 after the deletion of account 7", len(set.withPrefix(7)), 2)

@@ -78,7 +78,7 @@ type Info struct {
 	// level that introduced it.
 	Level uint8
 	From  Senders
-	Rate  Rate
+	Rate  RateLimitKind
 
 	// Bytes is the total size of the strings that may be longer than a name. It counts towards the server's memory
 	// limit while the command is pending.
@@ -110,7 +110,7 @@ type Info struct {
 	// command may change. See activity.go.
 	NeedsActivity bool
 
-	Ways Ways // authentication methods accepted in addition to or instead of a password
+	Ways AuthMethods // authentication methods accepted in addition to or instead of a password
 }
 
 // InfoOf describes a command. It returns the zero value for nil.
@@ -128,7 +128,7 @@ type Senders uint8
 const (
 	FromAccounts  Senders = 1 << iota // a device of any account
 	FromAdmins                        // a device of an administrator
-	FromOperators                     // an operator, through a ByOperator; see OperatorMay
+	FromOperators                     // an operator, through a ByOperator; see IsOperatorCommand
 	FromLeader
 
 	// FromClients covers the commands that arrive over the wire with a command number.
@@ -138,14 +138,14 @@ const (
 // Any reports whether the two sets have a sender in common.
 func (s Senders) Any(of Senders) bool { return s&of != 0 }
 
-// Rate identifies the per-account rate limit that applies to a command.
-type Rate uint8
+// RateLimitKind identifies the per-account rate limit that applies to a command.
+type RateLimitKind uint8
 
 // The rate limits.
 const (
-	Unlimited Rate = iota + 1
-	Writing        // limited by Settings.SendPerSec, which all such commands share
-	Marking        // limited separately, at a multiple of Settings.SendPerSec
+	Unlimited RateLimitKind = iota + 1
+	Writing                 // limited by Settings.SendPerSec, which all such commands share
+	Marking                 // limited separately, at a multiple of Settings.SendPerSec
 )
 
 // execution is the context in which a command is applied. It is passed by value so that it stays off the heap.

@@ -9,7 +9,7 @@ import (
 )
 
 // An email address can reset the password, and a passkey signs in without it, so a thief who adds either keeps access
-// after the password has changed. From feature level SafeDefaults on, the state records which device last proved that
+// after the password has changed. From feature level 13 on, the state records which device last proved that
 // it has each of them. A revocation keeps those of the calling device, and the others only if the user chooses to.
 
 // credentialDevice is the device that confirmed an account's email address, or that last added or used one of its
@@ -23,7 +23,7 @@ type credentialDevice struct {
 const addressCredential = 0
 
 func (s *State) recordCredentialDevice(x execution, a *account, credential uint64) {
-	if s.level >= SafeDefaults {
+	if s.level >= Level13 {
 		s.credentialDevices.put(s, credentialDevice{a.uid, credential, x.id})
 	}
 }
@@ -63,7 +63,7 @@ func (m Mail) revokeForeignAddress(x execution, a *account) {
 // revokeForeignPasskeys removes the passkeys of other devices when an account's password changes. The account still
 // requires 2FA, so that setting a password is no way around it.
 func (s *State) revokeForeignPasskeys(x execution, a *account, keep Keep) {
-	if s.level < SafeDefaults || keep&KeepCreated != 0 {
+	if s.level < Level13 || keep&KeepCreated != 0 {
 		return
 	}
 	var names []string
@@ -84,7 +84,7 @@ func (s *State) revokeForeignPasskeys(x execution, a *account, keep Keep) {
 	s.Schedules().queueNotice([]*account{a}, text)
 }
 
-func (v *credentialDevice) columns(c *columns) {
+func (v *credentialDevice) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "credential", &v.credential)
 	c.array("device", v.device[:])
@@ -97,6 +97,6 @@ var credentialDeviceTable = &row.Table{
 	Name: "credential_device", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(credentialDevice)),
 }
 
-var credentialDeviceState = rowSetTableSince(credentialDeviceTable, SafeDefaults,
+var credentialDeviceState = rowSetTableSince(credentialDeviceTable, Level13,
 	func(s *State) *rowSet[credentialDevice] { return &s.credentialDevices },
 	validatingDecoder(func(_ *State, v credentialDevice) bool { return v.credential <= maxKey }))

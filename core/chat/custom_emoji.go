@@ -76,7 +76,7 @@ type AddEmoji struct {
 
 // AddEmoji does not use the message rate limit, so a user who adds a folder of emoji can still send messages.
 func (AddEmoji) info() Info {
-	return Info{Kind: 241, Name: "addemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking}
+	return Info{Kind: 241, Name: "addemoji", Level: Level10, From: FromAccounts | FromOperators, Rate: Marking}
 }
 
 func (c AddEmoji) appendTo(b []byte) []byte {
@@ -117,7 +117,7 @@ func (c AddEmoji) audit(*Outcome) string { return "added the emoji :" + c.Name +
 type RemoveEmoji struct{ Name string }
 
 func (RemoveEmoji) info() Info {
-	return Info{Kind: 242, Name: "removeemoji", Level: Everyday, From: FromAccounts | FromOperators, Rate: Marking,
+	return Info{Kind: 242, Name: "removeemoji", Level: Level10, From: FromAccounts | FromOperators, Rate: Marking,
 		WhenDiskIsShort: true}
 }
 

@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// withEmoji is a world at level Everyday. ada and bob are members, cy is an administrator, and gus a guest.
+// withEmoji is a world at level 10. ada and bob are members, cy is an administrator, and gus a guest.
 func withEmoji(t failer) *world {
 	w := withFiles(t)
-	w.at.Level = Everyday
-	w.internal(Raise{Level: Everyday})
+	w.at.Level = Level10
+	w.internal(Raise{Level: Level10})
 	w.signup("gus")
 	w.operated(SetRole{Name: "cy", Admin: true}, OK)
 	w.operated(SetRole{Name: "gus", Guest: true}, OK)
@@ -110,7 +110,7 @@ func TestEmojiOutlivesItsUploader(t *testing.T) {
 	w.must(dev("ada"), w.emojiUpload("ada", "b"))
 	w.refused(dev("ada"), DropFile{first.File}, NoSuchFile)
 	w.refused(dev("ada"), SetPhoto{first.File}, NoSuchFile)
-	equal(t, "expires", w.s.FilesExpire(w.at.Time+400*dayNs), false)
+	equal(t, "expires", w.s.HasExpiredUploads(w.at.Time+400*dayNs), false)
 	w.must(dev("bob"), w.emojiUpload("bob", "c"))
 	w.must(dev("bob"), DeleteAccount{})
 	w.must(dev("ada"), DeleteAccount{Erase: true})
@@ -162,10 +162,10 @@ func TestSoundEmojiStands(t *testing.T) {
 	w.must(dev("ada"), w.emojiUpload("ada", "a"))
 	all := w.store.all()
 	for i, gone := range all {
-		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+		rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index,
 			Rows: slices.Delete(slices.Clone(all), i, i+1)})
 		stands(t, rows)
-		if files, _ := FilesOf(rows); gone.Table != fileTable && (len(files) != 1 || StoredLevel(rows) != Everyday) {
+		if files, _ := FilesOf(rows); gone.Table != fileTable && (len(files) != 1 || StoredLevel(rows) != Level10) {
 			t.Errorf("without %s: %d files at level %d", storeKey(gone), len(files), StoredLevel(rows))
 		}
 	}

@@ -96,7 +96,7 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
-	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= SafeDefaults)
+	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= Level13)
 	if a.uid != x.by() && revokes {
 		x.out.Name = a.name
 	}
@@ -153,10 +153,10 @@ func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
 }
 
 // endOtherDevices signs out all devices but the caller when an account gets a stronger authentication method. It does
-// nothing below feature level SafeDefaults.
+// nothing below feature level 13.
 func (s *State) endOtherDevices(x execution, a *account, by string) {
 	for _, d := range slices.Clone(a.devices) {
-		if d.id != x.id && s.level >= SafeDefaults {
+		if d.id != x.id && s.level >= Level13 {
 			s.endDevice(x.at, d, by, x.out)
 		}
 	}
@@ -177,9 +177,9 @@ const (
 	maxEndedDevices  = 10_000
 )
 
-// EndedBy returns who signed out a device, like Ending.By. It returns "" if that is unknown or happened a week or more
+// SignedOutBy returns who signed out a device, like Ending.By. It returns "" if that is unknown or happened a week or more
 // ago.
-func (s *State) EndedBy(dev DeviceID, now int64) string {
+func (s *State) SignedOutBy(dev DeviceID, now int64) string {
 	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].time < endedDeviceTTLNs; i-- {
 		if s.ended[i].id == dev {
 			return s.ended[i].by

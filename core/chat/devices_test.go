@@ -50,10 +50,10 @@ func TestEndedDeviceIsToldByWhom(t *testing.T) {
 		ended := w.at.Time
 		w.operated(EndDevices{Name: "bob", All: true}, OK)
 		w.s = w.reload()
-		equal(t, "within the week", w.s.EndedBy(dev("cy"), ended+7*dayNs-1), want)
-		equal(t, "after it", w.s.EndedBy(dev("cy"), ended+7*dayNs), "")
+		equal(t, "within the week", w.s.SignedOutBy(dev("cy"), ended+7*dayNs-1), want)
+		equal(t, "after it", w.s.SignedOutBy(dev("cy"), ended+7*dayNs), "")
 		w.must(dev("phone"), DeleteAccount{})
-		equal(t, "without the account", w.s.EndedBy(dev("cy"), w.at.Time), "")
-		equal(t, "of another account", w.s.EndedBy(dev("bob"), w.at.Time), "an operator")
+		equal(t, "without the account", w.s.SignedOutBy(dev("cy"), w.at.Time), "")
+		equal(t, "of another account", w.s.SignedOutBy(dev("bob"), w.at.Time), "an operator")
 	}
 }

@@ -142,7 +142,7 @@ func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
 			cert.Token = ""
 			cert.Error = ""
 			cert.HoldNs = 0
-			cert.validations = validations{}
+			cert.validations = validationTimes{}
 		}
 	}
 	return next

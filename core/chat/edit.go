@@ -435,8 +435,8 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 
 func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
 
-// Revised returns a stored message with its current text and attachments. revisions must be sorted as by RevisionsOf.
-func (s *State) Revised(msg Message, revisions []Revision) Message {
+// WithRevisions returns a stored message with its current text and attachments. revisions must be sorted as by RevisionsOf.
+func (s *State) WithRevisions(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
 		msg.Body = rev.Body

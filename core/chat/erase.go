@@ -37,9 +37,9 @@ type erasure struct {
 	// unsweptMessages counts the messages that are erased but whose database rows have not been deleted yet.
 	unsweptMessages uint64
 	accounts        []erasedAccount // by UID
-	walk            walk
+	walk            blankingPass
 	retention       int64 // the cluster's retention in seconds; 0: none
-	calendar        calendar
+	calendar        dateMapping
 }
 
 // erasedPart describes the oldest messages of a conversation that have been erased, and how many of their rows have
@@ -330,7 +330,7 @@ func (s *State) loadErasure(v []row.Value) error {
 		return fmt.Errorf("key %d and last erasure %d, want 0 and a position", v[0].Int, v[1].Int)
 	}
 	s.erasure.last = uint64(v[1].Int)
-	s.erasure.walk = walk{uint64(v[2].Int), Cursor{ConversationID(v[3].Int), uint64(v[4].Int)}, v[5].Int != 0}
+	s.erasure.walk = blankingPass{uint64(v[2].Int), Cursor{ConversationID(v[3].Int), uint64(v[4].Int)}, v[5].Int != 0}
 	return nil
 }
 

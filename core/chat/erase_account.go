@@ -55,10 +55,10 @@ func (EraseUser) audit(out *Outcome) string {
 }
 
 // erasureOwner returns the account whose erasure also erases a message: its author, or the recipient of a system
-// reminder. The placeholder for a lost message also has no author, and below feature level Everyday it must be treated
+// reminder. The placeholder for a lost message also has no author, and below feature level 10 it must be treated
 // as older servers treat it.
 func (s *State) erasureOwner(msg *Message) UID {
-	if msg.Author != 0 || s.level < Everyday {
+	if msg.Author != 0 || s.level < Level10 {
 		return msg.Author
 	}
 	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {

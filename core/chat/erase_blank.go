@@ -20,9 +20,9 @@ import (
 // imports wait until the walk ends. Commands prune an activity in the same way before they change it, so a later
 // command cannot bring erased reactions back.
 
-// walk is the progress of the background pass over all conversations that blanks erased text and reactions in the
+// blankingPass is the progress of the background pass over all conversations that blanks erased text and reactions in the
 // stored rows.
-type walk struct {
+type blankingPass struct {
 	// began is the log index of the entry that started the pass, or 0 if none is running.
 	began  uint64
 	cursor Cursor
@@ -43,14 +43,14 @@ func (c Cursor) before(other Cursor) bool {
 
 func (s *State) startBlankingWalk(at Stamp) {
 	if w := &s.erasure.walk; w.began == 0 {
-		*w = walk{began: at.Index}
+		*w = blankingPass{began: at.Index}
 	} else {
 		w.needsAnotherWalk = true
 	}
 	s.noteErasure(at)
 }
 
-func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
+func (s *State) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
 	w := s.erasure.walk
 	if walked.Walk == w.began && w.cursor.before(walked.Done) {
 		w.cursor = walked.Done
@@ -63,7 +63,7 @@ func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
 		if done >= c.last || !s.mayNeedBlanking(c) {
 			continue
 		}
-		p := Piece{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
+		p := SweepBatch{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
 		p.Done = Cursor{c.id, p.To}
 		// Messages that are sent from now on never need blanking, so move to the next conversation.
 		if p.To == c.last {
@@ -71,7 +71,7 @@ func (s *State) nextBlankingPiece(walked Piece, n uint64) Piece {
 		}
 		return p
 	}
-	return Piece{Walk: w.began}
+	return SweepBatch{Walk: w.began}
 }
 
 // threadFrom returns the room or direct conversation with the lowest ID that is at least id, or nil.
@@ -148,9 +148,9 @@ func (c BlankErased) apply(s *State, x execution) {
 	case c.Done != Cursor{}:
 		w.cursor = c.Done
 	case w.needsAnotherWalk:
-		*w = walk{began: x.at.Index}
+		*w = blankingPass{began: x.at.Index}
 	default:
-		*w = walk{}
+		*w = blankingPass{}
 	}
 	s.noteErasure(x.at)
 	x.out.Swept = true
@@ -186,9 +186,9 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 	}
 }
 
-// Blanking builds the command that blanks the erased content in a range of messages, given those messages and the rows
+// BuildBlankErased builds the command that blanks the erased content in a range of messages, given those messages and the rows
 // that SweepRanges selects. To bound its size, the command may cover only the start of the range.
-func (s *State) Blanking(p Piece, messages []Message, rows []row.Row) (BlankErased, error) {
+func (s *State) BuildBlankErased(p SweepBatch, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {
 		return BlankErased{}, err

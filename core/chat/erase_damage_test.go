@@ -19,15 +19,15 @@ func TestSweepWithALostRow(t *testing.T) {
 	w.must(dev("bob"), React{In: in, Seq: first.Seq, Emoji: "👍"})
 	w.operated(EraseUser{"bob", w.uid("bob")}, OK)
 	for _, walk := range []uint64{0, 1} {
-		p := Piece{Conversation: first.Conversation, From: first.Seq, To: first.Seq, Walk: walk}
+		p := SweepBatch{Conversation: first.Conversation, From: first.Seq, To: first.Seq, Walk: walk}
 		stepWithout := func(lost *row.Table) (Command, error) {
 			rows := slices.DeleteFunc(w.store.sorted().read(w.s.SweepRanges(p)...), func(r row.Row) bool {
 				return r.Table == lost
 			})
 			if walk != 0 {
-				return w.s.Blanking(p, []Message{first}, rows)
+				return w.s.BuildBlankErased(p, []Message{first}, rows)
 			}
-			return Deletion(p, []Message{first}, rows)
+			return BuildDeleteErased(p, []Message{first}, rows)
 		}
 		whole, err := stepWithout(nil)
 		if err != nil {

@@ -10,15 +10,15 @@ import (
 
 // The deleting sweep removes the rows of a conversation's oldest messages after they have been erased (see erase.go).
 //
-// Apply cannot look up which rows belong to a message. The leader therefore reads a Piece of the conversation and
+// Apply cannot look up which rows belong to a message. The leader therefore reads a SweepBatch of the conversation and
 // proposes a DeleteErased that lists the keys. No command may change an erased message, so the list is still complete
 // when the entry is applied. Apply accepts a step only if it starts directly after the swept messages and ends within
 // the erased ones. A duplicate or late step from a former leader therefore cannot skip messages or advance into
 // messages that are still visible.
 
-// Piece is the range of messages that the leader reads for one step of a sweep, the background job that deletes or
+// SweepBatch is the range of messages that the leader reads for one step of a sweep, the background job that deletes or
 // blanks the rows of erased messages.
-type Piece struct {
+type SweepBatch struct {
 	// Conversation is 0 if no messages remain, in which case the step ends the blanking pass.
 	Conversation ConversationID
 	From, To     uint64
@@ -35,38 +35,38 @@ type Piece struct {
 	rowLimit int
 }
 
-func (p Piece) maxRows() int { return cmp.Or(p.rowLimit, maxSweepStepRows) }
+func (p SweepBatch) maxRows() int { return cmp.Or(p.rowLimit, maxSweepStepRows) }
 
-// Sweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
+// PendingSweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
 // whether a pass that blanks erased text is running.
-func (s *State) Sweeps() (toDelete uint64, walking bool) {
+func (s *State) PendingSweeps() (toDelete uint64, walking bool) {
 	return s.erasure.unsweptMessages, s.erasure.walk.began != 0
 }
 
-// NextPiece returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
+// NextSweepBatch returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
 // work must be pending. walked is the last range that the leader read and found nothing to blank in, so the search
 // resumes after it.
-func (s *State) NextPiece(walked Piece, n uint64) Piece {
+func (s *State) NextSweepBatch(walked SweepBatch, n uint64) SweepBatch {
 	n = min(n, uint64(s.sizes.SweptMessages))
 	for i := 0; s.erasure.unsweptMessages > 0; i++ {
 		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
-			return Piece{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
+			return SweepBatch{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
 				rowLimit: s.sizes.SweptRows}
 		}
 	}
 	return s.nextBlankingPiece(walked, n)
 }
 
-// Outdated reports whether some rows of a message range may already have been deleted, because an earlier deletion step
+// IsSweepBatchStale reports whether some rows of a message range may already have been deleted, because an earlier deletion step
 // was in flight when the range was chosen.
-func (s *State) Outdated(p Piece) bool {
+func (s *State) IsSweepBatchStale(p SweepBatch) bool {
 	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
 }
 
 // SweepRanges returns the database ranges, other than the messages themselves, that the leader must read to erase a
 // range of messages. If two tables share a key, it selects both, so that a row that the leader has lost does not leave
 // erased text on the other replicas.
-func (s *State) SweepRanges(p Piece) (ranges []row.Range) {
+func (s *State) SweepRanges(p SweepBatch) (ranges []row.Range) {
 	c := s.threadOf(p.Conversation)
 	if c.edited {
 		edits := EditRange(c.id, p.From, p.To)
@@ -169,10 +169,10 @@ func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Delete, Row: row.Row{Table: t, Values: v}})
 }
 
-// Deletion builds the command that deletes a range of erased messages, given those messages and the rows that
+// BuildDeleteErased builds the command that deletes a range of erased messages, given those messages and the rows that
 // SweepRanges selects. The command may cover only the start of the range. Rows of referenceTable are deleted first, in
 // separate commands if necessary, because a message can have any number of them.
-func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error) {
+func BuildDeleteErased(p SweepBatch, messages []Message, rows []row.Row) (DeleteErased, error) {
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := deletionBatch{messages: messages}
 	references := 0
@@ -209,7 +209,7 @@ func Deletion(p Piece, messages []Message, rows []row.Row) (DeleteErased, error)
 }
 
 // maxReferenceRows returns how many rows of referenceTable the leader reads along with this range of messages.
-func (p Piece) maxReferenceRows() int {
+func (p SweepBatch) maxReferenceRows() int {
 	if p.referencesFrom != 0 {
 		// Read more rows while skipping references to later messages, because most of them are not deleted.
 		return 8 * p.maxRows()
@@ -217,10 +217,10 @@ func (p Piece) maxReferenceRows() int {
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.maxRows()))))
 }
 
-// SkipReferences reports whether the leader must read further rows of referenceTable before it can call Deletion, and
+// SkipReferences reports whether the leader must read further rows of referenceTable before it can call BuildDeleteErased, and
 // if so advances the piece to those rows. They are ordered by log index, so the row for a late edit of an old message
 // can follow any number of rows for newer messages.
-func (p *Piece) SkipReferences(messages []Message, rows []row.Row) bool {
+func (p *SweepBatch) SkipReferences(messages []Message, rows []row.Row) bool {
 	var references int
 	var lastRead, lastEdit uint64
 	for _, r := range rows {

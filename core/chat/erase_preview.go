@@ -65,7 +65,7 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 
 // PreviewRetention reports what a new retention period would erase at cluster time now. The zero Where means the whole
 // cluster. The caller must find the expired messages in the returned conversations and pass them to CountExpiries.
-func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Aging, Code) {
+func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []RetentionCandidate, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
 	if named := s.room(w); named != nil {
 		c.Room = named.thread.id

@@ -10,7 +10,7 @@ import (
 type testLeader struct {
 	w       *world
 	draw    func(n int) int
-	walked  Piece
+	walked  SweepBatch
 	waiting []Command
 }
 
@@ -59,7 +59,7 @@ func (l *testLeader) expiries() (c ExpireMessages) {
 }
 
 func (l *testLeader) isDue() bool {
-	toDelete, walking := l.w.s.Sweeps()
+	toDelete, walking := l.w.s.PendingSweeps()
 	return toDelete > 0 || walking
 }
 
@@ -67,7 +67,7 @@ func (l *testLeader) isDue() bool {
 func (l *testLeader) prepare(size uint64) {
 	s := l.w.s
 	rows := l.w.store.sorted()
-	p := s.NextPiece(l.walked, size)
+	p := s.NextSweepBatch(l.walked, size)
 	if p.Conversation == 0 {
 		l.waiting = append(l.waiting, BlankErased{Walk: p.Walk})
 		return
@@ -80,9 +80,9 @@ func (l *testLeader) prepare(size uint64) {
 		for p.SkipReferences(messages, others) {
 			others = rows.read(s.SweepRanges(p)...)
 		}
-		step, err = Deletion(p, messages, others)
+		step, err = BuildDeleteErased(p, messages, others)
 	} else {
-		step, err = s.Blanking(p, messages, others)
+		step, err = s.BuildBlankErased(p, messages, others)
 	}
 	if err == nil {
 		step, err = DecodeCommand(EncodeCommand(step))

@@ -37,8 +37,8 @@ func (c RecordExport) audit(*Outcome) string {
 	return "exported " + countOf(int64(c.Conversations), "public room")
 }
 
-// Exportable lists all accounts and conversations, except deleted rooms and unfinished imports.
-type Exportable struct {
+// ExportCatalog lists all accounts and conversations, except deleted rooms and unfinished imports.
+type ExportCatalog struct {
 	Accounts      []ExportedAccount      // by UID
 	Conversations []ExportedConversation // by ID
 }
@@ -73,7 +73,7 @@ type ExportedConversation struct {
 }
 
 // Exportable returns the accounts and conversations that an export can include.
-func (s *State) Exportable() (e Exportable) {
+func (s *State) Exportable() (e ExportCatalog) {
 	for _, a := range s.accounts {
 		p := a.profile()
 		e.Accounts = append(e.Accounts,
@@ -167,7 +167,7 @@ func (s *State) ReadMessages(
 			return nil, fmt.Errorf("message %d of conversation %d is not in its place", from+uint64(i), id)
 		}
 		e := &list[i]
-		e.Message = s.Revised(msg, revisions)
+		e.Message = s.WithRevisions(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			a := s.prunedActivity(activities[0].activity, s.erasureOwner(&msg))
 			e.Replies = a.replies

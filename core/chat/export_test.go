@@ -43,7 +43,7 @@ func TestExportable(t *testing.T) {
 		accounts = append(accounts, a)
 	}
 	equal(t, "the export", fmt.Sprintf("%+v",
-		w.s.Exportable()), fmt.Sprintf("%+v", Exportable{accounts, []ExportedConversation{
+		w.s.Exportable()), fmt.Sprintf("%+v", ExportCatalog{accounts, []ExportedConversation{
 		{ID: w.summary("ada", general).ID, Name: General, Members: []UID{ada, bob, cy}, First: 1},
 		{ID: direct, Private: true, Members: []UID{ada, bob}, First: 2, Last: 2},
 		{ID: own, Private: true, Members: []UID{cy}, First: 1, Last: 1},

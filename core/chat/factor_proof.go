@@ -57,9 +57,9 @@ func (s *State) needsFactor(a *account) bool {
 
 func (s *State) mustEnrol(a *account) bool { return s.needsFactor(a) && !a.hasFactors() }
 
-// AppSeed returns the secret and ID of an account's authenticator app, so that the leader can verify a one-time code
+// TOTPSecret returns the secret and ID of an account's authenticator app, so that the leader can verify a one-time code
 // outside the state machine. Both are zero if there is no app.
-func (s *State) AppSeed(uid UID) (seed string, id uint64) {
+func (s *State) TOTPSecret(uid UID) (seed string, id uint64) {
 	if a := s.byUID(uid); a != nil {
 		return a.factors().app.seed, a.factors().app.id
 	}

@@ -32,7 +32,7 @@ type storedFactors struct {
 	factors
 }
 
-func (f *storedFactors) columns(c *columns) {
+func (f *storedFactors) columns(c *columnVisitor) {
 	numberColumn(c, "account", &f.account)
 	numberColumn(c, "entry", &f.app.id)
 	numberColumn(c, "added", &f.app.added)
@@ -91,7 +91,7 @@ type ownedPasskey struct {
 	storedPasskey
 }
 
-func (k *ownedPasskey) columns(c *columns) {
+func (k *ownedPasskey) columns(c *columnVisitor) {
 	numberColumn(c, "account", &k.account)
 	numberColumn(c, "entry", &k.id)
 	numberColumn(c, "added", &k.added)

@@ -30,7 +30,7 @@ func (w *world) newPasskey(credential string) *Proof {
 // codeOf is ada's code of a step. That of step 0 is wrong.
 func (w *world) codeOf(step uint64) *Proof {
 	p := &Proof{Way: ByCode, Counter: step}
-	_, p.Version = w.s.AppSeed(w.uid("ada"))
+	_, p.Version = w.s.TOTPSecret(w.uid("ada"))
 	if step == 0 {
 		p.Refusal = BadCode
 	}
@@ -154,9 +154,9 @@ func TestRequiredFactor(t *testing.T) {
 
 	equal(t, "root must enrol", w.s.Whoami(dev("root")).MustEnrol, true)
 	w.provePassword("root")
-	w.shows("root", ApproveDevice{Approval{1}}, Evidence{}, ProofNeeded)
+	w.shows("root", ApproveDevice{ApprovalCode{1}}, Evidence{}, ProofNeeded)
 	w.shows("root", AddFactor{}, Evidence{Proof: newApp()}, OK)
-	w.shows("root", ApproveDevice{Approval{1}}, Evidence{}, OK)
+	w.shows("root", ApproveDevice{ApprovalCode{1}}, Evidence{}, OK)
 }
 
 // A reset link keeps the factors. An administrator removes them with a fresh proof, and that is recorded.

@@ -59,7 +59,7 @@ type File struct {
 	ID   FileID
 	Sum  [32]byte
 	Size int64
-	Name string // sanitised by FileName; never used as a path
+	Name string // sanitised by SanitizeFileName; never used as a path
 
 	// The server that received the upload derived these fields from the content.
 	Type          string // a media type, such as image/png
@@ -104,9 +104,9 @@ const (
 
 const maxFileName = 255 // bytes
 
-// FileName sanitises a file name. It keeps the last path element, removes hidden characters such as bidirectional
+// SanitizeFileName sanitises a file name. It keeps the last path element, removes hidden characters such as bidirectional
 // controls, replaces line breaks with spaces, and truncates a long name before its extension.
-func FileName(raw string) string {
+func SanitizeFileName(raw string) string {
 	name := strings.Map(func(r rune) rune {
 		switch {
 		case r == '\t' || r == '\n' || r == '\r':

@@ -33,7 +33,7 @@ var fileState = &table{
 	},
 }
 
-func (f *file) columns(c *columns) {
+func (f *file) columns(c *columnVisitor) {
 	numberColumn(c, "id", &f.ID)
 	numberColumn(c, "size", &f.Size)
 	numberColumn(c, "width", &f.Width)
@@ -165,6 +165,6 @@ func (m *mender) files(rows []row.Row) {
 		}
 	}
 	if len(m.s.files.emoji.byName) > 0 {
-		m.s.level = max(m.s.level, Everyday)
+		m.s.level = max(m.s.level, Level10)
 	}
 }

@@ -127,17 +127,17 @@ func TestFileLimits(t *testing.T) {
 		{"ada", 501, Result{Code: Quota, Label: "file-quota=1500B"}},
 		{"bob", 1001, Result{Code: Quota, Label: "file-quota-cluster=2kB"}},
 	} {
-		equal(t, "before the upload", w.s.RefuseUpload(w.uid(c.who), 0, c.size), c.want)
+		equal(t, "before the upload", w.s.CheckUpload(w.uid(c.who), 0, c.size), c.want)
 		w.internal(w.reservation(c.who, "b", c.size))
 		equal(t, "after it", w.out.Result, c.want)
 	}
-	equal(t, "a retry", w.s.RefuseUpload(w.uid("ada"), key, 1000), Result{})
+	equal(t, "a retry", w.s.CheckUpload(w.uid("ada"), key, 1000), Result{})
 	w.refused(dev("bob"), DropFile{id}, NoSuchFile)
 	w.must(dev("ada"), DropFile{id})
 	for range maxWaitingFiles {
 		w.upload("ada", "small", 1)
 	}
-	equal(t, "one more", w.s.RefuseUpload(w.uid("ada"), 0, 1).Label, "waiting-files=100")
+	equal(t, "one more", w.s.CheckUpload(w.uid("ada"), 0, 1).Label, "waiting-files=100")
 	for _, bad := range []string{"0", "-1", "1.5GiB", "GiB", "9999999TiB", ""} {
 		if (Set{"file-quota", bad}).Check() == nil {
 			t.Errorf("a quota of %q is taken", bad)
@@ -181,7 +181,7 @@ func TestBucketCountsWhileInForce(t *testing.T) {
 	}
 	files := FileIDsOf(w.upload("ada", "a", 1))
 	first := set("a/?region=x", 1)
-	equal(t, "place", first.Place(), "a/fa?region=x")
+	equal(t, "place", first.FolderURL(), "a/fa?region=x")
 	equal(t, "the same again", set("a/?region=x", 1), first)
 	w.internal(StoreFiles{Files: files, Bucket: first.Since})
 	equal(t, "in the first", w.s.FileTotals().InBucket.Files, 1)
@@ -205,7 +205,7 @@ func TestSoundFilesStand(t *testing.T) {
 	w.must(dev("bob"), SetPhoto{w.upload("bob", "me", 10)})
 	all := w.store.all()
 	for i, gone := range all {
-		rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+		rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index,
 			Rows: slices.Delete(slices.Clone(all), i, i+1)})
 		stands(t, rows)
 		files, _ := FilesOf(rows)
@@ -224,7 +224,7 @@ func TestFileName(t *testing.T) {
 		"\xff.png": "_.png", "👩‍💻.png": "👩‍💻.png",
 		strings.Repeat("é", 200) + ".jpeg": strings.Repeat("é", 125) + ".jpeg",
 	} {
-		equal(t, "name", FileName(raw), want)
+		equal(t, "name", SanitizeFileName(raw), want)
 	}
 }
 
@@ -235,10 +235,10 @@ func FuzzFileName(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, raw string) {
-		name := FileName(raw)
+		name := SanitizeFileName(raw)
 		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, hiddenRunes.has)
-		if FileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
-			t.Fatalf("%q becomes %q, and then %q", raw, name, FileName(name))
+		if SanitizeFileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
+			t.Fatalf("%q becomes %q, and then %q", raw, name, SanitizeFileName(name))
 		}
 		for who := range mentionedNames(WithFiles("", name), Teams) {
 			t.Fatalf("%q mentions %q", name, who)

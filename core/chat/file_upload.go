@@ -78,7 +78,7 @@ func (ReserveFile) decode(r *reader) Command {
 }
 
 func (c ReserveFile) apply(s *State, x execution) {
-	if s.Uploaded(c.Upload) != nil {
+	if s.FileOfPendingUpload(c.Upload) != nil {
 		return
 	}
 	f := &file{owner: c.Owner, upload: c.Key, until: fileExpiryTime(x.at, c.LifeNs)}
@@ -104,12 +104,12 @@ func fileExpiryTime(at Stamp, lifeNs int64) int64 {
 func (f *File) wellFormed() bool {
 	validSize := f.Size > 0 && f.Size <= maxFileSize
 	validType := len(f.Type) <= maxFileType && printableASCII(f.Type)
-	return validSize && validType && f.Name == FileName(f.Name)
+	return validSize && validType && f.Name == SanitizeFileName(f.Name)
 }
 
-// Uploaded returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
+// FileOfPendingUpload returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
 // nil.
-func (s *State) Uploaded(u Upload) *FileRow {
+func (s *State) FileOfPendingUpload(u Upload) *FileRow {
 	for _, f := range s.files.unattached {
 		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
 			return &f.FileRow
@@ -118,9 +118,9 @@ func (s *State) Uploaded(u Upload) *FileRow {
 	return nil
 }
 
-// RefuseUpload returns an error result if an account cannot upload a file of this size now. A retry with the same key
+// CheckUpload returns an error result if an account cannot upload a file of this size now. A retry with the same key
 // and size is exempt from the quotas.
-func (s *State) RefuseUpload(owner UID, key uint64, size int64) Result {
+func (s *State) CheckUpload(owner UID, key uint64, size int64) Result {
 	return s.refuseFile(owner, size, matchesUpload(owner, key, size))
 }
 
@@ -253,14 +253,14 @@ func (ExpireFiles) appendTo(b []byte) []byte { return b }
 func (ExpireFiles) decode(*reader) Command   { return ExpireFiles{} }
 
 func (ExpireFiles) apply(s *State, x execution) {
-	for n := 0; n < MaxItems && s.FilesExpire(x.at.Time); n++ {
+	for n := 0; n < MaxItems && s.HasExpiredUploads(x.at.Time); n++ {
 		s.removeFile(s.files.unattached[0], x.out)
 	}
 }
 
-// FilesExpire reports whether any unattached upload has expired by the given cluster time, so that the leader should
+// HasExpiredUploads reports whether any unattached upload has expired by the given cluster time, so that the leader should
 // propose an ExpireFiles.
-func (s *State) FilesExpire(at int64) bool {
+func (s *State) HasExpiredUploads(at int64) bool {
 	return len(s.files.unattached) > 0 && s.files.unattached[0].until <= at
 }
 

@@ -19,10 +19,10 @@ type generator struct {
 	t      *testing.T
 	draw   func(n int) int // below n
 	leader testLeader
-	erases bool                // in bulk, too
-	said   map[uint64]Said     // what the log has
-	raised uint64              // the entry that ended level Rooms
-	edited map[uint64]lastEdit // by message
+	erases bool                     // in bulk, too
+	said   map[uint64]LoggedMessage // what the log has
+	raised uint64                   // the entry that ended level Rooms
+	edited map[uint64]lastEdit      // by message
 
 	// What the next command is about:
 	who *account
@@ -41,7 +41,7 @@ func newGenerator(t *testing.T, draw func(int) int, erases bool) *generator {
 		s.MaxQueue = []int{20, 1000, 1000}[draw(3)]
 	})
 	g := &generator{world: w, t: t, draw: draw, leader: testLeader{w: w, draw: draw}, erases: erases,
-		said: map[uint64]Said{}}
+		said: map[uint64]LoggedMessage{}}
 	g.every = 16
 	g.edited = map[uint64]lastEdit{}
 	g.raiseToRooms()
@@ -144,7 +144,7 @@ func (g *generator) give(from DeviceID, cmd Command) {
 	case err != nil, info.Level > g.at.Level, !g.erases && erasesInBulk(cmd):
 		return
 	case info.From == FromLeader:
-		from = DeviceID{} // its entry names no device, which Sound would take for the author's
+		from = DeviceID{} // its entry names no device, which Salvage would take for the author's
 		g.internal(cmd)
 	case info.From.Any(FromOperators) && (g.draw(2) == 0 || !info.From.Any(FromClients)):
 		g.internal(ByOperator{Seq: g.s.OperatorSeq() + 1, Command: cmd})
@@ -154,7 +154,7 @@ func (g *generator) give(from DeviceID, cmd Command) {
 	if g.out.Result.Code != OK {
 		g.want(fmt.Sprintf("events and rows of a refused %T", cmd), len(g.out.Events)+len(g.out.Effects), 0)
 	}
-	if said, ok := SaidIn(cmd, from, g.at.Time, g.at.Date); ok { // the log contains rejected commands too
+	if said, ok := LoggedMessageOf(cmd, from, g.at.Time, g.at.Date); ok { // the log contains rejected commands too
 		g.said[g.at.Index] = said
 	}
 	if msg := g.out.Edited; msg != nil {
@@ -208,7 +208,7 @@ func (g *generator) later(from DeviceID) {
 			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body},
 			Schedule{Kind: ScheduledMessage, Due: due, To: g.in.Name, Body: body, ReplyTo: g.seq, Placement: InThread},
 			Schedule{Kind: Reminder, Due: due, To: pick(g, "", g.in.Name), Body: body, Repeat: repeat},
-			Schedule{Kind: StatusEnd, Due: due, Body: "away"}))
+			Schedule{Kind: StatusExpiry, Due: due, Body: "away"}))
 		return
 	}
 	switch it := pick(g, items...); g.draw(4) {
@@ -331,7 +331,7 @@ func (g *generator) value(name string, field reflect.Value) any {
 		return g.draw(3) == 0
 	case uint64:
 		if name == "Post.AttachmentsLine" {
-			return bit(g.at.Level >= Continuity)
+			return bit(g.at.Level >= Level9)
 		}
 		return pick(g, g.seq, g.seq, g.seq, 0)
 	case int64:

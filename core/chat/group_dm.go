@@ -13,8 +13,8 @@ import (
 
 // The size limits of a group DM, including the caller.
 const (
-	MinGroup = 3
-	MaxGroup = 9
+	MinGroupDMMembers = 3
+	MaxGroupDMMembers = 9
 )
 
 // BadGroup means that a group DM would have fewer than 3 or more than 9 people, including the sender.
@@ -42,7 +42,7 @@ func (s *State) resolveGroupDM(a *account, names string) ([]*account, *room, Cod
 			people = insert(people, other, other.key, compareKey)
 		}
 	}
-	if len(people) < MinGroup || len(people) > MaxGroup {
+	if len(people) < MinGroupDMMembers || len(people) > MaxGroupDMMembers {
 		return nil, nil, BadGroup
 	}
 	return people, s.room(Where{Name: groupName(people)}), OK
@@ -58,7 +58,7 @@ func groupName(people []*account) string {
 
 func validGroupName(name string) bool {
 	names := strings.Split(name, ",")
-	return MinGroup <= len(names) && len(names) <= MaxGroup && !slices.ContainsFunc(names, func(name string) bool {
+	return MinGroupDMMembers <= len(names) && len(names) <= MaxGroupDMMembers && !slices.ContainsFunc(names, func(name string) bool {
 		return !validName(name)
 	})
 }

@@ -34,7 +34,7 @@ func (s *State) roomsNamed(list string) (rooms []*room, unknown string) {
 // endMemberAccess takes from a member who is about to become a guest what a guest would never have been given: the
 // rooms that nobody chose, the shared invites and the tokens. Group DMs stay, because their members chose each other.
 func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
-	if s.level < SafeDefaults {
+	if s.level < Level13 {
 		return
 	}
 	s.endSharedInvites(a)
@@ -110,9 +110,9 @@ func (s *State) countUpload(at Stamp, owner UID, size int64) Result {
 	return refusal
 }
 
-// RefuseUploadAt is like RefuseUpload, but also checks a guest's daily limit at cluster time now.
-func (s *State) RefuseUploadAt(now int64, owner UID, key uint64, size int64) Result {
-	refusal := s.RefuseUpload(owner, key, size)
+// CheckUploadAt is like CheckUpload, but also checks a guest's daily limit at cluster time now.
+func (s *State) CheckUploadAt(now int64, owner UID, key uint64, size int64) Result {
+	refusal := s.CheckUpload(owner, key, size)
 	if refusal.Code == OK && !slices.ContainsFunc(s.files.unattached, matchesUpload(owner, key, size)) {
 		_, refusal = s.guestUploadUsage(Stamp{Time: now, Level: s.Level()}, owner, size)
 	}

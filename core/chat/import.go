@@ -44,7 +44,7 @@ type imports struct {
 	notes []*importNote // by log index
 	// noteByKey indexes the importer's notes. It is never iterated, so map order cannot affect determinism.
 	noteByKey map[string]*importNote
-	update    update
+	update    importUpdateProgress
 
 	restored []*RestoredRoom // by ID
 }
@@ -209,7 +209,7 @@ var importedState = &table{
 
 func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }
 
-func (im *imported) columns(c *columns) {
+func (im *imported) columns(c *columnVisitor) {
 	numberColumn(c, "conversation", &im.id)
 	c.flag("done", &im.done)
 	numberColumn(c, "messages", &im.messages)

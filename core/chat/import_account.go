@@ -33,9 +33,9 @@ const (
 	AsLabel   // an integration that had no account
 )
 
-// Lives reports whether an imported account of this kind is a real account that reserves its name, as opposed to a
+// IsRealAccount reports whether an imported account of this kind is a real account that reserves its name, as opposed to a
 // placeholder for a message author.
-func (r ImportRole) Lives() bool { return r < AsDeleted }
+func (r ImportRole) IsRealAccount() bool { return r < AsDeleted }
 
 // importedAccount maps a user's ID in the exporting system (the source) to an account. Several sources may map to the
 // same account.
@@ -96,14 +96,14 @@ func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Resu
 		return Result{Code: BadImport}
 	case !validName(c.Name):
 		return Result{Code: BadName}
-	case c.Role.Lives():
+	case c.Role.IsRealAccount():
 		return cmp.Or(s.refuseImportedName(at.Level, c.Name), p.refusal())
 	}
 	return p.refusal()
 }
 
 func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile) (a *account) {
-	if role.Lives() {
+	if role.IsRealAccount() {
 		a = s.newAccount(at, name, "")
 		s.putProfile(a, p)
 	} else {

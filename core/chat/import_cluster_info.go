@@ -175,9 +175,9 @@ func (s *State) ImportedNames(ids map[string]bool) map[string]string {
 	return names
 }
 
-// ImportedNumbers maps export IDs to the UID, ConversationID or UserGroupID that each was imported as. It does not
+// ImportedIDs maps export IDs to the UID, ConversationID or UserGroupID that each was imported as. It does not
 // check permissions.
-func (s *State) ImportedNumbers(ids map[string]bool) map[string]uint64 {
+func (s *State) ImportedIDs(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range s.imports.accounts {
 		addBySourceID(numbers, ids, a.source, uint64(a.uid))
@@ -233,9 +233,9 @@ func ValidName(name string) bool { return validName(name) }
 // ValidRoomName reports whether name, including its '#', is a valid room name.
 func ValidRoomName(name string) bool { return validRoomName(name, NewestLevel) }
 
-// CleanLine sanitises text for a profile. The result is one line of no more than most characters, without hidden
+// SanitizeLine sanitises text for a profile. The result is one line of no more than most characters, without hidden
 // characters.
-func CleanLine(text string, most int) string {
+func SanitizeLine(text string, most int) string {
 	runes := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " "))
 	runes = slices.DeleteFunc(runes, hiddenRunes.has)
 	line := strings.TrimLeftFunc(string(runes), func(r rune) bool { return !isVisibleRune(r) })

@@ -100,7 +100,7 @@ func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result 
 	var people []*account
 	for _, uid := range c.Members {
 		a := s.byUID(uid)
-		if len(c.Members) > MaxGroup || lookup(people, a.key, compareKey) != nil {
+		if len(c.Members) > MaxGroupDMMembers || lookup(people, a.key, compareKey) != nil {
 			return Result{Code: BadGroup}
 		}
 		people = insert(people, a, a.key, compareKey)
@@ -108,7 +108,7 @@ func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result 
 	members := s.liveAccounts(c.Members)
 	archived := c.Archived || len(members) < len(people)
 	switch {
-	case len(people) < MinGroup || !r.private:
+	case len(people) < MinGroupDMMembers || !r.private:
 		return Result{Code: BadGroup}
 	case !archived && s.room(Where{Name: groupName(people)}) != nil:
 		return Result{Code: NameTaken}

@@ -10,7 +10,7 @@ type FinishLimitedImport struct {
 }
 
 func (FinishLimitedImport) info() Info {
-	return Info{Kind: 254, Name: "finishlimitedimport", Level: SafeDefaults, From: FromOperators, Rate: Unlimited}
+	return Info{Kind: 254, Name: "finishlimitedimport", Level: Level13, From: FromOperators, Rate: Unlimited}
 }
 
 func (c FinishLimitedImport) appendTo(b []byte) []byte {

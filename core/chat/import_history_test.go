@@ -4,7 +4,7 @@ import "testing"
 
 // Each member of a room that was imported with its history hidden reads from where the export says.
 func TestLimitedImport(t *testing.T) {
-	w := administeredAt(t, SafeDefaults)
+	w := administeredAt(t, Level13)
 	board := Where{Name: "#board"}
 	msg := ImportMessage{Author: w.uid("ada"), Body: "old"}
 	finish := func(private bool) FinishLimitedImport {

@@ -150,9 +150,9 @@ func (s *State) HasImported(id ConversationID, seq uint64) bool {
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// ImportWaits reports whether imports must pause because the background pass that blanks erased content is running.
+// IsImportPaused reports whether imports must pause because the background pass that blanks erased content is running.
 // That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
-func (s *State) ImportWaits() bool { return s.erasure.walk.began != 0 }
+func (s *State) IsImportPaused() bool { return s.erasure.walk.began != 0 }
 
 // WithoutErased returns the import command without content that must not be stored, because an export may contain more
 // messages by an erased account. Servers call it before the message enters the log.
@@ -182,7 +182,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 		x.out.Message = nil
 	case to.done:
 		x.out.Result.Code = NotAllowed
-	case c.Seq != to.messages+1 || s.ImportWaits():
+	case c.Seq != to.messages+1 || s.IsImportPaused():
 		x.out.Result.Code = Retry
 	default:
 		code := s.importMessage(x, to, s.WithoutErased(c))

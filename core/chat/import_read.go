@@ -47,7 +47,7 @@ type importReader struct {
 	id           ConversationID
 	initialCount uint64 // number of messages from the first import
 	list         []ImportedMessage
-	spans        []run // sequence numbers of the messages in list
+	spans        []threadOnlyRun // sequence numbers of the messages in list
 	// recentIndexes holds the log indexes of the messages after lastStoredSeq, which the state has in memory.
 	recentIndexes []uint64
 	// lastStoredSeq is the last message whose log index must be read from the store.
@@ -71,7 +71,7 @@ func (r *importReader) planReads(s *State, ordinals []uint64) {
 		case n > 0 && seq == r.spans[n-1].last+1:
 			r.spans[n-1].last = seq
 		default:
-			r.spans = append(r.spans, run{seq, seq})
+			r.spans = append(r.spans, threadOnlyRun{seq, seq})
 		}
 		r.list = append(r.list, ImportedMessage{Ordinal: ordinal})
 	}
@@ -190,9 +190,9 @@ func (r *importReader) applyCurrentState(s *State) {
 	}
 }
 
-// OutOfOrder returns the first and last sequence numbers of the runs of messages whose dates may be out of order, and
+// OutOfOrderRanges returns the first and last sequence numbers of the runs of messages whose dates may be out of order, and
 // an upper bound on those dates. Later exports add such runs, and a room restored from a backup may be one.
-func (s *State) OutOfOrder(id ConversationID) (runs [][2]uint64, newest int64) {
+func (s *State) OutOfOrderRanges(id ConversationID) (runs [][2]uint64, newest int64) {
 	c := s.imported(id)
 	if c == nil {
 		return nil, 0

@@ -44,7 +44,7 @@ type RestoredRoom struct {
 }
 
 func (FinishRestore) info() Info {
-	return Info{Kind: 194, Name: "finishrestore", Level: Continuity, From: FromOperators, Rate: Unlimited}
+	return Info{Kind: 194, Name: "finishrestore", Level: Level9, From: FromOperators, Rate: Unlimited}
 }
 
 func (c FinishRestore) appendTo(b []byte) []byte {
@@ -134,7 +134,7 @@ func (s *State) adoptImportOrigin(c *imported, o ImportOrigin) {
 	c.messages = o.Messages
 	c.newest = o.Newest
 	for late := range slices.Chunk(o.Late, 2) {
-		c.lateRuns = append(c.lateRuns, run{late[0], late[1]})
+		c.lateRuns = append(c.lateRuns, threadOnlyRun{late[0], late[1]})
 	}
 	s.imports.conversationBySource[c.source] = c
 	s.touchImported(c.id)
@@ -227,7 +227,7 @@ var restoredRoomTable = &row.Table{
 var restoredRoomState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRestoredRoom, salvage: salvagedAt(Continuity, (*State).loadRestoredRoom),
+	loadRow: (*State).loadRestoredRoom, salvage: salvagedAt(Level9, (*State).loadRestoredRoom),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
 	},
@@ -252,7 +252,7 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 }
 
 // restoredMemberTable stores how many messages from before joining each member of a private room may read
-// (membership.restoredHistory). Below feature level SafeDefaults, only restored rooms have such members. The row
+// (membership.restoredHistory). Below feature level 13, only restored rooms have such members. The row
 // duplicates membership.joined, so that salvaging a corrupt store cannot apply it to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
@@ -263,7 +263,7 @@ var restoredMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
-	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Continuity, (*State).loadRestoredMember),
+	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Level9, (*State).loadRestoredMember),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, room := range s.rooms.all {
@@ -287,7 +287,7 @@ func (s *State) loadRestoredMember(v []row.Value) error {
 	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
 	earlier := uint64(v[3].Int)
 	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
-	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= SafeDefaults)
+	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= Level13)
 	if !mayHaveRow || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
 	}

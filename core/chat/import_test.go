@@ -10,7 +10,7 @@ import (
 // operated applies a command of an operator, or of the leader, that is to have this code.
 func (w *world) operated(cmd Command, want Code) Result {
 	w.t.Helper()
-	if OperatorMay(cmd) {
+	if IsOperatorCommand(cmd) {
 		cmd = ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd}
 	}
 	w.internal(cmd)
@@ -278,14 +278,14 @@ func TestClaimImportedAccount(t *testing.T) {
 	equal(t, "unclaimed", w.s.Accounts("dan", 1)[0].Unclaimed, true)
 	equal(t, "claim", w.try(dev("dan"), UseReset{Name: "dan"}, Evidence{Invite: InviteHash{1}, Hash: "h"}).Code, OK)
 	equal(t, "unclaimed", w.s.Accounts("dan", 1)[0].Unclaimed, false)
-	equal(t, "rooms of a guest", len(w.s.Spans(w.uid("dan"))), 0)
+	equal(t, "rooms of a guest", len(w.s.ReadableSpans(w.uid("dan"))), 0)
 }
 
-// Whatever a text is, CleanLine makes one that a profile takes.
+// Whatever a text is, SanitizeLine makes one that a profile takes.
 func FuzzCleanLine(f *testing.F) {
 	f.Add("\u200d Ada\n\u202eLovelace\xff ")
 	f.Fuzz(func(t *testing.T, text string) {
-		if line := CleanLine(text, MaxTitle); (profile{title: line}).refusal().Code != OK {
+		if line := SanitizeLine(text, MaxTitle); (profile{title: line}).refusal().Code != OK {
 			t.Errorf("%q becomes %q", text, line)
 		}
 	})

@@ -24,9 +24,9 @@ import (
 //     to activities in that conversation (core/replica/evidence.go). Those commands therefore cannot overwrite a step
 //     either.
 
-// update is the progress of the running import update, which applies a newer export to conversations that were imported
+// importUpdateProgress is the progress of the running import update, which applies a newer export to conversations that were imported
 // earlier.
-type update struct {
+type importUpdateProgress struct {
 	since        uint64 // log index at which the update was opened; 0 if none is open
 	appliedSteps uint64 // number of applied steps
 }
@@ -48,12 +48,12 @@ func (c UpdateImport) apply(s *State, x execution) {
 		s.endUpdate()
 	}
 	if c.End == 0 {
-		s.putUpdate(update{since: x.at.Index})
+		s.putUpdate(importUpdateProgress{since: x.at.Index})
 		x.out.Result.Seq = x.at.Index
 	}
 }
 
-func (s *State) putUpdate(u update) {
+func (s *State) putUpdate(u importUpdateProgress) {
 	s.imports.update = u
 	s.touchRow(updateTable, rowKey{})
 }
@@ -64,7 +64,7 @@ func (s *State) endUpdate() {
 			s.dropOpenThreads(c)
 		}
 	}
-	s.putUpdate(update{})
+	s.putUpdate(importUpdateProgress{})
 }
 
 // updatableImport returns the import record of a conversation if the running import update may change it, and nil
@@ -214,7 +214,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := s.imports.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.ImportWaits():
+	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.IsImportPaused():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
@@ -224,7 +224,7 @@ func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (cod
 		code = s.appendUpdateMessage(x, to, c)
 	}
 	if code == OK && s.imports.update.since != 0 {
-		s.putUpdate(update{c.Late.Update, c.Late.Step})
+		s.putUpdate(importUpdateProgress{c.Late.Update, c.Late.Step})
 	}
 	if code == OK && c.Late.Shows {
 		x.out.Joined = s.Readers(to.id, s.threadOf(to.id).last, 0)
@@ -434,7 +434,7 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 type importUpdates struct {
 	// lateRuns holds the sequence number ranges of the messages that were imported after the conversation became
 	// visible.
-	lateRuns  []run
+	lateRuns  []threadOnlyRun
 	newest    int64 // latest date of the messages that updates have added
 	wasPublic bool  // search indexes may still treat the room as public
 }
@@ -447,7 +447,7 @@ func (s *State) recordUpdateMessage(c *imported, msg *Message) {
 	case n > 0 && c.lateRuns[n-1].last == msg.Seq-1:
 		c.lateRuns[n-1].last++
 	default:
-		c.lateRuns = append(c.lateRuns, run{msg.Seq, msg.Seq})
+		c.lateRuns = append(c.lateRuns, threadOnlyRun{msg.Seq, msg.Seq})
 	}
 	c.newest = max(c.newest, msg.Date)
 	s.touchRow(continuedTable, rowKey{uint64(c.id)})
@@ -455,7 +455,7 @@ func (s *State) recordUpdateMessage(c *imported, msg *Message) {
 
 // has reports whether message seq is an imported one.
 func (c *imported) has(seq uint64) bool {
-	return seq <= c.messages || slices.ContainsFunc(c.lateRuns, func(r run) bool { return r.first <= seq && seq <= r.last })
+	return seq <= c.messages || slices.ContainsFunc(c.lateRuns, func(r threadOnlyRun) bool { return r.first <= seq && seq <= r.last })
 }
 
 // totalImported returns the number of imported messages in the conversation, including those from updates.
@@ -526,7 +526,7 @@ func (s *State) loadContinued(v []row.Value) error {
 		return fmt.Errorf("no imported conversation %d", v[0].Int)
 	}
 	for r, before := (reader{rest: []byte(v[3].Str)}), c.messages; len(r.rest) > 0; {
-		late := run{r.number(), r.number()}
+		late := threadOnlyRun{r.number(), r.number()}
 		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}
@@ -547,7 +547,7 @@ var updateState = &table{
 	salvage: salvagedElsewhere, // salvage closes the open update
 	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
 	loadRow: func(s *State, v []row.Value) error {
-		s.imports.update = update{uint64(v[1].Int), uint64(v[2].Int)}
+		s.imports.update = importUpdateProgress{uint64(v[1].Int), uint64(v[2].Int)}
 		return nil
 	},
 }

@@ -133,7 +133,7 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	}
 	s.addInvite(v)
 	s.change(v.row())
-	if c.Uses == 1 && s.level >= SafeDefaults {
+	if c.Uses == 1 && s.level >= Level13 {
 		s.singleInvites.put(s, v.asSingle())
 	}
 	return OK
@@ -152,9 +152,9 @@ func (s *State) reachedInviteLimit(by UID) bool {
 func (v *invite) isFounding() bool { return v.by == 0 && v.expires == FirstInviteLifeNs }
 
 // adminUses returns how many of an invite's next uses create an administrator at the given feature level. From level
-// Oversight on, the cluster's founding invite creates none if an administrator can already sign in.
+// Level12 on, the cluster's founding invite creates none if an administrator can already sign in.
 func (s *State) adminUses(v *invite, level uint8) uint64 {
-	if level >= Oversight && v.admins == 1 && v.isFounding() && slices.ContainsFunc(s.byKey, s.canSignInAsAdmin) {
+	if level >= Level12 && v.admins == 1 && v.isFounding() && slices.ContainsFunc(s.byKey, s.canSignInAsAdmin) {
 		return 0
 	}
 	return v.admins
@@ -225,7 +225,7 @@ type OpenInvite struct {
 	LeftNs int64  // remaining lifetime, in cluster time
 	Guests bool   // every use creates a guest
 
-	// Address and Delivery are set if the invite was emailed at feature level Oversight or later.
+	// Address and Delivery are set if the invite was emailed at feature level 12 or later.
 	Address  string
 	Delivery Delivery
 	Account  string // the imported account that a personal invite claims

@@ -27,7 +27,7 @@ func (w *world) listedAdminUses(hash InviteHash) uint64 {
 	return 0
 }
 
-// From level Oversight on, the founding invite creates an administrator only if no other can sign in. The list of
+// From level 12 on, the founding invite creates an administrator only if no other can sign in. The list of
 // invites predicts the role, and the second user is always a member.
 func TestFoundingInviteCreatesNoSecondAdministrator(t *testing.T) {
 	demote := func(w *world) { w.operated(SetRole{Name: "ada"}, OK) }
@@ -37,26 +37,26 @@ func TestFoundingInviteCreatesNoSecondAdministrator(t *testing.T) {
 		change    func(*world)
 		wantAdmin bool
 	}{
-		{"active", Oversight, func(*world) {}, false},
-		{"active, at an older level", Safeguards, func(*world) {}, true},
-		{"active, after an upgrade", Safeguards, func(w *world) {
-			w.at.Level = Oversight
-			w.internal(Raise{Level: Oversight})
+		{"active", Level12, func(*world) {}, false},
+		{"active, at an older level", Level11, func(*world) {}, true},
+		{"active, after an upgrade", Level11, func(w *world) {
+			w.at.Level = Level12
+			w.internal(Raise{Level: Level12})
 		}, false},
-		{"demoted", Oversight, demote, true},
-		{"suspended", Oversight, func(w *world) { w.operated(Suspend{"ada"}, OK) }, true},
-		{"deleted", Oversight, func(w *world) { w.operated(DeleteUser{Name: "ada", UID: w.uid("ada")}, OK) }, true},
-		{"removed at the provider", Oversight, func(w *world) {
+		{"demoted", Level12, demote, true},
+		{"suspended", Level12, func(w *world) { w.operated(Suspend{"ada"}, OK) }, true},
+		{"deleted", Level12, func(w *world) { w.operated(DeleteUser{Name: "ada", UID: w.uid("ada")}, OK) }, true},
+		{"removed at the provider", Level12, func(w *world) {
 			refusal := w.refreshOf("ada")
 			refusal.Revoked = true
 			w.internal(refusal)
 		}, true},
-		{"a bot", Oversight, func(w *world) {
+		{"a bot", Level12, func(w *world) {
 			demote(w)
 			w.operated(CreateBot{"robo", botHash}, OK)
 			w.operated(SetRole{Name: "robo", Admin: true}, OK)
 		}, true},
-		{"unclaimed", Oversight, func(w *world) {
+		{"unclaimed", Level12, func(w *world) {
 			demote(w)
 			w.imported("old", "old@example.org")
 			w.operated(SetRole{Name: "old", Admin: true}, OK)
@@ -89,7 +89,7 @@ func TestFoundingInviteCreatesNoSecondAdministrator(t *testing.T) {
 
 // An invite that was created for administrators still creates them, down to its last use.
 func TestAdministratorInviteIgnoresOtherAdministrators(t *testing.T) {
-	w := foundedAt(t, Oversight)
+	w := foundedAt(t, Level12)
 	w.operated(CreateInvite{Hash: InviteHash{2}, Uses: FirstInviteUses, LifeNs: FirstInviteLifeNs, Admin: true}, OK)
 	for i := range uint64(FirstInviteUses) {
 		name := fmt.Sprint("user", i)
@@ -101,7 +101,7 @@ func TestAdministratorInviteIgnoresOtherAdministrators(t *testing.T) {
 
 // The founding invite is still recognized when claims of imported accounts have left it a single use.
 func TestFoundingInviteAfterClaims(t *testing.T) {
-	w := foundedAt(t, Oversight)
+	w := foundedAt(t, Level12)
 	for i := range FirstInviteUses - 1 {
 		name := fmt.Sprint("user", i)
 		outsider := Claims{Subject: name, Address: name + "@other.example", Domain: "other.example"}
@@ -119,7 +119,7 @@ func TestFoundingInviteReplacesALockedOutAdministrator(t *testing.T) {
 	otherIssuer.Issuer = "https://other.example"
 	for _, provider := range []Provider{{}, otherIssuer} {
 		for _, hasPassword := range []bool{false, true} {
-			w := foundedAt(t, Oversight)
+			w := foundedAt(t, Level12)
 			if hasPassword {
 				w.operated(CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: FirstInviteLifeNs, Admin: true}, OK)
 				signup := w.try(dev("cy"), Signup{Name: "cy"}, Evidence{Hash: "hash", Invite: InviteHash{2}})

@@ -6,7 +6,7 @@ import (
 
 // An invite for several people is passed around, so anyone on the team may know it, and could sign up with it again
 // after losing access. Such invites are therefore revoked when someone leaves. An invite's row has only its remaining
-// uses, so from feature level SafeDefaults on, the invites for one person are listed here. Every other invite counts as
+// uses, so from feature level 13 on, the invites for one person are listed here. Every other invite counts as
 // shared, unless it was emailed.
 
 // singleInvite identifies an open invite that was created for one person.
@@ -30,7 +30,7 @@ func (s *State) mayKnow(a *account, v *invite) bool {
 
 // endSharedInvites revokes the invites that a user who loses access may know.
 func (s *State) endSharedInvites(a *account) {
-	for i := len(s.invites) - 1; i >= 0 && s.level >= SafeDefaults; i-- {
+	for i := len(s.invites) - 1; i >= 0 && s.level >= Level13; i-- {
 		if s.mayKnow(a, &s.invites[i]) {
 			s.endInvite(i)
 		}
@@ -40,7 +40,7 @@ func (s *State) endSharedInvites(a *account) {
 // announceSharedInvites tells the administrators that shared invites are about to be revoked, for a departure that none
 // of them has caused.
 func (s *State) announceSharedInvites(x execution, a *account) {
-	if s.level >= SafeDefaults && len(s.sharedInvites(a, x.at.Time)) > 0 {
+	if s.level >= Level13 && len(s.sharedInvites(a, x.at.Time)) > 0 {
 		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
 			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")
 	}
@@ -56,7 +56,7 @@ func (s *State) sharedInvites(a *account, now int64) (list []OpenInvite) {
 	return list
 }
 
-func (v *singleInvite) columns(c *columns) {
+func (v *singleInvite) columns(c *columnVisitor) {
 	numberColumn(c, "expires", &v.expires)
 	numberColumn(c, "fingerprint", &v.fingerprint)
 }
@@ -69,6 +69,6 @@ var singleInviteTable = &row.Table{
 }
 
 // A row without its invite is harmless, so it is accepted.
-var singleInviteState = unownedRowSetTable(singleInviteTable, SafeDefaults,
+var singleInviteState = unownedRowSetTable(singleInviteTable, Level13,
 	func(s *State) *rowSet[singleInvite] { return &s.singleInvites },
 	validatingDecoder(func(_ *State, v singleInvite) bool { return v.expires > 0 && v.fingerprint <= maxKey }))

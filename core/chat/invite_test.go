@@ -127,7 +127,7 @@ func TestDamageDoesNotOpenRegistration(t *testing.T) {
 	rows := w.store.hot()
 	for i := range len(rows) + 1 {
 		left := slices.Delete(slices.Clone(rows), i, min(i+1, len(rows)))
-		sound, _ := Sound(Remains{Settings: w.s.Settings(), Rows: left, Applied: w.at.Index})
+		sound, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Rows: left, Applied: w.at.Index})
 		s := New(Settings{})
 		equal(t, "load", s.Load(sound), nil)
 		equal(t, "by invite", s.Settings().InviteOnly && s.Level() == Administrators, true)

@@ -8,7 +8,7 @@ import (
 )
 
 // Most messages have no layout and mention no user group, so a reader could not tell that such a row was lost. From
-// feature level Safeguards on, a second table therefore duplicates the keys of those rows. A key without its row
+// feature level 11 on, a second table therefore duplicates the keys of those rows. A key without its row
 // indicates corruption. A row without its key is valid, because it may have been written at an earlier level.
 
 // keyCopy pairs a table (original) with a second table (keys) that duplicates its first three columns, so that a reader
@@ -40,19 +40,19 @@ func (c keyCopy) salvage(m *mender, keys []row.Row) {
 	}
 	m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
 	if len(keys) > 0 {
-		m.s.level = max(m.s.level, Safeguards)
+		m.s.level = max(m.s.level, Level11)
 	}
 }
 
 func (c keyCopy) put(at Stamp, msg *Message, out *Outcome) {
-	if at.Level >= Safeguards {
+	if at.Level >= Level11 {
 		key := numberRow(c.keys, uint64(msg.Conversation), msg.Seq, msg.Index)
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: key})
 	}
 }
 
 func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
-	if s.level >= Safeguards {
+	if s.level >= Level11 {
 		s.deleteRow(c.keys, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 	}
 }
@@ -60,7 +60,7 @@ func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 // sweepCounterpart completes the deletion of an erased row by also deleting its duplicated key, or the other way round.
 // The deletion command does not list that counterpart if the leader's store has lost it.
 func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
-	if s.level < Safeguards {
+	if s.level < Level11 {
 		return
 	}
 	for _, c := range keyCopies {

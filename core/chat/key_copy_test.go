@@ -25,13 +25,13 @@ func (w *world) keyCopies() int {
 }
 
 func TestNoKeyCopiesBelowSafeguards(t *testing.T) {
-	g, _, _ := withKeyCopies(t, Everyday)
+	g, _, _ := withKeyCopies(t, Level10)
 	equal(t, "keys", g.keyCopies(), 0)
 }
 
 func TestKeyCopiesAreErased(t *testing.T) {
 	for _, eraseAuthor := range []bool{false, true} {
-		g, bot, sent := withKeyCopies(t, Safeguards)
+		g, bot, sent := withKeyCopies(t, Level11)
 		equal(t, "keys before", g.keyCopies(), 2)
 		if eraseAuthor {
 			g.operated(EraseUser{"digest", bot}, OK)
@@ -45,9 +45,9 @@ func TestKeyCopiesAreErased(t *testing.T) {
 
 func TestSalvageDropsTheKeyOfALostRow(t *testing.T) {
 	for _, lost := range keyCopies {
-		g, _, _ := withKeyCopies(t, Safeguards)
-		rows, _ := Sound(
-			Remains{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.original })},
+		g, _, _ := withKeyCopies(t, Level11)
+		rows, _ := Salvage(
+			SurvivingRows{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.original })},
 		)
 		for _, c := range keyCopies {
 			kept := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == c.keys })

@@ -11,7 +11,7 @@ import (
 // applied with that level's rules, so an old log produces the same rows in every later version.
 // docs/reference/compatibility.md explains the consequences for operators, and CONTRIBUTING.md how to add a level.
 //
-// A level is closed once it has been released, and release 0.8 includes all levels up to Oversight. A new command,
+// A level is closed once it has been released, and release 0.8 includes all levels up to Level12. A new command,
 // field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
 const (
 	// FirstLevel is supported by every version.
@@ -33,23 +33,23 @@ const (
 	Teams uint8 = 7
 	// Upkeep adds features for long-running teams, such as SSO, 2FA and offboarding.
 	Upkeep uint8 = 8
-	// Continuity keeps departed users out, and keeps an identity provider's outage from locking users out.
-	Continuity uint8 = 9
-	// Everyday adds scheduled messages, user groups, custom emoji and more bot features.
-	Everyday uint8 = 10
-	// Safeguards preserves the behaviour of older bots and webhooks, and lets scheduled items be held for review.
-	Safeguards uint8 = 11
-	// Oversight notifies a user when a bot's scheduled items are held, and lets the founding invite create an
+	// Level9 keeps departed users out, and keeps an identity provider's outage from locking users out.
+	Level9 uint8 = 9
+	// Level10 adds scheduled messages, user groups, custom emoji and more bot features.
+	Level10 uint8 = 10
+	// Level11 preserves the behaviour of older bots and webhooks, and lets scheduled items be held for review.
+	Level11 uint8 = 11
+	// Level12 notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
-	Oversight uint8 = 12
-	// SafeDefaults makes a revocation end what the revoked access created (revoke.go), and closes several leaks.
-	SafeDefaults uint8 = 13
+	Level12 uint8 = 12
+	// Level13 makes a revocation end what the revoked access created (revoke.go), and closes several leaks.
+	Level13 uint8 = 13
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored
 	// log, so nothing but Apply, Load and the offline tools has to handle them.
-	FloorLevel = Oversight
+	FloorLevel = Level12
 	// NewestLevel is the highest level that this version supports.
-	NewestLevel = SafeDefaults
+	NewestLevel = Level13
 )
 
 // LevelOf returns the lowest feature level whose log entries may contain a command.
@@ -72,7 +72,7 @@ type Raise struct {
 func (c Raise) info() Info {
 	level := c.Level
 	if c.NoLegacy != 0 {
-		level = max(level, Safeguards)
+		level = max(level, Level11)
 	}
 	return Info{Kind: 67, Name: "raise", Level: level, From: FromLeader, Rate: Unlimited}
 }
@@ -87,15 +87,15 @@ func (Raise) decode(r *reader) Command {
 
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
-	if before < Everyday && c.Level >= Everyday {
+	if before < Level10 && c.Level >= Level10 {
 		s.botOptions.storeLegacy(s, c)
 	}
 	s.raise(x.at, c.Level)
-	// Administrators who were demoted below level Continuity may still be members of WarningRoom.
-	if before < Continuity {
+	// Administrators who were demoted below level 9 may still be members of WarningRoom.
+	if before < Level9 {
 		s.dismissFromWarningRooms(x)
 	}
-	if before < SafeDefaults && c.Level >= SafeDefaults {
+	if before < Level13 && c.Level >= Level13 {
 		s.pauseAbandoned(x)
 	}
 }
@@ -112,7 +112,7 @@ func (s *State) raise(at Stamp, level uint8) {
 	if level >= Teams && s.level < Teams && s.anyEdited() {
 		s.startBlankingWalk(at)
 	}
-	if level >= Safeguards && s.level < Safeguards {
+	if level >= Level11 && s.level < Level11 {
 		s.ThreadIndex().startBacklog()
 	}
 	if level > s.Level() {

@@ -1,13 +1,13 @@
 package chat
 
-// LevelToRefuse returns SafeDefaults for a client's command that is rejected or harmless from that feature level on,
+// LevelNeededToReject returns Level13 for a client's command that is rejected or harmless from that feature level on,
 // but that the rules of an earlier level would let do harm. Otherwise it returns FirstLevel. Apply cannot change those
 // rules, so the leader keeps such a command out of the log until the level is raised.
 //
 // uid is the caller's account, or 0 for a new device. invite is the hash of the code that came with a Signup.
-func (s *State) LevelToRefuse(uid UID, cmd Command, invite InviteHash) uint8 {
-	if s.level < SafeDefaults && s.isUnsafeBeforeSafeDefaults(s.byUID(uid), cmd, invite) {
-		return SafeDefaults
+func (s *State) LevelNeededToReject(uid UID, cmd Command, invite InviteHash) uint8 {
+	if s.level < Level13 && s.isUnsafeBeforeSafeDefaults(s.byUID(uid), cmd, invite) {
+		return Level13
 	}
 	return FirstLevel
 }
@@ -28,7 +28,7 @@ func (s *State) isUnsafeBeforeSafeDefaults(caller *account, cmd Command, invite 
 }
 
 func (s *State) isNameOnlyFreeBeforeSafeDefaults(name string, isInvited bool) bool {
-	return s.refuseNewName(Oversight, name).Code == OK && s.refuseSignupName(SafeDefaults, name, isInvited).Code != OK
+	return s.refuseNewName(Level12, name).Code == OK && s.refuseSignupName(Level13, name, isInvited).Code != OK
 }
 
 func (s *State) isReportedAuthor(a *account, in Where, seq uint64) bool {

@@ -45,11 +45,11 @@ var limitRules = [limitCount]struct {
 	limitRooms: {"max-rooms", 1000, 1_000_000, true, "active rooms that one account has created"},
 	limitCreated: {"max-created", 10_000, 10_000_000, true,
 		"rooms that one account has created, archived ones too"},
-	limitJoined: {"max-joined", MaxRoomsEach, 100_000, false,
+	limitJoined: {"max-joined", MaxRoomsPerAccount, 100_000, false,
 		"active rooms that one account has joined or created, and is in"},
 	limitAdded: {"max-added", 100_000, 100_000_000, true,
 		"invitations to rooms that one account has made, while those people are members"},
-	limitAddedPerson: {"max-added-person", MaxRoomsEach, 100_000, false,
+	limitAddedPerson: {"max-added-person", MaxRoomsPerAccount, 100_000, false,
 		"rooms to which one account has invited the same person"},
 	limitAddedRoom: {"max-added-room", MaxMembers / 2, maxMembersBound, true,
 		"people whom a member who is no owner has invited to one room"},
@@ -71,7 +71,7 @@ var limitRules = [limitCount]struct {
 // level returns the feature level that introduced a limit.
 func (l limit) level() uint8 {
 	if l >= limitScheduled {
-		return Everyday
+		return Level10
 	}
 	return Teams
 }

@@ -222,7 +222,7 @@ func TestSalvageKeepsLimits(t *testing.T) {
 	}
 	for lost := range len(all) + 1 {
 		left := slices.Concat(all[:lost], all[min(lost+1, len(all)):])
-		rows, _ := Sound(Remains{Settings: DefaultSettings(), Rows: left, Applied: w.at.Index})
+		rows, _ := Salvage(SurvivingRows{Settings: DefaultSettings(), Rows: left, Applied: w.at.Index})
 		s := New(Settings{})
 		equal(t, fmt.Sprint("without row ", lost),
 			s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })), nil)

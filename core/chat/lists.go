@@ -10,8 +10,8 @@ func listRange(t *row.Table, owner, from uint64) row.Range {
 	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}
 }
 
-// Listed decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list and the
+// DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list and the
 // message's log index.
-func Listed(r row.Row) (place, message uint64) {
+func DecodeListRow(r row.Row) (place, message uint64) {
 	return uint64(r.Values[1].Int), uint64(r.Values[len(r.Values)-1].Int)
 }

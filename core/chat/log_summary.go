@@ -21,14 +21,14 @@ import (
 // the lost history then lies either outside all stretches or in a stretch with a different checksum.
 //
 // Only client commands and entries that produce events count, so an election alone changes no row. The state keeps a
-// limited number of stretches, and LacksStretch draws no conclusion about entries older than those. Stretches can also
+// limited number of stretches, and LogSummaryExcludes draws no conclusion about entries older than those. Stretches can also
 // miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
 // date.
 
 // stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
 // outlive compaction, so that a rollback of the log can be detected.
 type stretch struct {
-	first, last uint64 // log indexes of the first and last entry passed to Pass
+	first, last uint64 // log indexes of the first and last entry passed to RecordInLogSummary
 	term        uint64
 	offset      int64  // date minus cluster time, in milliseconds; 0 if the first entry has no date
 	sum         uint64 // checksum of the log up to first
@@ -42,10 +42,10 @@ const (
 	dateJumpMs = 30_000
 )
 
-// Pass records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
+// RecordInLogSummary records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
 // called for each client command and each entry that produces events, before the result is published. at.Date is 0
 // unless a client submitted the entry. sum is the checksum of the log up to the entry.
-func (s *State) Pass(at Stamp, term, sum uint64) {
+func (s *State) RecordInLogSummary(at Stamp, term, sum uint64) {
 	if s.Level() < Teams {
 		return
 	}
@@ -74,9 +74,9 @@ func (a stretch) continuesWith(b stretch) bool {
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// StretchAt returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
+// LogSummaryAt returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
 // entries) that contains it. Both are 0 if none is known.
-func (s *State) StretchAt(index uint64) (entry, sum uint64) {
+func (s *State) LogSummaryAt(index uint64) (entry, sum uint64) {
 	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
 	if !found {
 		i--
@@ -87,11 +87,11 @@ func (s *State) StretchAt(index uint64) (entry, sum uint64) {
 	return min(index, s.stretches[i].last), s.stretches[i].sum
 }
 
-// LacksStretch reports whether the log summary proves that this log has no entry at index in a stretch with this
+// LogSummaryExcludes reports whether the log summary proves that this log has no entry at index in a stretch with this
 // checksum, which indicates a rollback. For an entry before the oldest stretch, that is certain only if the list is not
 // full, because its stretch may otherwise have been dropped.
-func (s *State) LacksStretch(index, sum uint64) bool {
-	entry, have := s.StretchAt(index)
+func (s *State) LogSummaryExcludes(index, sum uint64) bool {
+	entry, have := s.LogSummaryAt(index)
 	if entry == 0 {
 		return len(s.stretches) < s.sizes.KeptStretches
 	}

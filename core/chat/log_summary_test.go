@@ -10,9 +10,9 @@ func TestStretches(t *testing.T) {
 		if !dated {
 			at.Date = 0
 		}
-		w.s.Pass(at, term, at.Index)
+		w.s.RecordInLogSummary(at, term, at.Index)
 		w.settled()
-		_, sum := w.s.StretchAt(at.Index)
+		_, sum := w.s.LogSummaryAt(at.Index)
 		return sum
 	}
 	equal(t, "below the level", pass(1, true), 0)
@@ -26,20 +26,20 @@ func TestStretches(t *testing.T) {
 	w.at.Date += 3600_000
 	equal(t, "a date that jumps", pass(2, true), w.at.Index)
 	at := func(s *State, index uint64) [2]uint64 {
-		entry, sum := s.StretchAt(index)
+		entry, sum := s.LogSummaryAt(index)
 		return [2]uint64{entry, sum}
 	}
 	equal(t, "an old entry of a clone", at(w.s.Clone(), first+1), [2]uint64{first + 1, first})
 	equal(t, "an entry that does not count", at(w.s, w.at.Index+5), [2]uint64{w.at.Index, w.at.Index})
-	equal(t, "lacks an entry of its own", w.s.LacksStretch(first+1, first), false)
-	equal(t, "lacks one with another checksum", w.s.LacksStretch(first+1, first+1), true)
-	equal(t, "lacks one after the last stretch", w.s.LacksStretch(w.at.Index+1, w.at.Index), true)
-	equal(t, "lacks one before the first stretch", w.s.LacksStretch(first-1, first), true)
+	equal(t, "lacks an entry of its own", w.s.LogSummaryExcludes(first+1, first), false)
+	equal(t, "lacks one with another checksum", w.s.LogSummaryExcludes(first+1, first+1), true)
+	equal(t, "lacks one after the last stretch", w.s.LogSummaryExcludes(w.at.Index+1, w.at.Index), true)
+	equal(t, "lacks one before the first stretch", w.s.LogSummaryExcludes(first-1, first), true)
 	for term := range uint64(maxStretches) {
-		w.s.Pass(w.next(), 3+term, 1)
+		w.s.RecordInLogSummary(w.next(), 3+term, 1)
 	}
 	w.settled()
 	equal(t, "an entry before all that are kept", at(w.s, first), [2]uint64{})
-	equal(t, "lacks one of a dropped stretch", w.s.LacksStretch(first, first), false)
+	equal(t, "lacks one of a dropped stretch", w.s.LogSummaryExcludes(first, first), false)
 	equal(t, "stretches", len(w.s.stretches), maxStretches)
 }

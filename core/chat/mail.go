@@ -109,7 +109,7 @@ type SetMailRelay struct {
 }
 
 func (SetMailRelay) info() Info {
-	return Info{Kind: 150, Name: "setmailrelay", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+	return Info{Kind: 150, Name: "setmailrelay", Level: Level11, From: FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true}
 }
 
@@ -178,7 +178,7 @@ func (m Mail) confirmRestore(epoch uint64) {
 	}
 }
 
-func (r *mailConfig) columns(c *columns) {
+func (r *mailConfig) columns(c *columnVisitor) {
 	numberColumn(c, "id", new(uint64))
 	numberColumn(c, "since", &r.since)
 	numberColumn(c, "epoch", &r.epoch)
@@ -195,7 +195,7 @@ var mailRelayTable = &row.Table{Name: "mail_relay", Key: 1, Hot: true, Later: tr
 var mailRelayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: loadMailRelay, salvage: salvagedAt(Safeguards, loadMailRelay),
+	loadRow: loadMailRelay, salvage: salvagedAt(Level11, loadMailRelay),
 	rowAt: mailRelayRow, rows: singleRow(mailRelayRow),
 }
 

@@ -71,7 +71,7 @@ func (m Mail) add(a *account, e *emailAccount) {
 	m.s.mail.unsent += int(bit(e.batch != 0))
 }
 
-func (e *emailAccount) columns(c *columns) {
+func (e *emailAccount) columns(c *columnVisitor) {
 	numberColumn(c, "account", &e.account)
 	numberColumn(c, "version", &e.Version)
 	numberColumn(c, "batch", &e.batch)
@@ -93,7 +93,7 @@ var emailTable = &row.Table{Name: "email", Key: 1, Hot: true, Later: true, Colum
 
 var emailState = &table{
 	Table: emailTable, check: checkUnsentMail,
-	loadRow: loadEmail, salvage: salvagedAt(Safeguards, loadEmail), forget: forgetEmail,
+	loadRow: loadEmail, salvage: salvagedAt(Level11, loadEmail), forget: forgetEmail,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if e := s.Mail().findAccount(UID(key[0])); e != nil {
 			return rowOf(emailTable, e), true

@@ -29,7 +29,7 @@ type SetEmail struct {
 }
 
 func (SetEmail) info() Info {
-	return Info{Kind: 151, Name: "setemail", Level: Safeguards, From: FromAccounts, Rate: Writing}
+	return Info{Kind: 151, Name: "setemail", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
 func (c SetEmail) appendTo(b []byte) []byte { return c.Link.appendTo(appendText(b, c.Address)) }
@@ -68,7 +68,7 @@ type ConfirmEmail struct {
 }
 
 func (ConfirmEmail) info() Info {
-	return Info{Kind: 152, Name: "confirmemail", Level: Safeguards, From: FromAccounts, Rate: Writing}
+	return Info{Kind: 152, Name: "confirmemail", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
 func (c ConfirmEmail) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
@@ -103,7 +103,7 @@ type RemoveEmail struct {
 }
 
 func (RemoveEmail) info() Info {
-	return Info{Kind: 153, Name: "removeemail", Level: Safeguards, From: FromAccounts | FromOperators, Rate: Writing,
+	return Info{Kind: 153, Name: "removeemail", Level: Level11, From: FromAccounts | FromOperators, Rate: Writing,
 		WhenDiskIsShort: true}
 }
 
@@ -185,7 +185,7 @@ func (m Mail) adoptSSOAddress(at Stamp, a *account, address string) {
 type SetEmailNotify struct{ On bool }
 
 func (SetEmailNotify) info() Info {
-	return Info{Kind: 154, Name: "setemailnotify", Level: Safeguards, From: FromAccounts, Rate: Writing,
+	return Info{Kind: 154, Name: "setemailnotify", Level: Level11, From: FromAccounts, Rate: Writing,
 		WhenDiskIsShort: true}
 }
 
@@ -216,7 +216,7 @@ type StopMail struct {
 }
 
 func (StopMail) info() Info {
-	return Info{Kind: 155, Name: "stopmail", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+	return Info{Kind: 155, Name: "stopmail", Level: Level11, From: FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true, Background: true}
 }
 

@@ -66,7 +66,7 @@ type FailedItem struct {
 }
 
 func (NoteMailFailures) info() Info {
-	return Info{Kind: 101, Name: "notemailfailures", Level: Oversight, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 101, Name: "notemailfailures", Level: Level12, From: FromLeader, Rate: Unlimited}
 }
 
 func (c NoteMailFailures) appendTo(b []byte) []byte {
@@ -143,7 +143,7 @@ func (m Mail) dropFailures(drops func(*failedLetter) bool) {
 type ResumeMail struct{}
 
 func (ResumeMail) info() Info {
-	return Info{Kind: 160, Name: "resumemail", Level: Oversight, From: FromOperators, Rate: Unlimited}
+	return Info{Kind: 160, Name: "resumemail", Level: Level12, From: FromOperators, Rate: Unlimited}
 }
 
 func (ResumeMail) appendTo(b []byte) []byte { return b }
@@ -230,7 +230,7 @@ func (m Mail) addressOf(f *failedLetter) string {
 	return ""
 }
 
-func (f *failedLetter) columns(c *columns) {
+func (f *failedLetter) columns(c *columnVisitor) {
 	numberColumn(c, "entry", &f.id.Entry)
 	numberColumn(c, "account", &f.id.Account)
 	numberColumn(c, "kind", &f.kind)
@@ -248,7 +248,7 @@ var mailFailureTable = &row.Table{
 }
 
 // mailFailureState does nothing when an account is deleted, because forgetEmail removes that account's records.
-var mailFailureState = unownedRowSetTable(mailFailureTable, Oversight,
+var mailFailureState = unownedRowSetTable(mailFailureTable, Level12,
 	func(s *State) *rowSet[failedLetter] { return &s.mail.failures },
 	validatingDecoder(func(s *State, f failedLetter) bool {
 		hasAccount := f.id.Account == 0 || s.byUID(f.id.Account).isLiving()

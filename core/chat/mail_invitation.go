@@ -8,7 +8,7 @@ import (
 	"parley/core/row"
 )
 
-// From feature level Oversight on, the cluster records the address of each emailed invitation, so that administrators
+// From feature level 12 on, the cluster records the address of each emailed invitation, so that administrators
 // can find a mistyped one. The address belongs to someone who has no account and can't ask for its erasure, so the
 // record never outlasts the link, and deleting it starts a purge like any other erasure (see erase.go).
 //
@@ -62,7 +62,7 @@ func (m Mail) findInvitation(hash InviteHash) *invitation {
 func (m Mail) sendInvitation(x execution, l queuedLetter, lifeNs int64) {
 	l.kind = InviteMail
 	m.enqueue(x, l, lifeNs)
-	if x.at.Level >= Oversight {
+	if x.at.Level >= Level12 {
 		m.s.mail.invitations.put(m.s, invitation{expires: x.at.Time + lifeNs, entry: x.at.Index, account: l.account,
 			hash: l.link.Hash, lifeNs: lifeNs, delivery: DeliveryQueued, address: strings.Clone(l.to)})
 	}
@@ -163,7 +163,7 @@ type ResendInvite struct {
 }
 
 func (ResendInvite) info() Info {
-	return Info{Kind: 158, Name: "resendinvite", Level: Oversight, From: FromAdmins | FromOperators, Rate: Writing}
+	return Info{Kind: 158, Name: "resendinvite", Level: Level12, From: FromAdmins | FromOperators, Rate: Writing}
 }
 
 func (c ResendInvite) appendTo(b []byte) []byte {
@@ -256,7 +256,7 @@ func (m Mail) OfferedAddress(uid UID, now int64) string {
 type AnswerEmailOffer struct{ Accept bool }
 
 func (AnswerEmailOffer) info() Info {
-	return Info{Kind: 159, Name: "answeremailoffer", Level: Oversight, From: FromAccounts, Rate: Writing,
+	return Info{Kind: 159, Name: "answeremailoffer", Level: Level12, From: FromAccounts, Rate: Writing,
 		WhenDiskIsShort: true}
 }
 
@@ -275,7 +275,7 @@ func (c AnswerEmailOffer) apply(s *State, x execution) {
 	}
 }
 
-func (v *invitation) columns(c *columns) {
+func (v *invitation) columns(c *columnVisitor) {
 	numberColumn(c, "expires", &v.expires)
 	numberColumn(c, "entry", &v.entry)
 	numberColumn(c, "account", &v.account)
@@ -293,7 +293,7 @@ var invitationTable = &row.Table{
 }
 
 var invitationState = func() *table {
-	t := unownedRowSetTable(invitationTable, Oversight,
+	t := unownedRowSetTable(invitationTable, Level12,
 		func(s *State) *rowSet[invitation] { return &s.mail.invitations },
 		validatingDecoder(func(s *State, v invitation) bool {
 			hasAccount := v.account == 0 || s.byUID(v.account).isLiving()

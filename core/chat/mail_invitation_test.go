@@ -194,10 +194,10 @@ func TestVerifiedAddressIsNotOffered(t *testing.T) {
 	equal(t, "from SSO", w.s.Mail().Email(w.uid("cy")).FromSSO, true)
 }
 
-// Below feature level Oversight, the address is not recorded.
+// Below feature level 12, the address is not recorded.
 func TestOlderLevelRecordsNoInvitation(t *testing.T) {
 	w := withEmail(t)
-	w.at.Level = Safeguards
+	w.at.Level = Level11
 	w.operated(MailInvite{Address: invitedAddress, LifeNs: dayNs, Link: MailLink{Hash: emailedCode}}, OK)
 	joinByEmail["signup"].join(w)
 	equal(t, "records", len(w.s.mail.invitations), 0)

@@ -50,7 +50,7 @@ type RequestReset struct {
 }
 
 func (RequestReset) info() Info {
-	return Info{Kind: 156, Name: "requestreset", Level: Safeguards, From: FromOperators, Rate: Unlimited,
+	return Info{Kind: 156, Name: "requestreset", Level: Level11, From: FromOperators, Rate: Unlimited,
 		Background: true}
 }
 
@@ -142,7 +142,7 @@ type MailInvite struct {
 }
 
 func (MailInvite) info() Info {
-	return Info{Kind: 157, Name: "mailinvite", Level: Safeguards, From: FromAdmins | FromOperators, Rate: Writing}
+	return Info{Kind: 157, Name: "mailinvite", Level: Level11, From: FromAdmins | FromOperators, Rate: Writing}
 }
 
 func (c MailInvite) appendTo(b []byte) []byte {

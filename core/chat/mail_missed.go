@@ -75,7 +75,7 @@ func (m Mail) recordMissed(msg *Message, out *Outcome) {
 		}
 		alert := Alert{
 			Message: msg.Index, Time: msg.Time, Conversation: msg.Conversation, Seq: msg.Seq, Author: msg.Author,
-			Reasons: Reasons{InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, m.s.level, out.Mentions)},
+			Reasons: NotifyReasons{InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, m.s.level, out.Mentions)},
 		}
 		if msg.Placement != InConversation {
 			f := out.Activity.activity.follower(e.account)
@@ -273,7 +273,7 @@ var missedState = &table{
 	Table: missedTable, loadRow: loadMissed,
 	check: checkedElsewhere, forget: outlivesAccounts, // emailState checks and deletes these rows
 	salvage: func(m *mender, rows []row.Row) {
-		salvagedAt(Safeguards, loadMissed)(m, rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) }))
+		salvagedAt(Level11, loadMissed)(m, rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) }))
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if e := s.Mail().findAccount(UID(key[1])); e != nil {

@@ -171,7 +171,7 @@ type MailedItem struct {
 }
 
 func (Mailed) info() Info {
-	return Info{Kind: 100, Name: "mailed", Level: Safeguards, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 100, Name: "mailed", Level: Level11, From: FromLeader, Rate: Unlimited}
 }
 
 func (c Mailed) appendTo(b []byte) []byte {
@@ -217,7 +217,7 @@ func (c Mailed) apply(s *State, x execution) {
 	}
 }
 
-func (l *queuedLetter) columns(c *columns) {
+func (l *queuedLetter) columns(c *columnVisitor) {
 	numberColumn(c, "entry", &l.entry)
 	numberColumn(c, "kind", &l.kind)
 	numberColumn(c, "account", &l.account)
@@ -237,7 +237,7 @@ var mailQueueTable = &row.Table{
 
 // mailQueueState defines how the email queue is stored. It does nothing when an account is deleted, because forgetEmail
 // removes that account's emails.
-var mailQueueState = unownedRowSetTable(mailQueueTable, Safeguards,
+var mailQueueState = unownedRowSetTable(mailQueueTable, Level11,
 	func(s *State) *rowSet[queuedLetter] { return &s.mail.queue },
 	validatingDecoder(func(s *State, l queuedLetter) bool {
 		hasAccounts := (l.account == 0 || s.byUID(l.account).isLiving()) && (l.by == 0 || s.byUID(l.by) != nil)

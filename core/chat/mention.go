@@ -22,7 +22,7 @@ func mentionsAt(level uint8, body, name string) bool {
 }
 
 // mentionedNames iterates over the names that follow '@' in a body. Trailing punctuation may belong to the name or to
-// the sentence, so it yields both forms. From feature level Teams on it skips code and links, and from Continuity on it
+// the sentence, so it yields both forms. From feature level Teams on it skips code and links, and from Level9 on it
 // skips a name that is the prefix of a longer word.
 func mentionedNames(body string, level uint8) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
@@ -44,7 +44,7 @@ func mentionOffsets(body string, level uint8) func(yield func(int, string) bool)
 			}
 			name := body[at+1 : end]
 			short := strings.TrimRight(name, ".-_")
-			isName := short != "" && (level < Continuity || !ContinuesWord(body[end:]))
+			isName := short != "" && (level < Level9 || !ContinuesWord(body[end:]))
 			if isName && (!yield(at+1, name) || (short != name && !yield(at+1, short))) {
 				return
 			}

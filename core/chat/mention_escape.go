@@ -6,12 +6,12 @@ package chat
 
 import "strings"
 
-// Disarm keeps text that is meant literally from mentioning anyone, and truncates it to "most" bytes like CutText.
+// EscapeMentions keeps text that is meant literally from mentioning anyone, and truncates it to "most" bytes like TruncateText.
 // literals holds the ascending offsets of the @ signs to check. Each is replaced with a full-width ＠ if mentions
 // reports that the name after it would notify someone.
-func Disarm(text string, literals []int, most int, mentions func(name string) bool) string {
+func EscapeMentions(text string, literals []int, most int, mentions func(name string) bool) string {
 	for { // ＠ is longer than @, and each truncation may shorten a name or cut off the end of a code span or link
-		text, literals = escapeMentionsOnce(CutText(text, most), literals, mentions)
+		text, literals = escapeMentionsOnce(TruncateText(text, most), literals, mentions)
 		if len(text) <= most {
 			return text
 		}
@@ -20,7 +20,7 @@ func Disarm(text string, literals []int, most int, mentions func(name string) bo
 
 // escapeMentionsOnce replaces each literal @ that would mention someone with a full-width ＠, parsing text like
 // mentionedNames. It also returns the new offsets of the literals that it did not escape. It ignores what follows a
-// name, because @adaé mentions ada below feature level Continuity.
+// name, because @adaé mentions ada below feature level 9.
 func escapeMentionsOnce(text string, literals []int, mentions func(string) bool) (_ string, kept []int) {
 	var out strings.Builder
 	at := 0
@@ -83,5 +83,7 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 		keys[g.key] = true
 	}
 	hasMembers := r != nil || IsGroup(to)
-	return func(name string) bool { return keys[fold(name)] || (hasMembers && ReachOf("@"+name) != ReachesNamed) }
+	return func(name string) bool {
+		return keys[fold(name)] || (hasMembers && MentionScopeOf("@"+name) != ScopeNamed)
+	}
 }

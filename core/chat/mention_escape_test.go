@@ -21,8 +21,8 @@ func FuzzDisarm(f *testing.F) {
 			}
 		}
 		for most := range min(3*len(text), 200) {
-			got := Disarm(text, literals, most, func(name string) bool { return strings.EqualFold(name, "ada") })
-			cut := CutText(text, most)
+			got := EscapeMentions(text, literals, most, func(name string) bool { return strings.EqualFold(name, "ada") })
+			cut := TruncateText(text, most)
 			isArmed := Mentions(got, "ada") || mentionsAt(Upkeep, got, "ada")
 			if len(got) > most || isArmed || (!mentionsAt(Upkeep, cut, "ada") && got != cut) {
 				t.Errorf("%q in %d bytes is %q", text, most, got)

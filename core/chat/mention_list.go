@@ -10,30 +10,30 @@ import (
 // This file handles mentions other than plain names (@here, @channel and quotes), and each account's list of mentions.
 // All of these were introduced at feature level Teams.
 
-// Reach is how much of a room a text mentions through @here, @channel or @everyone.
-type Reach uint8
+// MentionScope is how much of a room a text mentions through @here, @channel or @everyone.
+type MentionScope uint8
 
-// The values of Reach, from narrowest to widest.
+// The values of MentionScope, from narrowest to widest.
 const (
-	ReachesNamed    Reach = iota
-	ReachesOnline         // @here: the members who are online, that is, hold a lease
-	ReachesEveryone       // @channel, @everyone
+	ScopeNamed    MentionScope = iota
+	ScopeOnline                // @here: the members who are online, that is, hold a lease
+	ScopeEveryone              // @channel, @everyone
 )
 
-// ReachOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the rules of
+// MentionScopeOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the rules of
 // the newest feature level.
-func ReachOf(body string) Reach { return reachOf(body, NewestLevel) }
+func MentionScopeOf(body string) MentionScope { return reachOf(body, NewestLevel) }
 
-func reachOf(body string, level uint8) (reach Reach) {
+func reachOf(body string, level uint8) (reach MentionScope) {
 	if level < Teams {
-		return ReachesNamed
+		return ScopeNamed
 	}
 	for name := range mentionedNames(body, level) {
 		switch fold(name) {
 		case "here":
-			reach = ReachesOnline
+			reach = ScopeOnline
 		case "channel", "everyone":
-			return ReachesEveryone
+			return ScopeEveryone
 		}
 	}
 	return reach
@@ -44,11 +44,11 @@ func reachOf(body string, level uint8) (reach Reach) {
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addTo(s.namedMembers(at, r, from, body), r)
 	reach := reachOf(body, at.Level)
-	if reach == ReachesNamed {
+	if reach == ScopeNamed {
 		return named
 	}
 	return slices.DeleteFunc(slices.Clone(r.members), func(m *membership) bool {
-		absent := reach == ReachesOnline && m.account.holder() == nil
+		absent := reach == ScopeOnline && m.account.holder() == nil
 		return m.account == from || (absent && lookup(named, m.account.uid, compareMember) == nil)
 	})
 }
@@ -60,7 +60,7 @@ func (s *State) reachedMembers(out *Outcome) int {
 	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
 		return 0
 	}
-	if reachOf(msg.Body, max(s.level, Teams)) == ReachesNamed && len(out.Mentions.userGroups()) == 0 {
+	if reachOf(msg.Body, max(s.level, Teams)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
 		return 0
 	}
 	return len(s.roomByID(msg.Conversation).members)
@@ -88,7 +88,7 @@ func (s *State) mentionQuoted(x execution) {
 // message quotes another or uses @here.
 func keepsMentions(msg *Message, level uint8) bool {
 	quotes := msg.ReplyTo != 0 && msg.Placement == InConversation
-	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ReachesOnline)
+	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ScopeOnline)
 }
 
 // writeMention adds a message to a member's own mention list, or removes it.

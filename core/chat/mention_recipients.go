@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 )
 
-// From feature level Everyday on, the server tells each reader whether a message mentions them. The text alone does not
+// From feature level 10 on, the server tells each reader whether a message mentions them. The text alone does not
 // show who was in a user group or the room, who was online, or whom the message quotes. Every text that may mention
 // someone therefore gets a row that lists the mentioned accounts, even if there are none. Without a row, clients fall
 // back to parsing the text.
@@ -20,7 +20,7 @@ type Mention uint8
 // The values of Message.Mention.
 const (
 	// MentionUntold means that the server has no information. It is used for messages that cannot mention anyone, were
-	// imported or were written below feature level Everyday, and by older servers for all messages.
+	// imported or were written below feature level 10, and by older servers for all messages.
 	MentionUntold Mention = iota
 	NotMentioned
 	Mentioned
@@ -58,7 +58,7 @@ func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool 
 	if m.Notice || m.Author == reader {
 		return false
 	}
-	return Mentions(m.Body, name) || (hasMembers && ReachOf(m.Body) != ReachesNamed)
+	return Mentions(m.Body, name) || (hasMembers && MentionScopeOf(m.Body) != ScopeNamed)
 }
 
 // StoredMentions is the row that lists the accounts that a message's current text mentions. An edit replaces it.
@@ -125,7 +125,7 @@ func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 // saveRoomMentions writes the row that lists whom a room message mentions, unless the message cannot mention anyone.
 // changes must be sorted by UID.
 func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
-	if at.Level < Everyday || !msg.MayMention() {
+	if at.Level < Level10 || !msg.MayMention() {
 		return
 	}
 	var accounts []uint64
@@ -141,7 +141,7 @@ func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 // Such a mention is reported and notifies, but is not counted or added to a mention list. For an edit, earlier holds
 // the user groups in the previous text.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
-	if at.Level < Everyday || !containsAtName(msg.Body) {
+	if at.Level < Level10 || !containsAtName(msg.Body) {
 		return
 	}
 	groups := s.userGroups.mentionedIn(s, at, v, msg.Body, earlier, &out.Result)
@@ -167,7 +167,7 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 // dropMentions deletes the row that lists whom an edited or deleted message mentioned, unless the log entry has written
 // a replacement.
 func dropMentions(s *State, msg *Message, out *Outcome) {
-	if s.level >= Everyday && out.Mentions == nil {
+	if s.level >= Level10 && out.Mentions == nil {
 		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		groupMentionKeys.drop(s, msg, out)
 	}
@@ -179,7 +179,7 @@ type mentionedRow struct {
 	accountSet, groupBytes string
 }
 
-func (r *mentionedRow) columns(c *columns) {
+func (r *mentionedRow) columns(c *columnVisitor) {
 	numberColumn(c, "conversation", &r.conversation)
 	numberColumn(c, "seq", &r.seq)
 	numberColumn(c, "message", &r.Message)
@@ -198,7 +198,7 @@ var mentionedState = &table{
 			return err != nil
 		}), 2)
 		if len(rows) > 0 {
-			m.s.level = max(m.s.level, Everyday)
+			m.s.level = max(m.s.level, Level10)
 		}
 	},
 }

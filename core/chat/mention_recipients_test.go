@@ -33,7 +33,7 @@ func (w *world) told() string {
 		mention, as := stored.For(a.uid, msg)
 		live, liveAs := w.out.Mentions.For(a.uid, msg)
 		isListed := slices.ContainsFunc(w.store.sorted().read(w.s.MentionLists(a.uid)...), func(r row.Row) bool {
-			_, message := ListedFor(a.uid, r)
+			_, message := DecodeMentionListRow(a.uid, r)
 			return message == msg.Index
 		})
 		isDue := mention == Mentioned && w.s.roomByID(msg.Conversation) != nil
@@ -175,12 +175,12 @@ func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 func TestUserGroupIsDisarmed(t *testing.T) {
 	w := withOncall(t)
 	for _, to := range []string{"#ops", "bob"} {
-		equal(t, to, Disarm("@ONCALL. @oncall @on", []int{0, 17}, 100, w.s.Mentionable(InviteHash{}, to)),
+		equal(t, to, EscapeMentions("@ONCALL. @oncall @on", []int{0, 17}, 100, w.s.Mentionable(InviteHash{}, to)),
 			"＠ONCALL. @oncall @on")
 	}
 }
 
-// Without the server's word a reader goes by the text. So it is for a message from before level Everyday,
+// Without the server's word a reader goes by the text. So it is for a message from before level 10,
 // until that is edited.
 func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 	for _, c := range []struct {
@@ -198,11 +198,11 @@ func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 		equal(t, fmt.Sprintf("directly: %+v", c.msg), c.msg.MentionsReader(7, "ada", false), c.direct)
 		equal(t, fmt.Sprintf("in a room: %+v", c.msg), c.msg.MentionsReader(7, "ada", true), c.inRoom)
 	}
-	w := withLeaver(t, Continuity)
+	w := withLeaver(t, Level9)
 	seq := w.send("bob", General, "@cy").Seq
 	equal(t, "rows below the level", len(w.store.rows(mentionedTable)), 0)
-	w.internal(Raise{Level: Everyday})
-	w.at.Level = Everyday
+	w.internal(Raise{Level: Level10})
+	w.at.Level = Level10
 	w.must(dev("bob"), Edit{Where{Name: General}, seq, "@cy!"})
 	equal(t, "after an edit", w.told(), "cy")
 }

@@ -68,7 +68,7 @@ func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 }
 
 // MentionLists selects all rows that may contain an account's mentions: its MentionList and ranges of shared lists.
-// ListedFor decodes them.
+// DecodeMentionListRow decodes them.
 func (s *State) MentionLists(uid UID) []row.Range {
 	lists := []row.Range{MentionList(uid)}
 	for _, src := range s.byUID(uid).extras().mentionSources {
@@ -79,11 +79,11 @@ func (s *State) MentionLists(uid UID) []row.Range {
 	return lists
 }
 
-// ListedFor decodes a row of MentionLists into its position in the list and its message's log index. For a shared row
+// DecodeMentionListRow decodes a row of MentionLists into its position in the list and its message's log index. For a shared row
 // that mentions only other accounts, message is 0.
-func ListedFor(uid UID, r row.Row) (place, message uint64) {
+func DecodeMentionListRow(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
-		return Listed(r)
+		return DecodeListRow(r)
 	}
 	place = uint64(r.Values[1].Int)
 	if numberSet(r.Values[2].Str).has(uint64(uid)) {

@@ -38,7 +38,7 @@ func TestMentionOfManyHasOneRow(t *testing.T) {
 		shared := w.store.rows(sharedMentionTable)
 		listed := slices.DeleteFunc([]string{"p0", "p1", "cy", "bob"}, func(name string) bool {
 			for _, r := range slices.Concat(own, shared) {
-				if _, message := ListedFor(w.uid(name), r); message == position &&
+				if _, message := DecodeMentionListRow(w.uid(name), r); message == position &&
 					(r.Table != mentionTable || UID(r.Values[0].Int) == w.uid(name)) {
 					return false
 				}

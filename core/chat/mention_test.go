@@ -33,14 +33,14 @@ func TestNoMentionInCodeOrLink(t *testing.T) {
 // What clients send reaches those whom the table names. As it was typed, a text reaches nobody else.
 func TestMentionsInEveryScript(t *testing.T) {
 	w := withRooms(t)
-	w.internal(Raise{Level: Continuity})
-	w.at.Level = Continuity
+	w.internal(Raise{Level: Level9})
+	w.at.Level = Level9
 	for _, p := range mentiontest.Team {
 		if _, exists := w.s.Lookup(p[0]); !exists {
 			w.signup(p[0])
 		}
 	}
-	for _, e := range mentiontest.Mentions {
+	for _, e := range mentiontest.SendCases {
 		seq := w.send("ada", General, cmp.Or(e.Sent, e.Typed)).Seq
 		for _, p := range mentiontest.Team {
 			what := fmt.Sprintf("%s in %q", p[0], e.Typed)
@@ -63,9 +63,9 @@ func TestMentionInCodeBelowTeams(t *testing.T) {
 	equal(t, "mentions", w.summary("bob", general).Mentions, 5)
 }
 
-// Below level Continuity a name ends inside a word, as it does for released servers.
+// Below level 9 a name ends inside a word, as it does for released servers.
 func TestNameEndsInsideWordBelowContinuity(t *testing.T) {
-	for level, want := range map[uint8]uint64{Upkeep: 1, Continuity: 0} {
+	for level, want := range map[uint8]uint64{Upkeep: 1, Level9: 0} {
 		w := withRooms(t)
 		w.internal(Raise{Level: level})
 		w.at.Level = level
@@ -79,7 +79,7 @@ func TestNameEndsInsideWordBelowContinuity(t *testing.T) {
 // The time for each byte is the same for both sizes.
 func BenchmarkMentionsInHardTexts(b *testing.B) {
 	for _, size := range []int{16 << 10, 64 << 10} {
-		for name, text := range texttest.Hard(size) {
+		for name, text := range texttest.PathologicalTexts(size) {
 			b.Run(fmt.Sprint(name, "/", size>>10, "KiB"), func(b *testing.B) {
 				b.SetBytes(int64(len(text)))
 				for b.Loop() {

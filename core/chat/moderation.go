@@ -43,7 +43,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	s.rewrite(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.closeReports(func(r *report) bool {
-		return r.message == msg.Index && (x.at.Level < SafeDefaults || r.isHandledBy(x.at.Level, caller))
+		return r.message == msg.Index && (x.at.Level < Level13 || r.isHandledBy(x.at.Level, caller))
 	})
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
@@ -83,10 +83,10 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 	return v, OK
 }
 
-// Locate returns the conversation from which the leader must read message seq, in order to attach it to an account's
+// ConversationToRead returns the conversation from which the leader must read message seq, in order to attach it to an account's
 // command. It returns 0 if the account may neither read nor remove that message, in which case Apply rejects the
 // command.
-func (s *State) Locate(uid UID, in Where, seq uint64) ConversationID {
+func (s *State) ConversationToRead(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
 		return 0

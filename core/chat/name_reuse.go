@@ -7,7 +7,7 @@ import (
 )
 
 // Scripts and people address an account by its name, so whoever takes a name receives what was meant for its previous
-// bearer. From feature level SafeDefaults on, two kinds of name are therefore unavailable to new accounts: the words
+// bearer. From feature level 13 on, two kinds of name are therefore unavailable to new accounts: the words
 // that mention a whole room and, unless registration is open, the names of deleted accounts. An administrator or
 // operator can release such a held name.
 
@@ -31,7 +31,7 @@ func (s *State) refuseNewName(level uint8, name string) Result {
 // refuseNewcomersName is refuseNewName for a user who has an invite or signs in with SSO. Until someone chooses open
 // registration, those are the only ways to sign up from another machine, so names are held as if it weren't open.
 func (s *State) refuseNewcomersName(level uint8, name string) Result {
-	if s.Chosen("registration") {
+	if s.IsExplicitlySet("registration") {
 		return s.refuseNewName(level, name)
 	}
 	return s.refuseNameAfter(level, name, (*account).boreName)
@@ -57,11 +57,11 @@ func (s *State) refuseImportedName(level uint8, name string) Result {
 // if none does.
 func (s *State) refuseNameAfter(level uint8, name string, holds func(*account) bool) Result {
 	switch {
-	case !validName(name), level >= SafeDefaults && IsMentionWord(name):
+	case !validName(name), level >= Level13 && IsMentionWord(name):
 		return Result{Code: BadName}
 	case s.isTaken(name):
 		return Result{Code: NameTaken}
-	case level >= SafeDefaults && s.isHeld(fold(name), holds):
+	case level >= Level13 && s.isHeld(fold(name), holds):
 		return Result{Code: NameTaken, Label: DeletedNameLabel}
 	}
 	return Result{}
@@ -115,7 +115,7 @@ func (s *State) namesHeldFromImports() (keys []string) {
 type ReleaseName struct{ Name string }
 
 func (ReleaseName) info() Info {
-	return Info{Kind: 255, Name: "releasename", Level: SafeDefaults, From: FromAdmins | FromOperators, Rate: Unlimited}
+	return Info{Kind: 255, Name: "releasename", Level: Level13, From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
 func (c ReleaseName) appendTo(b []byte) []byte { return appendText(b, c.Name) }
@@ -159,13 +159,13 @@ type releasedName struct{ account UID }
 func (n releasedName) key() rowKey  { return rowKey{uint64(n.account)} }
 func (n releasedName) row() row.Row { return rowOf(releasedNameTable, &n) }
 
-func (n *releasedName) columns(c *columns) { numberColumn(c, "account", &n.account) }
+func (n *releasedName) columns(c *columnVisitor) { numberColumn(c, "account", &n.account) }
 
 var releasedNameTable = &row.Table{
 	Name: "released_name", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(releasedName)),
 }
 
-var releasedNameState = unownedRowSetTable(releasedNameTable, SafeDefaults,
+var releasedNameState = unownedRowSetTable(releasedNameTable, Level13,
 	func(s *State) *rowSet[releasedName] { return &s.releasedNames },
 	validatingDecoder(func(s *State, n releasedName) bool {
 		a := s.byUID(n.account)

@@ -22,19 +22,19 @@ func TestUnavailableNames(t *testing.T) {
 		"channel": {Code: BadName}, "Here": {Code: BadName}, "EVERYONE": {Code: BadName},
 		"lea": {Code: NameTaken, Label: DeletedNameLabel}, "bob": {Code: NameTaken},
 	} {
-		w := withDeletedLea(t, SafeDefaults)
+		w := withDeletedLea(t, Level13)
 		equal(t, "sign-up", w.try(dev("new"), Signup{Name: name}, Evidence{Invite: founding}), want)
 		equal(t, "administrator's bot", w.do(dev("ada"), CreateBot{name, InviteHash{9}}), want)
 		equal(t, "operator's bot", w.operated(CreateBot{name, InviteHash{9}}, want.Code), want)
 		equal(t, "import", w.operated(ImportAccount{Source: "U1", Name: name, Role: AsGuest}, want.Code), want)
-		equal(t, "SSO", w.s.pickAccountName(SafeDefaults, name, Claims{}), name+"2")
+		equal(t, "SSO", w.s.pickAccountName(Level13, name, Claims{}), name+"2")
 		w.operated(ImportAccount{Source: "U1", Name: name, Role: AsDeleted}, OK)
 	}
 }
 
 // A release frees a name for one account, and only administrators and operators can release it.
 func TestReleasedNameIsTakenOnce(t *testing.T) {
-	w := withDeletedLea(t, SafeDefaults)
+	w := withDeletedLea(t, Level13)
 	w.join("cy", founding)
 	w.refused(dev("cy"), ReleaseName{"lea"}, NotAdmin)
 	w.refused(dev("ada"), ReleaseName{"cy"}, NameTaken)
@@ -53,28 +53,28 @@ func TestReleasedNameIsTakenOnce(t *testing.T) {
 
 // If nobody chose open registration, people on other machines need an invite or SSO, and can't take a deleted name.
 func TestUnchosenOpenRegistrationHoldsNames(t *testing.T) {
-	w := administeredAt(t, Oversight)
+	w := administeredAt(t, Level12)
 	w.operated(Set{Name: "registration", Value: "open"}, OK)
 	w.join("lea", founding)
 	w.deleteLea()
-	equal(t, "before the raise", w.s.LevelToRefuse(0, Signup{Name: "lea"}, founding), SafeDefaults)
-	w.at.Level = SafeDefaults
-	w.internal(Raise{Level: SafeDefaults})
+	equal(t, "before the raise", w.s.LevelNeededToReject(0, Signup{Name: "lea"}, founding), Level13)
+	w.at.Level = Level13
+	w.internal(Raise{Level: Level13})
 	equal(t, "with an invite", w.join("lea", founding), NameTaken)
-	equal(t, "SSO", w.s.pickAccountName(SafeDefaults, "lea", Claims{}), "lea2")
+	equal(t, "SSO", w.s.pickAccountName(Level13, "lea", Claims{}), "lea2")
 	equal(t, "in the classroom", w.join("lea", InviteHash{}), OK)
 }
 
 // Open registration, as in the classroom, frees a name when its account is deleted.
 func TestOpenRegistrationHoldsNoName(t *testing.T) {
-	w := withDeletedLea(t, SafeDefaults)
+	w := withDeletedLea(t, Level13)
 	w.operated(Set{Name: "registration", Value: "open"}, OK)
 	equal(t, "sign-up", w.join("lea", InviteHash{}), OK)
 }
 
 // A user who left before a move to this cluster holds their name against sign-ups, but not against the same import.
 func TestImportedFormerUserHoldsTheName(t *testing.T) {
-	w := administeredAt(t, SafeDefaults)
+	w := administeredAt(t, Level13)
 	w.operated(ImportAccount{Source: "U1", Name: "lea", Role: AsDeleted}, OK)
 	w.operated(ImportAccount{Source: "B1", Name: "alerts", Role: AsLabel}, OK)
 	equal(t, "former user", w.join("lea", founding), NameTaken)
@@ -84,11 +84,11 @@ func TestImportedFormerUserHoldsTheName(t *testing.T) {
 
 // Below the feature level, Apply keeps its old rules, and the leader is told to keep such sign-ups out of the log.
 func TestUnavailableNamesBeforeSafeDefaults(t *testing.T) {
-	w := withDeletedLea(t, Oversight)
-	for name, want := range map[string]uint8{"channel": SafeDefaults, "lea": SafeDefaults, "bob": FirstLevel, "cy": FirstLevel} {
-		equal(t, "sign-up of "+name, w.s.LevelToRefuse(0, Signup{Name: name}, founding), want)
-		equal(t, "bot "+name, w.s.LevelToRefuse(w.uid("ada"), CreateBot{Name: name}, InviteHash{}), want)
-		equal(t, "without an invite", w.s.LevelToRefuse(0, Signup{Name: name}, InviteHash{}), FirstLevel)
+	w := withDeletedLea(t, Level12)
+	for name, want := range map[string]uint8{"channel": Level13, "lea": Level13, "bob": FirstLevel, "cy": FirstLevel} {
+		equal(t, "sign-up of "+name, w.s.LevelNeededToReject(0, Signup{Name: name}, founding), want)
+		equal(t, "bot "+name, w.s.LevelNeededToReject(w.uid("ada"), CreateBot{Name: name}, InviteHash{}), want)
+		equal(t, "without an invite", w.s.LevelNeededToReject(0, Signup{Name: name}, InviteHash{}), FirstLevel)
 	}
 	equal(t, "old entry with a mention word", w.join("channel", founding), OK)
 	equal(t, "old entry with a deleted name", w.join("lea", founding), OK)

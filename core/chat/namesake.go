@@ -1,12 +1,12 @@
 package chat
 
-// Namesake returns the deletion date of an earlier account with the same name if viewer might confuse the two accounts,
+// NamesakeDeletionDate returns the deletion date of an earlier account with the same name if viewer might confuse the two accounts,
 // and otherwise 0.
 //
 // Deleting an account removes its memberships, so it is unknown who shared a room with it. The warning therefore
 // applies to every user who is older than the new account, until that user writes to it. Messages from the new account
 // do not clear the warning, because an impostor could write first.
-func (s *State) Namesake(viewer, account UID) int64 {
+func (s *State) NamesakeDeletionDate(viewer, account UID) int64 {
 	a := s.byUID(viewer)
 	other := s.byUID(account)
 	if a == nil || !other.isLiving() || other.recreated == 0 || viewer >= account {

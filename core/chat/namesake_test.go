@@ -9,7 +9,7 @@ func TestNamesake(t *testing.T) {
 	warned := func(viewer, name string) bool {
 		a, _ := w.s.Lookup(viewer)
 		b, _ := w.s.Lookup(name)
-		return w.s.Namesake(a, b) != 0
+		return w.s.NamesakeDeletionDate(a, b) != 0
 	}
 	w.join("kim", founding)
 	equal(t, "the first of a name", warned("ada", "kim"), false)

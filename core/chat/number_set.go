@@ -25,7 +25,9 @@ func (n numberSet) appendTo(list []uint64) []uint64 {
 	return list
 }
 
-func (n numberSet) list() []uint64 { return n.appendTo(make([]uint64, 0, KeptNumbers+maxAuthors)) }
+func (n numberSet) list() []uint64 {
+	return n.appendTo(make([]uint64, 0, MaxRememberedSeqs+maxAuthors))
+}
 
 func (n numberSet) has(seq uint64) bool {
 	r := reader{rest: []byte(n)}

@@ -7,9 +7,9 @@ import (
 
 // Offboard handles a user's departure in one entry. It suspends the account and removes its administrator role, which
 // revokes its devices, invites and reset links. It hands the account's rooms and webhooks to a successor, revokes the
-// bot tokens that the account received, and removes the account from its user groups. From feature level Safeguards on,
-// the scheduled messages of those bots are held for review, and Result.Discarded counts them. From level Oversight on,
-// To is notified of the hold, or the administrators are if To is empty. From level SafeDefaults on, the webhooks are
+// bot tokens that the account received, and removes the account from its user groups. From feature level 11 on,
+// the scheduled messages of those bots are held for review, and Result.Discarded counts them. From level 12 on,
+// To is notified of the hold, or the administrators are if To is empty. From level 13 on, the webhooks are
 // paused, because the departing user knows their URLs, and the shared invites are revoked.
 //
 // The command adds nobody to a room and creates no token, so it grants no access to private rooms.
@@ -27,10 +27,10 @@ type Offboard struct {
 
 	// Refuse is a comma-separated list of the user's addresses at the identity provider. No identity with one of these
 	// addresses can be linked until the account is resumed or deleted. A non-empty list replaces the previous list. An
-	// invalid list, or a list for a deleted account, is rejected with BadText. It requires feature level Continuity.
+	// invalid list, or a list for a deleted account, is rejected with BadText. It requires feature level 9.
 	Refuse string
 
-	KeepHooks bool // do not pause the webhooks. It requires feature level SafeDefaults
+	KeepHooks bool // do not pause the webhooks. It requires feature level 13
 }
 
 // The bits that follow the fixed fields of an encoded Offboard.
@@ -47,10 +47,10 @@ const BadHandover Code = "E_BAD_HANDOVER"
 func (c Offboard) info() Info {
 	level := Upkeep
 	if c.Refuse != "" {
-		level = Continuity
+		level = Level9
 	}
 	if c.KeepHooks {
-		level = SafeDefaults
+		level = Level13
 	}
 	return Info{Kind: 140, Name: "offboard", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true}
@@ -102,7 +102,7 @@ func (c Offboard) apply(s *State, x execution) {
 		s.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.isOrphanedBy(a, r) && !r.isSystemRoom() })
 	}
 	c.handOverPrograms(s, x, a, to)
-	if x.at.Level >= Safeguards && !c.KeepTokens {
+	if x.at.Level >= Level11 && !c.KeepTokens {
 		x.out.Result.Discarded = s.Schedules().holdLeaversBotItems(x, a, to)
 	}
 	s.dismissFromWarningRooms(x)
@@ -120,7 +120,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 		switch {
 		case p.isHook() && c.EndHooks:
 			s.retireProgram(p.account)
-		case p.isHook() && !c.KeepHooks && s.level >= SafeDefaults:
+		case p.isHook() && !c.KeepHooks && s.level >= Level13:
 			s.pause(x, p, PausedByDeparture)
 			if successor != nil && notices < maxNamedPrograms {
 				notices++

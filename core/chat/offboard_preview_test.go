@@ -52,20 +52,20 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	}
 	if level >= Upkeep {
 		w.provePassword("lea")
-		w.must(dev("lea"), ApproveDevice{Approval{1}})
+		w.must(dev("lea"), ApproveDevice{ApprovalCode{1}})
 		w.must(dev("lea"), SetChoice{"only-unread", "1"})
 		w.must(dev("lea"), SetNotify{Parts: NotifyQuiet, Settings: NotifySettings{QuietDays: 1, Zone: "UTC"}})
 		w.fillGeneral()
 		w.send("bob", General, "@channel")
 	}
-	if level >= Everyday {
+	if level >= Level10 {
 		w.must(dev("lea"), Schedule{Kind: ScheduledMessage, Due: w.at.Date + dayMs, To: "bob", Body: "later"})
 	}
-	if level >= Everyday {
+	if level >= Level10 {
 		w.must(dev("lea"), ChangeUserGroup{Op: CreateUserGroup, Name: "finance", People: "lea,bob"})
 		w.must(dev("lea"), ChangeUserGroup{Op: SetUserGroupManagers, Name: "finance", People: "lea"})
 	}
-	if level >= Safeguards {
+	if level >= Level11 {
 		w.createSection("lea", "Job search", 7)
 		w.addEmail("lea", "lea@example.org")
 		w.internal(NoteMailFailures{Failures: []FailedItem{{w.s.Mail().Queued()[0], "550 No", true}}})
@@ -270,7 +270,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	for column, change := range accountChanges {
 		w := withLeaver(t, NewestLevel)
 		for _, cmd := range change.commands(w.lea) {
-			if OperatorMay(cmd) {
+			if IsOperatorCommand(cmd) {
 				w.operated(cmd, OK)
 			} else {
 				w.must(dev("lea"), cmd)

@@ -10,7 +10,7 @@ func TestOldSessionAtTheProviderIsNoFreshProof(t *testing.T) {
 	recognized.OldSession = true
 	w.signIn("desk", recognized, OK)
 	w.shows("desk", Prove{}, w.vouched(recognized, InviteHash{}), ProofNeeded)
-	w.shows("desk", ApproveDevice{Approval{1}}, Evidence{}, ProofNeeded)
+	w.shows("desk", ApproveDevice{ApprovalCode{1}}, Evidence{}, ProofNeeded)
 	w.shows("desk", Prove{}, w.vouched(employee("ada"), InviteHash{}), OK)
-	w.shows("desk", ApproveDevice{Approval{1}}, Evidence{}, OK)
+	w.shows("desk", ApproveDevice{ApprovalCode{1}}, Evidence{}, OK)
 }

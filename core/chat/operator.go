@@ -6,7 +6,7 @@ import "cmp"
 // across the cluster, and only the next number is applied, so a delayed duplicate cannot undo a later command.
 type ByOperator struct {
 	Seq uint64
-	// Command is the operator's command. It must be one that OperatorMay allows.
+	// Command is the operator's command. It must be one that IsOperatorCommand allows.
 	Command Command
 	// Date is the wall-clock time on the operator's server, and is set from feature level Teams on. It is needed
 	// because the leader learns the date only from client calls.
@@ -19,7 +19,7 @@ func (c ByOperator) info() Info {
 	case Suspend, Resume: // operators may submit these only from level Members on
 		level = Members
 	case DismissReport:
-		level = SafeDefaults
+		level = Level13
 	}
 	if c.Date != 0 {
 		level = max(level, Teams)
@@ -46,7 +46,7 @@ func (ByOperator) decode(r *reader) Command {
 		}
 	}
 	// This also rejects a nested ByOperator, so the input cannot control the recursion depth.
-	if inner := byKind[kind]; OperatorMay(inner) {
+	if inner := byKind[kind]; IsOperatorCommand(inner) {
 		c.Command = inner.decode(r)
 	} else {
 		r.fail(errKind)
@@ -61,17 +61,17 @@ func (c ByOperator) apply(s *State, x execution) {
 	}
 	s.operatorSeq++
 	s.change(settingRow(operatorSeqName, int64(s.operatorSeq)))
-	if OperatorMay(c.Command) {
+	if IsOperatorCommand(c.Command) {
 		x.at.Date = cmp.Or(c.Date, x.at.Date)
 		c.Command.apply(s, x)
 		record(x.at, "", c.Command, x.out)
 	}
 }
 
-// OperatorMay reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
+// IsOperatorCommand reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
 // row, because an operator retries it if there is no response. If it signs out devices, it must also be added to the
 // linearizability checker's model.
-func OperatorMay(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
+func IsOperatorCommand(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
 // OperatorSeq returns the number of the last operator command, or 0.
 func (s *State) OperatorSeq() uint64 { return s.operatorSeq }

@@ -24,8 +24,8 @@ import (
 // recognised only while its key is among the last KeptPosts. Rejected posts are not recorded, so another copy may still
 // succeed.
 
-// KeptPosts is the number of idempotency keys that are kept for each bot or webhook.
-const KeptPosts = 1000
+// MaxIdempotencyKeys is the number of idempotency keys that are kept for each bot or webhook.
+const MaxIdempotencyKeys = 1000
 
 // PostKey is the idempotency key of a post. It is scoped to one bot or webhook.
 type PostKey [16]byte
@@ -45,14 +45,14 @@ type Post struct {
 	// been this one, and the result is E_RETRY. A duplicate is therefore never stored, however late it arrives.
 	Since uint64
 
-	// Command is an encoded bot command that is applied instead of To and Body (see Carried). The first attempt returns
+	// Command is an encoded bot command that is applied instead of To and Body (see InnerCommand). The first attempt returns
 	// that command's own result.
 	Command string
 	// Evidence holds the encoded rows that the leader read for Command, such as the message to edit.
 	Evidence string
 
 	// AttachmentsLine is the 1-based line at which the Slack attachments start or would start, or 0 if unknown. It
-	// counts lines because CutText and Disarm do not change line numbers.
+	// counts lines because TruncateText and EscapeMentions do not change line numbers.
 	AttachmentsLine uint64
 }
 
@@ -62,8 +62,8 @@ const (
 	postHasLayout
 )
 
-// post is the deduplication record of a successful Post.
-type post struct {
+// postRecord is the deduplication record of a successful Post.
+type postRecord struct {
 	index        uint64
 	conversation ConversationID
 	seq          uint64
@@ -77,7 +77,7 @@ func (c Post) info() Info {
 		info.Level = Upkeep
 	}
 	if c.AttachmentsLine != 0 {
-		info.Level = Continuity
+		info.Level = Level9
 	}
 	return info
 }
@@ -117,9 +117,9 @@ func (Post) decode(r *reader) Command {
 	return c
 }
 
-// Posted looks up the post with this key by the holder of this token. It returns the original result and the post's log
+// FindPost looks up the post with this key by the holder of this token. It returns the original result and the post's log
 // index, which is 0 if the key is unknown.
-func (s *State) Posted(hash InviteHash, key PostKey) (r Result, position uint64) {
+func (s *State) FindPost(hash InviteHash, key PostKey) (r Result, position uint64) {
 	p := s.programs.byHash[hash]
 	if p == nil {
 		return Result{Code: NoSuchHook}, 0
@@ -133,7 +133,7 @@ func (s *State) Posted(hash InviteHash, key PostKey) (r Result, position uint64)
 }
 
 func (c Post) apply(s *State, x execution) {
-	if x.out.Result, _ = s.Posted(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
+	if x.out.Result, _ = s.FindPost(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
 		return
 	}
 	p := s.programs.byHash[c.Hash]
@@ -141,7 +141,7 @@ func (c Post) apply(s *State, x execution) {
 	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
 	case c.Since < p.lastEvictedPost:
 		x.out.Result = Result{Code: Retry}
-	case answerable.suspended && (!p.isHook() || s.level < SafeDefaults):
+	case answerable.suspended && (!p.isHook() || s.level < Level13):
 		x.out.Result = Result{Code: Suspended}
 	case s.pauseOf(p.account.uid) != 0:
 		x.out.Result = Result{Code: Paused}
@@ -167,9 +167,9 @@ func (p *program) quotaKey() UID {
 	return p.responsible | hookUsageBit
 }
 
-// PostReach returns the key of the daily limit that a post is charged to, and the number of room members who receive
+// PostFanout returns the key of the daily limit that a post is charged to, and the number of room members who receive
 // the post.
-func (s *State) PostReach(c *Post) (payer UID, members int) {
+func (s *State) PostFanout(c *Post) (payer UID, members int) {
 	p := s.programs.byHash[c.Hash]
 	to := Where{Name: c.To}
 	switch {
@@ -178,7 +178,7 @@ func (s *State) PostReach(c *Post) (payer UID, members int) {
 	case p.room != 0:
 		to = Where{ID: p.room}
 	case c.Command != "":
-		if info := InfoOf(c.Carried()); !info.Quiet {
+		if info := InfoOf(c.InnerCommand()); !info.Quiet {
 			to = info.In
 		}
 	}
@@ -212,7 +212,7 @@ func (s *State) savePost(x execution, p *program, c *Post) {
 	saveLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
 	s.Schedules().checkPost(x.at, p, x.out)
-	p.posts = append(p.posts, post{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
+	p.posts = append(p.posts, postRecord{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
 	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
 	s.evictPostKeys(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
@@ -228,9 +228,9 @@ func (s *State) evictPostKeys(p *program, n int) {
 	s.touchProgram(p)
 }
 
-// CutText truncates text so that its length in bytes, including an ellipsis that marks the cut, does not exceed the
+// TruncateText truncates text so that its length in bytes, including an ellipsis that marks the cut, does not exceed the
 // given maximum.
-func CutText(text string, most int) string {
+func TruncateText(text string, most int) string {
 	mark := "…"
 	if len(text) <= most {
 		return text
@@ -265,7 +265,7 @@ var postState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		p := s.program(UID(key[0]))
-		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p post, index uint64) int {
+		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p postRecord, index uint64) int {
 			return cmp.Compare(p.index, index)
 		}); found {
 			return p.postRow(i), true
@@ -287,6 +287,6 @@ func (s *State) loadPost(v []row.Value) error {
 		return fmt.Errorf("no program %d that can have made the post of entry %d", v[0].Int, v[1].Int)
 	}
 	p.posts = append(p.posts,
-		post{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
+		postRecord{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
 	return nil
 }

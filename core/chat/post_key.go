@@ -32,7 +32,7 @@ func (k PostKey) isWithin(windowSec uint64, other PostKey) bool {
 
 // findPost returns the stored post with this key, or else the oldest post that matches it within the bot's
 // deduplication window, or nil.
-func (s *State) findPost(p *program, key PostKey) *post {
+func (s *State) findPost(p *program, key PostKey) *postRecord {
 	for i := range p.posts {
 		if p.posts[i].key == key {
 			return &p.posts[i]
@@ -47,9 +47,9 @@ func (s *State) findPost(p *program, key PostKey) *post {
 	return nil
 }
 
-// Repeats reports whether a post duplicates an earlier one (first) within the bot's deduplication window, although
+// IsDuplicatePost reports whether a post duplicates an earlier one (first) within the bot's deduplication window, although
 // their idempotency keys differ.
-func (s *State) Repeats(c, first *Post) bool {
+func (s *State) IsDuplicatePost(c, first *Post) bool {
 	if c.Hash != first.Hash || c.Key == first.Key {
 		return false
 	}

@@ -30,7 +30,7 @@ var layoutState = &table{
 	salvage: func(m *mender, rows []row.Row) {
 		m.keepRowsWithMessage(rows, 2)
 		if len(rows) > 0 {
-			m.s.level = max(m.s.level, Continuity)
+			m.s.level = max(m.s.level, Level9)
 		}
 	},
 }
@@ -50,7 +50,7 @@ func saveLayout(x execution, attachmentsLine uint64) {
 
 // dropLayout deletes the layout row of a deleted or erased message.
 func (s *State) dropLayout(msg *Message, out *Outcome) {
-	if s.level >= Continuity && s.IsProgram(msg.Author) {
+	if s.level >= Level9 && s.IsProgram(msg.Author) {
 		s.deleteRow(layoutTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		layoutKeys.drop(s, msg, out)
 	}

@@ -39,7 +39,7 @@ func TestLateCopyOfAPost(t *testing.T) {
 	w, _ := withHook(t)
 	late := Post{Hash: hookHash, Body: "first", Since: w.at.Index}
 	w.operated(late, OK)
-	for i := range KeptPosts {
+	for i := range MaxIdempotencyKeys {
 		w.s.ApplyInternal(w.next(),
 			Post{Hash: hookHash, Key: PostKey{1, byte(i), byte(i >> 8)}, Body: "more", Since: w.at.Index}, &w.out)
 	}
@@ -148,6 +148,6 @@ func TestBotToken(t *testing.T) {
 // A text is cut between characters.
 func TestCutText(t *testing.T) {
 	for most, want := range map[int]string{0: "", 2: "a", 5: "a…", 6: "aä…", 7: "aäöü"} {
-		equal(t, "cut", CutText("aäöü", most), want)
+		equal(t, "cut", TruncateText("aäöü", most), want)
 	}
 }

@@ -92,8 +92,8 @@ func (a *account) putChoice(entry uint64, c Choice) {
 	}
 }
 
-// Choices returns an account's preferences in the order in which their keys were added.
-func (s *State) Choices(uid UID) (list []Choice) {
+// Preferences returns an account's preferences in the order in which their keys were added.
+func (s *State) Preferences(uid UID) (list []Choice) {
 	for _, c := range s.byUID(uid).extras().choices {
 		list = append(list, c.Choice)
 	}

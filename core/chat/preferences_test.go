@@ -24,7 +24,7 @@ func TestChoicesAreBounded(t *testing.T) {
 	for _, c := range []SetChoice{{"absent", ""}, {"k0", "2"}, {"k1", ""}, {"more", "1"}} {
 		w.must(dev("ada"), c)
 	}
-	equal(t, "the oldest", fmt.Sprint(w.reload().Choices(ada)[:2]), "[{k0 2} {k2 1}]")
+	equal(t, "the oldest", fmt.Sprint(w.reload().Preferences(ada)[:2]), "[{k0 2} {k2 1}]")
 	w.must(dev("ada"), DeleteAccount{})
-	equal(t, "after the deletion", len(w.reload().Choices(ada)), 0)
+	equal(t, "after the deletion", len(w.reload().Preferences(ada)), 0)
 }

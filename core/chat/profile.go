@@ -148,9 +148,9 @@ func (s *State) seen(a *account, name string) *account {
 // IsGuest reports whether an account, which must exist, is a guest.
 func (s *State) IsGuest(uid UID) bool { return s.byUID(uid).isGuest() }
 
-// Spans returns the readable range of each of an account's conversations. A guest may read nothing else. The span of a
+// ReadableSpans returns the readable range of each of an account's conversations. A guest may read nothing else. The span of a
 // direct conversation includes its erased messages (see ErasedThrough).
-func (s *State) Spans(uid UID) (list []Span) {
+func (s *State) ReadableSpans(uid UID) (list []Span) {
 	a := s.byUID(uid)
 	for _, c := range a.conversations {
 		list = append(list, Span{c.id, 1})

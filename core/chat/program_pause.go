@@ -16,12 +16,12 @@ import (
 // `parley bot resume NAME` or `parley hook resume ROOM NAME`.
 const Paused Code = "E_PAUSED"
 
-// Pause is the reason why a bot or webhook is paused, or 0 if it is not.
-type Pause uint8
+// PauseReason is the reason why a bot or webhook is paused, or 0 if it is not.
+type PauseReason uint8
 
 const (
 	// PausedByRevocation follows a change of the holder's password or token, or a forced sign-out.
-	PausedByRevocation Pause = iota + 1
+	PausedByRevocation PauseReason = iota + 1
 	// PausedBySuspension lasts while the holder is suspended, or is rejected by the identity provider without a clear
 	// reason. It is the only pause that ends automatically.
 	PausedBySuspension
@@ -35,21 +35,21 @@ var pauseTexts = [...]struct{ name, reason string }{
 	PausedByDeparture:  {"departed", "the holder of its token has left or lost access"},
 }
 
-// Known reports whether p is 0 or a valid reason.
-func (p Pause) Known() bool { return int(p) < len(pauseTexts) }
+// IsValid reports whether p is 0 or a valid reason.
+func (p PauseReason) IsValid() bool { return int(p) < len(pauseTexts) }
 
 // String returns one word for the reason, or "" if there is none. An unknown reason counts as a departure.
-func (p Pause) String() string { return pauseTexts[min(p, PausedByDeparture)].name }
+func (p PauseReason) String() string { return pauseTexts[min(p, PausedByDeparture)].name }
 
-// Reason completes the phrase "is paused, because".
-func (p Pause) Reason() string { return pauseTexts[min(p, PausedByDeparture)].reason }
+// Explanation completes the phrase "is paused, because".
+func (p PauseReason) Explanation() string { return pauseTexts[min(p, PausedByDeparture)].reason }
 
 // MarshalText encodes the reason as its String.
-func (p Pause) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+func (p PauseReason) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 // UnmarshalText is the inverse of MarshalText.
-func (p *Pause) UnmarshalText(text []byte) error {
-	for known := Pause(0); known.Known(); known++ {
+func (p *PauseReason) UnmarshalText(text []byte) error {
+	for known := PauseReason(0); known.IsValid(); known++ {
 		if known.String() == string(text) {
 			*p = known
 			return nil
@@ -61,21 +61,21 @@ func (p *Pause) UnmarshalText(text []byte) error {
 // pausedProgram records that a bot or webhook is paused. Invariant: it has a token.
 type pausedProgram struct {
 	account UID
-	cause   Pause
+	cause   PauseReason
 }
 
-func (s *State) pauseOf(uid UID) Pause {
+func (s *State) pauseOf(uid UID) PauseReason {
 	paused, _ := s.pauses.find(rowKey{uint64(uid)})
 	return paused.cause
 }
 
 // pauseHeldBy pauses the bots and webhooks whose tokens an account holds.
-func (s *State) pauseHeldBy(x execution, holder *account, cause Pause) {
+func (s *State) pauseHeldBy(x execution, holder *account, cause PauseReason) {
 	s.pauseWhere(x, cause, func(p *program) bool { return p.isHeldBy(holder) })
 }
 
-func (s *State) pauseWhere(x execution, cause Pause, matches func(*program) bool) {
-	if s.level < SafeDefaults {
+func (s *State) pauseWhere(x execution, cause PauseReason, matches func(*program) bool) {
+	if s.level < Level13 {
 		return
 	}
 	for _, p := range s.programs.all {
@@ -86,7 +86,7 @@ func (s *State) pauseWhere(x execution, cause Pause, matches func(*program) bool
 }
 
 // pause stops a bot or webhook, and everything that was created with a bot's token.
-func (s *State) pause(x execution, p *program, cause Pause) {
+func (s *State) pause(x execution, p *program, cause PauseReason) {
 	a := p.account
 	was := s.pauseOf(a.uid)
 	if was == cause || (was != 0 && was != PausedBySuspension) {
@@ -105,17 +105,17 @@ func (s *State) pause(x execution, p *program, cause Pause) {
 }
 
 // announcePause queues the notice about a pause. It does not name the holder, whose account may be erased later.
-func (s *State) announcePause(p *program, cause Pause) {
+func (s *State) announcePause(p *program, cause PauseReason) {
 	name := p.account.name
 	if !p.isHook() {
 		s.Schedules().queueNotice(s.successorOrAdmins(nil), fmt.Sprintf("The bot %[1]s is paused, because %[2]s. "+
 			"Issue a new token with `parley bot token %[1]s`, or keep the current one with `parley bot resume %[1]s`.",
-			name, cause.Reason()))
+			name, cause.Explanation()))
 		return
 	}
 	s.Schedules().queueNotice([]*account{p.account}, fmt.Sprintf("is paused, because %[2]s. "+
 		"A room owner can get a new URL with `parley hook take %[1]s --new-url`, or keep the current one with `parley hook resume %[1]s`.",
-		s.hookArguments(p), cause.Reason()))
+		s.hookArguments(p), cause.Explanation()))
 }
 
 // hookArguments returns the room and name of a webhook as the parley command accepts them.
@@ -149,7 +149,7 @@ func (s *State) endSuspensionPauses(holder *account) {
 	}
 }
 
-// pauseAbandoned runs when feature level SafeDefaults is enabled. It pauses the tokens whose holders lost access under
+// pauseAbandoned runs when feature level 13 is enabled. It pauses the tokens whose holders lost access under
 // the earlier rules.
 func (s *State) pauseAbandoned(x execution) {
 	for _, p := range s.programs.all {
@@ -178,7 +178,7 @@ type ResumeProgram struct {
 }
 
 func (ResumeProgram) info() Info {
-	return Info{Kind: 147, Name: "resumeprogram", Level: SafeDefaults, From: FromAccounts | FromOperators,
+	return Info{Kind: 147, Name: "resumeprogram", Level: Level13, From: FromAccounts | FromOperators,
 		Rate: Unlimited, WhenDiskIsShort: true}
 }
 
@@ -228,7 +228,7 @@ func (ResumeProgram) audit(out *Outcome) string {
 	return "resumed " + out.Name
 }
 
-func (v *pausedProgram) columns(c *columns) {
+func (v *pausedProgram) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "cause", &v.cause)
 }
@@ -241,8 +241,8 @@ var pausedProgramTable = &row.Table{
 }
 
 // Deleting a bot needs no work here, because setToken deletes the row.
-var pausedProgramState = unownedRowSetTable(pausedProgramTable, SafeDefaults,
+var pausedProgramState = unownedRowSetTable(pausedProgramTable, Level13,
 	func(s *State) *rowSet[pausedProgram] { return &s.pauses },
 	validatingDecoder(func(s *State, v pausedProgram) bool {
-		return s.HasToken(v.account) && v.cause != 0 && v.cause.Known()
+		return s.HasToken(v.account) && v.cause != 0 && v.cause.IsValid()
 	}))

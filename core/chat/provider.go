@@ -51,11 +51,11 @@ type Claims struct {
 	OldSession   bool   // the provider reused a browser session without recent authentication
 
 	// TokenLifeSec is the refresh token's lifetime, or 0 if the provider does not state it. It requires feature level
-	// Continuity.
+	// Level9.
 	TokenLifeSec uint64
 
 	// Aliases are additional, unverified usernames and addresses. They can block a departed user, but never admit
-	// anyone. They require feature level Continuity.
+	// anyone. They require feature level 9.
 	Aliases []string
 }
 
@@ -120,9 +120,11 @@ func (p *Provider) matches(c Claims) bool {
 		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
 }
 
-// Passes reports whether the claims match an allowed domain or group, or no such rules exist. That is sufficient for a
+// MatchesRules reports whether the claims match an allowed domain or group, or no such rules exist. That is sufficient for a
 // user who already has an account.
-func (p Provider) Passes(c Claims) bool { return len(p.Domains)+len(p.Groups) == 0 || p.matches(c) }
+func (p Provider) MatchesRules(c Claims) bool {
+	return len(p.Domains)+len(p.Groups) == 0 || p.matches(c)
+}
 
 // notAdmitted returns a NotAdmitted result, labelled with the cause if the user could not guess it.
 func (p *Provider) notAdmitted(c Claims) Result {
@@ -193,7 +195,7 @@ func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} 
 
 func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
 
-// setProvider replaces the SSO configuration. Turning SSO off makes it optional. Below feature level SafeDefaults, so
+// setProvider replaces the SSO configuration. Turning SSO off makes it optional. Below feature level 13, so
 // does a change of issuer, unless linksMove is set.
 func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	was := s.provider
@@ -221,7 +223,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 			}
 		}
 	}
-	staysRequired := linksMove || (s.level >= SafeDefaults && next.isOn())
+	staysRequired := linksMove || (s.level >= Level13 && next.isOn())
 	if next.Issuer != was.Issuer && s.settings.RequireProvider && !staysRequired {
 		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
 	}

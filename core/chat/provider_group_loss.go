@@ -15,7 +15,7 @@ import (
 // cannot show whether the user was removed from the group or the group was renamed. Treating a rename as a departure
 // would revoke the invites of everyone in the group and report them all as removed.
 //
-// From feature level Everyday on, the report therefore waits for witnesses, which are other accounts that the same
+// From feature level 10 on, the report therefore waits for witnesses, which are other accounts that the same
 // rules admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after
 // each result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses
 // that pass are too few, administrators receive a single warning about the rule instead. See classifyLosses for the
@@ -106,7 +106,7 @@ func (p *Provider) allRules() (rules []string) {
 }
 
 // ruleStatusOf returns which SSO rules last admitted a linked account. An account that was last confirmed below feature
-// level Everyday may have matched any rule.
+// level 10 may have matched any rule.
 func (s *State) ruleStatusOf(l providerLink) standing {
 	if st, found := s.standings.find(l.key()); found {
 		return st
@@ -142,7 +142,7 @@ func (s *State) ruleStatusesIn(state signOutState) (list []standing) {
 // recordAdmittingRules stores the rules that admit a user. askedAfter is a log index that precedes the refresh request.
 // It is 0 for a sign-in, whose claims may be minutes old.
 func (s *State) recordAdmittingRules(a *account, c Claims, askedAfter uint64) {
-	if s.level < Everyday {
+	if s.level < Level10 {
 		return
 	}
 	if was, _ := s.standings.find(rowKey{uint64(a.uid)}); was.state == lostWithOthers {
@@ -213,16 +213,16 @@ func quoteName(name string) string {
 	return fmt.Sprintf("`%.60s`", strings.Map(safe, name))
 }
 
-// ruleWitnesses summarises the other accounts that the same SSO rules last admitted and that have a refresh token.
+// ruleMatchSummary summarises the other accounts that the same SSO rules last admitted and that have a refresh token.
 // Refreshing them shows whether those rules still admit anyone.
-type ruleWitnesses struct {
+type ruleMatchSummary struct {
 	// passed counts the accounts that passed a refresh requested after a user last lost the rules.
 	passed    int
 	inDoubt   int        // have not passed, and their last refresh failed
 	unchecked []*account // still have to be refreshed
 }
 
-func (s *State) witnessesFor(of standing, lastLoss uint64) (w ruleWitnesses) {
+func (s *State) witnessesFor(of standing, lastLoss uint64) (w ruleMatchSummary) {
 	for _, l := range s.links {
 		a := s.byUID(l.account)
 		hasToken := l.token != "" || len(s.tokens.of(a)) > 0
@@ -241,20 +241,20 @@ func (s *State) witnessesFor(of standing, lastLoss uint64) (w ruleWitnesses) {
 
 // nextToRefresh returns the next accounts whose SSO tokens should be refreshed, so that the wanted number of them can
 // confirm that a rule still admits users.
-func (w ruleWitnesses) nextToRefresh(wanted int) []*account {
+func (w ruleMatchSummary) nextToRefresh(wanted int) []*account {
 	return w.unchecked[:max(0, min(wanted-w.passed, maxConcurrentWitnesses, len(w.unchecked)))]
 }
 
-// lossVerdict says, for users who stopped matching the SSO rules, whether they left or the rule changed. It is final
+// ruleMismatchCause says, for users who stopped matching the SSO rules, whether they left or the rule changed. It is final
 // only if no more accounts need refreshing (toRefresh is empty).
-type lossVerdict struct {
+type ruleMismatchCause struct {
 	toRefresh       []*account
 	leavers         []standing // departed users: their rules still admit others
 	ruleChanges     []standing // a rule change: the rules admit nobody, or fewer users than have lost them
 	alreadyReported []standing // part of a rule change that was already reported
 }
 
-func (s *State) classifyLosses(rest []standing) (v lossVerdict) {
+func (s *State) classifyLosses(rest []standing) (v ruleMismatchCause) {
 	lastLoss := slices.MaxFunc(rest, func(a, b standing) int { return cmp.Compare(a.after, b.after) }).after
 	warned := s.ruleStatusesIn(lostWithOthers)
 	inDoubt := 0
@@ -322,7 +322,7 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 }
 
 // scheduleRefreshes schedules an immediate SSO token refresh for each account. Tokens from before feature level
-// Continuity keep their normal interval.
+// Level9 keep their normal interval.
 func (s *State) scheduleRefreshes(at Stamp, accounts []*account) {
 	for _, a := range accounts {
 		if t := s.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
@@ -359,7 +359,7 @@ func (s *State) reportLeavers(x execution, lost []standing) (reports []string) {
 }
 
 // openRuleWarning returns the warning that an SSO rule has stopped admitting several users. It also stores the warning
-// as open, so that WarningWatch reports only its resolution.
+// as open, so that WarningDebouncer reports only its resolution.
 func (s *State) openRuleWarning(at Stamp, lost []standing) string {
 	w := warning{at.Index, RuleWarningTopic, s.describeLoss(lost)}
 	if s.findWarning(w.topic) < 0 && s.refuseWarning(w) == OK && slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
@@ -422,13 +422,13 @@ var ruleStatusTable = &row.Table{
 var standingState = func() *table {
 	t := rowSetTable(ruleStatusTable, func(s *State) *rowSet[standing] { return &s.standings },
 		validatingDecoder(func(_ *State, st standing) bool { return st.state <= notSignedInAgain && st.rules != "" }))
-	t.salvage = salvagedAt(Everyday, t.loadRow)
+	t.salvage = salvagedAt(Level10, t.loadRow)
 	return t
 }()
 
 func (st standing) key() rowKey { return rowKey{uint64(st.account)} }
 
-func (st *standing) columns(c *columns) {
+func (st *standing) columns(c *columnVisitor) {
 	numberColumn(c, "account", &st.account)
 	numberColumn(c, "state", &st.state)
 	numberColumn(c, "after_entry", &st.after)

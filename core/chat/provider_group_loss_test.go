@@ -61,7 +61,7 @@ func (w *staff) renew(n int) {
 		w.answer(c)
 		n = -1
 		for t := range w.s.RefreshTokens {
-			if t.Due <= w.at.Time && t.DoubtSince == 0 && n < 0 {
+			if t.Due <= w.at.Time && t.FailingSince == 0 && n < 0 {
 				_, _ = fmt.Sscanf(t.Name, "p%d", &n)
 			}
 		}
@@ -147,7 +147,7 @@ func TestOnlyLaterAnswersAreWitnesses(t *testing.T) {
 	w.answer(first)
 	w.answer(early)
 	w.answer(RefreshFailed{Account: early.Account, TokenVersion: w.refreshOf("p1").TokenVersion,
-		Failure: TokenUnanswered})
+		Failure: TokenNoResponse})
 	w.wantTold("in doubt", 0, 0)
 	w.renew(1)
 	w.wantTold("afterwards", 1, 0)
@@ -157,7 +157,7 @@ func TestOnlyLaterAnswersAreWitnesses(t *testing.T) {
 func TestRuleWarningEndsWithAReturn(t *testing.T) {
 	w := hire(t, Provider{Groups: []string{"a"}}, inGroups("a a a")...)
 	late := w.refreshOf("p2")
-	w.answer(RefreshFailed{Account: late.Account, TokenVersion: late.TokenVersion, Failure: TokenUnanswered})
+	w.answer(RefreshFailed{Account: late.Account, TokenVersion: late.TokenVersion, Failure: TokenNoResponse})
 	w.setRules(Provider{Groups: []string{"b"}})
 	w.renew(0)
 	w.renew(2)

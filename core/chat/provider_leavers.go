@@ -9,7 +9,7 @@ import (
 )
 
 // An account that is not linked has no known identity at the provider, so its departed user could sign up again with
-// SSO. From feature level Continuity on, Offboard can therefore block addresses, and administrators are notified of new
+// SSO. From feature level 9 on, Offboard can therefore block addresses, and administrators are notified of new
 // accounts that may belong to a departed user.
 
 const (
@@ -62,13 +62,13 @@ func (s *State) leaverWithAddress(c Claims) *account {
 // reject. Removing the user's company account would then not revoke access.
 func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !s.provider.Passes(c) && s.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
+	return !s.provider.MatchesRules(c) && s.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
 }
 
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
 // needs review.
-func (s *State) announceAdmission(x execution, a *account, who admission) {
-	if s.level < Continuity {
+func (s *State) announceAdmission(x execution, a *account, who signInTarget) {
+	if s.level < Level9 {
 		return
 	}
 	if who.account == nil {
@@ -82,7 +82,7 @@ func (s *State) announceAdmission(x execution, a *account, who admission) {
 }
 
 // reviewReason returns the reason why administrators should review a user's first SSO sign-in, or "" if there is none.
-func (s *State) reviewReason(a *account, who admission, c Claims) string {
+func (s *State) reviewReason(a *account, who signInTarget, c Claims) string {
 	var leavers []string
 	for _, other := range s.byKey {
 		if other.suspended && !other.program && !s.isLinked(other) {
@@ -94,14 +94,14 @@ func (s *State) reviewReason(a *account, who admission, c Claims) string {
 		leavers = append(leavers[:most], fmt.Sprintf("and %d more", len(leavers)-most))
 	}
 	switch {
-	case !s.provider.Passes(c) && !a.isGuest():
+	case !s.provider.MatchesRules(c) && !a.isGuest():
 		return "An invite has admitted an identity outside the allowed domains and groups."
 	case who.account != nil:
 	case len(leavers) > 0 && (!who.invited || s.suspendedNamesake(c) != nil):
 		return "It may be somebody who is suspended and not linked: " + strings.Join(leavers, ", ") + "."
 	case a.recreated != 0 && !who.invited:
 		return "A deleted account had that name."
-	case s.level >= SafeDefaults && s.numbersDeletedName(a.key) && !who.invited:
+	case s.level >= Level13 && s.numbersDeletedName(a.key) && !who.invited:
 		return "A deleted account had that name, without the number."
 	}
 	return ""
@@ -125,7 +125,7 @@ var refusedAddressState = func() *table {
 			r := refusedAddresses{UID(v[0].Int), strings.Clone(v[1].Str)}
 			return r, r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
 		})
-	t.salvage = salvagedAt(Continuity, t.loadRow)
+	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t
 }()
 

@@ -71,7 +71,7 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, refusedAddress)
 		w.provePassword("twin")
 		w.shows("twin", LinkProvider{}, w.vouched(her, InviteHash{}), NotAdmitted)
-		equal(t, "verdict", w.s.Verdict(her).Account, "lea")
+		equal(t, "verdict", w.s.PreviewSignIn(her).Account, "lea")
 		if deletes {
 			w.operated(DeleteUser{Name: "lea", UID: uid}, OK)
 			w.operated(Offboard{Name: "lea", UID: uid, Refuse: "a@b"}, BadText)
@@ -105,9 +105,9 @@ func TestLinksMoveWithTheProvider(t *testing.T) {
 }
 
 // Whoever loses the role loses the administrators' rooms, and so does an account that they have invited. Below level
-// Continuity that waits for the upgrade.
+// Level9 that waits for the upgrade.
 func TestWarningRoomEndsWithTheRole(t *testing.T) {
-	for _, level := range []uint8{Upkeep, Continuity} {
+	for _, level := range []uint8{Upkeep, Level9} {
 		for i := range 3 {
 			w := withLeaver(t, level)
 			room := Where{Name: WarningRoom}
@@ -122,8 +122,8 @@ func TestWarningRoomEndsWithTheRole(t *testing.T) {
 				Offboard{Name: "lea", UID: w.lea}}[i], OK)
 			if level == Upkeep {
 				equal(t, "by the old rule", reads("lea", room), true)
-				w.at.Level = Continuity
-				w.internal(Raise{Level: Continuity})
+				w.at.Level = Level9
+				w.internal(Raise{Level: Level9})
 			}
 			equal(t, "others read", reads("lea", room) || reads("lea", archived) || reads("bob", room), false)
 			equal(t, "cy reads", reads("cy", room) && reads("cy", archived), true)
@@ -147,7 +147,7 @@ func TestHandoverNamesRooms(t *testing.T) {
 
 // An alias keeps out a suspended person whose name the proposal respells. It claims no account.
 func TestAliasesOnlyKeepOut(t *testing.T) {
-	w := withLeaver(t, Continuity)
+	w := withLeaver(t, Level9)
 	w.operateAll(SetProvider{acme}, Suspend{"lea"})
 	w.imported("ivy", "ivy@example.org")
 	c := Claims{Subject: "x", Groups: []string{"chat"}, Username: "l.ea", Aliases: []string{"L ea"}}

@@ -23,7 +23,7 @@ type providerLink struct {
 	matchedRule bool
 	removed     bool // the provider signed the user out, and the user has not signed in since
 
-	// token is the SSO refresh token, if any. From feature level Continuity on, tokens are stored per session in
+	// token is the SSO refresh token, if any. From feature level 9 on, tokens are stored per session in
 	// sessionToken instead.
 	token   string
 	version uint64 // log index of the entry that stored or refreshed the token
@@ -59,7 +59,7 @@ func (s *State) refuseIdentity(a *account, c Claims) Code {
 	switch l, linked := s.linkOf(a); {
 	case !linked || l.subject != c.Subject:
 		return OtherIdentity
-	case l.matchedRule && !s.provider.Passes(c):
+	case l.matchedRule && !s.provider.MatchesRules(c):
 		return NotAdmitted
 	}
 	return OK
@@ -126,7 +126,7 @@ func (LinkProvider) apply(s *State, x execution) {
 		x.out.Result.Code = OtherIdentity
 	case s.leaverWithAddress(p.Claims) != nil:
 		x.out.Result = Result{Code: NotAdmitted, Label: refusedAddress}
-	case !s.provider.Passes(p.Claims):
+	case !s.provider.MatchesRules(p.Claims):
 		x.out.Result = s.provider.notAdmitted(p.Claims)
 	default:
 		s.linkIdentity(x.at, a, p.Claims.Subject)
@@ -182,7 +182,7 @@ var providerLinkState = rowSetTable(providerLinkTable, func(s *State) *rowSet[pr
 
 func (l providerLink) key() rowKey { return rowKey{uint64(l.account)} }
 
-func (l *providerLink) columns(c *columns) {
+func (l *providerLink) columns(c *columnVisitor) {
 	numberColumn(c, "account", &l.account)
 	c.flag("rule_matched", &l.matchedRule)
 	c.flag("removed", &l.removed)

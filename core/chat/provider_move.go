@@ -18,7 +18,7 @@ type MoveProvider struct {
 
 func (MoveProvider) info() Info {
 	return Info{
-		Kind: 142, Name: "moveprovider", Level: Continuity, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true,
+		Kind: 142, Name: "moveprovider", Level: Level9, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true,
 	}
 }
 

@@ -15,15 +15,15 @@ type TokenFailure uint8
 
 // The refresh failures. All except the first are rejections by the provider.
 const (
-	TokenUnanswered TokenFailure = iota + 1 // a timeout, a connection failure or HTTP status 429
-	TokenRefused                            // an error that no other value covers
-	TokenInvalid                            // the OAuth error invalid_grant
-	TokenExpired                            // the provider says that the user only needs to sign in again
-	TokenDisowned                           // the provider says that the user's account is disabled or deleted
+	TokenNoResponse      TokenFailure = iota + 1 // a timeout, a connection failure or HTTP status 429
+	TokenRejected                                // an error that no other value covers
+	TokenInvalid                                 // the OAuth error invalid_grant
+	TokenExpired                                 // the provider says that the user only needs to sign in again
+	TokenAccountDisabled                         // the provider says that the user's account is disabled or deleted
 )
 
-// IsRefusal reports whether the provider rejected the token, so that the failure may concern the user.
-func (f TokenFailure) IsRefusal() bool { return f > TokenUnanswered }
+// IsRejection reports whether the provider rejected the token, so that the failure may concern the user.
+func (f TokenFailure) IsRejection() bool { return f > TokenNoResponse }
 
 const defaultUnconfirmedSec = 3 * daySec // long enough to cover a weekend
 
@@ -49,7 +49,7 @@ type RefreshFailed struct {
 }
 
 func (RefreshFailed) info() Info {
-	return Info{Kind: 109, Name: "refreshfailed", Level: Continuity, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 109, Name: "refreshfailed", Level: Level9, From: FromLeader, Rate: Unlimited}
 }
 
 func (c RefreshFailed) appendTo(b []byte) []byte {
@@ -74,7 +74,7 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	t.version = x.at.Index
 	t.text = cmp.Or(strings.Clone(c.Token), t.text)
 	t.failingSince = cmp.Or(t.failingSince, now)
-	if c.Failure.IsRefusal() {
+	if c.Failure.IsRejection() {
 		t.refusedSince = cmp.Or(t.refusedSince, now)
 	}
 	s.tokens.put(s, t)
@@ -106,7 +106,7 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 		s.removeByProvider(x, a, reasonDisabled+quoteReason(c.Reason))
 	case c.isExpiry(t, x.at.Time):
 		s.askForSignIn(x, a)
-	case s.level < Everyday:
+	case s.level < Level10:
 		s.removeByProvider(x, a, reasonRemoved+quoteReason(c.Reason))
 	default:
 		s.signOutByProvider(x, a)
@@ -119,17 +119,19 @@ func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToke
 	}
 }
 
-// isDeparture reports whether a failure shows that the user has left. Below feature level Everyday, TokenDisowned is
+// isDeparture reports whether a failure shows that the user has left. Below feature level 10, TokenAccountDisabled is
 // treated like any other rejection.
-func (s *State) isDeparture(f TokenFailure) bool { return s.level >= Everyday && f == TokenDisowned }
+func (s *State) isDeparture(f TokenFailure) bool {
+	return s.level >= Level10 && f == TokenAccountDisabled
+}
 
 // markUnexplained revokes the invites, reset links and grants of a user whom the identity provider rejected without a
 // clear reason, because many providers use the same error for a departed user and an expired token. From feature level
-// Everyday on, the account is not shown as removed. The user's bots and webhooks are paused until the next sign-in.
+// Level10 on, the account is not shown as removed. The user's bots and webhooks are paused until the next sign-in.
 func (s *State) markUnexplained(x execution, a *account) {
 	s.markRejected(a)
 	s.pauseHeldBy(x, a, PausedBySuspension)
-	if l, _ := s.linkOf(a); s.level >= Everyday {
+	if l, _ := s.linkOf(a); s.level >= Level10 {
 		s.setSignOutState(s.ruleStatusOf(l), unexplained)
 	}
 }

@@ -27,13 +27,13 @@ func inSession(name, session string, issuedAt int64) Claims {
 func TestDoubtApprovesNoDevice(t *testing.T) {
 	w := withProvider(t)
 	w.signIn("ada", employee("ada"), OK)
-	w.must(dev("ada"), ApproveDevice{Approval{1}})
+	w.must(dev("ada"), ApproveDevice{ApprovalCode{1}})
 	equal(t, "in doubt", w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid}).InDoubt, true)
 	equal(t, "grants", len(w.s.grants), 0)
-	w.refused(dev("ada"), ApproveDevice{Approval{1}}, ProofNeeded)
+	w.refused(dev("ada"), ApproveDevice{ApprovalCode{1}}, ProofNeeded)
 	w.refused(dev("ada"), CreateSinglePassword{InviteHash{1}}, ProofNeeded)
 	w.internal(w.refreshOf("ada"))
-	w.must(dev("ada"), ApproveDevice{Approval{1}})
+	w.must(dev("ada"), ApproveDevice{ApprovalCode{1}})
 }
 
 // Only what may be a departure ends invites, and only what is known to be one is called so.
@@ -43,18 +43,18 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 		after               int64
 		ends, removed, told bool
 	}{
-		"removal": {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "`@here`\ngone"},
+		"removal": {RefreshFailed{Failure: TokenAccountDisabled, Final: true, Reason: "`@here`\ngone"},
 			0, true, true, true},
 		"unknown words": {RefreshFailed{Failure: TokenInvalid, Final: true, Reason: "@here gone"},
 			0, true, false, true},
-		"another error": {RefreshFailed{Failure: TokenRefused, Final: true, Reason: "@here gone"},
+		"another error": {RefreshFailed{Failure: TokenRejected, Final: true, Reason: "@here gone"},
 			0, true, false, true},
-		"removed late": {RefreshFailed{Failure: TokenDisowned, Final: true, Reason: "@here gone"},
+		"removed late": {RefreshFailed{Failure: TokenAccountDisabled, Final: true, Reason: "@here gone"},
 			dayNs, true, true, true},
-		"disowned for long": {RefreshFailed{Failure: TokenDisowned}, 3 * dayNs, true, true, false},
+		"disowned for long": {RefreshFailed{Failure: TokenAccountDisabled}, 3 * dayNs, true, true, false},
 		"said to expire":    {RefreshFailed{Failure: TokenExpired, Final: true}, 0, false, false, false},
 		"past its lifetime": {RefreshFailed{Failure: TokenInvalid, Final: true}, dayNs, false, false, false},
-		"long outage":       {RefreshFailed{Failure: TokenUnanswered}, 3 * dayNs, false, false, false},
+		"long outage":       {RefreshFailed{Failure: TokenNoResponse}, 3 * dayNs, false, false, false},
 		"refused for long":  {RefreshFailed{Failure: TokenInvalid}, 3 * dayNs, true, false, false},
 	} {
 		w := withProvider(t)
@@ -80,19 +80,19 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 
 // A logout takes its session's token along. If that was the only one, its refusal ends no other device.
 func TestLogoutSparesOtherSessions(t *testing.T) {
-	for _, level := range []uint8{Upkeep, Continuity} {
+	for _, level := range []uint8{Upkeep, Level9} {
 		w := newWorld(t, multi)
 		w.internal(Raise{Level: level})
 		w.at.Level = level
 		w.operated(SetProvider{acme}, OK)
 		w.signIn("phone", inSession("ada", "phone", 1), OK)
 		w.signIn("laptop", inSession("ada", "laptop", 2), OK)
-		w.internal(Raise{Level: Continuity})
-		w.at.Level = Continuity
+		w.internal(Raise{Level: Level9})
+		w.at.Level = Level9
 		w.at.Time += 2 * dayNs
 		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)
 		equal(t, "closed", w.closed(), "laptop")
-		if level == Continuity {
+		if level == Level9 {
 			equal(t, "token", w.s.newestToken(w.s.recipient("ada")).text, "token of phone")
 			continue
 		}

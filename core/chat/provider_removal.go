@@ -38,7 +38,7 @@ type Refreshed struct {
 func (c Refreshed) info() Info {
 	info := Info{Kind: 108, Name: "refreshed", Level: Upkeep, From: FromLeader, Rate: Unlimited}
 	if c.Claims.TokenLifeSec != 0 || len(c.Claims.Aliases) > 0 {
-		info.Level = Continuity
+		info.Level = Level9
 	}
 	return info
 }
@@ -60,7 +60,7 @@ func (c Refreshed) apply(s *State, x execution) {
 	}
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
 	switch {
-	case s.level < Continuity:
+	case s.level < Level9:
 		c.applyToLink(s, x)
 	case c.Revoked: // the feature level has risen since the leader received this response
 		RefreshFailed{Account: c.Account, TokenVersion: c.TokenVersion, Failure: TokenInvalid, Final: true}.apply(s, x)
@@ -105,7 +105,7 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 		}
 	case t.signInIndex != s.newestToken(a).signInIndex: // an older token may have outdated scopes or claims
 		s.retireToken(x.at, a, t)
-	case s.level >= Everyday:
+	case s.level >= Level10:
 		s.signOutForLostRules(x, a, c.Claims)
 	default:
 		s.removeByProvider(x, a, reasonOutsideRules)
@@ -210,7 +210,7 @@ func (c EndProviderSession) logOutAccount(s *State, x execution, a *account) {
 	}
 	// A logout of all sessions may mean that the user was removed. The tokens are kept, because refreshing them will
 	// show that.
-	if s.level >= Continuity && c.Session != "" {
+	if s.level >= Level9 && c.Session != "" {
 		s.logOutToken(x.at, a, ends)
 	}
 	s.endSignIns(x, a, ends)

@@ -123,7 +123,7 @@ func TestAdmissionByProvider(t *testing.T) {
 				w.operated(cmd, OK)
 			}
 			before := w.s.Hash()
-			verdict := w.s.Verdict(c.claims)
+			verdict := w.s.PreviewSignIn(c.claims)
 			r := w.shows("new", SignIn{}, w.vouched(c.claims, c.code), c.want)
 			equal(t, "label", r.Label, c.label)
 			equal(t, "changed", w.s.Hash() != before, c.want == OK)
@@ -214,7 +214,7 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		w.operated(SetRole{Name: "lea", Admin: true}, OK)
 		for _, cmd := range []Command{CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: dayNs},
 			CreateReset{"root", InviteHash{2}, dayNs},
-			ApproveDevice{Approval{3}}, CreateSinglePassword{InviteHash{4}}} {
+			ApproveDevice{ApprovalCode{3}}, CreateSinglePassword{InviteHash{4}}} {
 			w.must(dev("lea"), cmd)
 		}
 		w.internal(refusal())
@@ -264,7 +264,7 @@ func TestBackChannelLogout(t *testing.T) {
 		c.IssuedAt = int64(100 * i)
 		w.signIn(name, c, OK)
 	}
-	w.must(dev("desk"), ApproveDevice{Approval{1}})
+	w.must(dev("desk"), ApproveDevice{ApprovalCode{1}})
 	w.shows("shell", SignIn{Token: Token{1}}, Evidence{Proof: &Proof{Way: ByApproval}}, OK)
 	w.must(dev("desk"), CreateSinglePassword{InviteHash{1}})
 	version := w.s.provider.Version
@@ -336,18 +336,18 @@ func TestApprovalsDoNotChain(t *testing.T) {
 	w := withProvider(t)
 	approval := Evidence{Proof: &Proof{Way: ByApproval}}
 	w.signIn("page", employee("ada"), OK)
-	w.must(dev("page"), ApproveDevice{Approval{1}})
+	w.must(dev("page"), ApproveDevice{ApprovalCode{1}})
 	w.shows("thief", SignIn{Token: Token{2}}, approval, BadProof)
 	w.shows("shell", SignIn{Name: "root", Token: Token{1}}, approval, BadProof)
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
-	w.refused(dev("shell"), ApproveDevice{Approval{1}}, ProofNeeded)
-	w.must(dev("page"), ApproveDevice{Approval{1}})
+	w.refused(dev("shell"), ApproveDevice{ApprovalCode{1}}, ProofNeeded)
+	w.must(dev("page"), ApproveDevice{ApprovalCode{1}})
 	w.at.Time += recentAuthNs / 2
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
-	w.must(dev("shell"), ApproveDevice{Approval{1}})
+	w.must(dev("shell"), ApproveDevice{ApprovalCode{1}})
 	w.at.Time += recentAuthNs / 2
 	w.shows("shell", SignIn{Token: Token{1}}, approval, OK)
-	w.refused(dev("shell"), ApproveDevice{Approval{1}}, ProofNeeded)
+	w.refused(dev("shell"), ApproveDevice{ApprovalCode{1}}, ProofNeeded)
 }
 
 // A fresh proof deletes an account that has no password. Its identity, token and address go with it.
@@ -372,9 +372,9 @@ func FuzzParseApproval(f *testing.F) {
 		f.Add(typed)
 	}
 	f.Fuzz(func(t *testing.T, typed string) {
-		code, _ := ParseApproval(typed)
+		code, _ := ParseApprovalCode(typed)
 		for _, form := range []string{code.String(), fold(code.String())} {
-			if again, ok := ParseApproval(form); !ok || again != code {
+			if again, ok := ParseApprovalCode(form); !ok || again != code {
 				t.Errorf("%q is read as %v, and %q as %v", typed, code, form, again)
 			}
 		}
@@ -412,7 +412,7 @@ func TestLeaverGetsNoNewAccount(t *testing.T) {
 				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}} {
 				w.operated(cmd, OK)
 			}
-			equal(t, "verdict", w.s.Verdict(c.claims).Code, c.want)
+			equal(t, "verdict", w.s.PreviewSignIn(c.claims).Code, c.want)
 			r := w.shows("new", SignIn{Name: "wish"}, w.vouched(c.claims, InviteHash{}), c.want)
 			if c.want != OK {
 				equal(t, "label", r.Label, "suspended-name")

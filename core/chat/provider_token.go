@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// From feature level Continuity on, an account has one refresh token for each of its sessions at the provider, because
+// From feature level 9 on, an account has one refresh token for each of its sessions at the provider, because
 // a token may expire with its session. The newest token determines the user's status. The others are spares that take
 // over if it is rejected.
 
@@ -16,7 +16,7 @@ import (
 type sessionToken struct {
 	account UID
 	// signInIndex is the log index of the sign-in that issued the token. It is 0 for a token from before feature level
-	// Continuity.
+	// Level9.
 	signInIndex uint64
 	version     uint64 // log index of the sign-in, or of the provider's last response
 	text        string
@@ -47,13 +47,13 @@ type RefreshToken struct {
 
 	Name string // account name
 
-	// The remaining fields are zero below feature level Continuity. Times are cluster times, and 0 means unset.
-	Place        uint64 // distinguishes the tokens of one account
-	Spare        bool   // the account has a newer token
-	LoggedOut    bool   // the provider has sent a logout for its session
-	Expires      int64
-	DoubtSince   int64 // refreshes have failed since this time
-	RefusedSince int64 // the provider has rejected the token since this time
+	// The remaining fields are zero below feature level 9. Times are cluster times, and 0 means unset.
+	Place         uint64 // distinguishes the tokens of one account
+	IsSuperseded  bool   // the account has a newer token
+	LoggedOut     bool   // the provider has sent a logout for its session
+	Expires       int64
+	FailingSince  int64 // refreshes have failed since this time
+	RejectedSince int64 // the provider has rejected the token since this time
 }
 
 // RefreshTokens yields the refresh tokens of the linked accounts, ordered by UID and Place.
@@ -75,8 +75,8 @@ func (s *State) RefreshTokens(yield func(RefreshToken) bool) {
 			}
 			if !yield(RefreshToken{
 				Account: l.account, Subject: l.subject, Token: t.text, Version: t.version, Due: due, Name: a.name,
-				Place: t.signInIndex, Spare: i < len(list)-1, LoggedOut: t.loggedOut,
-				Expires: t.expires, DoubtSince: t.failingSince, RefusedSince: t.refusedSince,
+				Place: t.signInIndex, IsSuperseded: i < len(list)-1, LoggedOut: t.loggedOut,
+				Expires: t.expires, FailingSince: t.failingSince, RejectedSince: t.refusedSince,
 			}) {
 				return
 			}
@@ -135,7 +135,7 @@ func (l providerLink) sessionToken() sessionToken {
 }
 
 // migrateAndListTokens returns a copy of an account's SSO refresh tokens, oldest first. If the account's SSO link still
-// holds a token from before feature level Continuity, it first moves that token to the list. Its session was not
+// holds a token from before feature level 9, it first moves that token to the list. Its session was not
 // stored, so it is assigned to the latest sign-in that could have issued it.
 func (s *State) migrateAndListTokens(a *account) []sessionToken {
 	if l, _ := s.linkOf(a); l.token != "" {
@@ -154,7 +154,7 @@ func (s *State) migrateAndListTokens(a *account) []sessionToken {
 
 // tokenForResponse returns the token that a provider's response refers to, unless the token has changed since.
 func (s *State) tokenForResponse(uid UID, version uint64) (sessionToken, bool) {
-	if a := s.byUID(uid); a != nil && s.level >= Continuity && s.isLinked(a) {
+	if a := s.byUID(uid); a != nil && s.level >= Level9 && s.isLinked(a) {
 		for _, t := range s.migrateAndListTokens(a) {
 			if t.version == version {
 				return t, true
@@ -175,7 +175,7 @@ func (s *State) newestToken(a *account) sessionToken {
 // signedInAtProvider marks an account as confirmed and stores the sign-in's refresh token. Older tokens are kept only
 // for other sessions that still have a device.
 func (s *State) signedInAtProvider(at Stamp, a *account, c Claims) {
-	if s.level >= Continuity {
+	if s.level >= Level9 {
 		next := sessionToken{account: a.uid, signInIndex: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
 		next.accept(at, c)
 		for _, t := range s.migrateAndListTokens(a) {
@@ -228,7 +228,7 @@ var sessionTokenTable = &row.Table{
 var sessionTokenState = func() *table {
 	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.tokens },
 		validatingDecoder((*State).canHaveSessionToken))
-	t.salvage = salvagedAt(Continuity, t.loadRow)
+	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t
 }()
 
@@ -239,7 +239,7 @@ func (s *State) canHaveSessionToken(t sessionToken) bool {
 
 func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.signInIndex} }
 
-func (t *sessionToken) columns(c *columns) {
+func (t *sessionToken) columns(c *columnVisitor) {
 	numberColumn(c, "account", &t.account)
 	numberColumn(c, "place", &t.signInIndex)
 	numberColumn(c, "version", &t.version)

@@ -11,10 +11,10 @@ type Repeat struct {
 	MonthDay int // used instead of Days. A shorter month uses its last day
 
 	// Interval limits the recurrence to every nth week or, with MonthDay, every nth month, so 12 months means yearly.
-	// It is 0 for every week or month. Otherwise it is at least 2, and requires feature level Safeguards.
+	// It is 0 for every week or month. Otherwise it is at least 2, and requires feature level 11.
 	Interval uint8
 	// Phase selects the weeks or months whose number modulo Interval equals it. Week 0 begins on Monday, 29 December
-	// 1969, and month 0 is January 1970. Use the method Including to set it.
+	// 1969, and month 0 is January 1970. Use the method AlignedTo to set it.
 	Phase uint8
 }
 
@@ -49,9 +49,9 @@ func (r Repeat) isValid() bool {
 	return validZone && validTime && (weekly || monthly)
 }
 
-// Including returns r with Phase set so that the recurrence includes the week or month of day. It uses only the local
+// AlignedTo returns r with Phase set so that the recurrence includes the week or month of day. It uses only the local
 // date of day.
-func (r Repeat) Including(day time.Time) Repeat {
+func (r Repeat) AlignedTo(day time.Time) Repeat {
 	year, month, monthDay := day.Date()
 	number := (year-1970)*12 + int(month) - 1
 	if r.MonthDay == 0 {
@@ -65,9 +65,9 @@ func (r Repeat) Including(day time.Time) Repeat {
 // level returns the feature level required by a command that contains this recurrence.
 func (r Repeat) level() uint8 {
 	if r.Interval != 0 || r.Phase != 0 {
-		return Safeguards
+		return Level11
 	}
-	return Everyday
+	return Level10
 }
 
 // Next returns the first occurrence after a date, or 0 if r is invalid. Dates are Unix milliseconds, and offsetSec
@@ -91,7 +91,7 @@ func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 }
 
 func (r Repeat) fallsOn(day time.Time) bool {
-	if r.Including(day).Phase != r.Phase {
+	if r.AlignedTo(day).Phase != r.Phase {
 		return false
 	}
 	if r.MonthDay == 0 {
@@ -133,7 +133,7 @@ func (r *reader) repeat() Repeat {
 // appendInterval encodes Interval and Phase at the end of a command that contains this recurrence. It appends nothing
 // if both are zero, so the encoding of older commands is unchanged.
 func (r Repeat) appendInterval(b []byte) []byte {
-	if r.level() < Safeguards {
+	if r.level() < Level11 {
 		return b
 	}
 	return append(b, r.Interval, r.Phase)

@@ -185,7 +185,7 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 }
 
 // NamedIn returns the @names in a message body, like State.NamedIn, but with the parsing rules that applied below
-// feature level Continuity.
+// feature level 9.
 func NamedIn(body string) string { return namedIn(body, Teams) }
 
 // NamedIn returns the @names in the body of a thread's first message, under the rules of the current feature level. The
@@ -257,14 +257,14 @@ type MarkThread struct {
 	Root, Seq uint64
 
 	// Back moves the mark back to Seq instead ("mark as unread"). This also makes the caller follow the thread, because
-	// only followers have a mark. It requires feature level Continuity.
+	// only followers have a mark. It requires feature level 9.
 	Back bool
 }
 
 func (c MarkThread) info() Info {
 	level := Teams
 	if c.Back {
-		level = Continuity
+		level = Level9
 	}
 	return Info{
 		Kind: 26, Name: "markthread", Level: level, From: FromAccounts, Rate: Marking,

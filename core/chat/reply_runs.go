@@ -8,9 +8,9 @@ import (
 	"parley/core/row"
 )
 
-// A run is a maximal range of consecutive messages that are shown only in threads. At least one top-level message lies
+// A threadOnlyRun is a maximal range of consecutive messages that are shown only in threads. At least one top-level message lies
 // between two runs, so reading n+1 runs is enough to find n top-level messages, however long the threads are.
-type run struct{ first, last uint64 }
+type threadOnlyRun struct{ first, last uint64 }
 
 // keptRuns is how many of a conversation's latest runs of consecutive thread replies are kept in memory, for computing
 // unread counts. More than 200 messages by other users lie between them, so counts up to 200 are exact.
@@ -19,7 +19,7 @@ const keptRuns = 256
 // active is the in-memory state of a conversation in which at least one message has a reaction, pin or thread.
 type active struct {
 	// runs holds the last keptRuns ranges of consecutive thread-only replies, oldest first.
-	runs []run
+	runs []threadOnlyRun
 }
 
 // HasActivity reports whether any message of a conversation has ever had a reaction, pin or thread. If not, readers can
@@ -44,11 +44,11 @@ func (s *State) extendRun(c *conversation, out *Outcome) {
 }
 
 // add records a sequence number that is higher than all previous ones, and returns the run that contains it.
-func (a *active) add(seq uint64, kept int) run {
+func (a *active) add(seq uint64, kept int) threadOnlyRun {
 	if n := len(a.runs); n > 0 && a.runs[n-1].last == seq-1 {
 		a.runs[n-1].last = seq
 	} else {
-		a.runs = append(a.runs[max(n+1-kept, 0):], run{seq, seq})
+		a.runs = append(a.runs[max(n+1-kept, 0):], threadOnlyRun{seq, seq})
 	}
 	return a.runs[len(a.runs)-1]
 }
@@ -78,11 +78,13 @@ var (
 	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
 )
 
-func (r run) row(id ConversationID) row.Row { return numberRow(runTable, uint64(id), r.first, r.last) }
+func (r threadOnlyRun) row(id ConversationID) row.Row {
+	return numberRow(runTable, uint64(id), r.first, r.last)
+}
 
-// A Window selects a page among messages From…To of a conversation: the first Limit matching messages, or the last
+// A PageWindow selects a page among messages From…To of a conversation: the first Limit matching messages, or the last
 // Limit if Last is set.
-type Window struct {
+type PageWindow struct {
 	From, To uint64
 	Last     bool
 	Limit    int
@@ -90,7 +92,7 @@ type Window struct {
 
 // RunRanges returns the database ranges that list the runs of thread-only replies in the window. WithoutReplies uses
 // their rows to skip those replies.
-func (w Window) RunRanges(id ConversationID) []row.Range {
+func (w PageWindow) RunRanges(id ConversationID) []row.Range {
 	runsUpTo := func(seq uint64, n int) row.Range {
 		return row.Range{Table: runTable, Eq: int64(id), To: int64(seq), Desc: true, Limit: n}
 	}
@@ -103,20 +105,20 @@ func (w Window) RunRanges(id ConversationID) []row.Range {
 
 // WithoutReplies returns the sequence numbers of the window's top-level messages, given the rows of RunRanges. They are
 // in descending order if Last is set.
-func (w Window) WithoutReplies(rows []row.Row) (seqs []uint64) {
-	runs := make([]run, len(rows))
+func (w PageWindow) WithoutReplies(rows []row.Row) (seqs []uint64) {
+	runs := make([]threadOnlyRun, len(rows))
 	for i, r := range rows {
-		runs[i] = run{uint64(r.Values[1].Int), uint64(r.Values[2].Int)}
+		runs[i] = threadOnlyRun{uint64(r.Values[1].Int), uint64(r.Values[2].Int)}
 	}
-	slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.first, b.first) })
+	slices.SortFunc(runs, func(a, b threadOnlyRun) int { return cmp.Compare(a.first, b.first) })
 	seq := w.From
 	if w.Last {
 		seq = w.To
 	}
 	for w.From <= seq && seq <= w.To && len(seqs) < w.Limit {
-		passed := run{seq, seq}
+		passed := threadOnlyRun{seq, seq}
 		if i, _ := slices.BinarySearchFunc(
-			runs, seq, func(r run, seq uint64) int { return cmp.Compare(r.last, seq) },
+			runs, seq, func(r threadOnlyRun, seq uint64) int { return cmp.Compare(r.last, seq) },
 		); i < len(runs) && runs[i].first <= seq {
 			passed = runs[i]
 		} else {
@@ -186,7 +188,7 @@ func (s *State) loadActive(v []row.Value) error {
 			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages",
 				v[1].Str, c.id, c.last)
 		}
-		a.runs = append(a.runs, run{before + distance, before + distance + more})
+		a.runs = append(a.runs, threadOnlyRun{before + distance, before + distance + more})
 		before += distance + more
 	}
 	if err := r.end(); err != nil {

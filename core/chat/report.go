@@ -87,7 +87,7 @@ func (s *State) fileReport(x execution, c ReportMessage) {
 		x.out.Result = Result{Code: TooManyReports, Label: fmt.Sprint("reports=", s.sizes.Reports)}
 		return
 	default:
-		if s.reportOn(msg.Conversation, msg.Seq) == nil && (x.at.Level < SafeDefaults || s.hasAdminBesides(msg.Author)) {
+		if s.reportOn(msg.Conversation, msg.Seq) == nil && (x.at.Level < Level13 || s.hasAdminBesides(msg.Author)) {
 			s.notifyAdmins(x.at, reportedNotice, x.out)
 		}
 		r := &report{x.at.Index, msg.Conversation, msg.Seq, msg.Index, msg.Author, by, x.at.Date, strings.Clone(c.Reason)}
@@ -127,7 +127,7 @@ func refuseReason(reason string) Code {
 }
 
 // DismissReport closes all reports on a message without removing it. In.ID identifies the conversation.
-// Operators may submit it from feature level SafeDefaults on.
+// Operators may submit it from feature level 13 on.
 type DismissReport struct {
 	In  Where
 	Seq uint64
@@ -186,7 +186,7 @@ func (r *report) isShownTo(viewer UID) bool { return viewer == 0 || viewer != r.
 
 // isHandledBy reports whether an account may close the report under the rules of a feature level. r may be nil.
 func (r *report) isHandledBy(level uint8, a *account) bool {
-	return r != nil && a.admin && (level < SafeDefaults || r.isShownTo(a.uid))
+	return r != nil && a.admin && (level < Level13 || r.isShownTo(a.uid))
 }
 
 // isReportedIn reports whether a message of the account in this conversation has an open report.
@@ -219,7 +219,7 @@ func (s *State) closeReports(closes func(*report) bool) {
 // eraseReportsOf closes the reports by and about an account that is being erased. An administrator cannot close a
 // report about themselves by erasing the reporter, so such a report loses only its reason.
 func (s *State) eraseReportsOf(x execution, a *account) {
-	isKept := func(r *report) bool { return x.at.Level >= SafeDefaults && !r.isShownTo(x.by()) }
+	isKept := func(r *report) bool { return x.at.Level >= Level13 && !r.isShownTo(x.by()) }
 	s.closeReports(func(r *report) bool { return r.author == a.uid || (r.by == a.uid && !isKept(r)) })
 	for _, r := range s.reports {
 		if r.by == a.uid {
@@ -236,7 +236,7 @@ type Report struct {
 	By      string
 	Date    int64
 	Reason  string
-	Text    string // the text that was reported; empty for a report from before feature level SafeDefaults
+	Text    string // the text that was reported; empty for a report from before feature level 13
 }
 
 // Reports returns up to limit open reports with IDs above after, oldest first, and whether there are more. viewer is an
@@ -283,7 +283,7 @@ var reportState = &table{
 	},
 }
 
-func (r *report) columns(c *columns) {
+func (r *report) columns(c *columnVisitor) {
 	numberColumn(c, "entry", &r.index)
 	numberColumn(c, "conversation", &r.conversation)
 	numberColumn(c, "seq", &r.seq)

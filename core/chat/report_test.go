@@ -45,7 +45,7 @@ func (w reportedAdmin) listed(name string) (text string) {
 
 // At every feature level, no read tells the subject of a report about it.
 func TestSubjectDoesNotSeeAReport(t *testing.T) {
-	for _, level := range []uint8{Oversight, SafeDefaults} {
+	for _, level := range []uint8{Level12, Level13} {
 		w := withReportedAdmin(t, level)
 		for name, want := range map[string]int{"bob": 0, "ada": 1} {
 			equal(t, name+" sees it", w.listed(name) != "", want == 1)
@@ -78,11 +78,11 @@ func TestSubjectCannotDestroyAReport(t *testing.T) {
 			w.refused(dev("bob"), SetRetention{Room: w.in.ID}, NotAllowed)
 		},
 	} {
-		w := withReportedAdmin(t, SafeDefaults)
+		w := withReportedAdmin(t, Level13)
 		attempt(w)
 		equal(t, name, w.listed("ada"), kept)
 	}
-	w := withReportedAdmin(t, SafeDefaults)
+	w := withReportedAdmin(t, Level13)
 	w.must(dev("bob"), EraseUser{"cy", w.uid("cy")})
 	equal(t, "erase the reporter", w.listed(""), "[cy (deleted): : a threat]")
 }
@@ -97,7 +97,7 @@ func TestClosingAReportErasesItsText(t *testing.T) {
 		"erase the author":   func(w reportedAdmin) { w.operated(EraseUser{"bob", w.uid("bob")}, OK) },
 		"erase the reporter": func(w reportedAdmin) { w.must(dev("ada"), EraseUser{"cy", w.uid("cy")}) },
 	} {
-		w := withReportedAdmin(t, SafeDefaults)
+		w := withReportedAdmin(t, Level13)
 		closeIt(w)
 		equal(t, name+": reports", w.listed(""), "")
 		equal(t, name+": texts", len(w.store.rows(reportTextTable)), 0)
@@ -107,7 +107,7 @@ func TestClosingAReportErasesItsText(t *testing.T) {
 
 // A second report keeps a text that has changed. An entry that stores no report has its copy of the text purged.
 func TestRepeatedReport(t *testing.T) {
-	w := withReportedAdmin(t, SafeDefaults)
+	w := withReportedAdmin(t, Level13)
 	w.report("a threat", OK)
 	equal(t, "last erasure after a repeat", w.s.LastErasure(), w.at.Index)
 	w.must(dev("bob"), Edit{w.in, w.seq, "worse"})
@@ -120,7 +120,7 @@ func TestRepeatedReport(t *testing.T) {
 
 // The only administrator gets no notice of a report about their own message.
 func TestSoleAdministratorIsNotToldOfAReport(t *testing.T) {
-	w := withReportedAdmin(t, SafeDefaults)
+	w := withReportedAdmin(t, Level13)
 	notices := w.summary("bob", Where{Name: WarningRoom}).Last
 	w.operated(SetRole{Name: "ada"}, OK)
 	w.seq = w.send("bob", "#ops", "another").Seq
@@ -130,11 +130,11 @@ func TestSoleAdministratorIsNotToldOfAReport(t *testing.T) {
 
 // Below the feature level, the leader is told to keep the subject's dismissal and removal out of the log.
 func TestSubjectIsStoppedBeforeSafeDefaults(t *testing.T) {
-	w := withReportedAdmin(t, Oversight)
+	w := withReportedAdmin(t, Level12)
 	for _, cmd := range []Command{DismissReport{w.in, w.seq}, RemoveMessage{w.in, w.seq}} {
-		equal(t, "subject", w.s.LevelToRefuse(w.uid("bob"), cmd, InviteHash{}), SafeDefaults)
-		equal(t, "other administrator", w.s.LevelToRefuse(w.uid("ada"), cmd, InviteHash{}), FirstLevel)
+		equal(t, "subject", w.s.LevelNeededToReject(w.uid("bob"), cmd, InviteHash{}), Level13)
+		equal(t, "other administrator", w.s.LevelNeededToReject(w.uid("ada"), cmd, InviteHash{}), FirstLevel)
 	}
-	equal(t, "operator's level", LevelOf(ByOperator{Command: DismissReport{}}), SafeDefaults)
+	equal(t, "operator's level", LevelOf(ByOperator{Command: DismissReport{}}), Level13)
 	w.must(dev("bob"), DismissReport{w.in, w.seq})
 }

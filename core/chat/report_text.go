@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// From feature level SafeDefaults on, a report keeps the text that was reported, so that the author cannot destroy the
+// From feature level 13 on, a report keeps the text that was reported, so that the author cannot destroy the
 // evidence by editing or deleting the message. Apply cannot read the text, so the leader adds it to the entry
 // (Evidence.Text). The copy is erased when the report is closed.
 
@@ -31,7 +31,7 @@ func (r *reader) evidenceText() string {
 // NeedsText reports whether the leader must pass the current text of a command's message as Evidence.Text.
 func (s *State) NeedsText(cmd Command) bool {
 	_, reports := cmd.(ReportMessage)
-	return reports && s.level >= SafeDefaults
+	return reports && s.level >= Level13
 }
 
 // reportText is the text of a message at the time of a report.
@@ -43,7 +43,7 @@ type reportText struct {
 func (t reportText) key() rowKey  { return rowKey{t.report} }
 func (t reportText) row() row.Row { return rowOf(reportTextTable, &t) }
 
-func (t *reportText) columns(c *columns) {
+func (t *reportText) columns(c *columnVisitor) {
 	numberColumn(c, "report", &t.report)
 	c.text("text", &t.text)
 }
@@ -69,7 +69,7 @@ var reportTextTable = &row.Table{
 	Name: "report_text", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(reportText)),
 }
 
-var reportTextState = unownedRowSetTable(reportTextTable, SafeDefaults,
+var reportTextState = unownedRowSetTable(reportTextTable, Level13,
 	func(s *State) *rowSet[reportText] { return &s.reportTexts },
 	validatingDecoder(func(s *State, t reportText) bool {
 		return t.text != "" && lookup(s.reports, t.report, compareReport) != nil

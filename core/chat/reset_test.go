@@ -34,7 +34,7 @@ func TestResetLinkWorksOnce(t *testing.T) {
 	_, hash, _, _ := w.s.Credential("cat")
 	equal(t, "password", hash, "chosen")
 	equal(t, "logged in", w.s.Whoami(dev("phone")).Name, "cat")
-	equal(t, "the old device is told", w.s.EndedBy(dev("cat"), w.at.Time), "a password reset")
+	equal(t, "the old device is told", w.s.SignedOutBy(dev("cat"), w.at.Time), "a password reset")
 	equal(t, "the second use", w.useReset("thief", resetCode), NoSuchReset)
 }
 
@@ -71,7 +71,7 @@ func TestSalvagedResetLink(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		w := linked(t)
 		role := flagRow(rolePrefix, w.uid("bob"), true)
-		rows, _ := Sound(Remains{Applied: w.at.Index, Rows: slices.DeleteFunc(w.store.hot(), func(r row.Row) bool {
+		rows, _ := Salvage(SurvivingRows{Applied: w.at.Index, Rows: slices.DeleteFunc(w.store.hot(), func(r row.Row) bool {
 			return lost && sameRow(r, role)
 		})})
 		if err := w.s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {

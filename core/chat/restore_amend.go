@@ -10,7 +10,7 @@ import (
 // served. restore_compare.go decides what they contain. Most are operators' commands, and AmendRestore does what no
 // operator can.
 //
-// A backup can be older than feature level SafeDefaults. AmendRestore therefore writes only rows that are valid at the
+// A backup can be older than feature level 13. AmendRestore therefore writes only rows that are valid at the
 // state's own level, and such a restore compacts its entries away, so that the previous release can open the result.
 
 // AmendRestore changes the state that a cluster was restored with. No running server proposes it. It does nothing if
@@ -49,7 +49,7 @@ const revokedPassword = "$revoked$"
 const signedOutByRestore = "a restore, because this device was signed out after the backup"
 
 func (AmendRestore) info() Info {
-	return Info{Kind: 79, Name: "amendrestore", Level: SafeDefaults, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 79, Name: "amendrestore", Level: Level13, From: FromLeader, Rate: Unlimited}
 }
 
 func (c AmendRestore) appendTo(b []byte) []byte {
@@ -89,8 +89,8 @@ func (c AmendRestore) apply(s *State, x execution) {
 			s.eraseThrough(x.at, t, c.Number, x.out)
 		}
 	case amendPause:
-		cause := Pause(min(c.Number, uint64(PausedByDeparture)))
-		if s.HasToken(c.Account) && cause != 0 && s.level >= SafeDefaults {
+		cause := PauseReason(min(c.Number, uint64(PausedByDeparture)))
+		if s.HasToken(c.Account) && cause != 0 && s.level >= Level13 {
 			s.pause(x, s.program(c.Account), cause)
 		}
 	case amendHook:
@@ -204,7 +204,7 @@ func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestoreP
 }
 
 // Keep adds the commands that repeat a later change, and reports whether all of them succeed.
-func (p *RestorePlan) Keep(change LaterChange) bool {
+func (p *RestorePlan) Keep(change PostBackupChange) bool {
 	succeeded := true
 	for _, cmd := range change.commands {
 		succeeded = p.add(cmd) && succeeded
@@ -240,7 +240,7 @@ func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 }
 
 func (p *RestorePlan) add(cmd Command) bool {
-	if OperatorMay(cmd) {
+	if IsOperatorCommand(cmd) {
 		cmd = ByOperator{Seq: p.state.operatorSeq + 1, Command: cmd, Date: p.at.Date}
 	}
 	p.Commands = append(p.Commands, cmd)

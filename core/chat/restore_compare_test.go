@@ -30,7 +30,7 @@ func (w *world) history() History {
 	}}
 }
 
-func (w *world) compareWith(later *world, shared uint64) Aftermath {
+func (w *world) compareWith(later *world, shared uint64) HistoryDiff {
 	w.t.Helper()
 	found, err := CompareHistories(w.history(), later.history(), shared)
 	if err != nil {
@@ -40,7 +40,7 @@ func (w *world) compareWith(later *world, shared uint64) Aftermath {
 }
 
 // repeat applies the changes that keeps selects as a restore does, through their encoding.
-func (w *world) repeat(changes []LaterChange, keeps func(LaterKind) bool) {
+func (w *world) repeat(changes []PostBackupChange, keeps func(PostBackupKind) bool) {
 	w.t.Helper()
 	plan := NewRestorePlan(w.reload(), w.at.Index, w.at.Time, w.at.Date)
 	for _, c := range changes {
@@ -58,9 +58,9 @@ func (w *world) repeat(changes []LaterChange, keeps func(LaterKind) bool) {
 	w.s = w.reload()
 }
 
-func everyKind(LaterKind) bool { return true }
+func everyKind(PostBackupKind) bool { return true }
 
-func describeChanges(changes []LaterChange) string {
+func describeChanges(changes []PostBackupChange) string {
 	names := strings.Fields(`- hold sign-out password unlink factors address links invite demotion guest removal suspension
 		departure token pause hook-pause hook-end setting retention revisions expiry room deletion erasure`)
 	var list []string
@@ -88,11 +88,11 @@ func TestRestoreKeepsWhatWasRevoked(t *testing.T) {
 			"token digest", "webhook scheduled invite address"},
 		{"webhook", NewestLevel, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
 			"hook-pause alerts", "bot scheduled invite address"},
-		{"webhook before the upgrade", Oversight, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
+		{"webhook before the upgrade", Level12, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
 			"hook-end alerts", "bot scheduled invite address"},
 		{"invite", NewestLevel, func(w *leaver) { w.operateAll(RevokeInvite{InviteHash{4}}) },
 			"invite 04000000", "webhook bot scheduled address"},
-		{"forced password after the upgrade", Oversight, func(w *leaver) {
+		{"forced password after the upgrade", Level12, func(w *leaver) {
 			w.internal(Raise{Level: NewestLevel})
 			w.at.Level = NewestLevel
 			w.operateAll(SetPassword{Name: "lea", Hash: "new"})
@@ -173,7 +173,7 @@ func TestRestoreCanUndoErasures(t *testing.T) {
 	w.operateAll(DeleteRoom{w.board.ID, "#board"}, EraseUser{"bob", bob})
 	changes := restored.compareWith(w.world, restored.at.Index).Changes
 	equal(t, "changes", describeChanges(changes), "departure bob, room #board, erasure bob")
-	restored.repeat(changes, func(k LaterKind) bool { return !k.IsErasure() })
+	restored.repeat(changes, func(k PostBackupKind) bool { return !k.IsErasure() })
 	equal(t, "bob is erased", restored.s.IsErased(bob), false)
 	equal(t, "bob is suspended", restored.s.byUID(bob).suspended, true)
 	equal(t, "the webhook posts", restored.posts(hookHash), true)
@@ -211,7 +211,7 @@ func TestRestoreFindsARollbackBetweenTheHistories(t *testing.T) {
 
 // Whatever happens after a backup, the restored cluster grants nothing and shows nothing that the later one doesn't.
 func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
-	seen := map[LaterKind]bool{}
+	seen := map[PostBackupKind]bool{}
 	for seed := range uint64(60) {
 		g := newGenerator(t, seeded(seed), true)
 		g.steps(120)
@@ -228,8 +228,8 @@ func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
 			t.Fatalf("seed %d: after repeating %s:\n%s", seed, describeChanges(changes), problem)
 		}
 	}
-	for _, kind := range []LaterKind{LaterSignOut, LaterPassword, LaterRemoval, LaterRevisions, LaterErasure} {
-		equal(t, describeChanges([]LaterChange{{Kind: kind}})+" occurs", seen[kind], true)
+	for _, kind := range []PostBackupKind{PostBackupSignOut, PostBackupPassword, PostBackupRemoval, PostBackupRevisions, PostBackupErasure} {
+		equal(t, describeChanges([]PostBackupChange{{Kind: kind}})+" occurs", seen[kind], true)
 	}
 }
 

@@ -43,8 +43,8 @@ func (scan RowScan) ConfirmsRestoreAfter(index uint64) (isConfirmed bool, err er
 
 // compareConversations finds the deleted rooms, and the messages that a changed retention period has erased. A period
 // that the backup already has needs no choice, because it applies again when the cluster starts.
-func (c *comparison) compareConversations() {
-	expiry := LaterChange{Kind: LaterExpiry}
+func (c *historyComparison) compareConversations() {
+	expiry := PostBackupChange{Kind: PostBackupExpiry}
 	var commands []Command
 	for _, after := range c.later.erasure.conversations {
 		before := c.old.threadOf(after.id)
@@ -56,7 +56,7 @@ func (c *comparison) compareConversations() {
 		isSamePeriod := c.old.effectiveRetention(r) == c.later.effectiveRetention(c.later.roomByID(after.id))
 		if after.erasedPart().deleted {
 			if r != nil && !r.isDeleted() {
-				c.note(LaterChange{Kind: LaterRoomDeletion, Name: r.name, Count: int(before.kept())},
+				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Count: int(before.kept())},
 					DeleteRoom{after.id, r.name})
 			}
 		} else if !isSamePeriod && !c.hasDiverged && before.keeps(through) && !r.isBeingImported() {
@@ -67,8 +67,8 @@ func (c *comparison) compareConversations() {
 	c.note(expiry, commands...)
 }
 
-// laterRevision is an edit or a deletion of a message that the backup has.
-type laterRevision struct {
+// postBackupRevision is an edit or a deletion of a message that the backup has.
+type postBackupRevision struct {
 	body      string // empty for a deletion
 	moderator UID
 	restored  Evidence // the message as the backup has it
@@ -77,8 +77,8 @@ type laterRevision struct {
 }
 
 // compareMessages finds the messages that were edited or deleted, and counts the new ones.
-func (c *comparison) compareMessages(restored, later RowScan) error {
-	revisions := map[uint64]*laterRevision{} // by the message's log index
+func (c *historyComparison) compareMessages(restored, later RowScan) error {
+	revisions := map[uint64]*postBackupRevision{} // by the message's log index
 	err := later(func(r row.Row) error {
 		c.takeLaterRow(r, revisions)
 		return nil
@@ -103,15 +103,15 @@ func (c *comparison) compareMessages(restored, later RowScan) error {
 				Evidence: string(AppendEvidence(nil, rev.restored))})
 		}
 	}
-	c.note(LaterChange{Kind: LaterRevisions, Count: len(commands)}, commands...)
+	c.note(PostBackupChange{Kind: PostBackupRevisions, Count: len(commands)}, commands...)
 	return nil
 }
 
-func (c *comparison) takeLaterRow(r row.Row, revisions map[uint64]*laterRevision) {
-	revisionOf := func(message row.Value) *laterRevision {
+func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBackupRevision) {
+	revisionOf := func(message row.Value) *postBackupRevision {
 		index := uint64(message.Int)
 		if revisions[index] == nil {
-			revisions[index] = new(laterRevision)
+			revisions[index] = new(postBackupRevision)
 		}
 		return revisions[index]
 	}
@@ -133,7 +133,7 @@ func (c *comparison) takeLaterRow(r row.Row, revisions map[uint64]*laterRevision
 	}
 }
 
-func takeRestoredRow(r row.Row, revisions map[uint64]*laterRevision) error {
+func takeRestoredRow(r row.Row, revisions map[uint64]*postBackupRevision) error {
 	v := r.Values
 	switch r.Table {
 	case messageTable:

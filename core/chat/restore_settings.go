@@ -12,7 +12,7 @@ import (
 // restrictiveSettings are the settings whose words go from the least to the most restrictive.
 var restrictiveSettings = []string{"registration", "second-factor"}
 
-func (c *comparison) compareSettings() {
+func (c *historyComparison) compareSettings() {
 	after := c.later.settings.options()
 	for i, o := range c.old.settings.options() {
 		if !slices.Contains(restrictiveSettings, o.name) {
@@ -21,19 +21,19 @@ func (c *comparison) compareSettings() {
 		was := o.describe().Value
 		set := Set{o.name, after[i].describe().Value}
 		if slices.Index(o.words, set.Value) > slices.Index(o.words, was) && c.old.level >= set.info().Level {
-			c.note(LaterChange{Kind: LaterSetting, Name: o.name, Was: was}, set)
+			c.note(PostBackupChange{Kind: PostBackupSetting, Name: o.name, OldValue: was}, set)
 		}
 	}
 }
 
-func (c *comparison) compareRetention() {
+func (c *historyComparison) compareRetention() {
 	isLonger := func(before, after *room) bool {
 		was := cmp.Or(*c.old.ownRetention(before), c.old.erasure.retention)
 		now := cmp.Or(*c.later.ownRetention(after), c.later.erasure.retention)
 		return was > 0 && (now <= 0 || now > was)
 	}
 	if isLonger(nil, nil) {
-		c.note(LaterChange{Kind: LaterRetention}, SetRetention{Cluster: true, Seconds: c.later.erasure.retention})
+		c.note(PostBackupChange{Kind: PostBackupRetention}, SetRetention{Cluster: true, Seconds: c.later.erasure.retention})
 	}
 	for _, before := range c.old.rooms.all {
 		after := c.later.roomByID(before.thread.id)
@@ -41,7 +41,7 @@ func (c *comparison) compareRetention() {
 			continue
 		}
 		if after.retention != before.retention && isLonger(before, after) {
-			c.note(LaterChange{Kind: LaterRetention, Room: before.name},
+			c.note(PostBackupChange{Kind: PostBackupRetention, Room: before.name},
 				SetRetention{Room: before.thread.id, Seconds: after.retention})
 		}
 	}

@@ -16,7 +16,7 @@ func TestConfirmRestore(t *testing.T) {
 	s := w.reload()
 	equal(t, "inherited afterwards", s.Domain().Inherited(old.Since), false)
 	equal(t, "certificate", s.Domain().Certificate(testDomain).Chain, "chain")
-	equal(t, "place", s.Bucket().Place(), old.Place())
+	equal(t, "place", s.Bucket().FolderURL(), old.FolderURL())
 	equal(t, "epoch", s.Bucket().Epoch, 2)
 
 	confirmed := s.Bucket()

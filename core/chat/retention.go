@@ -61,7 +61,7 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= SafeDefaults && s.shortensReported(x.by(), r, c.Seconds) {
+	if x.at.Level >= Level13 && s.shortensReported(x.by(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -169,8 +169,8 @@ func (s *State) ShortestRetentionSec() int64 {
 	return shortest
 }
 
-// Aging describes a conversation whose oldest messages may have expired.
-type Aging struct {
+// RetentionCandidate describes a conversation whose oldest messages may have expired.
+type RetentionCandidate struct {
 	Conversation ConversationID
 	Last         uint64 // the last sequence number to consider
 	Cutoff       int64  // messages sent up to this cluster time have expired
@@ -179,14 +179,14 @@ type Aging struct {
 
 // Aging lists the conversations in which the leader should look for expired messages: those that have a retention
 // period and unerased messages. The cutoffs are relative to cluster time now.
-func (s *State) Aging(now int64) []Aging { return s.agingWith(now, s.effectiveRetention) }
+func (s *State) Aging(now int64) []RetentionCandidate { return s.agingWith(now, s.effectiveRetention) }
 
 // agingWith is like Aging, but takes each room's retention period from a function, so that a change can be previewed.
 // It passes nil to that function for direct conversations.
-func (s *State) agingWith(now int64, retention func(*room) int64) (list []Aging) {
+func (s *State) agingWith(now int64, retention func(*room) int64) (list []RetentionCandidate) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
-			list = append(list, Aging{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
+			list = append(list, RetentionCandidate{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
 		}
 	}
 	for _, c := range s.conversations {
@@ -294,6 +294,6 @@ func (s *State) loadRetention(v []row.Value) error {
 func (m *mender) retentions(rows []row.Row) {
 	salvagedAtTeams((*State).loadRetention)(m, rows)
 	if m.s.putRetention(nil, 0) {
-		m.reportLoss(Lost{What: LostRetention})
+		m.reportLoss(LostData{Kind: LostRetention})
 	}
 }

@@ -18,8 +18,8 @@ type AgeImports struct {
 // maxDateMs is a date in the year 33658. Adding cluster time to an earlier date cannot overflow.
 const maxDateMs = 1e15
 
-// calendar maps cluster time to a date. It is zero while the age of imported messages is measured from their import.
-type calendar struct{ dateMs, time int64 }
+// dateMapping maps cluster time to a date. It is zero while the age of imported messages is measured from their import.
+type dateMapping struct{ dateMs, time int64 }
 
 func (AgeImports) info() Info {
 	return Info{Kind: 165, Name: "ageimports", Level: Upkeep, From: FromOperators, Rate: Unlimited,
@@ -42,9 +42,9 @@ func (c AgeImports) apply(s *State, x execution) {
 		x.out.Result.Code = BadRetention
 		return
 	}
-	s.erasure.calendar = calendar{}
+	s.erasure.calendar = dateMapping{}
 	if c.DateMs != 0 {
-		s.erasure.calendar = calendar{c.DateMs, x.at.Time}
+		s.erasure.calendar = dateMapping{c.DateMs, x.at.Time}
 	}
 	s.touchRow(calendarTable, rowKey{})
 	x.out.RetentionChanged = true
@@ -67,20 +67,20 @@ func (s *State) leadingImportedCount(id ConversationID) uint64 {
 	return 0
 }
 
-// WithImports extends the retention candidates that Aging(now) returned with a ByDate entry for each conversation that
+// AddImportCandidates extends the retention candidates that Aging(now) returned with a ByDate entry for each conversation that
 // has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
-func (s *State) WithImports(list []Aging, now, dateMs int64) []Aging {
+func (s *State) AddImportCandidates(list []RetentionCandidate, now, dateMs int64) []RetentionCandidate {
 	for _, a := range list {
 		if last := s.leadingImportedCount(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
 			list = append(list,
-				Aging{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
+				RetentionCandidate{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
 		}
 	}
 	return list
 }
 
-// CountWithImports is like CountExpiries, but also handles imported messages that have expired by their original dates.
-func (s *State) CountWithImports(p *Preview, byTime, byDate []Expiry) {
+// CountExpiriesWithImports is like CountExpiries, but also handles imported messages that have expired by their original dates.
+func (s *State) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry) {
 	both := append([]Expiry(nil), byTime...)
 	place := map[ConversationID]int{}
 	for i, e := range both {
@@ -150,6 +150,6 @@ func (s *State) loadCalendar(v []row.Value) error {
 	if v[0].Int != 0 || v[1].Int <= 0 || v[1].Int > maxDateMs {
 		return fmt.Errorf("row %d of the calendar cannot have the date %d", v[0].Int, v[1].Int)
 	}
-	s.erasure.calendar = calendar{v[1].Int, v[2].Int}
+	s.erasure.calendar = dateMapping{v[1].Int, v[2].Int}
 	return nil
 }

@@ -10,14 +10,14 @@ import (
 // scheduled a message, created a webhook, an invite or a bot, or added an email address. The same is true of a
 // colleague who leaves.
 //
-// The state does not record which device created what, so from feature level SafeDefaults on, a revocation covers the
+// The state does not record which device created what, so from feature level 13 on, a revocation covers the
 // whole account. It prefers steps that can be undone: scheduled messages are held (scheduled_hold.go), and bots and
 // webhooks are paused (program_pause.go). Whoever knows that a change is routine opts out with Keep.
 //
 // These rules depend on the state's level instead of the entry's. An entry from before the raise can be applied after
 // it, and what that entry failed to revoke would never be revoked.
 
-// Keep is the set of things that a revocation leaves in place. A non-empty set requires feature level SafeDefaults.
+// Keep is the set of things that a revocation leaves in place. A non-empty set requires feature level 13.
 type Keep uint8
 
 const (
@@ -33,7 +33,7 @@ const (
 // level returns the feature level of a command that has this set, and otherwise requires the given level.
 func (k Keep) level(otherwise uint8) uint8 {
 	if k != 0 {
-		return SafeDefaults
+		return Level13
 	}
 	return otherwise
 }
@@ -53,7 +53,7 @@ func (k Keep) auditSuffix() string {
 
 // revokeCreated stops what a thief may have created with an account whose password, token or devices are being revoked.
 func (s *State) revokeCreated(x execution, a *account, keep Keep) {
-	if s.level < SafeDefaults {
+	if s.level < Level13 {
 		return
 	}
 	if keep&KeepCreated == 0 {
@@ -73,7 +73,7 @@ const maxNamedPrograms = 20
 // endHeldTokens stops the bots and webhooks of a user who was deleted or removed by the identity provider. The bots
 // lose their tokens. The webhooks are paused, so that someone can take them over.
 func (s *State) endHeldTokens(x execution, a *account) {
-	if s.level < SafeDefaults {
+	if s.level < Level13 {
 		return
 	}
 	var bots []string

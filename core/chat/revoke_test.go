@@ -189,10 +189,10 @@ func TestRaisePausesAbandonedTokens(t *testing.T) {
 		"":            func(w *leaver) { w.operateAll(DeleteUser{Name: "lea", UID: w.lea}) },
 		"bot":         func(w *leaver) { w.inRoom("lea", "#board", LeaveRoom) },
 	} {
-		w := withLeaver(t, Oversight)
+		w := withLeaver(t, Level12)
 		before(w)
-		w.at.Level = SafeDefaults
-		w.internal(Raise{Level: SafeDefaults})
+		w.at.Level = Level13
+		w.internal(Raise{Level: Level13})
 		equal(t, "working", strings.TrimSpace(strings.TrimSuffix(w.working(), "scheduled invite address")), want)
 		equal(t, "announced", strings.Contains(w.deliverNotices(), "is paused"), want != "webhook bot")
 	}
@@ -201,7 +201,7 @@ func TestRaisePausesAbandonedTokens(t *testing.T) {
 // An entry from before the raise that is applied after it still revokes everything.
 func TestLateEntryRevokes(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
-	w.at.Level = Oversight
+	w.at.Level = Level12
 	w.operated(SetPassword{Name: "lea", Hash: "new"}, OK)
 	equal(t, "working", w.working(), "")
 }
@@ -235,16 +235,16 @@ func TestSecondFactorsAndOtherDevices(t *testing.T) {
 
 // A setting counts as chosen only once it has been set at the new level, whatever its value.
 func TestChosenSettings(t *testing.T) {
-	w := withLeaver(t, Oversight)
+	w := withLeaver(t, Level12)
 	w.operated(Set{"registration", "open"}, OK)
-	w.at.Level = SafeDefaults
-	w.internal(Raise{Level: SafeDefaults})
+	w.at.Level = Level13
+	w.internal(Raise{Level: Level13})
 	w.operated(Set{"backup-every", "never"}, BadSetting)
-	equal(t, "before", w.s.Chosen("registration") || w.s.Chosen("backup-every"), false)
+	equal(t, "before", w.s.IsExplicitlySet("registration") || w.s.IsExplicitlySet("backup-every"), false)
 	w.operated(Set{"registration", "open"}, OK)
 	w.s = w.reload()
-	equal(t, "registration", w.s.Chosen("registration"), true)
-	equal(t, "backups", w.s.Chosen("backup-every"), false)
+	equal(t, "registration", w.s.IsExplicitlySet("registration"), true)
+	equal(t, "backups", w.s.IsExplicitlySet("backup-every"), false)
 }
 
 // A reset link removes the passkeys, with which a thief could sign in again without the new password.

@@ -164,7 +164,7 @@ func (c ChangeRoom) info() Info {
 		Kind: 15, Name: "changeroom", Level: Rooms, From: FromAccounts, Rate: Writing,
 		Bytes: len(c.Topic), In: c.Room, Quiet: c.Op != SetTopic, // ArchiveRoom also reaches all members, but only once
 	}
-	if !c.Op.Known() {
+	if !c.Op.IsValid() {
 		info.From = 0 // reject it before the log, because no replica could decode it
 	}
 	return info
@@ -178,7 +178,7 @@ func (c ChangeRoom) appendTo(b []byte) []byte {
 func (ChangeRoom) decode(r *reader) Command {
 	c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(),
 		Private: r.flag(), Owner: r.flag()}
-	if !c.Op.Known() {
+	if !c.Op.IsValid() {
 		r.fail(errKind)
 	}
 	return c
@@ -202,8 +202,8 @@ const (
 	SetMemberRole
 )
 
-// Known reports whether op is a valid operation.
-func (op RoomOp) Known() bool { return CreateRoom <= op && op <= SetMemberRole }
+// IsValid reports whether op is a valid operation.
+func (op RoomOp) IsValid() bool { return CreateRoom <= op && op <= SetMemberRole }
 
 func (op RoomOp) needsManager() bool {
 	return op == SetTopic || op == ArchiveRoom || op == RemoveMember || op == SetMemberRole

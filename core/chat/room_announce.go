@@ -6,14 +6,14 @@ import "slices"
 // members need to know who can read their messages. An entry writes at most one message, so commands that remove
 // memberships in many rooms post no notices.
 //
-// From feature level SafeDefaults on, a public room posts a notice when a bot joins it uninvited. A bot could otherwise
+// From feature level 13 on, a public room posts a notice when a bot joins it uninvited. A bot could otherwise
 // join, read the history and leave without anyone noticing.
 
 // postMembershipNotice posts the notice for a membership change, if the command made one. It runs after the change, so
 // a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
 // notice's date.
 func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
-	isBotJoining := at.Level >= SafeDefaults && user == caller && user.program && !wasMember
+	isBotJoining := at.Level >= Level13 && user == caller && user.program && !wasMember
 	isAnnounced := at.Level >= Teams && (r.private || isBotJoining)
 	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
 		return
@@ -48,7 +48,7 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 // notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
 // Non-members are not charged, because a limit error would reveal the room. A bot pays for the notice about its join.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
-	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= SafeDefaults {
+	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= Level13 {
 		if r := s.room(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
 			return rowBytes
 		}

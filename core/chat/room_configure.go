@@ -26,8 +26,8 @@ const (
 	HideHistory                          // members can read only messages since they joined (the default)
 )
 
-// Known reports whether op is a valid operation.
-func (op ConfigureOp) Known() bool { return RenameRoom <= op && op <= HideHistory }
+// IsValid reports whether op is a valid operation.
+func (op ConfigureOp) IsValid() bool { return RenameRoom <= op && op <= HideHistory }
 
 func (c ConfigureRoom) info() Info {
 	info := Info{Kind: 28, Name: "configureroom", Level: Teams, From: FromAccounts, Rate: Writing, In: c.Room,
@@ -35,7 +35,7 @@ func (c ConfigureRoom) info() Info {
 	if !info.Quiet {
 		info.Bytes = len(noticeShared) + len(c.Name) // approximate size of the notice, for the daily limit
 	}
-	if !c.Op.Known() {
+	if !c.Op.IsValid() {
 		info.From = 0 // reject it before the log, because no replica could decode it
 	}
 	return info
@@ -47,7 +47,7 @@ func (c ConfigureRoom) appendTo(b []byte) []byte {
 
 func (ConfigureRoom) decode(r *reader) Command {
 	c := ConfigureRoom{Op: ConfigureOp(r.byte()), Room: r.where(), Name: r.text()}
-	if !c.Op.Known() {
+	if !c.Op.IsValid() {
 		r.fail(errKind)
 	}
 	return c

@@ -39,7 +39,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= SafeDefaults && s.isReportedIn(c.Room, x.by()) {
+	if x.at.Level >= Level13 && s.isReportedIn(c.Room, x.by()) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}

@@ -59,7 +59,7 @@ func (s *State) checkJoinLimits(at Stamp, r *room, caller, user *account) Result
 		switch {
 		case len(r.members) >= MaxMembers:
 			return Result{Code: RoomFull}
-		case len(user.rooms) >= MaxRoomsEach || s.rooms.memberships >= MaxMemberships:
+		case len(user.rooms) >= MaxRoomsPerAccount || s.rooms.memberships >= MaxMemberships:
 			return Result{Code: TooManyRooms}
 		}
 		return Result{}

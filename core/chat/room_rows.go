@@ -71,7 +71,7 @@ func (s *State) membershipAt(key rowKey) (row.Row, bool) {
 	return row.Row{}, false
 }
 
-func (r *room) columns(c *columns) {
+func (r *room) columns(c *columnVisitor) {
 	numberColumn(c, "id", &r.thread.id)
 	numberColumn(c, "last", &r.thread.last)
 	c.flag("private", &r.private)

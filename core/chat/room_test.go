@@ -31,7 +31,7 @@ func (w *world) raiseToRooms() {
 
 // stored reads a message as the leader does for evidence.
 func (w *world) stored(d DeviceID, in Where, seq uint64) *Message {
-	id := w.s.Locate(w.s.Whoami(d).UID, in, seq)
+	id := w.s.ConversationToRead(w.s.Whoami(d).UID, in, seq)
 	for _, r := range w.store {
 		if r.Table == messageTable && r.Values[1].Int == int64(id) && r.Values[2].Int == int64(seq) {
 			msg, _ := MessageOf(r)
@@ -90,7 +90,7 @@ func TestRoomLimits(t *testing.T) {
 	equal(t, "signup", do(MaxMembers, Signup{Name: "late"}).Result.Code, OK)
 	equal(t, "join", do(MaxMembers, ChangeRoom{Op: JoinRoom, Room: general}).Result.Code, RoomFull)
 	equal(t, "events", len(do(0, Send{To: General, Body: "hi"}).Events), MaxMembers)
-	for i := 1; i < MaxRoomsEach; i++ {
+	for i := 1; i < MaxRoomsPerAccount; i++ {
 		equal(t, "create", do(0, ChangeRoom{Op: CreateRoom, Room: Where{Name: fmt.Sprint("#", i)}}).Result.Code, OK)
 	}
 	equal(t, "one more", do(0, ChangeRoom{Op: CreateRoom, Room: Where{Name: "#x"}}).Result.Code, TooManyRooms)
@@ -295,11 +295,11 @@ func TestLoadRefusesBadRoomRows(t *testing.T) {
 // The memory that a million memberships take, and the time to load and check them: just joined, and with as many own
 // messages and mentions as are kept.
 func BenchmarkMillionMemberships(b *testing.B) {
-	for _, kept := range []int{0, KeptNumbers} {
+	for _, kept := range []int{0, MaxRememberedSeqs} {
 		b.Run(fmt.Sprint("kept=", kept), func(b *testing.B) {
 			s, do := crowd(MaxMembers)
 			before := heapBytes()
-			for i := 1; i < MaxRoomsEach; i++ {
+			for i := 1; i < MaxRoomsPerAccount; i++ {
 				in := Where{Name: fmt.Sprint("#", i)}
 				do(0, ChangeRoom{Op: CreateRoom, Room: in})
 				var seqs []uint64

@@ -30,15 +30,15 @@ const General = "#general"
 // The limits on rooms, edits and read markers. From feature level Teams on, the first four are only the defaults of
 // settings.
 const (
-	MaxMembers     = 1000      // per room
-	MaxMemberships = 1_000_000 // per cluster
-	MaxRooms       = 100_000   // per cluster, excluding archived rooms
-	MaxRoomsEach   = 1000      // memberships per account
-	MaxTopic       = 512       // bytes
-	RoomQueue      = 256       // room events are deferred once a feed has this many queued events
-	// KeptNumbers is how many of a user's own messages, and how many mentions, a read marker remembers by sequence
+	MaxMembers         = 1000      // per room
+	MaxMemberships     = 1_000_000 // per cluster
+	MaxRooms           = 100_000   // per cluster, excluding archived rooms
+	MaxRoomsPerAccount = 1000      // memberships per account
+	MaxTopic           = 512       // bytes
+	RoomQueue          = 256       // room events are deferred once a feed has this many queued events
+	// MaxRememberedSeqs is how many of a user's own messages, and how many mentions, a read marker remembers by sequence
 	// number.
-	KeptNumbers = 32
+	MaxRememberedSeqs = 32
 
 	EditWindowNs int64 = 24 * 3600 * second
 )

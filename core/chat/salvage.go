@@ -9,46 +9,46 @@ import (
 	"parley/core/row"
 )
 
-// Remains contains the intact rows of a corrupt store, in any order, and what else is known about that store.
-type Remains struct {
-	Settings Settings        // fallback if the stored settings are lost
-	Rows     []row.Row       // rows of the tables in Tables
-	Said     map[uint64]Said // messages that are still in the log, by log index
-	Applied  uint64          // the log index that the rows correspond to
-	Level    uint8           // the highest feature level in the log up to Applied
+// SurvivingRows contains the intact rows of a corrupt store, in any order, and what else is known about that store.
+type SurvivingRows struct {
+	Settings       Settings                 // fallback if the stored settings are lost
+	Rows           []row.Row                // rows of the tables in Tables
+	LoggedMessages map[uint64]LoggedMessage // messages that are still in the log, by log index
+	Applied        uint64                   // the log index that the rows correspond to
+	Level          uint8                    // the highest feature level in the log up to Applied
 }
 
-// Said is a message as it appears in the log.
-type Said struct {
+// LoggedMessage is a message as it appears in the log.
+type LoggedMessage struct {
 	Device     DeviceID
 	Send       Send
 	Time, Date int64
 }
 
-// SaidIn returns the message that a command sends, and whether it sends one.
-func SaidIn(cmd Command, dev DeviceID, time, date int64) (Said, bool) {
+// LoggedMessageOf returns the message that a command sends, and whether it sends one.
+func LoggedMessageOf(cmd Command, dev DeviceID, time, date int64) (LoggedMessage, bool) {
 	switch c := cmd.(type) {
 	case Send:
-		return Said{dev, c, time, date}, true
+		return LoggedMessage{dev, c, time, date}, true
 	case Post:
 		if c.Command != "" {
-			return SaidIn(c.Carried(), dev, time, c.Date)
+			return LoggedMessageOf(c.InnerCommand(), dev, time, c.Date)
 		}
-		return Said{dev, Send{Body: c.Body}, time, c.Date}, true
+		return LoggedMessage{dev, Send{Body: c.Body}, time, c.Date}, true
 	case ImportMessage:
 		// In an import update, Root and Quote count only imported messages, so they cannot serve as sequence numbers.
 		if c.Late.Update != 0 {
-			return Said{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
+			return LoggedMessage{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
 		}
-		return Said{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
+		return LoggedMessage{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
 			true
 	}
-	return Said{}, false
+	return LoggedMessage{}, false
 }
 
-// Lost describes data that could not be recovered from a corrupt store, although surviving rows refer to it.
-type Lost struct {
-	What         LostKind
+// LostData describes data that could not be recovered from a corrupt store, although surviving rows refer to it.
+type LostData struct {
+	Kind         LostKind
 	Account      string         // the affected account; for LostHookPause, the webhook's room and name
 	Conversation ConversationID // the affected conversation
 	Members      [2]string      // the members' names, or the room's name in the first element
@@ -80,8 +80,8 @@ const (
 	LostBackupKey    // the backup encryption key may be lost, so backups stop
 )
 
-func (l Lost) String() string {
-	switch l.What {
+func (l LostData) String() string {
+	switch l.Kind {
 	case LostSettings:
 		return "the cluster's settings: those it was made with are used"
 	case LostAccount:
@@ -118,10 +118,10 @@ func (l Lost) String() string {
 // lostBody is the placeholder text of a lost message.
 const lostBody = "[This message was lost: the server's disk was damaged.]"
 
-// Sound salvages a corrupt store. It returns a set of rows that loads successfully, sorted by table and key, and a list
+// Salvage salvages a corrupt store. It returns a set of rows that loads successfully, sorted by table and key, and a list
 // of what was lost. Valid rows are kept unchanged. Missing accounts, conversations and messages that other rows refer
 // to are replaced by placeholders, so that sequence numbers have no gaps. A feed is kept only if it is complete.
-func Sound(left Remains) ([]row.Row, []Lost) {
+func Salvage(left SurvivingRows) ([]row.Row, []LostData) {
 	m := newMender(left)
 	for _, t := range tables {
 		t.keepSound(m, m.rowsByTable[t.Table])
@@ -135,10 +135,10 @@ func Sound(left Remains) ([]row.Row, []Lost) {
 	return m.rows(), m.lost
 }
 
-// Reached returns a lower bound on the log index up to which rows were applied, for a store that has lost its applied
+// MinAppliedIndex returns a lower bound on the log index up to which rows were applied, for a store that has lost its applied
 // index. It relies on each message and each account having its own entry.
-func Reached(rows []row.Row) (at uint64) {
-	m := newMender(Remains{Rows: rows})
+func MinAppliedIndex(rows []row.Row) (at uint64) {
+	m := newMender(SurvivingRows{Rows: rows})
 	by := m.rowsByTable
 	for _, index := range slices.Sorted(maps.Keys(m.messageIndexes)) {
 		at = max(at, index)
@@ -173,7 +173,7 @@ func Reached(rows []row.Row) (at uint64) {
 
 // newMender prepares to salvage a corrupt store. It sorts the surviving rows by table, and collects what they show
 // about conversations.
-func newMender(left Remains) *mender {
+func newMender(left SurvivingRows) *mender {
 	m := &mender{s: New(left.Settings), remains: left, threads: map[ConversationID]*salvagedConversation{},
 		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessedIndexes: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, rowsByTable: map[*row.Table][]row.Row{}}
@@ -194,9 +194,9 @@ func newMender(left Remains) *mender {
 // mender rebuilds a valid state from the remains of a corrupt store.
 type mender struct {
 	s               *State
-	remains         Remains
+	remains         SurvivingRows
 	rowsByTable     map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
-	lost            []Lost
+	lost            []LostData
 	threads         map[ConversationID]*salvagedConversation
 	conversationIDs []ConversationID    // sorted keys of threads
 	messages        map[uint64]*Message // by log index
@@ -228,7 +228,7 @@ type salvagedConversation struct {
 	mayHaveReminder bool
 }
 
-func (m *mender) reportLoss(l Lost) { m.lost = append(m.lost, l) }
+func (m *mender) reportLoss(l LostData) { m.lost = append(m.lost, l) }
 
 func (m *mender) thread(id ConversationID) *salvagedConversation {
 	if m.threads[id] == nil {
@@ -317,7 +317,7 @@ func (m *mender) settings(rows []row.Row) {
 	_, rows = splitAdmin(rows)
 	rows, err := m.s.loadLevel(rows)
 	if err != nil || len(rows) == 0 || m.s.loadSettings(rows) != nil {
-		m.reportLoss(Lost{What: LostSettings})
+		m.reportLoss(LostData{Kind: LostSettings})
 	}
 	if m.remains.Level > m.s.Level() {
 		m.s.level = m.remains.Level
@@ -383,7 +383,7 @@ func (m *mender) conversation(id ConversationID, t *salvagedConversation) {
 			}
 		}
 	} else {
-		m.reportLoss(Lost{What: LostConversation, Conversation: id, Members: c.names()})
+		m.reportLoss(LostData{Kind: LostConversation, Conversation: id, Members: c.names()})
 	}
 	m.rebuildMessages(c, t)
 	m.s.addConversation(c)
@@ -477,7 +477,7 @@ func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
-	said, known := m.remains.Said[msg.Index]
+	said, known := m.remains.LoggedMessages[msg.Index]
 	isGuess := m.guessedIndexes[msg.Index]
 	if known && !isGuess {
 		msg.ReplyTo = said.Send.ReplyTo
@@ -503,7 +503,7 @@ func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next
 			}
 		}
 	}
-	m.reportLoss(Lost{What: LostMessage, Conversation: c.id, Members: c.names(), Seq: msg.Seq, Date: msg.Date})
+	m.reportLoss(LostData{Kind: LostMessage, Conversation: c.id, Members: c.names(), Seq: msg.Seq, Date: msg.Date})
 	msg.Author = c.members[0].uid
 	msg.Body = lostBody
 	msg.ReplyTo = 0

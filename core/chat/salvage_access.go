@@ -14,15 +14,15 @@ import (
 // not a valid key, so servers make no backups until an operator sets a key or turns encryption off.
 const UnconfirmedRecipient = "unconfirmed"
 
-// Gaps describes which rows a corrupt store may have lost.
-type Gaps struct {
+// SalvageGaps describes which rows a corrupt store may have lost.
+type SalvageGaps struct {
 	Tables  []*row.Table // the tables that may be incomplete
 	Rows    []row.Row    // the rows that survived
 	Applied uint64       // the log index that Rows correspond to
 }
 
-// restriction is a table whose lost rows would give accounts more access.
-type restriction struct {
+// restrictionTable is a table whose lost rows would give accounts more access.
+type restrictionTable struct {
 	table *row.Table
 	what  string // completes the phrase "may have lost"
 	// isPerAccount means that the table's key is an account, so a surviving row settles that account.
@@ -30,8 +30,8 @@ type restriction struct {
 	mayApply     func(*State, *account) bool
 }
 
-func restrictions() []restriction {
-	return []restriction{
+func restrictions() []restrictionTable {
+	return []restrictionTable{
 		{settingTable, "a suspension", false, func(*State, *account) bool { return true }},
 		{profileTable, "the guest role", true, func(_ *State, a *account) bool { return !a.admin }},
 		{factorTable, "its 2FA", true, func(_ *State, a *account) bool { return a.hasPassword() && !a.hasFactors() }},
@@ -53,9 +53,9 @@ func (a *account) hasPassword() bool { return !a.program && a.hash != "" && a.ha
 // FailClosed takes away the access that a salvaged state may grant only because rows were lost, and lists what it did.
 // It must run after the rest of the log has been applied, because it would make those commands fail. Like Apply, it
 // appends to out.
-func (s *State) FailClosed(at Stamp, gaps Gaps, out *Outcome) (lost []Lost) {
+func (s *State) FailClosed(at Stamp, gaps SalvageGaps, out *Outcome) (lost []LostData) {
 	x := execution{at: at, out: out}
-	if s.level >= SafeDefaults && gaps.has(pausedProgramTable) {
+	if s.level >= Level13 && gaps.has(pausedProgramTable) {
 		lost = s.pauseUnconfirmed(x)
 	}
 	if s.level >= Administrators {
@@ -64,19 +64,19 @@ func (s *State) FailClosed(at Stamp, gaps Gaps, out *Outcome) (lost []Lost) {
 	if s.level >= Administrators && gaps.has(settingTable) && !s.holdsNames() && !s.settings.OpenAuth {
 		s.settings.InviteOnly = true
 		s.change(settingRow(inviteOnlyName, 1))
-		lost = append(lost, Lost{What: LostRegistration})
+		lost = append(lost, LostData{Kind: LostRegistration})
 	}
 	if s.level >= Upkeep && gaps.has(backupRecipientText.table) && s.backupRecipient == "" {
 		backupRecipientText.set(s, at, UnconfirmedRecipient)
-		lost = append(lost, Lost{What: LostBackupKey})
+		lost = append(lost, LostData{Kind: LostBackupKey})
 	}
 	return lost
 }
 
-func (g Gaps) has(t *row.Table) bool { return slices.Contains(g.Tables, t) }
+func (g SalvageGaps) has(t *row.Table) bool { return slices.Contains(g.Tables, t) }
 
 // accountsIn returns the accounts that have a surviving row in a table whose key is an account.
-func (g Gaps) accountsIn(t *row.Table) map[UID]bool {
+func (g SalvageGaps) accountsIn(t *row.Table) map[UID]bool {
 	accounts := map[UID]bool{}
 	for _, r := range g.Rows {
 		if r.Table == t {
@@ -86,7 +86,7 @@ func (g Gaps) accountsIn(t *row.Table) map[UID]bool {
 	return accounts
 }
 
-func (s *State) suspendUnconfirmed(x execution, gaps Gaps) (lost []Lost) {
+func (s *State) suspendUnconfirmed(x execution, gaps SalvageGaps) (lost []LostData) {
 	doubts := map[UID]string{}
 	for _, r := range restrictions() {
 		if !gaps.has(r.table) {
@@ -109,20 +109,20 @@ func (s *State) suspendUnconfirmed(x execution, gaps Gaps) (lost []Lost) {
 	for _, a := range s.byKey {
 		if doubts[a.uid] != "" && !a.suspended {
 			Suspend{Name: a.name}.apply(s, x)
-			lost = append(lost, Lost{What: LostRestriction, Account: a.name, Restriction: doubts[a.uid]})
+			lost = append(lost, LostData{Kind: LostRestriction, Account: a.name, Restriction: doubts[a.uid]})
 		}
 	}
 	return lost
 }
 
-func (s *State) pauseUnconfirmed(x execution) (lost []Lost) {
+func (s *State) pauseUnconfirmed(x execution) (lost []LostData) {
 	for _, p := range s.programs.all {
 		switch {
 		case !p.hasToken() || s.pauseOf(p.account.uid) != 0:
 		case p.isHook():
-			lost = append(lost, Lost{What: LostHookPause, Account: s.hookArguments(p)})
+			lost = append(lost, LostData{Kind: LostHookPause, Account: s.hookArguments(p)})
 		default:
-			lost = append(lost, Lost{What: LostBotPause, Account: p.account.name})
+			lost = append(lost, LostData{Kind: LostBotPause, Account: p.account.name})
 		}
 	}
 	s.pauseWhere(x, PausedByRevocation, (*program).hasToken)

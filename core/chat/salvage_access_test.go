@@ -23,14 +23,14 @@ func restricted(t *testing.T) *world {
 }
 
 // salvage returns the state that is made of the store if a table has lost the rows that isLost selects.
-func (w *world) salvage(table *row.Table, isLost func(row.Row) bool) (*State, []Lost) {
+func (w *world) salvage(table *row.Table, isLost func(row.Row) bool) (*State, []LostData) {
 	left := slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == table && isLost(r) })
-	rows, _ := Sound(Remains{Settings: w.s.Settings(), Rows: left, Applied: w.at.Index, Level: w.at.Level})
+	rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Rows: left, Applied: w.at.Index, Level: w.at.Level})
 	s := New(Settings{})
 	if err := s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 		w.t.Fatalf("%v", err)
 	}
-	lost := s.FailClosed(w.at, Gaps{[]*row.Table{table}, left, w.at.Index}, &Outcome{})
+	lost := s.FailClosed(w.at, SalvageGaps{[]*row.Table{table}, left, w.at.Index}, &Outcome{})
 	if err := s.Check(); err != nil {
 		w.t.Fatalf("%v", err)
 	}
@@ -58,7 +58,7 @@ func TestSalvageSuspendsDoubtfulAccounts(t *testing.T) {
 		})
 		var names []string
 		for _, l := range lost {
-			if a := s.recipient(l.Account); l.What == LostRestriction && a.suspended && len(a.devices) == 0 {
+			if a := s.recipient(l.Account); l.Kind == LostRestriction && a.suspended && len(a.devices) == 0 {
 				names = append(names, l.Account)
 			}
 		}

@@ -1,6 +1,6 @@
 package chat
 
-// This file salvages accounts, feeds and devices. See Sound.
+// This file salvages accounts, feeds and devices. See Salvage.
 
 import (
 	"cmp"
@@ -54,7 +54,7 @@ func (m *mender) accountOrPlaceholder(uid UID) *account {
 	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.remains.Applied, uint64(uid)+1)}
 	a.key = fold(a.name)
 	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
-	m.reportLoss(Lost{What: LostAccount, Account: a.name})
+	m.reportLoss(LostData{Kind: LostAccount, Account: a.name})
 	return a
 }
 
@@ -106,7 +106,7 @@ func (m *mender) restartFeed(a *account, blocks map[uint64]row.Row) {
 	a.floor = n
 	a.tail = nil
 	m.brokenFeeds = append(m.brokenFeeds, a)
-	m.reportLoss(Lost{What: LostFeed, Account: a.name})
+	m.reportLoss(LostData{Kind: LostFeed, Account: a.name})
 }
 
 // devices salvages the devices of live accounts, and their leases.

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// This file salvages activities (see Sound). Only reactions, pins and followers are taken from the stored rows. Reply
+// This file salvages activities (see Salvage). Only reactions, pins and followers are taken from the stored rows. Reply
 // counts and reply indexes are rebuilt from the messages, so they are consistent with them.
 
 func (m *mender) learnActivity(r row.Row) {
@@ -51,7 +51,7 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.conversationIDs {
 		c := m.s.threadOf(id)
 		places := m.threads[id].places
-		runs := map[uint64]run{}
+		runs := map[uint64]threadOnlyRun{}
 		// orphans holds the thread summaries of root messages whose rows have been erased, by sequence number.
 		orphans := map[uint64]*activity{}
 		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
@@ -69,7 +69,7 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 				roots[root] = &activity{}
 			}
 			a := roots[root]
-			a.recordReply(msg, KeptNumbers)
+			a.recordReply(msg, MaxRememberedSeqs)
 			a.changed = max(a.changed, msg.Index)
 			m.cold = append(m.cold, replyRow(msg, a.replies))
 			m.s.markActive(c)

@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// This file salvages rooms. See Sound.
+// This file salvages rooms. See Salvage.
 
 func (m *mender) learnRoom(stored row.Row) {
 	r := roomOf(stored.Values)
@@ -51,7 +51,7 @@ func (m *mender) room(id ConversationID, t *salvagedConversation) {
 	if r == nil {
 		name := fmt.Sprintf("#lost-%d", id)
 		r = &room{name: name, key: name, private: true}
-		m.reportLoss(Lost{What: LostRoom, Conversation: id, Members: [2]string{name}})
+		m.reportLoss(LostData{Kind: LostRoom, Conversation: id, Members: [2]string{name}})
 	}
 	nobody := &account{name: r.name} // placeholder author for lost messages
 	c := conversation{id: id, last: t.last, members: [2]*account{nobody, nobody}}

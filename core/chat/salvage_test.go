@@ -32,7 +32,7 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 		all := w.store.all()
 		gone := map[string]bool{}
 		share := rapid.SampledFrom([]int{0, 1, 5, 50, 95}).Draw(t, "percent gone")
-		left := Remains{Settings: w.s.Settings(), Applied: w.at.Index}
+		left := SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index}
 		for _, r := range all {
 			if rapid.IntRange(0, 99).Draw(t, "row") < share {
 				gone[storeKey(r)] = true
@@ -41,14 +41,14 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 			}
 		}
 		if rapid.Bool().Draw(t, "the log is there") {
-			left.Said = said
+			left.LoggedMessages = said
 		}
 		if len(gone) > 0 && rapid.Bool().Draw(t, "nothing says how far it was applied") {
-			if left.Applied = Reached(left.Rows); left.Applied > w.at.Index {
+			if left.Applied = MinAppliedIndex(left.Rows); left.Applied > w.at.Index {
 				t.Fatalf("applied up to %d, and taken for %d", w.at.Index, left.Applied)
 			}
 		}
-		rows, lost := Sound(left)
+		rows, lost := Salvage(left)
 		for _, r := range rows { // the next entry may make an account, too, and messages
 			if (r.Table == accountTable && uint64(r.Values[0].Int) > left.Applied) ||
 				(r.Table == messageTable && uint64(r.Values[0].Int)>>placeBits > left.Applied) {
@@ -71,11 +71,11 @@ func soundRowsStand(rooms bool) func(*rapid.T) {
 func TestSoundKeepsConversationsApart(t *testing.T) {
 	w := newWorld(t)
 	w.signup("ada", "bob", "eve")
-	left := Remains{Settings: w.s.Settings(), Said: map[uint64]Said{}}
+	left := SurvivingRows{Settings: w.s.Settings(), LoggedMessages: map[uint64]LoggedMessage{}}
 	for _, cmd := range []Send{{To: "bob", Body: "one"}, {To: "eve", Body: "secret"}, {To: "bob", Body: "two"},
 		{To: "bob", Body: "three"}} {
 		w.must(dev("ada"), cmd)
-		left.Said[w.at.Index] = Said{Device: dev("ada"), Send: cmd, Date: -1}
+		left.LoggedMessages[w.at.Index] = LoggedMessage{Device: dev("ada"), Send: cmd, Date: -1}
 	}
 	w.flush()
 	left.Applied = w.at.Index
@@ -85,7 +85,7 @@ func TestSoundKeepsConversationsApart(t *testing.T) {
 			left.Rows = append(left.Rows, r)
 		}
 	}
-	rows, _ := Sound(left)
+	rows, _ := Salvage(left)
 	var bodies []string
 	for _, r := range stands(t, rows).sorted()[messageTable] {
 		msg, _ := MessageOf(r)
@@ -117,7 +117,7 @@ func TestSoundDropsRowsOfGuessedIndexes(t *testing.T) {
 			left = append(left, r)
 		}
 	}
-	rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index, Rows: left})
+	rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index, Rows: left})
 	salvaged := stands(t, rows)
 	isMisplaced := slices.ContainsFunc(salvaged.rows(messageTable), func(r row.Row) bool {
 		msg, _ := MessageOf(r)
@@ -141,12 +141,12 @@ func TestSoundDropsRowsOfGuessedIndexes(t *testing.T) {
 }
 
 // spoken is a world in which people have said something, and may leave.
-func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
+func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]LoggedMessage) {
 	w := newWorld(t, func(s *Settings) {
 		s.MultiLogin = rapid.Bool().Draw(t, "multi")
 		s.MaxQueue = rapid.SampledFrom([]int{3, 40, 100_000}).Draw(t, "queue")
 	})
-	said := map[uint64]Said{}
+	said := map[uint64]LoggedMessage{}
 	people := []string{"ada", "bob", "eve"}
 	w.signup(people...)
 	if rooms {
@@ -168,7 +168,7 @@ func spoken(t *rapid.T, leave, rooms bool) (*world, map[uint64]Said) {
 		default:
 			cmd := Send{To: to, Body: fmt.Sprint("word ", w.at.Index)}
 			if w.do(dev(from), cmd).Code == OK {
-				said[w.at.Index] = Said{Device: dev(from), Send: cmd, Time: w.at.Time, Date: w.at.Date}
+				said[w.at.Index] = LoggedMessage{Device: dev(from), Send: cmd, Time: w.at.Time, Date: w.at.Date}
 			}
 		}
 	}
@@ -295,13 +295,13 @@ func TestTheLogHasLostMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, said := spoken(t, false, false)
 		all := w.store.all()
-		left := Remains{Settings: w.s.Settings(), Applied: w.at.Index, Said: said}
+		left := SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index, LoggedMessages: said}
 		for _, r := range all {
 			if r.Table != messageTable {
 				left.Rows = append(left.Rows, r)
 			}
 		}
-		rows, lost := Sound(left)
+		rows, lost := Salvage(left)
 		for i, r := range all {
 			if i >= len(rows) || !same(r, rows[i]) {
 				t.Fatalf("%s is another; lost: %v", storeKey(r), lost)
@@ -318,8 +318,8 @@ func TestSoundFindsCarriedMessageInTheLog(t *testing.T) {
 	post := Post{Hash: botHash, Date: 7, Command: string(EncodeCommand(Send{To: "ada", Body: "deployed"}))}
 	w.operated(post, OK)
 	w.flush()
-	said, _ := SaidIn(post, DeviceID{}, w.at.Time, w.at.Date)
-	rows, lost := Sound(Remains{Applied: w.at.Index, Said: map[uint64]Said{w.at.Index: said},
+	said, _ := LoggedMessageOf(post, DeviceID{}, w.at.Time, w.at.Date)
+	rows, lost := Salvage(SurvivingRows{Applied: w.at.Index, LoggedMessages: map[uint64]LoggedMessage{w.at.Index: said},
 		Rows: slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == messageTable })})
 	equal(t, "losses", len(lost), 0)
 	equal(t, "the row is as it was",

@@ -25,7 +25,7 @@ const (
 	// Reminder without To is a personal reminder, which is delivered as a system message. With To, it is sent in its
 	// author's name.
 	Reminder
-	StatusEnd // clears the author's status
+	StatusExpiry // clears the author's status
 )
 
 // ScheduledState is the outcome of the last occurrence of a scheduled message or reminder. Scheduled.Due shows whether
@@ -108,7 +108,7 @@ const (
 )
 
 // Schedule creates a scheduled message, reminder or status expiry. Result.Seq is its ScheduledID, and Result.Date its
-// due time. A StatusEnd also sets the status to Body, and replaces the account's earlier StatusEnd.
+// due time. A StatusExpiry also sets the status to Body, and replaces the account's earlier StatusExpiry.
 type Schedule struct {
 	Kind   ScheduledKind
 	Due    int64  // Unix milliseconds of the first occurrence; see Repeat.Next
@@ -173,7 +173,7 @@ func (c Schedule) hasValidFieldsForKind() bool {
 	case c.Kind == Reminder:
 		return isPlain && (!hasTarget || (c.To != "" && !isAbout))
 	}
-	return c.Kind == StatusEnd && isPlain && !hasTarget && !isAbout
+	return c.Kind == StatusExpiry && isPlain && !hasTarget && !isAbout
 }
 
 func (c Schedule) apply(s *State, x execution) {
@@ -193,14 +193,14 @@ func (c Schedule) apply(s *State, x execution) {
 	if refusal.Code == OK {
 		refusal = l.resolveItem(x, &it)
 	}
-	if refusal.Code == OK && (c.Kind != StatusEnd || l.findStatusExpiry(a) == nil) {
+	if refusal.Code == OK && (c.Kind != StatusExpiry || l.findStatusExpiry(a) == nil) {
 		refusal = cmp.Or(l.checkItemLimits(a), l.checkByteLimit(a, len(c.Body)))
 	}
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return
 	}
-	if c.Kind == StatusEnd {
+	if c.Kind == StatusExpiry {
 		l.dropStatusEnd(a, x.out)
 		l.setStatus(a, it.Body)
 	}
@@ -311,7 +311,7 @@ func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *sche
 
 func (l Schedules) refuseText(it *scheduledItem) Result {
 	switch {
-	case it.Kind == StatusEnd && it.Body != "":
+	case it.Kind == StatusExpiry && it.Body != "":
 		return profile{status: it.Body}.refusal()
 	case !it.isOwnReminder():
 		return Result{Code: l.s.refuseBody(it.originalSend().Body)}
@@ -372,7 +372,7 @@ func (l Schedules) attachedFile(it *scheduledItem, id FileID) *file {
 
 func (l Schedules) findStatusExpiry(a *account) *scheduledItem {
 	due := l.agenda(a.uid).due
-	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusEnd }); i >= 0 {
+	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusExpiry }); i >= 0 {
 		return due[i]
 	}
 	return nil
@@ -452,7 +452,7 @@ func (c ChangeScheduled) apply(s *State, x execution) {
 
 func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Result {
 	changesText := c.Parts&ScheduledText != 0
-	fitsKind := !(changesText && it.Kind == StatusEnd) && (c.Files == "" || it.Kind == ScheduledMessage)
+	fitsKind := !(changesText && it.Kind == StatusExpiry) && (c.Files == "" || it.Kind == ScheduledMessage)
 	if c.Parts == 0 || c.Parts > ScheduledText|ScheduledTime || !fitsKind {
 		return Result{Code: BadSchedule}
 	}

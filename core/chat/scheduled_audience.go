@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 )
 
-// Scheduled messages and posts by bots and webhooks are sent unattended. From feature level Safeguards on, either
+// Scheduled messages and posts by bots and webhooks are sent unattended. From feature level 11 on, either
 // everyone whom they mention is notified as their settings allow, or a responsible user is told why not (see
 // docs/internals/rules/later.md).
 
@@ -19,7 +19,7 @@ const maxMissedReasons = 10
 // reportMissedMentions runs after a scheduled message has been sent, and tells the responsible users about mentions in
 // it that notified nobody.
 func (l Schedules) reportMissedMentions(at Stamp, it *scheduledItem, out *Outcome) {
-	if at.Level < Safeguards || it.isOwnReminder() {
+	if at.Level < Level11 || it.isOwnReminder() {
 		return
 	}
 	s := l.s
@@ -52,14 +52,14 @@ func (it *scheduledItem) mentionsAuthor(s *State, v view) bool {
 	if it.Kind != Reminder {
 		return Mentions(it.Body, v.viewer.name)
 	}
-	for name := range mentionedNames(it.Body, Safeguards) {
+	for name := range mentionedNames(it.Body, Level11) {
 		g := s.userGroups.findByKey(fold(name))
 		if fold(name) == v.viewer.key || (g != nil && g.members.has(uint64(it.account))) {
 			return true
 		}
 	}
-	reach := ReachOf(it.Body)
-	return v.room != nil && (reach == ReachesEveryone || (reach == ReachesOnline && v.viewer.holder() != nil))
+	reach := MentionScopeOf(it.Body)
+	return v.room != nil && (reach == ScopeEveryone || (reach == ScopeOnline && v.viewer.holder() != nil))
 }
 
 // missedInGroups returns the reasons why the user groups in the viewer's text do not reach all their members, as far as
@@ -67,7 +67,7 @@ func (it *scheduledItem) mentionsAuthor(s *State, v view) bool {
 func missedInGroups(s *State, v view, body string) (reasons []string) {
 	viewer := newUserGroupViewer(s, v.viewer.uid)
 	var seen []*userGroup
-	for name := range mentionedNames(body, Safeguards) {
+	for name := range mentionedNames(body, Level11) {
 		g := s.userGroups.findByKey(fold(name))
 		if g == nil || slices.Contains(seen, g) {
 			continue
@@ -93,7 +93,7 @@ func missedByName(s *State, v view, body string) (reasons []string) {
 	if v.room == nil || v.room.isGroup() {
 		return nil
 	}
-	for name := range mentionedNames(body, Safeguards) {
+	for name := range mentionedNames(body, Level11) {
 		_, wasDeleted := s.deleted[fold(name)]
 		switch a := s.seen(v.viewer, name); {
 		case a != nil && (a.suspended || v.room.member(a) == nil):
@@ -121,10 +121,10 @@ func formatMissedReasons(reasons []string) string {
 	return strings.Join(reasons, "; ")
 }
 
-// MissedByPost explains why the user groups in a bot's or webhook's text do not reach all their members in a
+// ExplainMissedMentions explains why the user groups in a bot's or webhook's text do not reach all their members in a
 // conversation, or returns "". It does not check account names, because integrations relay text that contains names
 // from other systems.
-func (s *State) MissedByPost(program UID, in ConversationID, body string) string {
+func (s *State) ExplainMissedMentions(program UID, in ConversationID, body string) string {
 	if v, found := s.viewOfPost(program, in); found {
 		return formatMissedReasons(missedInGroups(s, v, body))
 	}
@@ -141,7 +141,7 @@ func (s *State) viewOfPost(program UID, in ConversationID) (_ view, found bool) 
 // is identical to the sender's previous one, if that is less than a day old. Only the last notice per sender is
 // remembered, so alternating notices are not suppressed.
 func (l Schedules) checkPost(at Stamp, p *program, out *Outcome) {
-	if at.Level < Safeguards || out.Message == nil || len(out.Mentions.userGroups()) == 0 {
+	if at.Level < Level11 || out.Message == nil || len(out.Mentions.userGroups()) == 0 {
 		return
 	}
 	s := l.s
@@ -174,7 +174,7 @@ type missedMentionNotice struct {
 	sum     string // checksum of the notice's text
 }
 
-func (v *missedMentionNotice) columns(c *columns) {
+func (v *missedMentionNotice) columns(c *columnVisitor) {
 	numberColumn(c, "program", &v.program)
 	numberColumn(c, "time", &v.time)
 	c.blob("news_checksum", &v.sum)
@@ -186,7 +186,7 @@ func (v missedMentionNotice) row() row.Row { return rowOf(missedMentionTable, &v
 var missedMentionTable = &row.Table{Name: "missed_mention", Key: 1, Hot: true, Later: true,
 	Columns: columnsOf(new(missedMentionNotice))}
 
-var toldMissState = unownedRowSetTable(missedMentionTable, Safeguards,
+var toldMissState = unownedRowSetTable(missedMentionTable, Level11,
 	func(s *State) *rowSet[missedMentionNotice] { return &s.agendas.missedMentionNotices },
 	func(s *State, values []row.Value) (v missedMentionNotice, ok bool) {
 		readRow(values, &v)
@@ -197,7 +197,7 @@ var toldMissState = unownedRowSetTable(missedMentionTable, Safeguards,
 // deleted if name is empty. If one cannot be updated, its author is notified now, because the old name will not be
 // recognisable as a group when it is due.
 func (l Schedules) renameGroupMentions(at Stamp, g *userGroup, name string, out *Outcome) {
-	if at.Level < Safeguards || fold(name) == g.key {
+	if at.Level < Level11 || fold(name) == g.key {
 		return
 	}
 	var affected []*scheduledItem
@@ -232,7 +232,7 @@ func (it *scheduledItem) bodyWithRenamedGroup(s *State, key, name string) string
 	}
 	var b strings.Builder
 	copied := 0
-	for at, word := range mentionOffsets(text, Safeguards) {
+	for at, word := range mentionOffsets(text, Level11) {
 		if fold(word) != key {
 			continue
 		}

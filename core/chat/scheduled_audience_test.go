@@ -77,7 +77,7 @@ func TestScheduledItemReportsWhomItMissed(t *testing.T) {
 			deletion.UID = w.uid(deletion.Name)
 			c.meanwhile = deletion
 		}
-		if OperatorMay(c.meanwhile) {
+		if IsOperatorCommand(c.meanwhile) {
 			w.operated(c.meanwhile, OK)
 		}
 		equal(t, "result", w.fire(id).Code, OK)
@@ -155,7 +155,7 @@ func TestProgramReportsWhomItMissed(t *testing.T) {
 
 // Whoever holds a bot's token learns that its scheduled message has failed. News is deleted with its reader.
 func TestBotHolderLearnsOfAFailure(t *testing.T) {
-	w := withLeaver(t, Safeguards)
+	w := withLeaver(t, Level11)
 	fail := func() {
 		due := w.at.Date + hourMs
 		id := w.must(dev("digest"), Schedule{Kind: ScheduledMessage, Due: due, To: "bob", Body: "hi"}).Seq
@@ -170,9 +170,9 @@ func TestBotHolderLearnsOfAFailure(t *testing.T) {
 	equal(t, "accounts that wait for news", len(w.reload().Schedules().Untold()), 0)
 }
 
-// Below level Safeguards, nothing follows a rename and nobody gets news.
+// Below level 11, nothing follows a rename and nobody gets news.
 func TestOlderLevelHasNoAudienceRule(t *testing.T) {
-	w := withLeaver(t, Everyday)
+	w := withLeaver(t, Level10)
 	id := w.schedule(Schedule{Kind: Reminder, To: "ada", Body: "@finance"})
 	w.operated(ChangeUserGroup{Op: RenameUserGroup, Name: "finance", NewName: "money"}, OK)
 	w.fire(id)

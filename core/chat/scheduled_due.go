@@ -10,9 +10,9 @@ type Schedules struct{ s *State }
 // Schedules returns the scheduled messages, reminders and status expiries.
 func (s *State) Schedules() Schedules { return Schedules{s} }
 
-// DueWriters iterates over the accounts that have a scheduled message, reminder or status expiry due at a date, most
+// DueAuthors iterates over the accounts that have a scheduled message, reminder or status expiry due at a date, most
 // overdue first.
-func (l Schedules) DueWriters(date int64) func(yield func(UID) bool) {
+func (l Schedules) DueAuthors(date int64) func(yield func(UID) bool) {
 	return func(yield func(UID) bool) {
 		for _, g := range l.s.agendas.byDue {
 			if g.due[0].Due > date || !yield(g.account) {
@@ -42,16 +42,16 @@ func (l Schedules) HasDue(uid UID, date int64) bool {
 	return len(due) > 0 && due[0].Due <= date
 }
 
-// FiredAtOnce returns how many log entries that send scheduled messages or their notices (Fire and TellWriter) the
+// MaxInFlight returns how many log entries that send scheduled messages or their notices (Fire and TellWriter) the
 // leader may have in flight.
-func (l Schedules) FiredAtOnce() int { return l.s.sizes.FiredAtOnce }
+func (l Schedules) MaxInFlight() int { return l.s.sizes.FiredAtOnce }
 
 // FirstDue returns the earliest due time of any scheduled message, reminder or status expiry, or 0 if there is none.
-func (l Schedules) FirstDue() int64 { return l.NextWriterDue(0) }
+func (l Schedules) FirstDue() int64 { return l.NextAuthorDue(0) }
 
-// NextWriterDue returns the next time after date at which another account's first scheduled item becomes due, or 0 if
+// NextAuthorDue returns the next time after date at which another account's first scheduled item becomes due, or 0 if
 // there is none.
-func (l Schedules) NextWriterDue(date int64) int64 {
+func (l Schedules) NextAuthorDue(date int64) int64 {
 	if later := sortedAfter(l.s.agendas.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
 		return later[0].due[0].Due
 	}
@@ -70,7 +70,7 @@ func (l Schedules) AwaitsConfirmation(fork uint64) bool {
 	}
 	for _, g := range l.s.agendas.byDue {
 		for i := 0; i < len(g.items) && uint64(g.items[i].ID) <= fork; i++ {
-			if it := g.items[i]; it.Due != 0 && it.version <= fork && it.Kind != StatusEnd {
+			if it := g.items[i]; it.Due != 0 && it.version <= fork && it.Kind != StatusExpiry {
 				return true
 			}
 		}

@@ -41,7 +41,7 @@ type Fire struct {
 }
 
 func (Fire) info() Info {
-	return Info{Kind: 110, Name: "fire", Level: Everyday, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 110, Name: "fire", Level: Level10, From: FromLeader, Rate: Unlimited}
 }
 
 func (c Fire) appendTo(b []byte) []byte {
@@ -64,7 +64,7 @@ func (c Fire) apply(s *State, x execution) {
 		return
 	}
 	a := s.byUID(c.Account)
-	if found.Kind == StatusEnd {
+	if found.Kind == StatusExpiry {
 		l.setStatus(a, "")
 		l.remove(found, x.out)
 		return
@@ -82,7 +82,7 @@ func (c Fire) apply(s *State, x execution) {
 	case l.isHeld(found, c.Fork):
 		it.setState(Held)
 		it.markUnreported(a, Held)
-		if x.at.Level >= Oversight && a.program {
+		if x.at.Level >= Level12 && a.program {
 			l.queueNotice(s.responsibleUsers(a), l.noticeHeading(&it, it.LastDue)+heldAfterRestore)
 		}
 		l.put(it, x.out)
@@ -129,7 +129,7 @@ func isTemporary(cause Code) bool { return cause == QueueFull || cause == DailyL
 func (l Schedules) notifyResponsible(at Stamp, it *scheduledItem, refusal Result) {
 	writer := l.s.byUID(it.account)
 	isOldNews := isTemporary(refusal.Code) && it.State == Failed
-	if at.Level >= Safeguards && writer.program && !isOldNews {
+	if at.Level >= Level11 && writer.program && !isOldNews {
 		cause := strings.TrimSpace(string(refusal.Code) + " " + refusal.Label)
 		l.queueNotice(l.s.responsibleUsers(writer), fmt.Sprintf("%swas not sent (%s).", l.noticeHeading(it, it.LastDue), cause))
 	}
@@ -346,7 +346,7 @@ type TellWriter struct{ Account UID }
 const maxNoticeItems = 5
 
 func (TellWriter) info() Info {
-	return Info{Kind: 111, Name: "tellwriter", Level: Everyday, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 111, Name: "tellwriter", Level: Level10, From: FromLeader, Rate: Unlimited}
 }
 func (c TellWriter) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.Account)) }
 func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number())} }
@@ -465,7 +465,7 @@ func causeInWords(cause Code) string {
 func (l Schedules) confirmRestore(at Stamp, epoch uint64) {
 	all := &l.s.agendas
 	if all.totals.all > 0 && (all.confirmed.index == 0 || all.confirmed.epoch != epoch) {
-		all.confirmed = confirmation{index: at.Index, epoch: epoch, confirmedDate: at.Date}
+		all.confirmed = restoreConfirmation{index: at.Index, epoch: epoch, confirmedDate: at.Date}
 		l.s.touchRow(confirmationTable, rowKey{})
 	}
 }

@@ -13,7 +13,7 @@ const ReviewLabel = "review"
 // them. Result.Discarded counts the newly held items.
 //
 // It covers the whole account, because an intruder may have used devices or tokens that no longer exist. From feature
-// level SafeDefaults on, revoking a password, device or token includes it. Below that level, send it afterwards.
+// level 13 on, revoking a password, device or token includes it. Below that level, send it afterwards.
 type HoldScheduled struct {
 	// Name is the account, or empty for the caller's own. Only administrators and operators may name another account.
 	Name string
@@ -21,7 +21,7 @@ type HoldScheduled struct {
 
 func (HoldScheduled) info() Info {
 	return Info{
-		Kind: 229, Name: "holdscheduled", Level: Safeguards, From: FromAccounts | FromOperators, Rate: Unlimited,
+		Kind: 229, Name: "holdscheduled", Level: Level11, From: FromAccounts | FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true,
 	}
 }
@@ -64,7 +64,7 @@ func (HoldScheduled) audit(out *Outcome) string {
 // invalidates any Fire in flight. It skips a status expiry, because that sends nothing.
 func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
-		if waiting.Kind == StatusEnd {
+		if waiting.Kind == StatusExpiry {
 			continue
 		}
 		it := *waiting
@@ -115,7 +115,7 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 // announceHold tells the given users if a bot has scheduled messages that are withheld for review, because the bot
 // itself receives no notices.
 func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
-	if at.Level < Oversight {
+	if at.Level < Level12 {
 		return
 	}
 	if held := count(l.agenda(bot.uid).items, (*scheduledItem).isInReview); held > 0 {
@@ -124,7 +124,7 @@ func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why strin
 	}
 }
 
-func (it *scheduledItem) sends() bool { return it.Kind != StatusEnd }
+func (it *scheduledItem) sends() bool { return it.Kind != StatusExpiry }
 
 func (it *scheduledItem) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
 

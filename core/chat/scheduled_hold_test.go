@@ -12,7 +12,7 @@ func TestHoldScheduled(t *testing.T) {
 	w := withSchedules(t)
 	id := w.schedule(Schedule{To: "bob", Body: "pay"})
 	w.schedule(Schedule{Kind: Reminder, To: "#ops", Body: "daily", Repeat: Repeat{Zone: "UTC", Days: EveryDay}})
-	w.schedule(Schedule{Kind: StatusEnd, Body: "away"})
+	w.schedule(Schedule{Kind: StatusExpiry, Body: "away"})
 	inFlight := w.fireOf(w.uid("ada"), id)
 
 	w.refused(dev("cy"), HoldScheduled{"ada"}, NotAdmin)
@@ -29,9 +29,9 @@ func TestHoldScheduled(t *testing.T) {
 	equal(t, "after the review", w.written(), "ada: pay")
 }
 
-// From level Oversight on, marking a recurring reminder as done neither deletes it nor ends its review.
+// From level 12 on, marking a recurring reminder as done neither deletes it nor ends its review.
 func TestDoneKeepsAHeldRecurringReminder(t *testing.T) {
-	for level, want := range map[uint8]string{Safeguards: "", Oversight: "held #ops daily review"} {
+	for level, want := range map[uint8]string{Level11: "", Level12: "held #ops daily review"} {
 		w := withSchedules(t)
 		w.at.Level = level
 		once := w.schedule(Schedule{Kind: Reminder, Body: "once"})
@@ -43,17 +43,17 @@ func TestDoneKeepsAHeldRecurringReminder(t *testing.T) {
 	}
 }
 
-// Offboarding holds a bot's messages from level Safeguards on, and a new token does not release them.
+// Offboarding holds a bot's messages from level 11 on, and a new token does not release them.
 func TestOffboardHoldsBotMessages(t *testing.T) {
 	for _, c := range []struct {
 		level                   uint8
 		keepTokens, revokeFirst bool
 		want                    ScheduledState
 	}{
-		{Everyday, false, false, Pending},
-		{Safeguards, false, false, Held},
-		{Safeguards, false, true, Held},
-		{Safeguards, true, false, Pending},
+		{Level10, false, false, Pending},
+		{Level11, false, false, Held},
+		{Level11, false, true, Held},
+		{Level11, true, false, Pending},
 	} {
 		w := withLeaver(t, c.level)
 		w.must(dev("digest"), Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "bob", Body: "bye"})
@@ -87,7 +87,7 @@ func (w *leaver) toldOfHold() string {
 	return strings.Join(names, " ")
 }
 
-// From level Oversight on, a person is notified when a bot's items are held, and so is whoever gets its next token.
+// From level 12 on, a person is notified when a bot's items are held, and so is whoever gets its next token.
 func TestHeldBotItemsAreAnnounced(t *testing.T) {
 	offboard := func(c Offboard) func(*leaver) {
 		return func(w *leaver) {
@@ -103,12 +103,12 @@ func TestHeldBotItemsAreAnnounced(t *testing.T) {
 		hold              func(*leaver)
 		told, toldOfToken string
 	}{
-		{"successor", Oversight, offboard(Offboard{To: "bob"}), "bob", "cy"},
-		{"no successor", Oversight, offboard(Offboard{}), "cy", "cy"},
-		{"tokens kept", Oversight, offboard(Offboard{To: "bob", KeepTokens: true}), "", ""},
-		{"older level", Safeguards, offboard(Offboard{To: "bob"}), "", ""},
-		{"held by another", Oversight, func(w *leaver) { w.must(dev("cy"), HoldScheduled{"digest"}) }, "lea", "cy"},
-		{"held by the holder", Oversight, func(w *leaver) { w.must(dev("lea"), HoldScheduled{"digest"}) }, "", "cy"},
+		{"successor", Level12, offboard(Offboard{To: "bob"}), "bob", "cy"},
+		{"no successor", Level12, offboard(Offboard{}), "cy", "cy"},
+		{"tokens kept", Level12, offboard(Offboard{To: "bob", KeepTokens: true}), "", ""},
+		{"older level", Level11, offboard(Offboard{To: "bob"}), "", ""},
+		{"held by another", Level12, func(w *leaver) { w.must(dev("cy"), HoldScheduled{"digest"}) }, "lea", "cy"},
+		{"held by the holder", Level12, func(w *leaver) { w.must(dev("lea"), HoldScheduled{"digest"}) }, "", "cy"},
 	} {
 		w := withBotItems(t, c.level)
 		c.hold(w)
@@ -120,22 +120,22 @@ func TestHeldBotItemsAreAnnounced(t *testing.T) {
 	}
 }
 
-// From level Oversight on, the holder of a bot's token learns that a restored cluster has held one of its items.
+// From level 12 on, the holder of a bot's token learns that a restored cluster has held one of its items.
 func TestBotHolderLearnsOfAHoldAfterARestore(t *testing.T) {
-	for _, level := range []uint8{Safeguards, Oversight} {
+	for _, level := range []uint8{Level11, Level12} {
 		w := withBotItems(t, level)
 		items, _ := w.s.ScheduledOf(w.uid("digest"), 0, 1)
 		fire := w.fireOf(w.uid("digest"), items[0].ID)
 		fire.Fork = w.at.Index
 		w.internal(fire)
-		equal(t, "notified", strings.Contains(w.news("lea"), "set by digest is held"), level == Oversight)
+		equal(t, "notified", strings.Contains(w.news("lea"), "set by digest is held"), level == Level12)
 	}
 }
 
 // Belongings predicts what an offboarding holds, even if the bot's token is already revoked.
 func TestBelongingsPredictTheHold(t *testing.T) {
 	w := withBotItems(t, FloorLevel)
-	w.must(dev("digest"), Schedule{Kind: StatusEnd, Due: w.at.Date + hourMs, Body: "busy"})
+	w.must(dev("digest"), Schedule{Kind: StatusExpiry, Due: w.at.Date + hourMs, Body: "busy"})
 	w.must(dev("lea"), SetBotToken{Name: "digest"})
 	before, _ := w.s.Belongings(0, "lea", w.at.Time)
 	held := w.operated(Offboard{Name: "lea", UID: w.lea}, OK).Discarded

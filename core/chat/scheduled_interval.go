@@ -16,7 +16,7 @@ type storedInterval struct {
 	interval, phase uint8
 }
 
-func (v *storedInterval) columns(c *columns) {
+func (v *storedInterval) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "id", &v.id)
 	numberColumn(c, "interval", &v.interval)
@@ -31,7 +31,7 @@ var intervalState = &table{
 	Table: intervalTable, check: checkedElsewhere,
 	// Deleting an account needs no work here, because these rows are deleted with their reminders.
 	forget:  func(*State, deletion) {},
-	loadRow: loadInterval, salvage: salvagedAt(Safeguards, loadInterval),
+	loadRow: loadInterval, salvage: salvagedAt(Level11, loadInterval),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return intervalRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
 	},
@@ -73,7 +73,7 @@ func loadInterval(s *State, values []row.Value) error {
 }
 
 // touchInterval marks a reminder's interval row as changed. It skips reminders without an interval, so that the table
-// is not created below feature level Safeguards.
+// is not created below feature level 11.
 func (l Schedules) touchInterval(it *scheduledItem) {
 	if it.Repeat.Interval != 0 {
 		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})

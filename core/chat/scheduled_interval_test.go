@@ -26,7 +26,7 @@ func TestIntervalsMatchACalendar(t *testing.T) {
 				return last.AddDate(0, 0, min(0, first.Day()-last.Day()))
 			}
 		}
-		r = r.Including(first)
+		r = r.AlignedTo(first)
 		for n := 1; n < 12; n++ {
 			if got := r.Next(nth(n-1).UnixMilli(), offsets); got != nth(n).UnixMilli() {
 				t.Fatalf("%+v after %v: got %v, want %v", r, nth(n-1), time.UnixMilli(got).In(zone), nth(n))
@@ -35,7 +35,7 @@ func TestIntervalsMatchACalendar(t *testing.T) {
 	}
 }
 
-// An interval needs level Safeguards, is stored with its item, and is deleted when the item loses it or ends.
+// An interval needs level 11, is stored with its item, and is deleted when the item loses it or ends.
 func TestIntervalIsStoredWithItsItem(t *testing.T) {
 	w := withSchedules(t)
 	rows := func() (n int) {
@@ -44,8 +44,8 @@ func TestIntervalIsStoredWithItsItem(t *testing.T) {
 	}
 	weekly := Repeat{Zone: "UTC", Days: WorkDays}
 	c := Schedule{Kind: Reminder, Body: "sprint", Repeat: Repeat{Zone: "UTC", Days: WorkDays, Interval: 2, Phase: 1}}
-	equal(t, "level", LevelOf(c), Safeguards)
-	equal(t, "level without an interval", LevelOf(Schedule{Repeat: weekly}), Everyday)
+	equal(t, "level", LevelOf(c), Level11)
+	equal(t, "level without an interval", LevelOf(Schedule{Repeat: weekly}), Level10)
 	id := w.schedule(c)
 	equal(t, "rows", rows(), 1)
 	for _, step := range []struct {

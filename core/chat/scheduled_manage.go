@@ -22,7 +22,7 @@ const (
 
 func (c ManageScheduled) info() Info {
 	return Info{
-		Kind: 228, Name: "managescheduled", Level: Everyday, From: FromAccounts, Rate: Writing,
+		Kind: 228, Name: "managescheduled", Level: Level10, From: FromAccounts, Rate: Writing,
 		WhenDiskIsShort: c.Op == CancelScheduled,
 	}
 }
@@ -59,7 +59,7 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		it.setState(Pending)
 		l.put(it, x.out)
 		x.out.Result.Seq = uint64(c.ID)
-	case c.Op == ReminderDone && it.repeats() && it.isInReview() && x.at.Level >= Oversight:
+	case c.Op == ReminderDone && it.repeats() && it.isInReview() && x.at.Level >= Level12:
 		l.put(it, x.out) // it stays held, because only a new time ends the review
 		x.out.Result.Seq = uint64(c.ID)
 	default:
@@ -78,7 +78,7 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 		if it.isFinished() {
 			return Gone
 		}
-		fits = c.Op == CancelScheduled || it.Kind != StatusEnd
+		fits = c.Op == CancelScheduled || it.Kind != StatusExpiry
 	case PutOffReminder:
 		fits = it.isOwnReminder()
 	case ReminderDone:
@@ -97,7 +97,7 @@ func (l Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
 			l.s.removeFile(f, out)
 		}
 	}
-	if it.Kind != StatusEnd {
+	if it.Kind != StatusExpiry {
 		l.s.noteErasure(at)
 	}
 	l.remove(it, out)

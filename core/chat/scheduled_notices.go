@@ -8,7 +8,7 @@ import (
 	"parley/core/row"
 )
 
-// From feature level Safeguards on, a TellWriter command also delivers queued notices to the user responsible for a
+// From feature level 11 on, a TellWriter command also delivers queued notices to the user responsible for a
 // scheduled message or bot post that did not go as planned. Unlike scheduledItem.unreported, these notices do not
 // depend on the recipient having a scheduled item of their own.
 
@@ -101,7 +101,7 @@ func (s *State) managersOf(r *room, except *account) (list []*account) {
 	return list
 }
 
-func (v *queuedNotice) columns(c *columns) {
+func (v *queuedNotice) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "n", &v.seq)
 	c.blob("line", &v.text)
@@ -115,7 +115,7 @@ var queuedNoticeTable = &row.Table{Name: "scheduled_news", Key: 2, Hot: true, La
 var newsState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: queuedNoticeTable, check: checkedElsewhere,
-	loadRow: loadQueuedNotice, salvage: salvagedAt(Safeguards, loadQueuedNotice),
+	loadRow: loadQueuedNotice, salvage: salvagedAt(Level11, loadQueuedNotice),
 	forget: func(s *State, d deletion) { s.Schedules().dropNotices(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		line, found := s.agendas.queuedNotices.find(key)

@@ -7,7 +7,7 @@ import (
 )
 
 // If most clocks jump ahead, a recurring reminder is sent and advances to an occurrence that is too far in the future.
-// Until the clocks are corrected, the jump looks like a long outage. From feature level Safeguards on, a reminder
+// Until the clocks are corrected, the jump looks like a long outage. From feature level 11 on, a reminder
 // therefore records a suspected jump (scheduledItem.suspectedJump), and the leader proposes a Rewind if the date moves
 // back.
 //
@@ -32,7 +32,7 @@ func (it *scheduledItem) clockJumpAfter(at Stamp) clockJump {
 	switch {
 	case it.suspectedJump != clockJump{}:
 		return clockJump{it.suspectedJump.before, at.Date}
-	case at.Level < Safeguards || !it.repeats() || at.Date-it.Due < clockJumpMs:
+	case at.Level < Level11 || !it.repeats() || at.Date-it.Due < clockJumpMs:
 		return clockJump{}
 	case it.LastDue < it.Due:
 		return clockJump{max(it.Created, it.LastDue), at.Date}
@@ -59,7 +59,7 @@ type Rewind struct {
 }
 
 func (Rewind) info() Info {
-	return Info{Kind: 112, Name: "rewind", Level: Safeguards, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 112, Name: "rewind", Level: Level11, From: FromLeader, Rate: Unlimited}
 }
 
 func (c Rewind) appendTo(b []byte) []byte {
@@ -111,7 +111,7 @@ type storedClockJump struct {
 	clockJump
 }
 
-func (v *storedClockJump) columns(c *columns) {
+func (v *storedClockJump) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "id", &v.id)
 	numberColumn(c, "earlier", &v.before)
@@ -125,7 +125,7 @@ var leapState = &table{
 	Table: clockJumpTable, check: checkedElsewhere,
 	// Deleting an account needs no work here, because these rows are deleted with their reminders.
 	forget:  func(*State, deletion) {},
-	loadRow: loadClockJump, salvage: salvagedAt(Safeguards, loadClockJump),
+	loadRow: loadClockJump, salvage: salvagedAt(Level11, loadClockJump),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return clockJumpRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
 	},
@@ -164,7 +164,7 @@ func loadClockJump(s *State, values []row.Value) error {
 }
 
 // touchClockJump marks a reminder's clock jump row as changed. It skips reminders without a jump, so that the table is
-// not created below feature level Safeguards.
+// not created below feature level 11.
 func (l Schedules) touchClockJump(it *scheduledItem) {
 	if it.suspectedJump != (clockJump{}) {
 		l.s.touchRow(clockJumpTable, rowKey{uint64(it.account), uint64(it.ID)})

@@ -37,7 +37,7 @@ const (
 )
 
 func (c ManageReminder) info() Info {
-	return Info{Kind: 230, Name: "managereminder", Level: Safeguards, From: FromAccounts, Rate: Writing,
+	return Info{Kind: 230, Name: "managereminder", Level: Level11, From: FromAccounts, Rate: Writing,
 		Bytes: len(c.Body), WhenDiskIsShort: c.Op == CancelReminder}
 }
 
@@ -139,7 +139,7 @@ func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 // read the notice.
 func (l Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
 	r := l.targetRoom(it)
-	if at.Level < Safeguards || !it.belongsToRoom() || r == nil || r.archived {
+	if at.Level < Level11 || !it.belongsToRoom() || r == nil || r.archived {
 		return
 	}
 	writer := l.s.byUID(it.account)

@@ -43,8 +43,8 @@ func (it *scheduledItem) setState(state ScheduledState) {
 	it.Label = ""
 }
 
-// agenda holds the scheduled messages, reminders and status expiry of one account.
-type agenda struct {
+// accountSchedule holds the scheduled messages, reminders and status expiry of one account.
+type accountSchedule struct {
 	account    UID
 	items      []*scheduledItem // all items, sorted by ID
 	due        []*scheduledItem // items with a due time, sorted by due time and ID
@@ -55,9 +55,9 @@ type agenda struct {
 // agendas holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan. Only
 // index and unindex change the lists of items.
 type agendas struct {
-	all              []*agenda // sorted by account
-	byDue            []*agenda // agendas with a due time, by earliest due time and account
-	accountsToNotify []UID     // sorted accounts with pending notices; see updateAccountsToNotify
+	all              []*accountSchedule // sorted by account
+	byDue            []*accountSchedule // agendas with a due time, by earliest due time and account
+	accountsToNotify []UID              // sorted accounts with pending notices; see updateAccountsToNotify
 	totals           ScheduledTotals
 
 	roomReminders []*scheduledItem // reminders that belong to a room, by ID
@@ -67,7 +67,7 @@ type agendas struct {
 	queuedNotices        rowSet[queuedNotice]
 	missedMentionNotices rowSet[missedMentionNotice]
 
-	confirmed confirmation
+	confirmed restoreConfirmation
 }
 
 // dueKey orders items, or agendas, by time. id is the item's ID or the account's UID.
@@ -80,20 +80,20 @@ func (k dueKey) compare(other dueKey) int {
 	return cmp.Or(cmp.Compare(k.due, other.due), cmp.Compare(k.id, other.id))
 }
 
-func (it *scheduledItem) dueKey() dueKey { return dueKey{it.Due, uint64(it.ID)} }
-func (g *agenda) dueKey() dueKey         { return dueKey{g.due[0].Due, uint64(g.account)} }
+func (it *scheduledItem) dueKey() dueKey  { return dueKey{it.Due, uint64(it.ID)} }
+func (g *accountSchedule) dueKey() dueKey { return dueKey{g.due[0].Due, uint64(g.account)} }
 
 func compareScheduledID(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
 func compareDue(it *scheduledItem, key dueKey) int             { return it.dueKey().compare(key) }
-func compareAgenda(g *agenda, uid UID) int                     { return cmp.Compare(g.account, uid) }
-func compareFirstDue(g *agenda, k dueKey) int                  { return g.dueKey().compare(k) }
+func compareAgenda(g *accountSchedule, uid UID) int            { return cmp.Compare(g.account, uid) }
+func compareFirstDue(g *accountSchedule, k dueKey) int         { return g.dueKey().compare(k) }
 
 // agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
-func (l Schedules) agenda(uid UID) *agenda {
+func (l Schedules) agenda(uid UID) *accountSchedule {
 	if g := lookup(l.s.agendas.all, uid, compareAgenda); g != nil {
 		return g
 	}
-	return &agenda{account: uid}
+	return &accountSchedule{account: uid}
 }
 
 func (l Schedules) find(uid UID, id ScheduledID) *scheduledItem {
@@ -133,7 +133,7 @@ func (l Schedules) index(it *scheduledItem) {
 	if it.mayRewind() {
 		all.rewindable = insert(all.rewindable, it, it.clockJumpKey(), compareClockJump)
 	}
-	l.changeAgenda(it, 1, func(g *agenda) {
+	l.changeAgenda(it, 1, func(g *accountSchedule) {
 		g.items = insert(g.items, it, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = insert(g.due, it, it.dueKey(), compareDue)
@@ -152,7 +152,7 @@ func (l Schedules) unindex(it *scheduledItem) {
 	if it.mayRewind() {
 		all.rewindable = without(all.rewindable, it.clockJumpKey(), compareClockJump)
 	}
-	l.changeAgenda(it, -1, func(g *agenda) {
+	l.changeAgenda(it, -1, func(g *accountSchedule) {
 		g.items = without(g.items, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = without(g.due, it.dueKey(), compareDue)
@@ -165,7 +165,7 @@ func (l Schedules) unindex(it *scheduledItem) {
 
 // changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
 // other indexes and the totals.
-func (l Schedules) changeAgenda(it *scheduledItem, sign int, change func(*agenda)) {
+func (l Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accountSchedule)) {
 	all := &l.s.agendas
 	g := l.agenda(it.account)
 	if len(g.items) == 0 {
@@ -208,7 +208,7 @@ var scheduledState = &table{
 	},
 }
 
-func (it *scheduledItem) columns(c *columns) {
+func (it *scheduledItem) columns(c *columnVisitor) {
 	numberColumn(c, "account", &it.account)
 	numberColumn(c, "id", &it.ID)
 	numberColumn(c, "version", &it.version)
@@ -263,7 +263,7 @@ func (it *scheduledItem) wellFormed() bool {
 // salvageScheduledItems recovers the scheduled messages and reminders from a corrupt store, and removes the files of
 // those that are lost. A message that has lost a file stays, and fails when it is due.
 func salvageScheduledItems(m *mender, rows []row.Row) {
-	salvagedAt(Everyday, loadScheduledItem)(m, rows)
+	salvagedAt(Level10, loadScheduledItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
 		if m.s.Schedules().isOrphanedFile(f) {
 			m.s.removeFile(f, new(Outcome))
@@ -318,16 +318,16 @@ func (l Schedules) forget(d deletion) {
 	l.s.noteErasure(d.at)
 }
 
-// confirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders
+// restoreConfirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders
 // existed. Its table has one row, or none if index is 0.
-type confirmation struct {
+type restoreConfirmation struct {
 	// id is the key of the table's only row, and is always 0.
 	id            int64
 	index, epoch  uint64
 	confirmedDate int64
 }
 
-func (v *confirmation) columns(c *columns) {
+func (v *restoreConfirmation) columns(c *columnVisitor) {
 	numberColumn(c, "id", &v.id)
 	numberColumn(c, "entry", &v.index)
 	numberColumn(c, "epoch", &v.epoch)
@@ -335,13 +335,13 @@ func (v *confirmation) columns(c *columns) {
 }
 
 var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(confirmation))}
+	Columns: columnsOf(new(restoreConfirmation))}
 
 var confirmationState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: confirmationRow, rows: singleRow(confirmationRow),
-	loadRow: loadConfirmation, salvage: salvagedAt(Everyday, loadConfirmation),
+	loadRow: loadConfirmation, salvage: salvagedAt(Level10, loadConfirmation),
 }
 
 func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
@@ -349,7 +349,7 @@ func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
 }
 
 func loadConfirmation(s *State, v []row.Value) error {
-	var c confirmation
+	var c restoreConfirmation
 	readRow(v, &c)
 	if c.id != 0 || c.index == 0 {
 		return fmt.Errorf("row %d has no confirmation of a restore", c.id)

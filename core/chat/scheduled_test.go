@@ -179,16 +179,16 @@ func TestNothingIsSentForWhoHasLeft(t *testing.T) {
 		w := withSchedules(t)
 		id := w.schedule(Schedule{To: "bob", Body: "hi"})
 		w.s.links.put(w.s, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
-		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Everyday},
+		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Level10},
 			w.fireOf(w.uid("ada"), id), &w.out)
 		equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})
 	}
 
-	l := withLeaver(t, Everyday)
+	l := withLeaver(t, Level10)
 	later := Schedule{Kind: ScheduledMessage, Due: hourMs + l.at.Date, To: "bob", Body: "hi"}
 	l.internal(Post{Hash: botHash, Date: l.at.Date, Since: l.at.Index, Command: string(EncodeCommand(later))})
 	id := ScheduledID(l.out.Result.Seq)
-	repeated, _ := l.s.Posted(botHash, PostKey{})
+	repeated, _ := l.s.FindPost(botHash, PostKey{})
 	equal(t, "the id in a repeated answer", repeated.Seq, l.at.Index)
 	l.operated(Offboard{Name: "lea", UID: l.lea}, OK)
 	l.internal(l.fireOf(l.uid("digest"), id))
@@ -268,7 +268,7 @@ func TestOwnReminder(t *testing.T) {
 		w.refused(dev("ada"), ManageScheduled{ID: id, Op: CancelScheduled}, Gone)
 		w.must(dev("ada"), ManageScheduled{ID: id, Op: PutOffReminder, Due: w.at.Date + hourMs})
 	}
-	equal(t, "alerts", len(w.s.Alerts(w.uid("ada"))), MaxAlertsInPlace)
+	equal(t, "alerts", len(w.s.Alerts(w.uid("ada"))), MaxAlertsPerConversation)
 	w.must(dev("ada"), MarkRead{In: Where{Name: "ada"}, Seq: 999})
 	equal(t, "alerts that are left", len(w.s.Alerts(w.uid("ada"))), 0)
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: ReminderDone})
@@ -371,13 +371,13 @@ func TestOwnReminderCountsAgainstTheDailyLimit(t *testing.T) {
 func TestStatusEnds(t *testing.T) {
 	w := withSchedules(t, "max-scheduled", "1")
 	status := func() string { return w.s.recipient("ada").profile().status }
-	w.schedule(Schedule{Kind: StatusEnd, Body: "away"})
-	id := w.schedule(Schedule{Kind: StatusEnd, Body: "lunch"})
+	w.schedule(Schedule{Kind: StatusExpiry, Body: "away"})
+	id := w.schedule(Schedule{Kind: StatusExpiry, Body: "lunch"})
 	w.must(dev("ada"), SetProfile{Parts: ProfileTitle, Title: "CEO"})
 	equal(t, "before", status()+": "+w.items(), "lunch: pending due lunch")
 	w.fire(id)
 	equal(t, "after", status()+w.items(), "")
-	c := w.fireOf(w.uid("ada"), w.schedule(Schedule{Kind: StatusEnd, Body: "lunch"}))
+	c := w.fireOf(w.uid("ada"), w.schedule(Schedule{Kind: StatusExpiry, Body: "lunch"}))
 	w.must(dev("ada"), SetProfile{Parts: ProfileStatus, Status: "lunch"})
 	w.internal(c)
 	equal(t, "set again", status()+w.items(), "lunch")
@@ -419,11 +419,11 @@ func TestRestoredClusterHoldsWhatIsDue(t *testing.T) {
 	equal(t, "after a second restore", fire(id), "")
 }
 
-// The limits on items are settings of level Everyday.
+// The limits on items are settings of level 10.
 func TestScheduledLimitsNeedTheirLevel(t *testing.T) {
-	w := withLeaver(t, Continuity)
+	w := withLeaver(t, Level9)
 	for _, c := range []Set{{"max-scheduled", "5"}, {"cluster-scheduled", "5"}} {
-		equal(t, c.Name, LevelOf(c), Everyday)
+		equal(t, c.Name, LevelOf(c), Level10)
 		w.operated(c, BadSetting)
 	}
 }
@@ -449,8 +449,8 @@ func TestScheduleRefusals(t *testing.T) {
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: "x", Files: FileIDsOf(1)}, BadSchedule, "")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon}, Empty, "")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, To: "#ops"}, Empty, "")
-	refuses("ada", Schedule{Kind: StatusEnd, Due: soon}, Empty, "")
-	refuses("ada", Schedule{Kind: StatusEnd, Due: soon, Body: "a\nb"}, BadText, "status=140")
+	refuses("ada", Schedule{Kind: StatusExpiry, Due: soon}, Empty, "")
+	refuses("ada", Schedule{Kind: StatusExpiry, Due: soon, Body: "a\nb"}, BadText, "status=140")
 	refuses("ada", Schedule{Kind: Reminder, Due: soon, Body: strings.Repeat("x", maxReminder+1)},
 		TooLarge, "reminder=4000")
 	refuses("eve", message("#ops", "hi"), NoSuchRoom, "")
@@ -525,7 +525,7 @@ func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
 		return msg.Notice ||
 			!slices.Contains([]*row.Table{settingTable, accountTable, conversationTable, messageTable}, r.Table)
 	})
-	rows, _ := Sound(Remains{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
+	rows, _ := Salvage(SurvivingRows{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
 	s := New(Settings{})
 	equal(t, "load", s.Load(stands(t, rows).hot()), nil)
 	equal(t, "the owner of the reminder", s.erasureOwner(&reminder), w.uid("ada"))
@@ -538,7 +538,7 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 		w := withSchedules(t)
 		w.schedule(Schedule{To: "bob", Body: WithFiles("", "a.png"), Files: FileIDsOf(w.upload("ada", "a.png", 1))})
 		left := slices.DeleteFunc(w.store.hot(), func(r row.Row) bool { return r.Table == lost })
-		rows, _ := Sound(Remains{Rows: left, Applied: w.at.Index, Settings: w.s.settings})
+		rows, _ := Salvage(SurvivingRows{Rows: left, Applied: w.at.Index, Settings: w.s.settings})
 		s := New(Settings{})
 		if err := s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
@@ -553,13 +553,13 @@ func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
 	w := withSchedules(t)
 	id := w.schedule(Schedule{To: "bob", Body: "hi"})
 	w.must(dev("ada"), ChangeScheduled{ID: id, Parts: ScheduledTime, Due: w.at.Date + hourMs})
-	equal(t, "reached", Reached(w.store.hot()), w.at.Index)
+	equal(t, "reached", MinAppliedIndex(w.store.hot()), w.at.Index)
 }
 
-// The note for a lost message has no author either. Below level Everyday its text outlasts an erasure, as
+// The note for a lost message has no author either. Below level 10 its text outlasts an erasure, as
 // on older servers.
 func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
-	w := withLeaver(t, Continuity)
+	w := withLeaver(t, Level9)
 	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
 	equal(t, "the owner", w.s.erasureOwner(&note), 0)
 }

@@ -72,10 +72,10 @@ func (s *State) HiddenRooms() (list []ConversationID) {
 	return list
 }
 
-// AuthorsMeant returns the accounts that match an author name in a search, among those that the viewer may see. The
+// MatchingAuthors returns the accounts that match an author name in a search, among those that the viewer may see. The
 // first is the result of lastAccountNamed. Unless that is an existing human user, it is followed by all author-only
 // placeholder accounts with the name, because several webhooks often share a name.
-func (s *State) AuthorsMeant(viewer UID, name string) (list []UID) {
+func (s *State) MatchingAuthors(viewer UID, name string) (list []UID) {
 	last, known := s.lastAccountNamed(name)
 	if !known {
 		return nil

@@ -203,7 +203,7 @@ func (s *State) canHaveSignIn(in deviceSignIn) bool {
 
 func (in deviceSignIn) key() rowKey { return rowKey{uint64(in.account), in.slot} }
 
-func (in *deviceSignIn) columns(c *columns) {
+func (in *deviceSignIn) columns(c *columnVisitor) {
 	numberColumn(c, "account", &in.account)
 	numberColumn(c, "place", &in.slot)
 	numberColumn(c, "since", &in.since)

@@ -96,9 +96,9 @@ type Setting struct {
 	Meaning string `json:"meaning"`
 }
 
-// option maps a user-facing setting name to fields of Settings. Its value is either one of a list of words or a number.
+// settingOption maps a user-facing setting name to fields of Settings. Its value is either one of a list of words or a number.
 // Names and ranges determine the result of an entry, so changing them needs a new feature level.
-type option struct {
+type settingOption struct {
 	name, meaning string
 
 	// words lists the allowed values of an enumerated setting. Choosing words[0] clears all flags, and words[i] sets
@@ -116,17 +116,17 @@ type option struct {
 // minLeaseNs covers two renewal intervals, so that a connected device keeps its lease.
 const minLeaseNs = 2 * RenewNs
 
-func (s *Settings) options() []option {
+func (s *Settings) options() []settingOption {
 	stored := s.list()
-	number := func(name, row, meaning string) option {
+	number := func(name, row, meaning string) settingOption {
 		i := slices.IndexFunc(stored, func(f setting) bool { return f.name == row })
-		return option{name: name, meaning: meaning, number: stored[i], unit: 1}
+		return settingOption{name: name, meaning: meaning, number: stored[i], unit: 1}
 	}
 	lease := number("lease", "lease_ns",
 		"seconds for which a device still counts as in use after its last command or connection")
 	lease.unit = second
 	lease.number.min = minLeaseNs
-	return append([]option{
+	return append([]settingOption{
 		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"},
 			flags: []*bool{&s.OpenAuth}},
 		{name: "login-policy", meaning: "whether an account uses one device at a time, or several",
@@ -145,7 +145,7 @@ func (s *Settings) options() []option {
 	}, s.teamOptions()...)
 }
 
-func (o *option) describe() Setting {
+func (o *settingOption) describe() Setting {
 	d := Setting{Name: o.name, Meaning: o.meaning}
 	if last := len(o.words) - 1; last > 0 {
 		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
@@ -170,7 +170,7 @@ func (o *option) describe() Setting {
 }
 
 // set stores a value if it is valid, and reports whether it was.
-func (o *option) set(value string) bool {
+func (o *settingOption) set(value string) bool {
 	if chosen := slices.Index(o.words, value); chosen >= 0 {
 		for i, flag := range o.flags {
 			*flag = i+1 == chosen
@@ -205,7 +205,7 @@ func (s Settings) Describe() (list []Setting) {
 // With returns the settings with one of them changed. The error depends only on name and value.
 func (s Settings) With(name, value string) (Settings, error) {
 	options := s.options()
-	switch i := slices.IndexFunc(options, func(o option) bool { return o.name == name }); {
+	switch i := slices.IndexFunc(options, func(o settingOption) bool { return o.name == name }); {
 	case i < 0:
 		return s, fmt.Errorf("unknown setting %.40q", name)
 	case name == "auth":

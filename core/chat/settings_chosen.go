@@ -7,7 +7,7 @@ import (
 )
 
 // Two settings have a stored default that is safe only on one machine: open registration, and no backups. A server that
-// is reachable from a network overrides those values unless someone has chosen them. From feature level SafeDefaults
+// is reachable from a network overrides those values unless someone has chosen them. From feature level 13
 // on, the state records that choice.
 
 // choosableSettings lists the settings whose choice is recorded. Rows refer to them by position, so only append.
@@ -16,20 +16,20 @@ var choosableSettings = []string{"registration", "backup-every"}
 // chosenSetting is the position in choosableSettings of a setting that an administrator or operator has set.
 type chosenSetting struct{ id int }
 
-// Chosen reports whether registration or backup-every was set explicitly at feature level SafeDefaults or later.
-func (s *State) Chosen(name string) bool {
+// IsExplicitlySet reports whether registration or backup-every was set explicitly at feature level 13 or later.
+func (s *State) IsExplicitlySet(name string) bool {
 	id := slices.Index(choosableSettings, name)
 	_, found := s.chosen.find(chosenSetting{id}.key())
 	return id >= 0 && found
 }
 
 func (s *State) recordChoice(name string) {
-	if id := slices.Index(choosableSettings, name); id >= 0 && s.level >= SafeDefaults {
+	if id := slices.Index(choosableSettings, name); id >= 0 && s.level >= Level13 {
 		s.chosen.put(s, chosenSetting{id})
 	}
 }
 
-func (v *chosenSetting) columns(c *columns) { numberColumn(c, "setting", &v.id) }
+func (v *chosenSetting) columns(c *columnVisitor) { numberColumn(c, "setting", &v.id) }
 
 func (v chosenSetting) key() rowKey  { return rowKey{uint64(v.id)} }
 func (v chosenSetting) row() row.Row { return rowOf(chosenSettingTable, &v) }
@@ -38,6 +38,6 @@ var chosenSettingTable = &row.Table{
 	Name: "chosen_setting", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(chosenSetting)),
 }
 
-var chosenSettingState = unownedRowSetTable(chosenSettingTable, SafeDefaults,
+var chosenSettingState = unownedRowSetTable(chosenSettingTable, Level13,
 	func(s *State) *rowSet[chosenSetting] { return &s.chosen },
 	validatingDecoder(func(_ *State, v chosenSetting) bool { return 0 <= v.id && v.id < len(choosableSettings) }))

@@ -17,7 +17,7 @@ func settingsReference(list []Setting) (page string, lacking []string) {
 		if s.Meaning == "" || s.Allowed == "" {
 			lacking = append(lacking, s.Name)
 		}
-		meaning := refpage.Escape(settingtext.Meaning(s.Name, s.Meaning))
+		meaning := refpage.Escape(settingtext.Description(s.Name, s.Meaning))
 		level := fmt.Sprint(Set{Name: s.Name}.info().Level)
 		if (Set{Name: s.Name}).info().Level > FloorLevel {
 			meaning += "; requires feature level " + level

@@ -41,13 +41,13 @@ func (s *Settings) teamList() []setting {
 		{name: "session-idle", number: &s.SessionIdleSec, max: 90 * daySec, level: Upkeep},
 		{name: "session-max", number: &s.SessionMaxSec, max: 365 * daySec, level: Upkeep},
 		{name: "second-factor", flag: &s.RequireFactor, max: 1, level: Upkeep},
-		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Continuity},
-		{name: addEmojiName, flag: &s.AdminsAddEmoji, max: 1, level: Everyday},
-		{name: continuousBackupName, flag: &s.ContinuousBackup, max: 1, level: Oversight},
+		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Level9},
+		{name: addEmojiName, flag: &s.AdminsAddEmoji, max: 1, level: Level10},
+		{name: continuousBackupName, flag: &s.ContinuousBackup, max: 1, level: Level12},
 	}
 }
 
-func (s *Settings) teamOptions() []option {
+func (s *Settings) teamOptions() []settingOption {
 	list := s.teamList()
 	password := list[0]
 	every := list[1]
@@ -64,7 +64,7 @@ func (s *Settings) teamOptions() []option {
 	idle.min = minIdleSec
 	keep.min = 1
 	file.min = 1
-	return []option{
+	return []settingOption{
 		{name: password.name, meaning: "characters that a new password must have", number: password, unit: 1},
 		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, isPeriod: true},
 		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, defaultValue: DefaultBackupKeep},

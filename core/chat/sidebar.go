@@ -73,8 +73,8 @@ const (
 	MoveToSection // moves Conversation to Section, or to its default if Section is built in
 )
 
-// Known reports whether op is a valid operation.
-func (op SidebarOp) Known() bool { return CreateSection <= op && op <= MoveToSection }
+// IsValid reports whether op is a valid operation.
+func (op SidebarOp) IsValid() bool { return CreateSection <= op && op <= MoveToSection }
 
 // ChangeSidebar changes the caller's sidebar. After a CreateSection, Result.Seq is the ID of the new section.
 type ChangeSidebar struct {
@@ -87,7 +87,7 @@ type ChangeSidebar struct {
 }
 
 func (ChangeSidebar) info() Info {
-	return Info{Kind: 177, Name: "changesidebar", Level: Safeguards, From: FromAccounts, Rate: Marking}
+	return Info{Kind: 177, Name: "changesidebar", Level: Level11, From: FromAccounts, Rate: Marking}
 }
 
 func (c ChangeSidebar) appendTo(b []byte) []byte {
@@ -164,7 +164,7 @@ func (b sidebar) refuse(c ChangeSidebar, exists bool, sections int) Result {
 	_, isPlaced := b.s.sectionPlaces.find(rowKey{uint64(b.account.uid), uint64(c.Conversation)})
 	addsPlace := places && !isPlaced && !c.Section.IsBuiltIn()
 	switch sizes := &b.s.sizes; {
-	case !c.Op.Known():
+	case !c.Op.IsValid():
 		return Result{Code: NotAllowed}
 	case !exists:
 		return Result{Code: NoSuchSection}
@@ -275,7 +275,7 @@ type storedSection struct {
 	collapsed bool
 }
 
-func (v *storedSection) columns(c *columns) {
+func (v *storedSection) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "id", &v.id)
 	c.text("name", &v.name)
@@ -293,7 +293,7 @@ type sectionPlace struct {
 	section      SectionID
 }
 
-func (v *sectionPlace) columns(c *columns) {
+func (v *sectionPlace) columns(c *columnVisitor) {
 	numberColumn(c, "account", &v.account)
 	numberColumn(c, "conversation", &v.conversation)
 	numberColumn(c, "section", &v.section)
@@ -323,11 +323,11 @@ var (
 		}))
 )
 
-// sidebarTable is like rowSetTable, for a table of feature level Safeguards.
+// sidebarTable is like rowSetTable, for a table of feature level 11.
 func sidebarTable[T keyedRow](
 	t *row.Table, set func(*State) *rowSet[T], read func(*State, []row.Value) (T, bool),
 ) *table {
 	state := rowSetTable(t, set, read)
-	state.salvage = salvagedAt(Safeguards, state.loadRow)
+	state.salvage = salvagedAt(Level11, state.loadRow)
 	return state
 }

@@ -61,15 +61,15 @@ func (c SignIn) apply(s *State, x execution) {
 
 func (SignIn) audit(out *Outcome) string { return out.Name }
 
-// admission is the account that a SignIn resolves to, and how it is admitted.
-type admission struct {
+// signInTarget is the account that a SignIn resolves to, and how it is admitted.
+type signInTarget struct {
 	account   *account // nil if a new account is created
 	needsLink bool     // the SSO identity must be linked
 	invited   bool     // consumes one use of the invite
 }
 
 // identifySignIn resolves the account that a SignIn is for, without changing the state.
-func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (admission, Result) {
+func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, Result) {
 	var a *account
 	p := ev.proof()
 	refusal := BadProof
@@ -82,15 +82,15 @@ func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (admission, Res
 		a = s.byUID(p.Account)
 		refusal = cmp.Or(p.Refusal, BadProof)
 	case ByApproval:
-		a = s.accountWithGrant(c.Name, p.Way, ApprovalOf(c.Token).hash(), now)
+		a = s.accountWithGrant(c.Name, p.Way, ApprovalCodeOf(c.Token).hash(), now)
 	case ByRescue:
 		a = s.accountWithGrant(c.Name, p.Way, ev.Invite, now)
 		refusal = NoSuchReset
 	}
 	if a == nil || a.ended != 0 {
-		return admission{}, Result{Code: refusal}
+		return signInTarget{}, Result{Code: refusal}
 	}
-	return admission{account: a}, Result{}
+	return signInTarget{account: a}, Result{}
 }
 
 // AccountFor returns the existing account that a SignIn would be for at a cluster time, or 0.
@@ -103,38 +103,38 @@ func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
 
 // admissionOf decides which account, if any, verified claims give access to. code is the hash of an invite or reset
 // link, or zero.
-func (s *State) admissionOf(c Claims, code InviteHash, now int64) (admission, Result) {
+func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget, Result) {
 	p := &s.provider
 	if a := s.accountOfSubject(c.Subject); a != nil {
 		if s.refuseIdentity(a, c) != OK {
-			return admission{}, p.notAdmitted(c)
+			return signInTarget{}, p.notAdmitted(c)
 		}
-		return admission{account: a}, Result{}
+		return signInTarget{account: a}, Result{}
 	}
 	if s.leaverWithAddress(c) != nil {
-		return admission{}, Result{Code: NotAdmitted, Label: refusedAddress}
+		return signInTarget{}, Result{Code: NotAdmitted, Label: refusedAddress}
 	}
-	if s.level >= Continuity && s.ResetEvadesRules(c, code, now) {
-		return admission{}, p.notAdmitted(c)
+	if s.level >= Level9 && s.ResetEvadesRules(c, code, now) {
+		return signInTarget{}, p.notAdmitted(c)
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
 		a := s.byUID(s.resets[i].account) // a reset link is only as strong as a password
-		return admission{account: a, needsLink: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
+		return signInTarget{account: a, needsLink: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
 	switch a := s.accountClaimableBy(c.Address); {
 	case invited && s.findInvite(code) < 0:
-		return admission{}, Result{Code: NoSuchInvite}
-	case a != nil && (invited || p.Passes(c)):
-		return admission{account: a, needsLink: true, invited: !p.Passes(c)}, Result{}
+		return signInTarget{}, Result{Code: NoSuchInvite}
+	case a != nil && (invited || p.MatchesRules(c)):
+		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c)}, Result{}
 	case !invited && !p.matches(c):
-		return admission{}, p.notAdmitted(c)
+		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:
-		return admission{}, Result{Code: RegistrationClosed}
+		return signInTarget{}, Result{Code: RegistrationClosed}
 	case !invited && s.suspendedNamesake(c) != nil:
-		return admission{}, Result{Code: NotAdmitted, Label: suspendedName}
+		return signInTarget{}, Result{Code: NotAdmitted, Label: suspendedName}
 	}
-	return admission{needsLink: true, invited: invited}, Result{}
+	return signInTarget{needsLink: true, invited: invited}, Result{}
 }
 
 const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
@@ -158,7 +158,7 @@ func (s *State) suspendedNamesake(c Claims) *account {
 	return nil
 }
 
-func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
+func (s *State) refuseSignIn(x execution, c SignIn, who signInTarget) Result {
 	switch a := who.account; {
 	case x.device != nil && (who.needsLink || x.caller() != a):
 		return Result{Code: DeviceInUse}
@@ -171,7 +171,7 @@ func (s *State) refuseSignIn(x execution, c SignIn, who admission) Result {
 }
 
 // admitIdentity links an account to the caller's SSO identity, creating the account if necessary.
-func (s *State) admitIdentity(x execution, c SignIn, who admission) *account {
+func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account {
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
@@ -219,9 +219,9 @@ func accountNameFrom(text string) string {
 	return string(name)
 }
 
-// Verdict describes what an SSO sign-in without an invite would do. If it succeeds with neither flag set, it claims an
+// SignInPreview describes what an SSO sign-in without an invite would do. If it succeeds with neither flag set, it claims an
 // imported account by its address.
-type Verdict struct {
+type SignInPreview struct {
 	Code    Code
 	Why     string // the Label of the error
 	Account string // for NotAdmitted: the suspended account whose name or address caused it, if any
@@ -229,23 +229,23 @@ type Verdict struct {
 	New     bool   // the account would be created
 }
 
-// Verdict evaluates the claims of a test sign-in without changing the state.
-func (s *State) Verdict(c Claims) Verdict {
+// PreviewSignIn evaluates the claims of a test sign-in without changing the state.
+func (s *State) PreviewSignIn(c Claims) SignInPreview {
 	c = s.provider.Trim(c)
 	switch who, refusal := s.identifySignIn(
 		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0,
 	); {
 	case refusal.Label == refusedAddress:
-		return Verdict{Code: refusal.Code, Why: refusal.Label, Account: s.leaverWithAddress(c).name}
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: s.leaverWithAddress(c).name}
 	case refusal.Label == suspendedName:
-		return Verdict{Code: refusal.Code, Why: refusal.Label, Account: s.suspendedNamesake(c).name}
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: s.suspendedNamesake(c).name}
 	case refusal.Code != OK:
-		return Verdict{Code: refusal.Code, Why: refusal.Label}
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label}
 	case who.account == nil:
-		return Verdict{Account: s.pickAccountName(s.level, "", c), New: true}
+		return SignInPreview{Account: s.pickAccountName(s.level, "", c), New: true}
 	case who.account.suspended:
-		return Verdict{Code: Suspended, Account: who.account.name, Linked: !who.needsLink}
+		return SignInPreview{Code: Suspended, Account: who.account.name, Linked: !who.needsLink}
 	default:
-		return Verdict{Account: who.account.name, Linked: !who.needsLink}
+		return SignInPreview{Account: who.account.name, Linked: !who.needsLink}
 	}
 }

@@ -64,38 +64,38 @@ func (s *State) createGrant(x execution, kind Way, hash InviteHash) Code {
 	return OK
 }
 
-// Approval is the code that a terminal displays for approval. It consists of 80 bits of the device's token, and is not
+// ApprovalCode is the code that a terminal displays for approval. It consists of 80 bits of the device's token, and is not
 // secret, because only that device can use it.
-type Approval [10]byte
+type ApprovalCode [10]byte
 
-// ApprovalOf returns the approval code of the device with token t.
-func ApprovalOf(t Token) Approval { return Approval(t[:len(Approval{})]) }
+// ApprovalCodeOf returns the approval code of the device with token t.
+func ApprovalCodeOf(t Token) ApprovalCode { return ApprovalCode(t[:len(ApprovalCode{})]) }
 
 // String formats the code as XXXX-XXXX-XXXX-XXXX.
-func (c Approval) String() string {
+func (c ApprovalCode) String() string {
 	t := base32.StdEncoding.EncodeToString(c[:])
 	return t[:4] + "-" + t[4:8] + "-" + t[8:12] + "-" + t[12:]
 }
 
-// ParseApproval parses a code, ignoring case, hyphens and spaces. It reads the digits 0, 1 and 8 as the letters O, I
+// ParseApprovalCode parses a code, ignoring case, hyphens and spaces. It reads the digits 0, 1 and 8 as the letters O, I
 // and B.
-func ParseApproval(typed string) (Approval, bool) {
+func ParseApprovalCode(typed string) (ApprovalCode, bool) {
 	plain := strings.NewReplacer("-", "", " ", "", "\t", "", "0", "o", "1", "i", "8", "b").Replace(fold(typed))
 	b, err := base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").DecodeString(plain)
-	if err != nil || len(b) != len(Approval{}) {
-		return Approval{}, false
+	if err != nil || len(b) != len(ApprovalCode{}) {
+		return ApprovalCode{}, false
 	}
-	return Approval(b), true
+	return ApprovalCode(b), true
 }
 
-func (c Approval) hash() (h InviteHash) {
+func (c ApprovalCode) hash() (h InviteHash) {
 	copy(h[:], c[:])
 	return h
 }
 
 // ApproveDevice lets the device with this code sign in to the caller's account within recentAuthNs. The caller must
 // have authenticated recently.
-type ApproveDevice struct{ Code Approval }
+type ApproveDevice struct{ Code ApprovalCode }
 
 func (ApproveDevice) info() Info {
 	return Info{Kind: 209, Name: "approvedevice", Level: Upkeep, From: FromAccounts, Rate: Writing}
@@ -194,7 +194,7 @@ var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[sign
 	}))
 
 // originColumns lists the columns that signInGrantTable and deviceSignInTable share.
-func (o *authOrigin) originColumns(c *columns) {
+func (o *authOrigin) originColumns(c *columnVisitor) {
 	numberColumn(c, "fresh_until", &o.freshUntil)
 	numberColumn(c, "way", &o.way)
 	numberColumn(c, "issued_at", &o.issuedAt)
@@ -203,7 +203,7 @@ func (o *authOrigin) originColumns(c *columns) {
 
 func (g signInGrant) key() rowKey { return grantKey(g.account, g.kind) }
 
-func (g *signInGrant) columns(c *columns) {
+func (g *signInGrant) columns(c *columnVisitor) {
 	numberColumn(c, "account", &g.account)
 	numberColumn(c, "kind", &g.kind)
 	numberColumn(c, "entry", &g.entry)

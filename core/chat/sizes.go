@@ -77,15 +77,15 @@ type sizeField struct {
 
 func (z *Sizes) fields() []sizeField {
 	return []sizeField{
-		{"kept_posts", &z.KeptPosts, KeptPosts},
-		{"kept_numbers", &z.KeptNumbers, KeptNumbers},
+		{"kept_posts", &z.KeptPosts, MaxIdempotencyKeys},
+		{"kept_numbers", &z.KeptNumbers, MaxRememberedSeqs},
 		{"kept_mentions", &z.KeptMentions, keptMentions},
 		{"kept_runs", &z.KeptRuns, keptRuns},
 		{"kept_stretches", &z.KeptStretches, maxStretches},
 		{"kept_endings", &z.KeptEndings, maxEndedDevices},
 		{"noted_authors", &z.NotedAuthors, maxAuthors},
 		{"alerts", &z.Alerts, MaxAlerts},
-		{"alerts_in_place", &z.AlertsInPlace, MaxAlertsInPlace},
+		{"alerts_in_place", &z.AlertsInPlace, MaxAlertsPerConversation},
 		{"room_queue", &z.RoomQueue, RoomQueue},
 		{"many_mentioned", &z.ManyMentioned, manyMentioned},
 		{"shown_reactors", &z.ShownReactors, MaxShownReactors},

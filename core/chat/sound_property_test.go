@@ -17,10 +17,10 @@ func (g *generator) damaged(percent int, spared ...*row.Table) []row.Row {
 	})
 }
 
-// salvaged gives a world of what Sound makes of the rows that are left, with the log or without.
-func (g *generator) salvaged(left []row.Row) (*generator, []Lost) {
-	rows, lost := Sound(Remains{Settings: g.s.Settings(), Applied: g.at.Index, Level: g.at.Level, Rows: left,
-		Said: pick(g, g.said, g.said, nil)})
+// salvaged gives a world of what Salvage makes of the rows that are left, with the log or without.
+func (g *generator) salvaged(left []row.Row) (*generator, []LostData) {
+	rows, lost := Salvage(SurvivingRows{Settings: g.s.Settings(), Applied: g.at.Index, Level: g.at.Level, Rows: left,
+		LoggedMessages: pick(g, g.said, g.said, nil)})
 	w := &world{t: g.t, s: New(Settings{}), at: g.at, store: store{}, every: 64}
 	for _, r := range stands(g.t, rows) {
 		w.put(row.Effect{Op: row.Insert, Row: r})
@@ -53,7 +53,7 @@ func (g *generator) wantNoForeignText(salvaged store) {
 	}
 }
 
-// wantWholeBack demands that Sound changes nothing in a store without damage, but for some tables. It would give up
+// wantWholeBack demands that Salvage changes nothing in a store without damage, but for some tables. It would give up
 // unfinished imports, and it always drops the cluster's retention.
 func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	for _, c := range g.s.imports.conversations {
@@ -66,7 +66,7 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	}
 	whole, lost := g.salvaged(g.damaged(0))
 	g.want("the losses are as expected",
-		slices.Equal(lost, []Lost{{What: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
+		slices.Equal(lost, []LostData{{Kind: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
 	for _, rows := range []store{g.store, whole.store} {
 		for key, r := range rows {
 			if g.outlivesSweep(r) {
@@ -81,13 +81,13 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 }
 
 // outlivesSweep says that a row logs an edit from below level Teams, of a message that is swept. Such an edit has no
-// reference, so a sweep finds at most a message's last one. The row has no text, and Sound drops it.
+// reference, so a sweep finds at most a message's last one. The row has no text, and Salvage drops it.
 func (g *generator) outlivesSweep(r row.Row) bool {
 	return r.Table == editLogTable && uint64(r.Values[0].Int) < g.raised &&
 		uint64(r.Values[3].Int) <= g.s.threadOf(ConversationID(r.Values[2].Int)).erasedPart().swept
 }
 
-// A whole store comes back from Sound as it was. Of a damaged one, all threads, lists, alerts and activities can be
+// A whole store comes back from Salvage as it was. Of a damaged one, all threads, lists, alerts and activities can be
 // read, and agree with the messages.
 func TestSoundConversationsStand(t *testing.T) {
 	tier.Again(t, "sweeps")
@@ -139,7 +139,7 @@ func (g *generator) wantReadable(left []row.Row) {
 		there[msg.Index] = true
 	}
 	for _, r := range slices.Concat(rows[pinTable], rows[mentionTable], rows[followedTable], rows[unreadThreadTable]) {
-		_, entry := Listed(r)
+		_, entry := DecodeListRow(r)
 		g.want("the message of "+storeKey(r)+" is there", there[entry], true)
 	}
 	for _, r := range slices.Concat(rows[alertTable], rows[sharedAlertTable]) {
@@ -147,7 +147,7 @@ func (g *generator) wantReadable(left []row.Row) {
 	}
 	for id, list := range messages {
 		slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.Seq, b.Seq) })
-		w := Window{From: 1, To: uint64(len(list)), Limit: len(list)}
+		w := PageWindow{From: 1, To: uint64(len(list)), Limit: len(list)}
 		replies := map[uint64][]uint64{}
 		var shown []uint64
 		for _, msg := range list {

@@ -171,7 +171,7 @@ func (s *State) finish(x execution, cmd Command) {
 	noteReferences(x.at, x.out)
 	if _, ok := cmd.(audited); ok {
 		name := s.Whoami(x.id).Name
-		if s.level >= SafeDefaults && x.device != nil { // a bot's command may have paused that bot
+		if s.level >= Level13 && x.device != nil { // a bot's command may have paused that bot
 			name = x.caller().name
 		}
 		record(x.at, name, cmd, x.out)

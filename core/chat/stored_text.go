@@ -8,7 +8,7 @@ import (
 
 // Text that Apply stores is part of the replicated state, so it can't simply be edited: servers of different versions
 // must write the same bytes, and what is already stored stays. This file maps such text to today's wording. Readers
-// apply it to the audit log and to notices. From feature level SafeDefaults on, Apply stores notices in the new wording,
+// apply it to the audit log and to notices. From feature level 13 on, Apply stores notices in the new wording,
 // so those entries must not change.
 
 // rewordings holds each stored text with its current wording. In stored, %s is any value and %v is a duration.
@@ -46,9 +46,9 @@ var rewordings = []struct{ stored, current string }{
 	{"began to order a certificate for %s, on %s", "started ordering a certificate for %s on %s"},
 }
 
-// Reworded returns today's wording of an audit log entry, a room's notice or a message from the servers. It returns
+// CurrentWording returns today's wording of an audit log entry, a room's notice or a message from the servers. It returns
 // any other text unchanged. Don't pass a message that a user wrote.
-func Reworded(stored string) string {
+func CurrentWording(stored string) string {
 	for _, r := range rewordings {
 		if values, ok := matchStored(r.stored, stored); ok {
 			return fmt.Sprintf(r.current, values...)
@@ -59,10 +59,10 @@ func Reworded(stored string) string {
 
 // noticeText returns the text that Apply stores for a notice at the current feature level.
 func (s *State) noticeText(text string) string {
-	if s.level < SafeDefaults {
+	if s.level < Level13 {
 		return text
 	}
-	return Reworded(text)
+	return CurrentWording(text)
 }
 
 // matchStored returns the values in text, if all of it matches the template.

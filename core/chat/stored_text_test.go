@@ -21,8 +21,8 @@ func TestReworded(t *testing.T) {
 		if want == "" {
 			want = stored
 		}
-		if got := Reworded(stored); got != want || Reworded(got) != got {
-			t.Errorf("%q becomes %q and then %q, want %q", stored, got, Reworded(got), want)
+		if got := CurrentWording(stored); got != want || CurrentWording(got) != got {
+			t.Errorf("%q becomes %q and then %q, want %q", stored, got, CurrentWording(got), want)
 		}
 	}
 }
@@ -30,8 +30,8 @@ func TestReworded(t *testing.T) {
 // Apply writes the same notices as release 0.8 until the feature level rises.
 func TestNoticesChangeWithTheLevel(t *testing.T) {
 	for _, text := range []string{noticeOwnersOnly, noticeAllWrite, reportedNotice, removalNotice(&account{name: "eve"}, reasonRemoved)} {
-		before := (&State{level: Oversight}).noticeText(text)
-		after := (&State{level: SafeDefaults}).noticeText(text)
+		before := (&State{level: Level12}).noticeText(text)
+		after := (&State{level: Level13}).noticeText(text)
 		if before != text || after == text {
 			t.Errorf("%q is stored as %q at level 12, and as %q at level 13", text, before, after)
 		}

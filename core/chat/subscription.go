@@ -280,7 +280,7 @@ type storedSubscription struct {
 	Subscription
 }
 
-func (sub *storedSubscription) columns(c *columns) {
+func (sub *storedSubscription) columns(c *columnVisitor) {
 	numberColumn(c, "account", &sub.account)
 	numberColumn(c, "entry", &sub.ID)
 	numberColumn(c, "through", &sub.Through)

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// tables lists every kind of stored state. Flush, Load, Clone, Check, Hash, Sound and the deletion of an account all loop over it.
+// tables lists every kind of stored state. Flush, Load, Clone, Check, Hash, Salvage and the deletion of an account all loop over it.
 // Snapshots and digests have the same order, so a new table comes last. Its rows may refer to those of earlier tables.
 var tables = []*table{
 	settingState, accountState, mailboxState, deviceState, conversationState,
@@ -66,7 +66,7 @@ type table struct {
 
 	// forget does what the deletion of an account means for these rows. The account is still whole.
 	forget func(s *State, d deletion)
-	// salvage takes the rows of a damaged store that can stand, once the earlier tables have theirs: see Sound.
+	// salvage takes the rows of a damaged store that can stand, once the earlier tables have theirs: see Salvage.
 	salvage func(m *mender, rows []row.Row)
 	// learn, if set, comes before any salvage. It notes the conversations and messages that a row proves to exist. A message
 	// never moves, so sound rows agree, and their order does not matter.
@@ -78,7 +78,7 @@ type table struct {
 	check func(s *State) error
 	// rowAt gives the row that belongs under a key, if one does. Flush asks it for each key that was given to touchRow.
 	rowAt func(s *State, key rowKey) (row.Row, bool)
-	// loadRow takes in one row. After an error the state is as before. It also serves Clone, and Sound if salvage is nil.
+	// loadRow takes in one row. After an error the state is as before. It also serves Clone, and Salvage if salvage is nil.
 	loadRow func(s *State, v []row.Value) error
 	// fast takes the place of rowAt and loadRow in the five oldest tables, which every message touches.
 	fast *fastPath

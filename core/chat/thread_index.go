@@ -7,7 +7,7 @@ import (
 )
 
 // ThreadIndex finds an account's unread threads without reading all the threads that it follows. From feature level
-// Safeguards, every change to an activity also updates unreadThreadTable.
+// Level11, every change to an activity also updates unreadThreadTable.
 //
 // Older threads form a backlog, because Apply cannot read their rows. The leader reads them in windows, from the end of
 // each conversation, and proposes an IndexThreads for each window. Readers use the index once the backlog is empty.
@@ -16,7 +16,7 @@ type ThreadIndex struct{ s *State }
 // ThreadIndex returns the index of unread threads.
 func (s *State) ThreadIndex() ThreadIndex { return ThreadIndex{s} }
 
-// HasBacklog reports whether threads from before feature level Safeguards still have to be indexed.
+// HasBacklog reports whether threads from before feature level 11 still have to be indexed.
 func (x ThreadIndex) HasBacklog() bool { return len(x.s.threadBacklog) > 0 }
 
 // Candidates returns a database range of the threads that an account follows, which includes all its unread threads.
@@ -32,7 +32,7 @@ func (x ThreadIndex) Candidates(uid UID) row.Range {
 // in effect instead of the log entry's, because an entry that was proposed before the level was raised can be applied
 // afterwards.
 func (x ThreadIndex) update(e execution, root *Message, before, after *activity) {
-	if x.s.level < Safeguards {
+	if x.s.level < Level11 {
 		return
 	}
 	effects := len(e.out.Effects)
@@ -47,12 +47,12 @@ func (x ThreadIndex) update(e execution, root *Message, before, after *activity)
 
 // deleteErasedRow deletes the index row that corresponds to a followedTable row that erasure has just deleted.
 func (x ThreadIndex) deleteErasedRow(swept RowKey, out *Outcome) {
-	if x.s.level >= Safeguards && sweptTables[swept.Table] == followedTable {
+	if x.s.level >= Level11 && sweptTables[swept.Table] == followedTable {
 		x.s.deleteRow(unreadThreadTable, swept.Key, out)
 	}
 }
 
-// startBacklog adds the conversations that may have threads to the backlog. It runs when feature level Safeguards is
+// startBacklog adds the conversations that may have threads to the backlog. It runs when feature level 11 is
 // enabled.
 func (x ThreadIndex) startBacklog() {
 	for c := x.s.threadFrom(0); c != nil; c = x.s.threadFrom(c.id + 1) {
@@ -116,7 +116,7 @@ type UnreadThread struct {
 }
 
 func (IndexThreads) info() Info {
-	return Info{Kind: 97, Name: "indexthreads", Level: Safeguards, From: FromLeader, Rate: Unlimited}
+	return Info{Kind: 97, Name: "indexthreads", Level: Level11, From: FromLeader, Rate: Unlimited}
 }
 
 func (c IndexThreads) appendTo(b []byte) []byte {
@@ -183,7 +183,7 @@ type threadBacklog struct {
 	changed      uint64 // log index of the last change to the next window's unread threads
 }
 
-func (b *threadBacklog) columns(c *columns) {
+func (b *threadBacklog) columns(c *columnVisitor) {
 	numberColumn(c, "conversation", &b.conversation)
 	numberColumn(c, "through", &b.through)
 	numberColumn(c, "changed", &b.changed)
@@ -200,7 +200,7 @@ var (
 
 	threadBacklogTable = &row.Table{Name: "thread_backlog", Key: 1, Hot: true, Later: true,
 		Columns: columnsOf(new(threadBacklog))}
-	threadBacklogState = unownedRowSetTable(threadBacklogTable, Safeguards,
+	threadBacklogState = unownedRowSetTable(threadBacklogTable, Level11,
 		func(s *State) *rowSet[threadBacklog] { return &s.threadBacklog },
 		validatingDecoder(func(s *State, b threadBacklog) bool { return s.threadOf(b.conversation) != nil && b.through > 0 }))
 )
@@ -209,7 +209,7 @@ var (
 func (m *mender) indexThreads() {
 	m.s.threadBacklog = nil
 	for _, r := range m.cold {
-		if r.Table == activityTable && m.s.level >= Safeguards {
+		if r.Table == activityTable && m.s.level >= Level11 {
 			a, _ := activityOf(r) // salvage has just encoded this row
 			m.cold = append(m.cold, a.activity.unreadThread(a.Seq, a.Message).rows()...)
 		}

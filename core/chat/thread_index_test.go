@@ -23,7 +23,7 @@ func (g *generator) wantExactThreadIndex() {
 	activities, _, _ := ActivitiesOf(g.store.rows(activityTable))
 	var got, want [][]row.Value
 	for _, r := range g.store.rows(followedTable) {
-		_, root := Listed(r)
+		_, root := DecodeListRow(r)
 		i := slices.IndexFunc(activities, func(a StoredActivity) bool { return a.Message == root })
 		if g.s.Activity(UID(r.Values[0].Int), &activities[i]).Unread > 0 {
 			want = append(want, r.Values)
@@ -41,8 +41,8 @@ func TestThreadIndexAfterUpgrade(t *testing.T) {
 	const roots = 8
 	for seed := range uint64(24) {
 		w := withLimits(t)
-		w.internal(Raise{Level: Everyday})
-		w.at.Level = Everyday
+		w.internal(Raise{Level: Level10})
+		w.at.Level = Level10
 		w.s.sizes.SweptMessages = 6
 		w.s.sizes.SweptRows = 4
 		draw := seeded(seed)
@@ -64,9 +64,9 @@ func TestThreadIndexAfterUpgrade(t *testing.T) {
 		}
 		w.flush()
 		equal(t, "rows before the upgrade", len(w.store.rows(unreadThreadTable)), 0)
-		w.internal(Raise{Level: Safeguards})
+		w.internal(Raise{Level: Level11})
 		act() // proposed before the Raise was applied
-		w.at.Level = Safeguards
+		w.at.Level = Level11
 		var steps []IndexThreads
 		for w.s.ThreadIndex().HasBacklog() {
 			equal(t, "the list during the backlog", w.s.ThreadIndex().Candidates(1), FollowedList(1))

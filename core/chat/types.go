@@ -48,7 +48,7 @@ type Evidence struct {
 	Unsent bool
 	// Proof is nil unless the call came with more than a password, or without one. From level Upkeep on.
 	Proof *Proof
-	// UnknownZone says that the leader does not know the command's time zone: see ZoneOf. From level Everyday on.
+	// UnknownZone says that the leader does not know the command's time zone: see ZoneOf. From level 10 on.
 	UnknownZone bool
 	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string

@@ -21,7 +21,7 @@ type readMark struct {
 
 // keptMentions is how many mentions a read marker stores from feature level Teams on. The count must be exact up to
 // KeptNumbers, even if many of the newest mentions are deleted.
-const keptMentions = 4 * KeptNumbers
+const keptMentions = 4 * MaxRememberedSeqs
 
 // unread counts other users' messages after the read position, up to sequence number last.
 func (m *readMark) unread(last uint64) uint64 {
@@ -309,7 +309,7 @@ func (m *readMark) check(first, last uint64) error {
 			continue
 		}
 		list := slices.Compact(set.list())
-		if encodeNumberSet(list, [...]int{KeptNumbers, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first ||
+		if encodeNumberSet(list, [...]int{MaxRememberedSeqs, keptMentions}[i]) != set || !slices.IsSorted(list) || list[0] < first ||
 			list[len(list)-1] > last {
 			return fmt.Errorf("kept numbers %x, messages %d to %d", string(set), first, last)
 		}

@@ -16,10 +16,10 @@ type OwnCount struct {
 	Own          uint64
 }
 
-// ToCount returns the range in which the leader must count the user's own messages for a MarkRead, or the zero value if
+// OwnCountRange returns the range in which the leader must count the user's own messages for a MarkRead, or the zero value if
 // there is none. The range includes messages that the read marker still remembers, because unapplied commands may evict
 // them.
-func (s *State) ToCount(uid UID, c MarkRead) OwnCount {
+func (s *State) OwnCountRange(uid UID, c MarkRead) OwnCount {
 	a := s.byUID(uid)
 	if a == nil {
 		return OwnCount{}

@@ -13,7 +13,7 @@ func (w *world) raiseToCounts() {
 
 // counted gathers the evidence of a MarkRead as the leader does. mine says of each message whether the caller wrote it.
 func (w *world) counted(name string, c MarkRead, mine []bool) Evidence {
-	own := w.s.ToCount(w.uid(name), c)
+	own := w.s.OwnCountRange(w.uid(name), c)
 	for _, is := range mine[own.After:own.To] {
 		own.Own += bit(is)
 	}
@@ -84,10 +84,10 @@ func TestMarkNeedsACountThatHolds(t *testing.T) {
 	write(40)
 	equal(t, "without evidence", w.try(dev("ada"), back, Evidence{}).Code, Retry)
 	ev := w.counted("ada", back, mine)
-	write(KeptNumbers + 1)
+	write(MaxRememberedSeqs + 1)
 	equal(t, "with old evidence", w.try(dev("ada"), back, ev).Code, Retry)
 	ev = w.counted("ada", back, mine)
-	write(KeptNumbers)
+	write(MaxRememberedSeqs)
 	equal(t, "with evidence", w.try(dev("ada"), back, ev).Code, OK)
 	write(1)
 	got := w.summary("ada", general)
@@ -114,7 +114,7 @@ func TestMarkStopsWhereCountingDoes(t *testing.T) {
 	for who, want := range [][2]uint64{{5, 0}, {0, maxCountedMessages + 5}} {
 		uid := s.Whoami(ids[who]).UID
 		do(who, MarkRead{In: general, Seq: maxCountedMessages + 5}, Evidence{})
-		own := s.ToCount(uid, back)
+		own := s.OwnCountRange(uid, back)
 		equal(t, "messages to read", own.To-own.After, maxCountedMessages)
 		own.Own = maxCountedMessages * bit(who == 0)
 		do(who, back, Evidence{Own: own})
@@ -135,7 +135,7 @@ func TestMentionsFollowEdits(t *testing.T) {
 		for range 40 {
 			w.send("ada", General, "@bob")
 		}
-		for seq := range uint64(KeptNumbers) {
+		for seq := range uint64(MaxRememberedSeqs) {
 			w.must(dev("ada"), Unsend{In: general, Seq: 9 + seq})
 		}
 		got[0] = w.summary("bob", general).Mentions

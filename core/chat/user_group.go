@@ -64,12 +64,12 @@ const (
 	SetUserGroupMembers // replaces the members with People
 )
 
-// Known reports whether op is a valid operation.
-func (op UserGroupOp) Known() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
+// IsValid reports whether op is a valid operation.
+func (op UserGroupOp) IsValid() bool { return CreateUserGroup <= op && op <= SetUserGroupMembers }
 
 func (c ChangeUserGroup) info() Info {
 	return Info{
-		Kind: 234, Name: "changeusergroup", Level: Everyday, From: FromAccounts | FromOperators, Rate: Writing,
+		Kind: 234, Name: "changeusergroup", Level: Level10, From: FromAccounts | FromOperators, Rate: Writing,
 		Bytes: len(c.Description) + len(c.People),
 	}
 }
@@ -119,7 +119,7 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 // refuseCaller checks the caller's permissions. by is nil for an operator, and g is nil if the group does not exist.
 func (c ChangeUserGroup) refuseCaller(by *account, g *userGroup) Code {
 	switch {
-	case !c.Op.Known():
+	case !c.Op.IsValid():
 		return NotAllowed
 	case by != nil && !by.admin && c.Op < AddToUserGroup:
 		return NotAdmin
@@ -211,7 +211,7 @@ func (c ChangeUserGroup) resolvePeople(s *State) (uids []uint64, refusal Result)
 	for name := range strings.SplitSeq(c.People, ",") {
 		a := s.recipient(name)
 		if a == nil {
-			return nil, Result{Code: NoSuchUser, Label: cleanLabel(CutText(name, maxName))}
+			return nil, Result{Code: NoSuchUser, Label: cleanLabel(TruncateText(name, maxName))}
 		}
 		uids = append(uids, uint64(a.uid))
 	}
@@ -225,7 +225,7 @@ func (g *userGroup) setName(name string) {
 
 func (g *userGroup) refuseName(s *State) Code {
 	switch other := s.userGroups.findByKey(g.key); {
-	case !validName(g.name) || ReachOf("@"+g.name) != ReachesNamed:
+	case !validName(g.name) || MentionScopeOf("@"+g.name) != ScopeNamed:
 		return BadName
 	case s.names[g.key] != nil, other != nil && other.id != g.id:
 		return NameTaken

@@ -194,7 +194,7 @@ func (v userGroupViewer) visibleMembers(uids []uint64) (list []UserGroupMember) 
 	return list
 }
 
-func (g *userGroup) columns(c *columns) {
+func (g *userGroup) columns(c *columnVisitor) {
 	numberColumn(c, "id", &g.id)
 	c.text("name", &g.name)
 	c.text("description", &g.description)
@@ -209,7 +209,7 @@ func (g *userGroup) columns(c *columns) {
 var userGroupTable = &row.Table{Name: "user_group", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(userGroup))}
 
 var userGroupState = &table{
-	Table: userGroupTable, check: checkUserGroups, loadRow: loadUserGroup, salvage: salvagedAt(Everyday, loadUserGroup),
+	Table: userGroupTable, check: checkUserGroups, loadRow: loadUserGroup, salvage: salvagedAt(Level10, loadUserGroup),
 	forget: func(s *State, d deletion) { s.userGroups.removeAccount(s, d.at, d.account, d.out) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if g := s.userGroups.find(UserGroupID(key[0]), ""); g != nil {

@@ -193,7 +193,7 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	others := slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == userGroupTable })
 	g := *w.s.userGroups[0]
 	g.members = encodeNumberSet([]uint64{cy, cy + 1000}, 2)
-	rows, _ := Sound(Remains{Settings: w.s.Settings(), Applied: w.at.Index,
+	rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index,
 		Rows: append(others, rowOf(userGroupTable, &g))})
 	s := New(Settings{})
 	if err := s.Load(stands(t, rows).hot()); err != nil {

@@ -13,7 +13,7 @@ func withOutsideBot(t *testing.T, level uint8) *world {
 
 // At every feature level, a bot finds a public room but reads it only while it is a member.
 func TestBotReadsOnlyItsRooms(t *testing.T) {
-	for _, level := range []uint8{Oversight, SafeDefaults} {
+	for _, level := range []uint8{Level12, Level13} {
 		w := withOutsideBot(t, level)
 		general := Where{Name: General}
 		want := func(code Code) {
@@ -35,7 +35,7 @@ func TestBotReadsOnlyItsRooms(t *testing.T) {
 
 // From the feature level on, the members of a public room see that a bot has joined it.
 func TestBotJoinIsAnnounced(t *testing.T) {
-	for level, notices := range map[uint8]uint64{Oversight: 0, SafeDefaults: 1} {
+	for level, notices := range map[uint8]uint64{Level12: 0, Level13: 1} {
 		w := withOutsideBot(t, level)
 		join := ChangeRoom{Op: JoinRoom, Room: Where{Name: General}}
 		before := w.must(dev("ci"), join).Seq

@@ -14,7 +14,7 @@ import (
 // A server may retry a Warn, and a new leader observes the same problems as its predecessor. To avoid duplicate
 // messages, the state keeps the open warnings by topic. Apply posts a warning only if its topic is not open, and posts
 // a resolution only if it is. The same entry writes the message and updates the list, so administrators receive one
-// message for each transition, regardless of retries and leader changes. WarningWatch decides when a problem has lasted
+// message for each transition, regardless of retries and leader changes. WarningDebouncer decides when a problem has lasted
 // long enough.
 
 // WarningRoom is the room in which administrators receive warnings. The name is reserved, so users cannot create it.
@@ -144,7 +144,7 @@ func (a *account) receivesWarnings() bool { return a.admin && !a.suspended }
 
 // notifyAdmins posts to WarningRoom, and reports whether there is an administrator to read it. It first makes the
 // unsuspended administrators the room's only members. That removes invited users, and also former administrators, whom
-// a demotion does not remove below feature level Continuity.
+// a demotion does not remove below feature level 9.
 func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		return false
@@ -174,9 +174,9 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 }
 
 // dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from feature
-// level Continuity on. It removes all of them because a demoted user may have invited a second account or a bot.
+// level 9 on. It removes all of them because a demoted user may have invited a second account or a bot.
 func (s *State) dismissFromWarningRooms(x execution) {
-	if s.level < Continuity {
+	if s.level < Level9 {
 		return
 	}
 	for _, r := range s.rooms.all {

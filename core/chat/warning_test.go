@@ -108,33 +108,33 @@ func TestWarningWatch(t *testing.T) {
 		"wwwwwwwwwww--..":          "10m15s begins; 14m15s ends; ",
 		"wwwww-----wwwww":          "",
 	} {
-		watch := WarningWatch{After: 10 * time.Minute}
+		watch := WarningDebouncer{After: 10 * time.Minute}
 		got := ""
-		var l WarningLook
+		var l HealthSample
 		for _, minute := range script {
 			if minute == 'r' {
-				watch = WarningWatch{After: watch.After}
+				watch = WarningDebouncer{After: watch.After}
 				continue
 			}
 			for range time.Minute / watch.Interval() {
 				l.Now += watch.Interval()
-				l.Leads = minute != 'W'
-				l.Seen = nil
+				l.IsLeader = minute != 'W'
+				l.Problems = nil
 				l.Silent = nil
 				switch minute {
 				case '-':
 					continue
 				case 'w', 'W':
-					l.Seen = []Warn{{Topic: "n3 disk", Text: "full"}}
+					l.Problems = []Warn{{Topic: "n3 disk", Text: "full"}}
 				case 's':
 					l.Silent = []string{"n3"}
 				}
-				for _, warn := range watch.Look(l) {
-					l.Told = nil
+				for _, warn := range watch.Observe(l) {
+					l.OpenTopics = nil
 					if warn.Text == "" {
 						got += fmt.Sprint(l.Now, " ends; ")
 					} else {
-						l.Told = []string{warn.Topic}
+						l.OpenTopics = []string{warn.Topic}
 						got += fmt.Sprint(l.Now, " begins; ")
 					}
 				}
@@ -151,10 +151,10 @@ func TestOutageIsToldAfterwards(t *testing.T) {
 		outage, leaderFor time.Duration
 		want              int
 	}{{time.Hour, time.Second, 1}, {time.Minute, time.Second, 0}, {time.Hour, time.Hour, 0}} {
-		watch := WarningWatch{After: 10 * time.Minute}
+		watch := WarningDebouncer{After: 10 * time.Minute}
 		told := 0
 		for now := time.Duration(0); now < 2*time.Hour; now += watch.Interval() {
-			told += len(watch.Look(WarningLook{Now: now, NoMajority: now < c.outage, LeaderFor: c.leaderFor}))
+			told += len(watch.Observe(HealthSample{Now: now, NoMajority: now < c.outage, LeaderFor: c.leaderFor}))
 		}
 		equal(t, fmt.Sprint(c), told, c.want)
 	}

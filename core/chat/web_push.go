@@ -285,7 +285,7 @@ type storedWebPush struct {
 	WebPush
 }
 
-func (w *storedWebPush) columns(c *columns) {
+func (w *storedWebPush) columns(c *columnVisitor) {
 	numberColumn(c, "id", &w.id)
 	numberColumn(c, "epoch", &w.Epoch)
 	c.flag("turned_off", &w.Off)

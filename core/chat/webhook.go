@@ -148,11 +148,11 @@ func (s *State) managedHook(a *account, id UID) *program {
 	return nil
 }
 
-// managesHook reports whether an account is an administrator or owns a webhook's room. From feature level SafeDefaults
+// managesHook reports whether an account is an administrator or owns a webhook's room. From feature level 13
 // on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
 func (s *State) managesHook(a *account, hook *program) bool {
 	r := s.roomByID(hook.room)
-	isHolder := s.level >= SafeDefaults && hook.isHeldBy(a) && r.readableBy(a)
+	isHolder := s.level >= Level13 && hook.isHeldBy(a) && r.readableBy(a)
 	return a.admin || r.ownedBy(a) || isHolder
 }
 
@@ -223,7 +223,7 @@ type SetHookOption struct {
 }
 
 func (SetHookOption) info() Info {
-	return Info{Kind: 146, Name: "sethookoption", Level: Safeguards, From: FromAccounts, Rate: Writing}
+	return Info{Kind: 146, Name: "sethookoption", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
 func (c SetHookOption) appendTo(b []byte) []byte {
@@ -256,7 +256,7 @@ func (c SetHookOption) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	name, value := SetBotOption{Option: c.Option, Value: c.Value}.Words()
+	name, value := SetBotOption{Option: c.Option, Value: c.Value}.NameAndValue()
 	return fmt.Sprintf("changed the webhook %s: %s is %s", out.Name, name, value)
 }
 
@@ -282,7 +282,7 @@ type Hook struct {
 	MakerSuspended bool
 	RoomArchived   bool
 
-	Paused Pause // posts are rejected unless this is 0
+	Paused PauseReason // posts are rejected unless this is 0
 }
 
 func (s *State) describeHook(p *program) Hook {
@@ -291,7 +291,7 @@ func (s *State) describeHook(p *program) Hook {
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.pauseOf(p.account.uid),
-		MakerSuspended: maker.suspended && (s.level < SafeDefaults || s.pauseOf(p.account.uid) != 0),
+		MakerSuspended: maker.suspended && (s.level < Level13 || s.pauseOf(p.account.uid) != 0),
 	}
 }
 

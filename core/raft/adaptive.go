@@ -27,7 +27,7 @@ import (
 //     or when the save exceeds longestSaveWait. If all disks are slow, a new leader would not help.
 //   - A leadership transfer waits twice as long as the successor needs to save entries, but is aborted early if the
 //     successor stops responding or declines.
-//   - ReadWait tells callers how long to wait for a read index.
+//   - ReadTimeout tells callers how long to wait for a read index.
 //
 // Every timeout has an upper bound, and measurements expire, so the timeouts return to normal after a slow period. Long
 // silences are excluded from the latency of saves and reads, because they indicate an outage.
@@ -47,22 +47,22 @@ const (
 // peakDecayTime is how long a slow period affects timeouts after it has ended.
 const peakDecayTime = 50 * time.Second
 
-// peak is the longest recent measurement of a delay. Its value decays linearly to zero within peakDecayTime.
-type peak struct{ took, at time.Duration }
+// peakDelay is the longest recent measurement of a delay. Its value decays linearly to zero within peakDecayTime.
+type peakDelay struct{ took, at time.Duration }
 
-func (p peak) value(now time.Duration) time.Duration {
+func (p peakDelay) value(now time.Duration) time.Duration {
 	return p.took / (peakDecayTime / time.Second) * (max(0, peakDecayTime-(now-p.at)) / time.Second)
 }
 
-func (p *peak) note(now, took time.Duration) {
+func (p *peakDelay) note(now, took time.Duration) {
 	if took > p.value(now) {
-		*p = peak{took, now}
+		*p = peakDelay{took, now}
 	}
 }
 
 // stopwatch measures the latency of one request at a time.
 type stopwatch struct {
-	peak
+	peakDelay
 	request uint64 // the log index or read ID being timed; 0 if the stopwatch is stopped
 	since   time.Duration
 	latest  time.Duration // the last measurement
@@ -91,7 +91,7 @@ func (s *stopwatch) finish(now time.Duration) {
 	s.cancel()
 }
 
-func (s *stopwatch) cancel() { *s = stopwatch{peak: s.peak, latest: s.latest} }
+func (s *stopwatch) cancel() { *s = stopwatch{peakDelay: s.peakDelay, latest: s.latest} }
 
 func (s *stopwatch) hash(h *hasher) {
 	h.add(s.request)
@@ -106,7 +106,7 @@ type delays struct {
 	roundEnd time.Duration
 	// rounds tracks how long recent failed elections lasted, and how long responses to vote requests took.
 	rounds pace
-	quorum peak // the longest recent wait for a quorum, including waits that expired
+	quorum peakDelay // the longest recent wait for a quorum, including waits that expired
 	reads  stopwatch
 	gaps   heartbeatGaps
 	lag    commitLag
@@ -292,7 +292,7 @@ func (m *Machine) tooSlowToSucceed() bool {
 func (m *Machine) isSlow(p *peer) bool {
 	latency := p.latency.estimate(m.now)
 	return latency > m.cfg.Base/2 && slices.ContainsFunc(m.leading.peers, func(o peer) bool {
-		isReady := m.Members().Votes(o.id) && m.Answers(o.id) && o.match >= m.hard.Commit
+		isReady := m.Members().Votes(o.id) && m.IsResponsive(o.id) && o.match >= m.hard.Commit
 		return isReady && 3*o.latency.estimate(m.now) < latency
 	})
 }
@@ -345,13 +345,13 @@ func (m *Machine) timeReads(grants []Grant) {
 // ignoreOutage discards the measurement of a read if the silence that has just ended was a partition
 // rather than latency.
 func (m *Machine) ignoreOutage(silence time.Duration) {
-	if silence >= mostPatience*m.cfg.Base && silence >= m.ReadWait() {
+	if silence >= mostPatience*m.cfg.Base && silence >= m.ReadTimeout() {
 		m.delays.reads.cancel()
 	}
 }
 
-// ReadWait returns how long a caller should wait for a read index, based on recent reads.
-func (m *Machine) ReadWait() time.Duration {
+// ReadTimeout returns how long a caller should wait for a read index, based on recent reads.
+func (m *Machine) ReadTimeout() time.Duration {
 	return min(3*m.delays.reads.estimate(m.now), longestReadWait*m.cfg.Base)
 }
 

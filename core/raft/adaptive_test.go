@@ -196,7 +196,7 @@ func TestPartitionIsNotReadLatency(t *testing.T) {
 		w.run(w.now + 5*time.Second)
 		clear(w.cut)
 		w.run(w.now + time.Second)
-		if wait := follower.m.ReadWait(); w.granted != 1 || wait > time.Second {
+		if wait := follower.m.ReadTimeout(); w.granted != 1 || wait > time.Second {
 			t.Errorf("both ways: %t; %d reads granted, and the next may wait for %v", bothWays, w.granted, wait)
 		}
 	}

@@ -49,7 +49,7 @@ func (m *Machine) CommittedMembers() *Members {
 	return m.Members()
 }
 
-func (m *Machine) alone() bool { return m.Members().Alone(m.cfg.ID) }
+func (m *Machine) alone() bool { return m.Members().IsSoleVoter(m.cfg.ID) }
 
 // appendEntry appends e to the log and activates its configuration, if it has one. The caller must have checked that
 // the configuration can be decoded.
@@ -113,7 +113,7 @@ func (m *Machine) change(to *Members) Placed {
 	switch {
 	case next.Check() != nil || next.Next < from.Next || slices.ContainsFunc(next.IDs(), from.Removed):
 		return Placed{Refused: BadChange}
-	case next.Joint() && !majority(next.Voters, m.Answers):
+	case next.Joint() && !majority(next.Voters, m.IsResponsive):
 		return Placed{Refused: NoMajority}
 	}
 	m.appendConfig(next)
@@ -127,9 +127,9 @@ func (m *Machine) mayChangeMembers() bool {
 	return m.hard.Commit >= m.leading.first && m.hard.Commit >= m.Members().Index
 }
 
-// Answers reports whether a member has recently responded to this leader, is replicating its log, and has disk space
+// IsResponsive reports whether a member has recently responded to this leader, is replicating its log, and has disk space
 // for more entries.
-func (m *Machine) Answers(id ID) bool {
+func (m *Machine) IsResponsive(id ID) bool {
 	if id == m.cfg.ID {
 		return true
 	}

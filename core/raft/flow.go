@@ -33,14 +33,14 @@ type flow struct {
 	// minRoundTrip.
 	grownRoundTrip time.Duration
 	received       Index // entries up to this index have reached the peer
-	receipts       [receiptsPerWindow]receipt
+	receipts       [receiptsPerWindow]receiptRequest
 	numReceipts    int // number of outstanding receipts, which are stored oldest first
 }
 
-// receipt is a request for a peer to confirm that the entries up to last have arrived, without waiting for its disk.
+// receiptRequest is a request for a peer to confirm that the entries up to last have arrived, without waiting for its disk.
 // The leader starts a heartbeat round (as for a read index) with the append, and the peer's echo of that round is the
 // confirmation.
-type receipt struct {
+type receiptRequest struct {
 	round  uint64
 	last   Index
 	sentAt time.Duration
@@ -119,7 +119,7 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	case f.numReceipts > 0 && m.log.bytes(f.receipts[f.numReceipts-1].last, last) < f.window()/receiptsPerWindow:
 	default:
 		m.leading.round++
-		f.receipts[f.numReceipts] = receipt{m.leading.round, last, m.now, bytes, f.bytesDeliveredIn(time.Second)}
+		f.receipts[f.numReceipts] = receiptRequest{m.leading.round, last, m.now, bytes, f.bytesDeliveredIn(time.Second)}
 		f.numReceipts++
 	}
 }

@@ -9,7 +9,7 @@ import (
 func TestWindowShrinksWhenTheRateIsStale(t *testing.T) {
 	f := flow{numReceipts: 1}
 	initial := f.window()
-	f.receipts[0] = receipt{round: 1, sentAt: time.Minute, bytes: 1 << 20, rate: 8 << 20}
+	f.receipts[0] = receiptRequest{round: 1, sentAt: time.Minute, bytes: 1 << 20, rate: 8 << 20}
 	f.noteEcho(time.Minute+time.Millisecond, 1)
 	f.expireRate(time.Minute + time.Second)
 	if f.window() < 100*initial {
@@ -31,7 +31,7 @@ func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
 			t.Fatalf("after %v, the window is %d bytes", now, f.window())
 		}
 		if inTransit >= f.receiptThreshold(now) {
-			f.receipts[0] = receipt{sentAt: now, bytes: inTransit, rate: f.rate}
+			f.receipts[0] = receiptRequest{sentAt: now, bytes: inTransit, rate: f.rate}
 			f.numReceipts = 1
 			f.noteEcho(now+roundTrip, 0)
 		}
@@ -72,7 +72,7 @@ func TestWindowStaysSmallOnAThinLink(t *testing.T) {
 		if took > 2500*time.Millisecond {
 			t.Fatalf("after %v, a full window delays a heartbeat by %v", now, took)
 		}
-		f.receipts[0] = receipt{sentAt: now, bytes: bytes, rate: f.bytesDeliveredIn(time.Second)}
+		f.receipts[0] = receiptRequest{sentAt: now, bytes: bytes, rate: f.bytesDeliveredIn(time.Second)}
 		f.numReceipts = 1
 		now += took
 		f.noteEcho(now, 0)

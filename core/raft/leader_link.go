@@ -21,7 +21,7 @@ import "time"
 // outage. Repeated gaps on a link that is never steady are TCP retransmissions, and suspecting the leader each time
 // would disconnect this follower's clients.
 type heartbeatGaps struct {
-	peak
+	peakDelay
 	count int
 	// steadyAt is when the link counts as steady again and the gaps are forgotten, unless another heartbeat is late
 	// before then.

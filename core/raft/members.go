@@ -102,8 +102,10 @@ func (c *Members) Votes(id ID) bool {
 // Removed reports whether id has been removed from the cluster. If c is committed, id can never be a member again.
 func (c *Members) Removed(id ID) bool { return id < c.Next && !c.Has(id) }
 
-// Alone reports whether id is the only voter.
-func (c *Members) Alone(id ID) bool { return len(c.Voters) == 1 && c.Voters[0] == id && !c.Joint() }
+// IsSoleVoter reports whether id is the only voter.
+func (c *Members) IsSoleVoter(id ID) bool {
+	return len(c.Voters) == 1 && c.Voters[0] == id && !c.Joint()
+}
 
 // Quorum reports whether agrees is true for a majority of the voters. A joint configuration also needs a majority of
 // the old voters.

@@ -71,7 +71,7 @@ func (m *Machine) prefer(out *Output) {
 		case id >= m.cfg.ID:
 			return
 		case id == p.last:
-		case m.Answers(id):
+		case m.IsResponsive(id):
 			p.again = m.now + handoverBackoffTimeouts*m.cfg.Base
 			m.transfer(id, out)
 			return

@@ -78,7 +78,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // present returns a fetched message as the account should see it now, with its latest edit, mentions and activity. A
 // deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = f.mentions.annotate(uid, m.chat.Revised(msg, f.edits))
+	msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
 		return cmp.Compare(a.Message, index)
 	}); found {

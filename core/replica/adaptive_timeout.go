@@ -37,7 +37,7 @@ func (o *timeoutExtension) deadline(m *Machine, until time.Duration) time.Durati
 		o.waitForIndex = m.raft.Status().Last.Index
 		until += maxTimeoutExtension
 	}
-	isCutOff := m.role.Leader == 0 && m.now >= m.contact+m.raft.ReadWait()
+	isCutOff := m.role.Leader == 0 && m.now >= m.contact+m.raft.ReadTimeout()
 	if o.waitForIndex != 0 && (m.applied >= o.waitForIndex || isCutOff) {
 		return m.now
 	}
@@ -46,7 +46,7 @@ func (o *timeoutExtension) deadline(m *Machine, until time.Duration) time.Durati
 
 // forwardTimeout returns the timeout of a forwarded command, before any extension. The command takes the same network
 // path as a read index, so the timeout is at least as long as that of a read.
-func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, m.raft.ReadWait()) }
+func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, m.raft.ReadTimeout()) }
 
 // readUntil returns when a request for a read index times out. The push notifier uses its read index to start a leader
 // lease, which must not be extended, so that request waits only until the lease would expire.
@@ -54,11 +54,11 @@ func (m *Machine) readUntil(p *pendingRead) time.Duration {
 	if p.forNotifier {
 		return p.until + m.cfg.HoldCalls
 	}
-	if m.raft.ReadWait() <= m.cfg.HoldCalls {
+	if m.raft.ReadTimeout() <= m.cfg.HoldCalls {
 		return p.until
 	}
 	arrived := p.until - m.cfg.HoldCalls
-	return max(p.until, min(arrived, m.contact)+m.raft.ReadWait())
+	return max(p.until, min(arrived, m.contact)+m.raft.ReadTimeout())
 }
 
 // measureLeaderLatency starts a read index only to measure the latency of the path that a forwarded membership change

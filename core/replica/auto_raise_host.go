@@ -29,7 +29,7 @@ type BackedUp struct{ Failed bool }
 func (BackedUp) isInput() {}
 
 // RaiseWait returns how much longer this server delays an automatic raise of the feature level.
-func (m *Machine) RaiseWait(now time.Duration) time.Duration { return m.raiser.Left(now) }
+func (m *Machine) RaiseWait(now time.Duration) time.Duration { return m.raiser.RemainingWait(now) }
 
 // raiseHost implements autoraise.Host.
 type raiseHost struct{ host }

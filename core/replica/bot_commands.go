@@ -27,7 +27,7 @@ func (q Post) needsNoRead(m *Machine) bool {
 	if m.chat.Level() < chat.LevelOf(q.Command) {
 		return false
 	}
-	known, stored := m.chat.Posted(q.Hash, q.Key)
+	known, stored := m.chat.FindPost(q.Hash, q.Key)
 	return known.Code == chat.OK && stored == 0
 }
 
@@ -94,8 +94,8 @@ const maxBotCommandBytes = chat.MaxCommand / 4
 func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	w := waiting{post: post, finger: chat.Fingerprint(post.Hash[:]),
 		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true,
-			Command: post.Carried()}}
-	known, stored := m.chat.Posted(post.Hash, post.Key)
+			Command: post.InnerCommand()}}
+	known, stored := m.chat.FindPost(post.Hash, post.Key)
 	_, underWay := m.door.waiting[w.ask()]
 	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.applied > m.store.durable+maxBehind {
 		return

@@ -45,7 +45,7 @@ func newWallClock(cfg *raft.Config) wallclock.Clock {
 
 // askClock passes any pending request for the wall-clock time or time zone offsets to the I/O layer.
 func (m *Machine) askClock(_ time.Duration, out *Output) {
-	if query := m.wall.Ask(); query != nil {
+	if query := m.wall.NextQuery(); query != nil {
 		out.Clock = query
 	}
 }

@@ -7,45 +7,45 @@ import (
 )
 
 // This file contains the policies that a shell uses to protect itself from too many clients. Crowd limits their number,
-// Shed limits the memory that they hold, and Pace limits their rate.
+// Shed limits the memory that they hold, and TokenBucket limits their rate.
 
-// Crowd limits the number of connections or sessions on a server, in total and per source address. Authenticated
+// ConnLimiter limits the number of connections or sessions on a server, in total and per source address. Authenticated
 // clients are never evicted. When a limit is exceeded, the oldest unauthenticated client is evicted, so that nobody can
 // lock others out by holding connections open. If an address is over its limit, the evicted client is from that
 // address.
-type Crowd[T any] struct {
-	Most          int // the limit in total
-	MostOfOne     int // the limit per source address
+type ConnLimiter[T any] struct {
+	MaxTotal      int // the limit in total
+	MaxPerSource  int // the limit per source address
 	total         int
 	countByOrigin map[string]int
 	// These are the ends of a linked list of the unauthenticated clients, in order of arrival.
-	oldest, newest *Guest[T]
+	oldest, newest *LimitedConn[T]
 }
 
-// Guest is one connection or session in a Crowd. It is unrelated to guest accounts.
-type Guest[T any] struct {
+// LimitedConn is one connection or session in a ConnLimiter. It is unrelated to guest accounts.
+type LimitedConn[T any] struct {
 	// Of is the caller's own handle for the connection or session.
 	Of         T
 	origin     string
 	counted    bool
 	signedIn   bool
-	prev, next *Guest[T]
+	prev, next *LimitedConn[T]
 }
 
-// Excess identifies the limit of a Crowd that was exceeded.
-type Excess uint8
+// ExceededLimit identifies the limit of a ConnLimiter that was exceeded.
+type ExceededLimit uint8
 
-// TooMany means that the total limit (Crowd.Most) was exceeded, and TooManyOfOne that the limit per source address
-// (Crowd.MostOfOne) was.
+// TotalLimitExceeded means that the total limit (ConnLimiter.MaxTotal) was exceeded, and SourceLimitExceeded that the limit per source address
+// (ConnLimiter.MaxPerSource) was.
 const (
-	NoExcess Excess = iota
-	TooMany
-	TooManyOfOne
+	WithinLimits ExceededLimit = iota
+	TotalLimitExceeded
+	SourceLimitExceeded
 )
 
-// Arrive adds a client. If that exceeds a limit, it evicts a client and returns it, together with the limit that was
+// Add adds a client. If that exceeds a limit, it evicts a client and returns it, together with the limit that was
 // exceeded. The new client itself is evicted if all other candidates are authenticated.
-func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Excess) {
+func (c *ConnLimiter[T]) Add(g *LimitedConn[T], origin string) (goes *LimitedConn[T], why ExceededLimit) {
 	if c.countByOrigin == nil {
 		c.countByOrigin = map[string]int{}
 	}
@@ -54,37 +54,37 @@ func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Exces
 	c.total++
 	c.countByOrigin[origin]++
 	c.append(g)
-	ofOne := c.countByOrigin[origin] > c.MostOfOne
+	ofOne := c.countByOrigin[origin] > c.MaxPerSource
 	switch {
-	case c.total > c.Most:
-		why = TooMany
+	case c.total > c.MaxTotal:
+		why = TotalLimitExceeded
 	case ofOne:
-		why = TooManyOfOne
+		why = SourceLimitExceeded
 	default:
-		return nil, NoExcess
+		return nil, WithinLimits
 	}
 	goes = c.oldest
 	// Find the oldest client from the same address. The loop terminates, because the new client is last in the list.
 	for ofOne && goes.origin != origin {
 		goes = goes.next
 	}
-	c.Leave(goes)
+	c.Remove(goes)
 	return goes, why
 }
 
-// Known marks a client as authenticated, which protects it from eviction.
-func (c *Crowd[T]) Known(g *Guest[T]) {
+// MarkAuthenticated marks a client as authenticated, which protects it from eviction.
+func (c *ConnLimiter[T]) MarkAuthenticated(g *LimitedConn[T]) {
 	if g.counted && !g.signedIn {
 		g.signedIn = true
 		c.remove(g)
 	}
 }
 
-// IsKnown reports whether the client is authenticated.
-func (g *Guest[T]) IsKnown() bool { return g.signedIn }
+// IsAuthenticated reports whether the client is authenticated.
+func (g *LimitedConn[T]) IsAuthenticated() bool { return g.signedIn }
 
-// Leave removes a client. It does nothing if the client has already been removed.
-func (c *Crowd[T]) Leave(g *Guest[T]) {
+// Remove removes a client. It does nothing if the client has already been removed.
+func (c *ConnLimiter[T]) Remove(g *LimitedConn[T]) {
 	if !g.counted {
 		return
 	}
@@ -98,7 +98,7 @@ func (c *Crowd[T]) Leave(g *Guest[T]) {
 	}
 }
 
-func (c *Crowd[T]) append(g *Guest[T]) {
+func (c *ConnLimiter[T]) append(g *LimitedConn[T]) {
 	if g.prev = c.newest; g.prev == nil {
 		c.oldest = g
 	} else {
@@ -107,7 +107,7 @@ func (c *Crowd[T]) append(g *Guest[T]) {
 	c.newest = g
 }
 
-func (c *Crowd[T]) remove(g *Guest[T]) {
+func (c *ConnLimiter[T]) remove(g *LimitedConn[T]) {
 	if g.prev == nil {
 		c.oldest = g.next
 	} else {
@@ -122,19 +122,19 @@ func (c *Crowd[T]) remove(g *Guest[T]) {
 	g.next = nil
 }
 
-// Holder describes a connection that is using the server's memory.
-type Holder[T any] struct {
-	// Of is the caller's own handle for the connection.
-	Of     T
-	Origin string
-	Known  bool // whether the connection is authenticated
-	Bytes  int
+// ConnMemory describes a connection that is using the server's memory.
+type ConnMemory[T any] struct {
+	// Handle is the caller's own handle for the connection.
+	Handle          T
+	Origin          string
+	IsAuthenticated bool // whether the connection is authenticated
+	Bytes           int
 }
 
-// Shed returns the connections to close so that the rest hold at most keep bytes. It starts with the address that holds
+// ConnsToEvict returns the connections to close so that the rest hold at most keep bytes. It starts with the address that holds
 // the most memory, and with that address's largest connection. Unauthenticated connections are closed first, for as
 // long as they hold more than a quarter of keep. Shed modifies the slice all.
-func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
+func ConnsToEvict[T any](all []ConnMemory[T], keep int) (goes []ConnMemory[T]) {
 	type group struct {
 		origin string
 		known  bool
@@ -142,20 +142,20 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	total := 0
 	strangers := 0
 	sums := map[group]int{}
-	all = slices.DeleteFunc(all, func(h Holder[T]) bool { return h.Bytes <= 0 })
+	all = slices.DeleteFunc(all, func(h ConnMemory[T]) bool { return h.Bytes <= 0 })
 	for _, h := range all {
 		total += h.Bytes
-		if !h.Known {
+		if !h.IsAuthenticated {
 			strangers += h.Bytes
 		}
-		sums[group{h.Origin, h.Known}] += h.Bytes
+		sums[group{h.Origin, h.IsAuthenticated}] += h.Bytes
 	}
-	slices.SortFunc(all, func(a, b Holder[T]) int {
-		return cmp.Or(sums[group{b.Origin, b.Known}]-sums[group{a.Origin, a.Known}], b.Bytes-a.Bytes)
+	slices.SortFunc(all, func(a, b ConnMemory[T]) int {
+		return cmp.Or(sums[group{b.Origin, b.IsAuthenticated}]-sums[group{a.Origin, a.IsAuthenticated}], b.Bytes-a.Bytes)
 	})
-	var rest []Holder[T]
+	var rest []ConnMemory[T]
 	for _, h := range all {
-		if h.Known || total <= keep || strangers <= keep/4 {
+		if h.IsAuthenticated || total <= keep || strangers <= keep/4 {
 			rest = append(rest, h)
 			continue
 		}
@@ -170,15 +170,15 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	return goes
 }
 
-// Pace is a token bucket that allows Burst calls at once, and then one call per Every.
-type Pace struct {
+// TokenBucket is a token bucket that allows Burst calls at once, and then one call per Every.
+type TokenBucket struct {
 	Burst  int
 	Every  time.Duration
 	fullAt time.Duration // when the bucket will be full again
 }
 
 // Take consumes n tokens and returns how long the caller should wait.
-func (p *Pace) Take(now time.Duration, n int) time.Duration {
+func (p *TokenBucket) Take(now time.Duration, n int) time.Duration {
 	p.fullAt = max(p.fullAt, now) + time.Duration(n)*p.Every
 	return max(0, p.fullAt-now-time.Duration(p.Burst)*p.Every)
 }

@@ -51,7 +51,7 @@ func TestDrainWaitsOnlyIfThatHelps(t *testing.T) {
 // Even two such servers accept connections as fast as hidden pages return.
 func TestAdmissionKeepsUpWithReturns(t *testing.T) {
 	const returning = 2000
-	for p, waits := range map[replica.Pressure]bool{
+	for p, waits := range map[replica.LoadSample]bool{
 		{Sessions: 10, Processors: 2, Runnable: 32}:    false,
 		{Sessions: 10, Processors: 2, Runnable: 500}:   true,
 		{Sessions: 2000, Processors: 2, Runnable: 8}:   false,
@@ -59,10 +59,10 @@ func TestAdmissionKeepsUpWithReturns(t *testing.T) {
 		{Sessions: 2000, Processors: 2, Queued: 256}:   true,
 	} {
 		var waited time.Duration
-		for replica.AcceptPause(p, waited) > 0 && waited < time.Second {
-			waited += replica.AcceptPause(p, waited)
+		for replica.AcceptDelay(p, waited) > 0 && waited < time.Second {
+			waited += replica.AcceptDelay(p, waited)
 		}
-		if waited > 0 != waits || waited*returning/2 > replica.ReturnWindow(returning) {
+		if waited > 0 != waits || waited*returning/2 > replica.ReconnectWindow(returning) {
 			t.Errorf("%+v: a connection waits %v", p, waited)
 		}
 	}

@@ -123,7 +123,7 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 // the event and the account may not see that edit, the body is chat.ReplacedBody. Intermediate revisions are not
 // stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
-	msg := m.chat.Revised(first, edits)
+	msg := m.chat.WithRevisions(first, edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
 		msg = mentions.annotate(e.Account, msg)

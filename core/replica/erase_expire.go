@@ -65,7 +65,7 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 		return
 	}
 	now := m.clusterNow(m.now)
-	e.survey = survey{unsearched: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), isForErasure: true}
+	e.survey = survey{unsearched: m.chat.AddImportCandidates(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), isForErasure: true}
 	e.nextSurveyAt = m.now + min(max(shortest/surveysPerRetention, minSurveyInterval), maxSurveyInterval)
 	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
 	// empty entry records the current time.
@@ -94,7 +94,7 @@ func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.with
 // survey finds the last expired message in each of a list of conversations. Cluster time never decreases
 // within a conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
-	unsearched []chat.Aging // conversations whose search hasn't started
+	unsearched []chat.RetentionCandidate // conversations whose search hasn't started
 	probes     []expirySearch
 	expiries   []chat.Expiry
 	// importedExpiries holds the results for imported messages, which expire by their dates instead of cluster time.
@@ -111,7 +111,7 @@ const maxProbes = loadingEach
 
 // expirySearch is the state of the binary search for the last expired message in one conversation.
 type expirySearch struct {
-	chat.Aging
+	chat.RetentionCandidate
 	lastExpired chat.Expiry // the last message known to be expired, or zero
 	// firstRetained is the sequence number of the first message known not to be expired. It starts at one past the
 	// conversation's last message.
@@ -152,12 +152,12 @@ func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
 			p = probes[0]
 			probes = probes[1:]
 		} else {
-			p = expirySearch{Aging: v.unsearched[0]}
+			p = expirySearch{RetentionCandidate: v.unsearched[0]}
 			v.unsearched = v.unsearched[1:]
 		}
 		// Start with the first remaining message, because usually not even that one has expired.
 		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
-			p = expirySearch{Aging: p.Aging, firstRetained: p.Last + 1, seq: erased + 1}
+			p = expirySearch{RetentionCandidate: p.RetentionCandidate, firstRetained: p.Last + 1, seq: erased + 1}
 		}
 		if p.seq < p.firstRetained {
 			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {

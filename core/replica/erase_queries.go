@@ -73,8 +73,8 @@ const (
 	PreviewAccount                          // previews erasing an account (chat.EraseUser)
 )
 
-// Known reports whether k is a valid PreviewKind.
-func (k PreviewKind) Known() bool { return PreviewRetention <= k && k <= PreviewAccount }
+// IsValid reports whether k is a valid PreviewKind.
+func (k PreviewKind) IsValid() bool { return PreviewRetention <= k && k <= PreviewAccount }
 
 func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 0 }
 
@@ -94,14 +94,14 @@ func (q PreviewForOperator) answer(m *Machine, a asking) { q.startPreview(m, a) 
 func (q PreviewErasure) startPreview(m *Machine, a asking) {
 	var (
 		p     chat.Preview
-		aging []chat.Aging
+		aging []chat.RetentionCandidate
 		code  = chat.Code(session.Misuse)
 	)
 	switch q.Kind {
 	case PreviewRetention:
 		now := m.clusterNow(m.now)
 		p, aging, code = m.chat.PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, now)
-		aging = m.chat.WithImports(aging, now, cmp.Or(m.chat.ImportsDateMs(now), q.DateMs))
+		aging = m.chat.AddImportCandidates(aging, now, cmp.Or(m.chat.ImportsDateMs(now), q.DateMs))
 	case PreviewRoom:
 		p, code = m.chat.PreviewRoom(chat.ParseWhere(q.Name))
 	case PreviewAccount:
@@ -179,7 +179,7 @@ func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 	pins := pinCount{f.pins.remaining, slices.Clip(f.pins.found)}
 	for i, asked := range v.ranges {
 		for _, r := range v.currentOf(i) {
-			seq, _ := chat.Listed(r)
+			seq, _ := chat.DecodeListRow(r)
 			pins.found = append(pins.found, pinnedMessage{chat.ConversationID(asked.Eq), seq})
 		}
 	}
@@ -202,7 +202,7 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 			p.Pins++
 		}
 	}
-	m.chat.CountWithImports(&p, f.survey.expiries, f.survey.importedExpiries)
+	m.chat.CountExpiriesWithImports(&p, f.survey.expiries, f.survey.importedExpiries)
 	m.done(&f)
 	m.respondNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

@@ -20,7 +20,7 @@ import (
 // sweeper is the leader's state for deleting the database rows of erased messages in the background. It works on one
 // piece, a short range of a conversation's messages, at a time.
 type sweeper struct {
-	piece chat.Piece
+	piece chat.SweepBatch
 	// logIndexes holds the log index of each message in the current piece. Until they have all been read, it covers
 	// only the last messages.
 	logIndexes []uint64
@@ -34,7 +34,7 @@ type sweeper struct {
 	nextPieceSize uint64
 
 	// lastSkipped is the last range of messages that was scanned for erased content and needed no log entry.
-	lastSkipped chat.Piece
+	lastSkipped chat.SweepBatch
 	// consecutiveSkips counts the ranges of messages in a row that needed no log entry.
 	consecutiveSkips int
 }
@@ -51,7 +51,7 @@ const (
 // canStartPiece reports whether the sweeper can start on the next range of messages. This replica must be the leader,
 // have rows to sweep, and have no read or proposal in progress.
 func (w *sweeper) canStartPiece(m *Machine) bool {
-	toDelete, walking := m.chat.Sweeps()
+	toDelete, walking := m.chat.PendingSweeps()
 	isIdle := w.read.id == 0 && w.proposedIndex == 0
 	return (toDelete > 0 || walking) && m.decides() && isIdle
 }
@@ -65,7 +65,7 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !w.canStartPiece(m) || m.now < w.nextAt {
 		return
 	}
-	p := m.chat.NextPiece(w.lastSkipped, cmp.Or(w.nextPieceSize, firstPieceSize))
+	p := m.chat.NextSweepBatch(w.lastSkipped, cmp.Or(w.nextPieceSize, firstPieceSize))
 	w.piece = p
 	w.startedAt = m.now
 	if p.Conversation == 0 {
@@ -169,7 +169,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 		w.readPiece(m, out)
 		return nil
 	}
-	step, err := chat.Deletion(p, messages, others)
+	step, err := chat.BuildDeleteErased(p, messages, others)
 	// The entry deletes only some of the messages that were read, so read fewer next time.
 	if step.To < p.To {
 		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), rangesAtLeast)
@@ -184,7 +184,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 // the current range of messages. The reactions and threads in the entry must still be current when it is applied, so
 // the range is reread if an unapplied entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
-	step, err := m.chat.Blanking(w.piece, messages, others)
+	step, err := m.chat.BuildBlankErased(w.piece, messages, others)
 	changing := m.door.messagesBeingChanged()
 	switch {
 	case err != nil:

@@ -75,7 +75,7 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 	if !info.NeedsMessage {
 		return lookup{}
 	}
-	id := m.chat.Locate(uid, info.In, info.Seq)
+	id := m.chat.ConversationToRead(uid, info.In, info.Seq)
 	if id == 0 {
 		return lookup{}
 	}

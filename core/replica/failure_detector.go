@@ -53,9 +53,9 @@ const (
 	holdFeedsTimeouts = 12
 )
 
-// Lost returns the members that appear to be down. It returns nil while this replica has no leader or is itself out of
+// DownMembers returns the members that appear to be down. It returns nil while this replica has no leader or is itself out of
 // contact with a majority. The caller must not modify the result.
-func (m *Machine) Lost(now time.Duration) []raft.ID {
+func (m *Machine) DownMembers(now time.Duration) []raft.ID {
 	if m.role.Leader == 0 || now-m.contact >= lostAfterTimeouts*m.cfg.Raft.Base {
 		return nil
 	}

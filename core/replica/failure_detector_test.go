@@ -44,7 +44,7 @@ func TestLostMemberIsAnnounced(t *testing.T) {
 		want := func(lost ...raft.ID) {
 			t.Helper()
 			for i, m := range c.machines {
-				got := m.Lost(c.now)
+				got := m.DownMembers(c.now)
 				isSilent := raft.ID(i+1) == silent
 				if (isSilent && len(got) > 0) || (!isSilent && !slices.Equal(got, lost)) {
 					t.Errorf("%v is silent: at %v, n%d has lost %v", silent, c.now, i+1, got)
@@ -69,9 +69,9 @@ func TestLostMemberIsAnnounced(t *testing.T) {
 func TestUnconfirmedLossIsForgotten(t *testing.T) {
 	c, _ := withReaders(t)
 	c.step(1, replica.PeerDown{Peer: 3})
-	before := c.machines[1].Lost(c.now)
+	before := c.machines[1].DownMembers(c.now)
 	c.pass(4 * time.Second)
-	if after := c.machines[1].Lost(c.now); len(before) != 1 || len(after) != 0 {
+	if after := c.machines[1].DownMembers(c.now); len(before) != 1 || len(after) != 0 {
 		t.Errorf("n2 has lost %v, and later %v", before, after)
 	}
 }

@@ -60,9 +60,9 @@ const raiseRetryInterval = time.Second
 
 // OlderProgram is the error for a Parley version that is too old for a cluster or its data.
 type OlderProgram struct {
-	Level uint8  // the feature level that is required
-	Knows uint8  // the highest level that the version supports
-	Where string // the server that runs it, or empty for this one
+	Level    uint8  // the feature level that is required
+	MaxLevel uint8  // the highest level that the version supports
+	Where    string // the server that runs it, or empty for this one
 }
 
 func (o *OlderProgram) Error() string {
@@ -70,7 +70,7 @@ func (o *OlderProgram) Error() string {
 	if o.Where != "" {
 		who = "the program on " + o.Where
 	}
-	return fmt.Sprintf("feature level %d is required, but %s knows only level %d: upgrade it", o.Level, who, o.Knows)
+	return fmt.Sprintf("feature level %d is required, but %s knows only level %d: upgrade it", o.Level, who, o.MaxLevel)
 }
 
 // knows returns the highest feature level that this replica supports.
@@ -89,7 +89,7 @@ func (m *Machine) mayOpen(rec *Recovered) error {
 		}
 	}
 	if level > m.knows() {
-		return &OlderProgram{Level: level, Knows: m.knows()}
+		return &OlderProgram{Level: level, MaxLevel: m.knows()}
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (m *Machine) demand(level uint8) {
 // attainableLevel returns the highest level that is both wanted and supported by all members, or 0 if there is none. A
 // level that is waiting for a member's upgrade doesn't block a lower one.
 func (m *Machine) attainableLevel() uint8 {
-	if m.raiser.Agreed(m.raiseHost()) {
+	if m.raiser.ShouldRaise(m.raiseHost()) {
 		return m.knows()
 	}
 	return max(chat.FloorLevel, m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
@@ -164,7 +164,7 @@ func (Require) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) 
 // levelToAdmit returns the feature level that must be in effect before a command is admitted. That includes commands
 // that an earlier level can encode, but doesn't handle safely.
 func (m *Machine) levelToAdmit(c *Call) uint8 {
-	return max(chat.LevelOf(c.Command), m.chat.LevelToRefuse(m.who(c).uid, c.Command, c.Invite))
+	return max(chat.LevelOf(c.Command), m.chat.LevelNeededToReject(m.who(c).uid, c.Command, c.Invite))
 }
 
 // lacks handles a command that needs a feature level that is not in effect, and reports whether it did. Only a leader
@@ -269,7 +269,7 @@ func (m *Machine) levelToRaise() (level uint8, due bool) {
 	switch {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
-	case m.raiser.Agreed(m.raiseHost()):
+	case m.raiser.ShouldRaise(m.raiseHost()):
 		return m.knows(), true
 	case m.leads() && m.isBelowFloor():
 		applied, _ := m.raft.Mark(m.applied)

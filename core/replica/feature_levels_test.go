@@ -200,7 +200,7 @@ func TestOlderProgramsDoNotOpenNewerData(t *testing.T) {
 		cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: raft.Chain{1}}, Epoch: 1, Older: 1}
 		_, err = replica.New(cfg, rec, a.now)
 		var old *replica.OlderProgram
-		if !errors.As(err, &old) || old.Level != chat.NewestLevel || old.Knows != chat.NewestLevel-1 {
+		if !errors.As(err, &old) || old.Level != chat.NewestLevel || old.MaxLevel != chat.NewestLevel-1 {
 			t.Errorf("%s: an older program opens it: %v", where, err)
 		}
 		a.site.Crash()

@@ -22,14 +22,14 @@ func (m *Machine) filesDiskChanged(in Input) {
 	switch in := in.(type) {
 	case FilesDisk:
 		if in.Away {
-			m.files.DiskAway()
+			m.files.MarkUnmounted()
 		} else {
-			m.files.DiskMeasured(in.Room)
+			m.files.SetFreeSpace(in.Room)
 		}
 	case FilesFound:
-		m.files.Found(m.filesHost(), in.List)
+		m.files.HandleListing(m.filesHost(), in.List)
 	case FileDamaged:
-		m.files.Damaged(m.filesHost(), in.Key)
+		m.files.MarkCorrupt(m.filesHost(), in.Key)
 	}
 }
 

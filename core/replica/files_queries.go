@@ -27,7 +27,7 @@ type Upload struct {
 	// Key is a random idempotency key chosen by the client. Uploads with the same key, name and contents yield the same
 	// file on any server.
 	Key uint64
-	// Temp identifies the temporary file that holds the upload. A KeepFile job turns it into this server's copy.
+	// Temp identifies the temporary file that holds the upload. A StoreUpload job turns it into this server's copy.
 	Temp uint64
 
 	Size          int64
@@ -101,7 +101,7 @@ func (q Upload) answer(m *Machine, a asking) {
 		return
 	}
 	wants := chat.ReserveFile{
-		Upload: chat.Upload{Owner: a.uid, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: chat.FileName(q.Name)},
+		Upload: chat.Upload{Owner: a.uid, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: chat.SanitizeFileName(q.Name)},
 		Type:   q.Type, Width: q.Width, Height: q.Height,
 	}
 	m.files.Upload(m.filesHost(), new(*a.call), wants, q.Temp)

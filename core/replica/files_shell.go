@@ -42,8 +42,8 @@ type FoundFile = files.FoundFile
 // FileJob asks the shell to perform the operation Kind on the file with Key and Size. The shell responds with a
 // FileDone that has the same ID. Jobs may finish in any order, and two jobs for the same copy never run concurrently.
 //
-// Temp is the Upload.Temp of a KeepFile job. From is the peer of a PullFile job, or 0 for the bucket. Bucket is a
-// chat.Bucket.Place.
+// Temp is the Upload.Temp of a StoreUpload job. From is the peer of a PullFile job, or 0 for the bucket. Bucket is a
+// chat.Bucket.FolderURL.
 type FileJob = files.FileJob
 
 // FileJobKind is the operation of a FileJob.
@@ -51,11 +51,11 @@ type FileJobKind = files.FileJobKind
 
 // The kinds of FileJob. A new copy replaces a corrupt one.
 const (
-	KeepFile   = files.KeepFile   // turns an upload into this server's copy
-	PullFile   = files.PullFile   // fetches a copy and verifies it
-	CheckFile  = files.CheckFile  // rehashes the copy. A corrupt copy is set aside, never deleted
-	RemoveFile = files.RemoveFile // deletes the copy, whether or not it is corrupt
-	// PutInBucket uploads the local copy to the S3 bucket. The failures FileMissing and FileWrong then refer to the
+	StoreUpload = files.StoreUpload // turns an upload into this server's copy
+	PullFile    = files.PullFile    // fetches a copy and verifies it
+	CheckFile   = files.CheckFile   // rehashes the copy. A corrupt copy is set aside, never deleted
+	RemoveFile  = files.RemoveFile  // deletes the copy, whether or not it is corrupt
+	// PutInBucket uploads the local copy to the S3 bucket. The failures FileMissing and FileMismatch then refer to the
 	// local copy.
 	PutInBucket = files.PutInBucket
 	// RemoveFromBucket deletes the object from the S3 bucket. It also succeeds if the object does not exist.
@@ -68,10 +68,10 @@ type FileFailure = files.FileFailure
 
 // The reasons why a FileJob fails.
 const (
-	FileMissing = files.FileMissing // the source does not exist
-	FileWrong   = files.FileWrong   // the source has the wrong size or checksum
-	FileNoSpace = files.FileNoSpace // the disk is full
-	FileFailed  = files.FileFailed  // any other reason
+	FileMissing  = files.FileMissing  // the source does not exist
+	FileMismatch = files.FileMismatch // the source has the wrong size or checksum
+	FileNoSpace  = files.FileNoSpace  // the disk is full
+	FileFailed   = files.FileFailed   // any other reason
 )
 
 // FileReport tells a replica's peers which files it has synced. The shell only transports it.

@@ -35,7 +35,7 @@ func (d *folders) do(at int, j replica.FileJob) replica.Input {
 		} else {
 			done.Failure = replica.FileMissing
 			if there {
-				done.Failure = replica.FileWrong
+				done.Failure = replica.FileMismatch
 			}
 		}
 	}
@@ -43,7 +43,7 @@ func (d *folders) do(at int, j replica.FileJob) replica.Input {
 	case d.fails != nil && d.fails(at, j):
 		done.Failure = replica.FileFailed
 		done.Why = "no route"
-	case j.Kind == replica.KeepFile:
+	case j.Kind == replica.StoreUpload:
 		own[j.Key] = true
 	case j.Kind == replica.PullFile && j.From != 0:
 		move(d.good[j.From-1], own)

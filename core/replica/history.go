@@ -81,7 +81,7 @@ func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *
 	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
 	// Only the second member can be an account that reuses an earlier name, because such an account is newer than the
 	// viewer.
-	t.Namesake = m.chat.Namesake(uid, members[1])
+	t.Namesake = m.chat.NamesakeDeletionDate(uid, members[1])
 	if m.chat.IsGuest(uid) && !(m.chat.Sees(uid, members[0]) && m.chat.Sees(uid, members[1])) {
 		m.rejectQuery(c, chat.NoSuchUser, out)
 		return

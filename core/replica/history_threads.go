@@ -33,8 +33,8 @@ func (q History) skipsMessages() bool { return q.Root != 0 || q.WithoutReplies }
 
 // window returns the range of the conversation's sequence numbers that the query asks for. Its limit is one more than
 // the page size, to detect a further page.
-func (q History) window(t *Thread, limit uint64) chat.Window {
-	w := chat.Window{From: max(t.First, 1), To: t.Last, Last: q.Before != 0 || q.Latest, Limit: int(limit) + 1}
+func (q History) window(t *Thread, limit uint64) chat.PageWindow {
+	w := chat.PageWindow{From: max(t.First, 1), To: t.Last, Last: q.Before != 0 || q.Latest, Limit: int(limit) + 1}
 	if q.Before != 0 {
 		w.To = min(w.To, q.Before-1)
 	} else if !q.Latest {
@@ -92,7 +92,7 @@ func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 }
 
 // ascendingPage trims a list that was read from one end of a window to the page size, and sorts it in ascending order.
-func ascendingPage(list []uint64, w chat.Window) (page []uint64, more bool) {
+func ascendingPage(list []uint64, w chat.PageWindow) (page []uint64, more bool) {
 	page = list[:min(len(list), w.Limit-1)]
 	slices.Sort(page)
 	return page, len(list) == w.Limit

@@ -39,7 +39,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:
 		m.respondNow(a, Reply{})
-	case m.chat.ImportWaits():
+	case m.chat.IsImportPaused():
 		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied),
 			AfterMs: time.Second.Milliseconds(),
 			Why:     "the import will continue once the messages of an erased account have been deleted"}, a.out)
@@ -69,6 +69,6 @@ func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Ou
 		r.Pos = m.pos(m.applied)
 		r.setResult(result)
 		return r, importedRelayID(&w.Messages[0]) == importedRelayID(applied) && result.Code != chat.OK &&
-			!m.chat.ImportWaits()
+			!m.chat.IsImportPaused()
 	})
 }

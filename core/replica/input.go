@@ -321,7 +321,7 @@ type Thread struct {
 	First   uint64   // the first number that the account may read. A direct conversation has it once its beginning is erased
 	Authors []string // of each message, as they are shown
 
-	Namesake int64 // of the partner in a direct conversation: see chat.State.Namesake
+	Namesake int64 // of the partner in a direct conversation: see chat.State.NamesakeDeletionDate
 
 	More bool // with History.Root or WithoutReplies: there are further messages in the direction that was asked for
 }

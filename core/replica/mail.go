@@ -11,9 +11,9 @@ import (
 // responds with a MailDone, and leaves retries to the replica.
 type Mail = mailer.Mail
 
-// MaxOpenMails is the maximum number of email delivery attempts in progress at once. One more may start for an
+// MaxMailsInFlight is the maximum number of email delivery attempts in progress at once. One more may start for an
 // urgent email, such as a password reset.
-const MaxOpenMails = mailer.MaxOpen
+const MaxMailsInFlight = mailer.MaxInFlight
 
 // MailDone reports the Outcome of the Mail with the same ID. Why explains a failure, and never contains an address.
 // ID 0 reports an operator's test email, which can show that a failing relay works again.

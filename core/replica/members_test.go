@@ -140,7 +140,7 @@ func TestRemovalEndsASplit(t *testing.T) {
 	c := splitTrio(t)
 	c.change(0, removal(2, 3))
 	c.pass(10 * time.Second)
-	if m := c.machines[0]; m.Status().Diverged || !m.Members().Alone(1) {
+	if m := c.machines[0]; m.Status().Diverged || !m.Members().IsSoleVoter(1) {
 		t.Errorf("%v; diverged: %t", m.Members(), m.Status().Diverged)
 	}
 }

@@ -100,7 +100,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	}
 	t := &from.Tickets[i]
 	used := slices.Contains(t.UsedBy, s.Key)
-	known := WithKey(from, s.Key)
+	known := MemberWithKey(from, s.Key)
 	taken := addressConflict(from, s.Address, t.InsteadOf)
 	switch {
 	case used && known != 0 && !from.Votes(known):
@@ -186,8 +186,8 @@ func revokeTickets(c *raft.Members) {
 	}
 }
 
-// WithKey returns the ID of the member that has the key, or 0 if there is none.
-func WithKey(c *raft.Members, key raft.Key) raft.ID {
+// MemberWithKey returns the ID of the member that has the key, or 0 if there is none.
+func MemberWithKey(c *raft.Members, key raft.Key) raft.ID {
 	for _, s := range c.Servers {
 		if s.Key == key {
 			return s.ID

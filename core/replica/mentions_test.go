@@ -105,7 +105,7 @@ func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
 func TestUserGroupsArePushedAndListed(t *testing.T) {
 	a, _, bob := onDuty(t)
 	for i, in := range []replica.Attach{
-		{Level: chat.Everyday, Live: true}, {Level: chat.Continuity, Live: true}, {Level: chat.Everyday},
+		{Level: chat.Level10, Live: true}, {Level: chat.Level9, Live: true}, {Level: chat.Level10},
 	} {
 		a.step(replica.Attach{Conn: replica.Conn(7 + i), Sub: 1, Device: bob.dev, Token: bob.tok,
 			Level: in.Level, Live: in.Live})

@@ -37,8 +37,8 @@ const (
 	Files                               // the messages with attachments in one conversation, newest first
 )
 
-// Known reports whether k is a valid ListKind.
-func (k ListKind) Known() bool { return Mentions <= k && k <= Files }
+// IsValid reports whether k is a valid ListKind.
+func (k ListKind) IsValid() bool { return Mentions <= k && k <= Files }
 
 func (q ListMessages) limit() int { return clampPage(q.Limit, 20, 100) }
 
@@ -121,12 +121,12 @@ func mergeListPage(uid chat.UID, v view, limit int) (messages []uint64, next uin
 		// have removed rows.
 		for _, read := range [][]row.Row{v.stored(i), rows} {
 			if len(read) == list.Limit {
-				place, _ := chat.ListedFor(uid, read[len(read)-1])
+				place, _ := chat.DecodeMentionListRow(uid, read[len(read)-1])
 				next = max(next, place)
 			}
 		}
 		for _, r := range rows {
-			if place, message := chat.ListedFor(uid, r); message != 0 {
+			if place, message := chat.DecodeMentionListRow(uid, r); message != 0 {
 				items = append(items, item{place, message})
 			}
 		}

@@ -105,7 +105,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 			return
 		}
 		// A report shows only what the message's author wrote, without other users' reactions and replies.
-		msg = f.mentions.annotate(uid, m.chat.Revised(msg, f.edits))
+		msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
 		if r.Text == msg.Body {
 			r.Text = ""
 		}
@@ -163,7 +163,7 @@ func (m *Machine) actionsFetched(f fetch, rows []row.Row, out *Output) {
 	r.Actions = &ActionList{}
 	for _, stored := range rows[:min(len(rows), limit)] {
 		action := chat.ActionOf(stored)
-		action.Text = chat.Reworded(action.Text)
+		action.Text = chat.CurrentWording(action.Text)
 		r.Actions.Actions = append(r.Actions.Actions, action)
 	}
 	if len(rows) > limit {

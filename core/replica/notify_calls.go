@@ -100,7 +100,7 @@ func (TryNotify) answer(m *Machine, a asking) {
 		m.reply(a.call, Reply{Class: session.Rejected, Code: string(code), Pos: m.pos(m.applied), Why: why}, a.out)
 	}
 	n := &m.notifier
-	caller := notify.Tester{Conn: uint64(a.call.Conn), ID: a.call.ID}
+	caller := notify.TestCaller{Conn: uint64(a.call.Conn), ID: a.call.ID}
 	sub, subscribed := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
 	switch {
 	case a.call.Stale:

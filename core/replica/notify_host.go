@@ -24,12 +24,12 @@ type alertTextRead struct {
 }
 
 func (n *notifier) deposed() {
-	n.Deposed()
+	n.StepDown()
 	n.texts = alertTextRead{}
 }
 
 func (n *notifier) installed() {
-	n.Installed()
+	n.SnapshotInstalled()
 	n.texts = alertTextRead{}
 }
 
@@ -79,7 +79,7 @@ func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	}
 	msg, err := chat.MessageOf(rows[0])
 	revisions, revisionErr := chat.RevisionsOf(rows[1:])
-	return m.chat.Revised(msg, revisions), cmp.Or(err, revisionErr)
+	return m.chat.WithRevisions(msg, revisions), cmp.Or(err, revisionErr)
 }
 
 // notifyHost gives the push notifier access to the replica, by implementing notify.Host.

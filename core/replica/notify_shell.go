@@ -37,9 +37,9 @@ type ContentKind = notify.ContentKind
 
 // The kinds of Content.
 const (
-	OfMessage = notify.OfMessage // messages in one conversation
-	OfSummary = notify.OfSummary // messages in several conversations
-	OfTest    = notify.OfTest    // the result of TryNotify
+	MessageContent = notify.MessageContent // messages in one conversation
+	SummaryContent = notify.SummaryContent // messages in several conversations
+	TestContent    = notify.TestContent    // the result of TryNotify
 )
 
 // NotificationOutcome is the result of a request to a push service.

@@ -92,7 +92,7 @@ func (c *notified) sends(d time.Duration, want ...string) {
 	c.pass(d)
 	var got []string
 	for _, n := range c.push.got {
-		if k := n.Content; k.Kind == replica.OfSummary {
+		if k := n.Content; k.Kind == replica.SummaryContent {
 			got = append(got, fmt.Sprintf("%d in %d", k.Messages, k.Conversations))
 		} else {
 			got = append(got, k.Author+k.Room+": "+k.Text+map[bool]string{true: " (short)"}[n.Short])

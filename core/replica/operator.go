@@ -25,9 +25,9 @@ import (
 //   - Unknown, if no such entry arrives in time or a snapshot covers it.
 //
 // An operator who retries after Unknown gets a new number, so these commands must be harmless when they are executed
-// twice in a row (see chat.OperatorMay).
+// twice in a row (see chat.IsOperatorCommand).
 
-// Operate submits an operator's command to the cluster (see chat.OperatorMay). Only the shell sends this query, never a
+// Operate submits an operator's command to the cluster (see chat.IsOperatorCommand). Only the shell sends this query, never a
 // client.
 type Operate struct{ Command chat.Command }
 
@@ -59,7 +59,7 @@ func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
 	cmd, _ = chat.WithoutRemovedOption(cmd)
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd, Date: c.Date}
 	switch {
-	case !chat.OperatorMay(cmd) || c.Stale:
+	case !chat.IsOperatorCommand(cmd) || c.Stale:
 		m.rejectQuery(c, chat.Code(session.Misuse), out)
 	case len(chat.EncodeCommand(numbered)) > chat.MaxCommand:
 		m.rejectQuery(c, chat.TooLarge, out)
@@ -162,5 +162,5 @@ func (m *Machine) operationDeadline() time.Duration {
 
 // noteAdministered writes an operator's or administrator's action to the server's log.
 func (m *Machine) noteAdministered(who, did string, out *Output) {
-	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + chat.Reworded(did), Index: m.applied})
+	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + chat.CurrentWording(did), Index: m.applied})
 }

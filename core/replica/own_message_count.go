@@ -40,7 +40,7 @@ func (m *Machine) ownMessageCounterFor(c *Call) ownMessageCounter {
 		return ownMessageCounter{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	count := m.chat.ToCount(uid, mark)
+	count := m.chat.OwnCountRange(uid, mark)
 	return ownMessageCounter{OwnCount: count, author: uid, countedThrough: count.After}
 }
 

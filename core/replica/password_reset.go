@@ -18,5 +18,5 @@ func (m *Machine) endedBy(dev session.DeviceID, token session.Token) string {
 	if m.unfit() || m.sessions.Authenticate(dev, token) != session.Tombstoned {
 		return ""
 	}
-	return m.chat.EndedBy(chat.DeviceID(dev), m.clusterNow(m.now))
+	return m.chat.SignedOutBy(chat.DeviceID(dev), m.clusterNow(m.now))
 }

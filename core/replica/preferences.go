@@ -16,5 +16,5 @@ type ChoiceList struct {
 func (ListChoices) price(*Machine) (messages, bytes int) { return 0, chat.MaxChoices * 2 * perName }
 
 func (ListChoices) answer(m *Machine, a asking) {
-	m.respondWithList(a, Reply{Choices: &ChoiceList{m.chat.Choices(a.uid), m.chat.Sections(a.uid)}})
+	m.respondWithList(a, Reply{Choices: &ChoiceList{m.chat.Preferences(a.uid), m.chat.Sections(a.uid)}})
 }

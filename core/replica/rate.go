@@ -44,7 +44,7 @@ const marksPerSend = 4
 // Threads have another bucket, with so many marks more: only the disk knows how many threads an account follows.
 const markedAtOnce = 5000
 
-// rateSend says how long a command must wait for its chat.Rate; 0 lets it pass.
+// rateSend says how long a command must wait for its chat.RateLimitKind; 0 lets it pass.
 func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	set := m.chat.Settings()
 	kind, times := writing, 1

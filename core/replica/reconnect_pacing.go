@@ -5,11 +5,11 @@ import "time"
 // This file spreads out the load of reconnecting clients.
 //
 // When a server fails, all of its clients reconnect to the other servers, and each handshake costs as much as
-// delivering twenty messages. AcceptPause lets a busy server delay new connections briefly, and ReturnWindow tells idle
+// delivering twenty messages. AcceptDelay lets a busy server delay new connections briefly, and ReconnectWindow tells idle
 // clients to spread their reconnections over time. The shell takes the measurements and does the waiting.
 
-// Pressure is a sample of a server's load.
-type Pressure struct {
+// LoadSample is a sample of a server's load.
+type LoadSample struct {
 	Sessions   int
 	Runnable   int // goroutines that are waiting for a CPU
 	Processors int
@@ -33,10 +33,10 @@ const (
 	maxAcceptDelay = 6 * time.Millisecond
 )
 
-// AcceptPause returns how long to delay a new connection so that connected clients are served first. waited is the time
+// AcceptDelay returns how long to delay a new connection so that connected clients are served first. waited is the time
 // that the connection has already spent at the head of the queue. The shell sleeps, measures the load and calls
-// AcceptPause again until it returns 0.
-func AcceptPause(p Pressure, waited time.Duration) time.Duration {
+// AcceptDelay again until it returns 0.
+func AcceptDelay(p LoadSample, waited time.Duration) time.Duration {
 	busy := p.Runnable > busyRunnable*p.Processors || p.Queued >= busyQueued
 	crowded := p.Sessions >= paceAboveSessions || p.Runnable > floodRunnable*p.Processors
 	if !crowded || !busy || waited >= maxAcceptDelay {
@@ -54,9 +54,9 @@ const (
 	maxReconnectWindow  = 10 * time.Second
 )
 
-// ReturnWindow returns the period over which background clients should spread their reconnections if a server with this
+// ReconnectWindow returns the period over which background clients should spread their reconnections if a server with this
 // many feeds fails. The server tells its clients in advance. The result is rounded down so that it rarely changes.
-func ReturnWindow(feeds int) time.Duration {
+func ReconnectWindow(feeds int) time.Duration {
 	window := time.Duration(feeds+max(0, feeds-reconnectSurgeFeeds)) * reconnectTimePerFeed
 	return min(window.Truncate(reconnectWindowStep), maxReconnectWindow)
 }

@@ -108,19 +108,19 @@ func TestRenewalIsJudgedBesideOthers(t *testing.T) {
 		outAfter      int // intervals; 0: they stay, in doubt
 	}{
 		"one leaver":                 {5, 1, chat.TokenInvalid, 1},
-		"a disabled person":          {5, 1, chat.TokenDisowned, 1},
-		"outage that disowns all":    {10, 10, chat.TokenDisowned, 0},
-		"another error":              {5, 1, chat.TokenRefused, 2},
-		"time-outs for one":          {5, 1, chat.TokenUnanswered, 0},
+		"a disabled person":          {5, 1, chat.TokenAccountDisabled, 1},
+		"outage that disowns all":    {10, 10, chat.TokenAccountDisabled, 0},
+		"another error":              {5, 1, chat.TokenRejected, 2},
+		"time-outs for one":          {5, 1, chat.TokenNoResponse, 0},
 		"outage":                     {10, 10, chat.TokenInvalid, 0},
-		"outage with another error":  {10, 10, chat.TokenRefused, 0},
+		"outage with another error":  {10, 10, chat.TokenRejected, 0},
 		"outage with a cache":        {12, 10, chat.TokenInvalid, 0},
 		"ten of twenty leave":        {20, 10, chat.TokenInvalid, 1},
 		"two of three leave":         {3, 2, chat.TokenInvalid, 1},
 		"one of two leaves":          {2, 1, chat.TokenInvalid, 1},
 		"outage for two":             {2, 2, chat.TokenInvalid, 0},
 		"the only one leaves":        {1, 1, chat.TokenInvalid, 2},
-		"the only one gets an error": {1, 1, chat.TokenRefused, 0},
+		"the only one gets an error": {1, 1, chat.TokenRejected, 0},
 		"all tokens expire":          {5, 5, chat.TokenExpired, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -187,10 +187,10 @@ func TestDoubtSurvivesChangesOfLeader(t *testing.T) {
 			c.restart()
 		}
 	}
-	c.fails = failFirst(1, chat.TokenRefused)
+	c.fails = failFirst(1, chat.TokenRejected)
 	changeLeaders(5)
 	c.wantSignedIn("after a removal", 2)
-	c.fails = failFirst(3, chat.TokenUnanswered)
+	c.fails = failFirst(3, chat.TokenNoResponse)
 	changeLeaders(6)
 	c.wantSignedIn("in an outage", 2)
 	if warning := c.m.ProviderTrouble(); !strings.Contains(warning, "Not checked: p1, p2.") {
@@ -225,7 +225,7 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 	for dead, devices := range []int{2, 1} {
 		c := startCompany(t, 1, 0)
 		c.signIn(0, 1)
-		c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenRefused)(n ^ dead) }
+		c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenRejected)(n ^ dead) }
 		c.run(4 * renewEvery)
 		c.wantSignedIn(fmt.Sprint("without token ", dead), devices)
 		for token := range c.m.Chat().RefreshTokens {
@@ -240,7 +240,7 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 // anew each time.
 func TestRotationKeepsTheDoubt(t *testing.T) {
 	c := startCompany(t, 3, 0)
-	c.fails = failFirst(1, chat.TokenRefused)
+	c.fails = failFirst(1, chat.TokenRejected)
 	c.rotates = true
 	c.run(3 * renewEvery)
 	c.wantSignedIn("after three rounds", 2)
@@ -267,14 +267,14 @@ func TestInquiryIsNoStorm(t *testing.T) {
 		lasts  time.Duration
 		most   int
 	}{
-		"429 for the witnesses": {chat.TokenUnanswered, 20 * time.Second, 8},
-		"a short outage":        {chat.TokenRefused, 20 * time.Second, 22},
+		"429 for the witnesses": {chat.TokenNoResponse, 20 * time.Second, 8},
+		"a short outage":        {chat.TokenRejected, 20 * time.Second, 22},
 		"a leaver's 500":        {0, 5 * time.Minute, 10},
 	} {
 		c := startHourly(t, 40, 1200)
 		c.fails = func(n int) chat.TokenFailure {
 			if n == 0 {
-				return chat.TokenRefused
+				return chat.TokenRejected
 			}
 			return row.others
 		}
@@ -290,7 +290,7 @@ func TestInquiryIsNoStorm(t *testing.T) {
 func TestShortTokenHidesNoDeparture(t *testing.T) {
 	c := startHourly(t, 3, 600)
 	c.operator(chat.SetRole{Name: "p1", Admin: true})
-	c.fails = failFirst(1, chat.TokenRefused)
+	c.fails = failFirst(1, chat.TokenRejected)
 	c.run(3 * time.Minute)
 	c.wantSignedIn("after the first refusals", 3)
 	c.run(3 * time.Minute)
@@ -301,7 +301,7 @@ func TestShortTokenHidesNoDeparture(t *testing.T) {
 // A provider that calls an account disabled, and then only its token unknown, has still said that the person has left.
 func TestReasonOfTheFirstRefusalCounts(t *testing.T) {
 	c := startCompany(t, 3, 0)
-	next := chat.TokenDisowned
+	next := chat.TokenAccountDisabled
 	c.fails = func(n int) chat.TokenFailure {
 		failure := failFirst(1, next)(n)
 		if n == 0 {

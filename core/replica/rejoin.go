@@ -83,7 +83,7 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 	if !m.rejoin.active || m.mending != nil {
 		return nil, m.rejoin.active
 	}
-	return m.rejoin.survey.Objectors(m.raft.Status().Last, m.raft.Members()), true
+	return m.rejoin.survey.PeersBlockingVote(m.raft.Status().Last, m.raft.Members()), true
 }
 
 // take handles connection results and peers' messages for the log survey that follows a start. It also runs while the
@@ -116,9 +116,9 @@ func (r *rejoining) dialed(m *Machine, in Dialed) {
 	switch {
 	case !r.active, in.Result == DialSilent:
 	case in.Result == DialRefused:
-		r.survey.Refused(in.Peer)
+		r.survey.RecordRefused(in.Peer)
 	default:
-		r.survey.Accepted(in.Peer)
+		r.survey.RecordAccepted(in.Peer)
 	}
 }
 
@@ -153,7 +153,7 @@ func (r *rejoining) admits(m *Machine, msg *raft.Message) bool {
 	if !r.active {
 		return true
 	}
-	r.survey.Connected()
+	r.survey.RecordConnected()
 	switch msg.Kind {
 	case raft.Append:
 		return r.mayFollow
@@ -162,7 +162,7 @@ func (r *rejoining) admits(m *Machine, msg *raft.Message) bool {
 			return false
 		}
 		candidate := raft.Mark{Index: msg.Index, Term: msg.LogTerm}
-		return r.mayFollow && len(r.survey.Objectors(candidate, m.raft.Members())) == 0
+		return r.mayFollow && len(r.survey.PeersBlockingVote(candidate, m.raft.Members())) == 0
 	case raft.PreVoteReply, raft.VoteReply, raft.TimeoutNow:
 		return !r.abstaining
 	}
@@ -180,7 +180,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
 	if members.Quorum(func(id raft.ID) bool { return id == status.ID }) {
-		r.survey.Connected() // start the timeouts now, because the only voter needs no report
+		r.survey.RecordConnected() // start the timeouts now, because the only voter needs no report
 	}
 	if now >= r.nextRoundAt {
 		r.nextRoundAt = now + logsurvey.Interval
@@ -199,7 +199,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 		news := raft.Message{Kind: raft.PreVoteReply, From: from, To: status.ID, Term: term, Reject: true}
 		m.stepRaft(now, raft.Received{Message: &news}, out)
 	}
-	abstain := !isLearner && len(r.survey.Objectors(status.Last, members)) > 0
+	abstain := !isLearner && len(r.survey.PeersBlockingVote(status.Last, members)) > 0
 	if abstain != r.abstaining {
 		r.abstaining = abstain
 		m.stepRaft(now, raft.Abstain{On: abstain}, out)

@@ -79,7 +79,7 @@ func (m *Machine) RestartWait(now time.Duration) RestartWait {
 	survey := &m.rejoin.survey
 	if m.rejoin.abstaining && survey.ReachesQuorum(members) {
 		last := m.raft.Status().Last
-		return RestartWait{Awaited: survey.Objectors(last, members), Ahead: survey.Ahead(last, members)}
+		return RestartWait{Awaited: survey.PeersBlockingVote(last, members), Ahead: survey.PeersAhead(last, members)}
 	}
 	return RestartWait{Awaited: m.pledging.pledges.Blockers(now, members)}
 }

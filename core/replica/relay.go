@@ -227,7 +227,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 // interactive messages.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
-		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
+		if _, stored := m.chat.FindPost(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
 		}
 		return []chat.Command{*r.Post}
@@ -236,7 +236,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	for _, p := range rs.proposed {
 		batches += int(flag(p.id.conversation != 0))
 	}
-	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.ImportWaits() {
+	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.IsImportPaused() {
 		return nil
 	}
 	for _, msg := range notImported(m, r.Messages) {

@@ -65,7 +65,7 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 		return 0
 	}
 	var c logChecksum
-	if entry, sum := m.chat.StretchAt(uint64(i)); entry != 0 {
+	if entry, sum := m.chat.LogSummaryAt(uint64(i)); entry != 0 {
 		c.stretch = sum
 		c.stretchOffset = uint64(i) - entry
 	}
@@ -91,7 +91,7 @@ func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 // passed records the entry that is being applied in the chat's log summaries. date is the date of the client's call, or
 // 0.
 func (m *Machine) passed(e *raft.Entry, date int64) {
-	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
+	m.chat.RecordInLogSummary(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
 }
 
 // anchorVerdict is the result of comparing a client's last known log position and checksum (its anchor) with this
@@ -123,7 +123,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	case inLog && c.entry != 0:
 		return anchorLost
 	}
-	if c.stretch != 0 && m.chat.LacksStretch(a.Index-c.stretchOffset, c.stretch) {
+	if c.stretch != 0 && m.chat.LogSummaryExcludes(a.Index-c.stretchOffset, c.stretch) {
 		return anchorLost
 	}
 	return anchorHolds

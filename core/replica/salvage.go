@@ -16,11 +16,11 @@ import (
 // still intact, and Behind rebuilds the log that follows them. Once that log is applied, FailClosed shuts out whoever may
 // have gained access through a lost row.
 
-// Sound turns the intact rows of a corrupt store into a consistent set that can be loaded, in Catalogue order, and
+// SalvageRows turns the intact rows of a corrupt store into a consistent set that can be loaded, in Catalogue order, and
 // lists what was lost. applied is the log index that the rows correspond to. Missing messages up to that index are
 // recovered from the log if it still contains them. settings is used if the store has lost its own settings.
-func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raft.Index) ([]row.Row, []chat.Lost) {
-	left := chat.Remains{Settings: settings, Said: map[uint64]chat.Said{}, Applied: uint64(applied)}
+func SalvageRows(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raft.Index) ([]row.Row, []chat.LostData) {
+	left := chat.SurvivingRows{Settings: settings, LoggedMessages: map[uint64]chat.LoggedMessage{}, Applied: uint64(applied)}
 	var sessions []row.Row
 	for _, r := range rows {
 		if !slices.Contains(session.Tables(), r.Table) {
@@ -36,18 +36,18 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 		}
 		left.Level = max(left.Level, e.level)
 		if cmd, err := chat.DecodeCommand(e.command); err == nil {
-			if said, ok := chat.SaidIn(cmd, chat.DeviceID(e.request.Device), int64(log[i].Time), e.date); ok {
-				left.Said[uint64(log[i].Index)] = said
+			if said, ok := chat.LoggedMessageOf(cmd, chat.DeviceID(e.request.Device), int64(log[i].Time), e.date); ok {
+				left.LoggedMessages[uint64(log[i].Index)] = said
 			}
 		}
 	}
-	sound, lost := chat.Sound(left)
+	sound, lost := chat.Salvage(left)
 	return append(sound, sessions...), lost
 }
 
 // FailClosed applies chat.State.FailClosed to all rows of a salvaged store at a log position, and returns the resulting
 // rows in Catalogue order.
-func FailClosed(rows []row.Row, at raft.Mark, gaps chat.Gaps) ([]row.Row, []chat.Lost, error) {
+func FailClosed(rows []row.Row, at raft.Mark, gaps chat.SalvageGaps) ([]row.Row, []chat.LostData, error) {
 	var chatRows, sessionRows []row.Row
 	for _, r := range rows {
 		if slices.Contains(session.Tables(), r.Table) {
@@ -94,11 +94,11 @@ func withEffects(rows []row.Row, effects []row.Effect) []row.Row {
 	return rows
 }
 
-// Behind returns the log entries after from, with their hash chain recomputed to continue from that mark. Each missing
+// RechainEntries returns the log entries after from, with their hash chain recomputed to continue from that mark. Each missing
 // entry is replaced with a placeholder that has no effect, and gone lists their indexes. Where necessary, a placeholder
 // consumes a command number that a device appears to have skipped, because all of that device's later commands would
 // otherwise be rejected.
-func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry, gone []raft.Index) {
+func RechainEntries(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry, gone []raft.Index) {
 	tail := salvagedLog{from: from.Index, lastDSeq: lastDSeqs(rows)}
 	before := from
 	for i := range log {

@@ -99,7 +99,7 @@ func (s *scheduler) tend(m *Machine) {
 
 func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 	l := m.chat.Schedules()
-	at := m.wall.NextRoundAt(m.clockHost(), l.NextWriterDue(date))
+	at := m.wall.NextRoundAt(m.clockHost(), l.NextAuthorDue(date))
 	// Work is pending, so poll the voters' clocks again before the date that a majority has confirmed becomes too old
 	// to use.
 	if l.FirstDue() <= date || len(l.Untold()) > 0 {
@@ -117,13 +117,13 @@ func (s *scheduler) enqueueDue(m *Machine, date int64) {
 		return
 	}
 	busy := map[chat.UID]bool{}
-	room := deliveryBudget{m.chat.Schedules().FiredAtOnce(), maxInFlightWeight}
+	room := deliveryBudget{m.chat.Schedules().MaxInFlight(), maxInFlightWeight}
 	for _, f := range s.inFlight {
 		busy[f.account] = true
 		room.consume(f)
 	}
 	s.notifyAuthors(m, date, busy, &room)
-	for uid := range m.chat.Schedules().DueWriters(date) {
+	for uid := range m.chat.Schedules().DueAuthors(date) {
 		if room.isFull() {
 			return
 		}

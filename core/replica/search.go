@@ -26,15 +26,15 @@ type Search struct {
 	Limit  int
 
 	// The following fields are filters. A filter's zero value matches all messages.
-	From  string // the author's name: see chat.State.AuthorsMeant
+	From  string // the author's name: see chat.State.MatchingAuthors
 	Since int64  // the inclusive lower bound of Message.Date
 	Until int64  // the exclusive upper bound of Message.Date
 
 	// Forgiving enables loose matching. An unquoted word of three or more letters also matches its inflections and
 	// longer words that start with it, and -word excludes messages.
 	Forgiving bool
-	With      Traits // a message must have all of these traits
-	Without   Traits // a message must have none of these traits
+	With      MessageTraits // a message must have all of these traits
+	Without   MessageTraits // a message must have none of these traits
 
 	// NotFrom and NotIn exclude authors and conversations. Each contains up to 16 names, one per line, in the same
 	// syntax as From and In.
@@ -53,14 +53,14 @@ type Search struct {
 	Partial bool
 }
 
-// Traits is a set of properties by which a Search can filter messages.
-type Traits uint32
+// MessageTraits is a set of properties by which a Search can filter messages.
+type MessageTraits uint32
 
 // The traits that a message can have.
 const (
-	HasLink  Traits = 1 << iota // the text contains a link outside code formatting
-	HasFile                     // the message has an attachment
-	IsThread                    // the message is a thread reply or has thread replies
+	HasLink  MessageTraits = 1 << iota // the text contains a link outside code formatting
+	HasFile                            // the message has an attachment
+	IsThread                           // the message is a thread reply or has thread replies
 )
 
 func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.maxMessageBytes() }
@@ -136,7 +136,7 @@ type Match struct {
 type Filter struct {
 	Author        chat.UID
 	Since, Until  int64
-	With, Without Traits
+	With, Without MessageTraits
 }
 
 // allowsTraits reports whether a message matches the trait filters. Its attachments and activity must be loaded.
@@ -174,7 +174,7 @@ func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code cha
 		return BadSearch, "a search can exclude at most 16 people and 16 conversations"
 	}
 	for name := range strings.Lines(q.NotFrom) {
-		authors := s.AuthorsMeant(reader, strings.TrimSuffix(name, "\n"))
+		authors := s.MatchingAuthors(reader, strings.TrimSuffix(name, "\n"))
 		if len(authors) == 0 {
 			return BadSearch, "the -from: filter matches no current or former account"
 		}
@@ -223,7 +223,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: &Found{Indexed: m.applied}}
 	f.filter = Filter{Since: q.Since, Until: q.Until, With: q.With, Without: q.Without}
 	if q.From != "" {
-		authors := m.chat.AuthorsMeant(uid, q.From)
+		authors := m.chat.MatchingAuthors(uid, q.From)
 		if len(authors) == 0 {
 			m.reply(c, Reply{Class: session.Rejected, Code: string(BadSearch),
 				Why: "the from: filter matches no current or former account", Pos: r.Pos}, out)
@@ -249,7 +249,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	}
 	switch in, code := m.chat.Find(uid, chat.ParseWhere(q.In)); {
 	case q.In == "" && m.chat.ReadsOnlyOwnRooms(uid):
-		match.Spans = m.chat.Spans(uid)
+		match.Spans = m.chat.ReadableSpans(uid)
 	case q.In == "":
 		match.Account = uid
 		match.Spans = m.chat.PrivateRooms(uid)

@@ -33,7 +33,7 @@ func (a *arriving) checkHistory(m *Machine, out *Output) {
 	}
 	var request HistoryCheck
 	if m.cfg.SurveyWait != 0 && m.mending == nil && !m.unfit() {
-		request.Entry, request.Sum = m.chat.StretchAt(uint64(m.applied))
+		request.Entry, request.Sum = m.chat.LogSummaryAt(uint64(m.applied))
 	}
 	if a.checked = request.Entry == 0; !a.checked {
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: a.from, History: &request})
@@ -48,13 +48,13 @@ func (m *Machine) hearHistoryCheck(from raft.ID, check HistoryCheck, out *Output
 	if !check.Response {
 		if check.Entry <= uint64(m.applied) {
 			check.Response = true
-			check.Missing = m.chat.LacksStretch(check.Entry, check.Sum)
+			check.Missing = m.chat.LogSummaryExcludes(check.Entry, check.Sum)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, History: &check})
 		}
 		return
 	}
 	a := m.courier.arriving
-	entry, sum := m.chat.StretchAt(uint64(m.applied))
+	entry, sum := m.chat.LogSummaryAt(uint64(m.applied))
 	switch {
 	case a == nil || a.from != from || check.Entry != entry || check.Sum != sum:
 	case check.Missing:

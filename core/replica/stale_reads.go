@@ -34,18 +34,18 @@ func (m *Machine) noteContact(now time.Duration, msg *raft.Message) {
 	}
 }
 
-// CutOff returns how long this replica has been out of contact with a majority, including Config.CutOff from before the
+// TimeWithoutQuorum returns how long this replica has been out of contact with a majority, including Config.CutOff from before the
 // restart.
-func (m *Machine) CutOff(now time.Duration) time.Duration {
+func (m *Machine) TimeWithoutQuorum(now time.Duration) time.Duration {
 	if m.mending == nil && m.alone() {
 		return 0
 	}
 	return now - m.contact
 }
 
-// TooStale returns why this replica rejects stale reads, or "" if it serves them.
-func (m *Machine) TooStale(now time.Duration) string {
-	if m.cfg.StaleFor == 0 || m.CutOff(now) <= m.cfg.StaleFor {
+// StaleReadRejection returns why this replica rejects stale reads, or "" if it serves them.
+func (m *Machine) StaleReadRejection(now time.Duration) string {
+	if m.cfg.StaleFor == 0 || m.TimeWithoutQuorum(now) <= m.cfg.StaleFor {
 		return ""
 	}
 	return fmt.Sprintf("no contact with a majority of the servers for more than %s, so stale reads are refused. "+
@@ -61,7 +61,7 @@ func formatDays(d time.Duration) string {
 
 // readStale queues a query to be served from the local state, or rejects it if that state may be too old.
 func (m *Machine) readStale(now time.Duration, c *Call, out *Output) {
-	if why := m.TooStale(now); why != "" {
+	if why := m.StaleReadRejection(now); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(Unavailable), Pos: m.pos(m.applied),
 			Why: m.cfg.Raft.ID.String() + ": " + why}, out)
 		return

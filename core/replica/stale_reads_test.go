@@ -70,13 +70,13 @@ func TestStaleLimitCountsEarlierLives(t *testing.T) {
 	})
 	alone := c.machines[0]
 	cutOff := c.machines[1]
-	if why := cutOff.TooStale(time.Second); why != "" {
+	if why := cutOff.StaleReadRejection(time.Second); why != "" {
 		t.Errorf("at the limit: %s", why)
 	}
-	if why := cutOff.TooStale(2 * time.Second); !strings.Contains(why, "more than 10 days") {
+	if why := cutOff.StaleReadRejection(2 * time.Second); !strings.Contains(why, "more than 10 days") {
 		t.Errorf("after the limit: %q", why)
 	}
-	if why := alone.TooStale(time.Hour); why != "" {
+	if why := alone.StaleReadRejection(time.Hour); why != "" {
 		t.Errorf("the only voter: %s", why)
 	}
 }

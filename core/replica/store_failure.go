@@ -49,10 +49,10 @@ type Look struct {
 	Failed error
 }
 
-// LookTwice scans a store, and reports corruption only if two scans find the same problem and neither hits an I/O
+// ConfirmCorruption scans a store, and reports corruption only if two scans find the same problem and neither hits an I/O
 // error. SQLite reports unreadable data as corrupt, so a briefly unresponsive disk would otherwise cause intact data to
 // be repaired. Any error that it returns wraps a Failure.
-func LookTwice(look func() Look) (Look, error) {
+func ConfirmCorruption(look func() Look) (Look, error) {
 	first := look()
 	if first.Failed != nil || first.Verdict == Clean {
 		return first, asReadFailure(first.Failed)
@@ -82,8 +82,8 @@ func asReadFailure(err error) error {
 	return &Failure{TryAgain, err}
 }
 
-// Restarts computes exponential backoff for restarting a replica that keeps failing soon after it starts.
-type Restarts struct{ quickFailures int }
+// RestartBackoff computes exponential backoff for restarting a replica that keeps failing soon after it starts.
+type RestartBackoff struct{ quickFailures int }
 
 const (
 	stableRunTime   = time.Minute // a run of this length resets the backoff
@@ -94,7 +94,7 @@ const (
 )
 
 // Next returns whether to restart after a run that lasted for took and failed with err, and how long to wait first.
-func (r *Restarts) Next(err error, took time.Duration) (pause time.Duration, again bool) {
+func (r *RestartBackoff) Next(err error, took time.Duration) (pause time.Duration, again bool) {
 	if took >= stableRunTime {
 		r.quickFailures = 0
 	}

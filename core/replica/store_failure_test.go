@@ -19,7 +19,7 @@ func TestRestarts(t *testing.T) {
 		{fmt.Errorf("open: %w", &Failure{TryAgain, errors.New("input/output error")}), maxRestarts},
 		{fmt.Errorf("open: %w", &Failure{AwaitRoom, errors.New("no space left")}), 100},
 	} {
-		var r Restarts
+		var r RestartBackoff
 		lives := 0
 		waited := time.Duration(0)
 		for lives < 100 {
@@ -67,7 +67,7 @@ func TestLookTwice(t *testing.T) {
 		{"no descriptors", []Look{full}, 0, AwaitRoom},
 	} {
 		n := 0
-		got, err := LookTwice(func() Look { n++; return c.looks[n-1] })
+		got, err := ConfirmCorruption(func() Look { n++; return c.looks[n-1] })
 		switch {
 		case n != len(c.looks):
 			t.Errorf("%s: %d looks, want %d", c.name, n, len(c.looks))

@@ -142,7 +142,7 @@ func (m *Machine) validate(r reader, v view, out *Output) {
 // isLost reports whether an erasure has removed messages that the reader needs.
 func (n need) isLost(s *chat.State) bool {
 	if n.allowErased {
-		return s.Outdated(chat.Piece{Conversation: n.conversation, From: n.from})
+		return s.IsSweepBatchStale(chat.SweepBatch{Conversation: n.conversation, From: n.from})
 	}
 	return n.from != 0 && n.from <= s.ErasedThrough(n.conversation)
 }

@@ -26,7 +26,7 @@ func (m *Machine) findFactor(p *pendingProof) {
 		if info.FirstContact {
 			uid, _ = m.chat.Lookup(info.Account)
 		}
-		p.request.Seed, p.factorID = m.chat.AppSeed(uid)
+		p.request.Seed, p.factorID = m.chat.TOTPSecret(uid)
 	}
 }
 

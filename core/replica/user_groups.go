@@ -73,7 +73,7 @@ func pushUserGroups(m *Machine, out *Output) {
 		return
 	}
 	for i := range m.feeds.subs {
-		if s := &m.feeds.subs[i]; s.live && s.level >= chat.Everyday {
+		if s := &m.feeds.subs[i]; s.live && s.level >= chat.Level10 {
 			out.Pushes = append(out.Pushes,
 				Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), UserGroupsChanged: true})
 		}

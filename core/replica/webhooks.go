@@ -41,7 +41,7 @@ type Post struct {
 
 	CheckOnly bool // only check that the token is valid, and send nothing
 
-	// Command is a bot's command, which replaces To and Body (see chat.Post.Carried). It is never truncated.
+	// Command is a bot's command, which replaces To and Body (see chat.Post.InnerCommand). It is never truncated.
 	Command chat.Command
 
 	// AttachmentsLine is the 1-based line of the text at which Slack-style attachments start, or 0 if that is unknown.
@@ -63,7 +63,7 @@ func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 const maxPostRecipientBytes = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
-	known, stored := m.chat.Posted(q.Hash, q.Key)
+	known, stored := m.chat.FindPost(q.Hash, q.Key)
 	if !a.call.Stale && (known.Code != chat.OK || stored != 0 || q.CheckOnly) {
 		m.reply(a.call, postReply(m, known, stored, true), a.out)
 		return
@@ -77,7 +77,7 @@ func (q Post) answer(m *Machine, a asking) {
 	}
 	set := m.chat.Settings()
 	post := &chat.Post{
-		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostRecipientBytes), Body: chat.CutText(q.Body, set.MaxBody),
+		Hash: q.Hash, Key: q.Key, To: chat.TruncateText(q.To, maxPostRecipientBytes), Body: chat.TruncateText(q.Body, set.MaxBody),
 		Date: a.call.Date, Since: uint64(m.applied),
 		AttachmentsLine: q.attachmentsLine(m),
 	}
@@ -104,7 +104,7 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.pauseAfterRemotePost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
 		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
-		if did := chat.Audit(c.Carried(), &m.outcome); did != "" {
+		if did := chat.Audit(c.InnerCommand(), &m.outcome); did != "" {
 			m.noteAdministered(m.chat.ShownName(bot), did, out)
 		}
 	}
@@ -112,13 +112,13 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	// posts, which have none.
 	c.Evidence = ""
 	result := m.outcome.Result
-	_, stored := m.chat.Posted(c.Hash, c.Key)
+	_, stored := m.chat.FindPost(c.Hash, c.Key)
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
-		case w.Post != nil && m.chat.Repeats(w.Post, c):
+		case w.Post != nil && m.chat.IsDuplicatePost(w.Post, c):
 			// The waiting post duplicates the applied one under another idempotency key, so the leader drops it once
 			// the applied one is stored.
-			known, at := m.chat.Posted(w.Post.Hash, w.Post.Key)
+			known, at := m.chat.FindPost(w.Post.Hash, w.Post.Key)
 			return postReply(m, known, at, true), at == uint64(m.applied)
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key:
 			return r, false
@@ -145,7 +145,7 @@ func (w *relayWaiter) becameDuplicate(m *Machine) bool {
 	if w.Post == nil || w.sendAt > m.now {
 		return false
 	}
-	_, stored := m.chat.Posted(w.Post.Hash, w.Post.Key)
+	_, stored := m.chat.FindPost(w.Post.Hash, w.Post.Key)
 	return stored != 0
 }
 

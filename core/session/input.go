@@ -131,7 +131,7 @@ type ClientRecovered struct {
 	Through  uint64
 	Pos      Pos
 	Server   int  // the first to ask
-	Current  bool // this outbox was in use until now, so it is no backup: Client.Current
+	Current  bool // this outbox was in use until now, so it is no backup: Client.IsOutboxCurrent
 	History  History
 }
 

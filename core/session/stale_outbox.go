@@ -21,9 +21,9 @@ package session
 // the cluster responds with E_SEQ_GAP and the device's next free number.
 const probeNumber = 1 << 62
 
-// Current reports whether the client has confirmed that its outbox accounts for all of the device's command numbers
+// IsOutboxCurrent reports whether the client has confirmed that its outbox accounts for all of the device's command numbers
 // that the cluster has seen.
-func (c *Client) Current() bool { return c.current }
+func (c *Client) IsOutboxCurrent() bool { return c.current }
 
 // usedBefore reports whether a response shows that this command's number was already used by another command that this
 // outbox doesn't know. It returns false for a number that was loaded from the outbox, because the response may then be

@@ -11,9 +11,9 @@ package session
 // the process crashes before that Save completes, the withdrawal may be lost, but the command is still applied at most
 // once. The line keeps the command, so that the user can be told what was applied if an earlier attempt won.
 
-// Withdrawn reports whether the command with this number was withdrawn. A shell must drop any attempts of that command
+// IsWithdrawn reports whether the command with this number was withdrawn. A shell must drop any attempts of that command
 // that are still in its send queue.
-func (c *Client) Withdrawn(dseq uint64) bool {
+func (c *Client) IsWithdrawn(dseq uint64) bool {
 	i := c.find(dseq)
 	return i >= 0 && c.numbers[i].Withdrawn
 }

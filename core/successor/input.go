@@ -13,9 +13,9 @@ type Input interface{ isInput() }
 // Proof is a signed claim by a restored or recovered cluster (the successor) that it replaces an older cluster,
 // together with this server's knowledge of the signer. The caller has already verified the signatures.
 type Proof struct {
-	// Of is the ID of the cluster that the successor claims to replace, and By is the successor's own cluster ID.
-	Of, By string
-	Signer raft.ID // the old member from whose data the successor was created
+	// OldCluster is the ID of the cluster that the successor claims to replace, and NewCluster is the successor's own cluster ID.
+	OldCluster, NewCluster string
+	Signer                 raft.ID // the old member from whose data the successor was created
 
 	// InPlace is the progress of the signer's store at the time when its own data directory was recovered. It is nil if
 	// the successor was created from a backup or a copy.
@@ -34,9 +34,9 @@ type Status struct {
 	Checked bool
 }
 
-// Answer is a member's response when asked whether it objects to shutting down in favour of a replacement cluster. A
+// ObjectionResponse is a member's response when asked whether it objects to shutting down in favour of a replacement cluster. A
 // member whose version doesn't support that question does not object.
-type Answer struct {
+type ObjectionResponse struct {
 	Member  raft.ID
 	Objects bool
 }
@@ -46,19 +46,19 @@ type (
 	// Tick reports that time has passed. The first Tick starts the startup check, which looks for a cluster that has
 	// replaced this one.
 	Tick struct {
-		Peers int  // number of other members
-		Known bool // this server has been connected to one of the peers at some time
+		Peers        int  // number of other members
+		WasConnected bool // this server has been connected to one of the peers at some time
 	}
 
-	// Leader reports whether the replica knows a leader.
-	Leader struct{ Known bool }
+	// LeaderStatus reports whether the replica knows a leader.
+	LeaderStatus struct{ Known bool }
 
-	// Dialed reports how long a member's address took to accept or refuse a connection.
-	Dialed struct{ RoundTrip time.Duration }
+	// DialResult reports how long a member's address took to accept or refuse a connection.
+	DialResult struct{ RoundTrip time.Duration }
 
-	// Met is the result of probing a member's address. If a replacement cluster responded there, the caller must first
+	// ProbeResult is the result of probing a member's address. If a replacement cluster responded there, the caller must first
 	// deliver Shown and the result of the poll that it triggers.
-	Met struct {
+	ProbeResult struct {
 		Member  raft.ID
 		Present bool // the member itself responded
 		Status  Status
@@ -68,44 +68,44 @@ type (
 	// member that has shut down because of the claim.
 	Shown Proof
 
-	// Asked delivers a member's question whether this server objects to its shutting down because another cluster
+	// ObjectionRequest delivers a member's question whether this server objects to its shutting down because another cluster
 	// claims to replace this one.
-	Asked Proof
+	ObjectionRequest Proof
 
-	// Polled delivers the members' responses, as far as they arrived in time, to the question whether they object to
+	// PollResult delivers the members' responses, as far as they arrived in time, to the question whether they object to
 	// this server shutting down.
-	Polled struct {
-		Poll    uint64
-		Answers []Answer
+	PollResult struct {
+		Poll      uint64
+		Responses []ObjectionResponse
 	}
 )
 
-func (Tick) isInput()   {}
-func (Leader) isInput() {}
-func (Dialed) isInput() {}
-func (Met) isInput()    {}
-func (Shown) isInput()  {}
-func (Asked) isInput()  {}
-func (Polled) isInput() {}
+func (Tick) isInput()             {}
+func (LeaderStatus) isInput()     {}
+func (DialResult) isInput()       {}
+func (ProbeResult) isInput()      {}
+func (Shown) isInput()            {}
+func (ObjectionRequest) isInput() {}
+func (PollResult) isInput()       {}
 
 // Output lists the actions that the shell must perform after a step. Step overwrites it.
 type Output struct {
-	// Look is set after Tick. It asks the shell to probe each unconnected member and to deliver a Met for it. Once the
-	// server has started, the shell also delivers a Leader.
-	Look bool
+	// Probe is set after Tick. It asks the shell to probe each unconnected member and to deliver a ProbeResult for it. Once the
+	// server has started, the shell also delivers a LeaderStatus.
+	Probe bool
 	// Begin means that the startup check has found no cluster that replaces this one, so the server may connect to its
 	// peers.
 	Begin bool
 
-	// Dismiss means that the claiming cluster is only a test restore. The caller must add its ID (Proof.By) to
+	// Dismiss means that the claiming cluster is only a test restore. The caller must add its ID (Proof.NewCluster) to
 	// Config.Dismissed, and persist that before it responds.
 	Dismiss bool
-	// Objects is the response to Asked. It is true if this server objects to the shutdown.
+	// Objects is the response to ObjectionRequest. It is true if this server objects to the shutdown.
 	Objects bool
 	// Poll may be set after Shown. If it is not 0, the caller must ask all other members whether they object to
-	// shutting down, and then deliver their responses in a Polled with this ID.
+	// shutting down, and then deliver their responses in a PollResult with this ID.
 	Poll uint64
-	// Stop means that another cluster has replaced this one, and may be set after Polled. The caller must store the
+	// Stop means that another cluster has replaced this one, and may be set after PollResult. The caller must store the
 	// proof, shut the server down permanently, and pass the proof on to the other members.
 	Stop bool
 }

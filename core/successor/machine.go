@@ -36,9 +36,9 @@ import (
 // agreeing, because the old members are usually gone. Old servers that cannot reach the successor keep running, and so
 // does an old cluster that still has a leader when a successor from a backup appears.
 
-// CallEvery is how often a restored or recovered cluster must contact an unresponsive server of the cluster that it
+// ContactInterval is how often a restored or recovered cluster must contact an unresponsive server of the cluster that it
 // replaces, so that a call arrives while that server is starting.
-const CallEvery = successorCallWait / 3
+const ContactInterval = successorCallWait / 3
 
 const (
 	// successorCallWait is how long a starting server waits to be contacted by a replacement cluster, if a member is
@@ -71,9 +71,9 @@ type Machine struct {
 	checkStartedAt time.Duration
 	nextProbeAt    time.Duration
 	lastTick       Tick
-	probes         []Met // the latest probe result for each member
+	probes         []ProbeResult // the latest probe result for each member
 
-	roundTrip time.Duration // the longest round trip that Dialed has reported
+	roundTrip time.Duration // the longest round trip that DialResult has reported
 
 	hasLeader bool
 	// electingUntil is the time until which a missing leader is attributed to an ordinary election. It is 0 if the
@@ -126,26 +126,26 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 			m.checkStartedAt = now
 		}
 		m.lastTick = in
-		out.Look = now >= m.nextProbeAt
-		if out.Look {
+		out.Probe = now >= m.nextProbeAt
+		if out.Probe {
 			m.nextProbeAt = now + m.probeInterval()
 		}
-	case Leader:
+	case LeaderStatus:
 		m.hasLeader = in.Known
 		if in.Known {
 			m.electingUntil = now + maxElectionTime
 		}
-	case Dialed:
+	case DialResult:
 		m.roundTrip = max(m.roundTrip, in.RoundTrip)
-	case Met:
-		m.probes = append(slices.DeleteFunc(m.probes, func(old Met) bool { return old.Member == in.Member }), in)
+	case ProbeResult:
+		m.probes = append(slices.DeleteFunc(m.probes, func(old ProbeResult) bool { return old.Member == in.Member }), in)
 	case Shown:
 		if m.justifiesShutdown(now, Proof(in), out) {
 			m.beginPoll(Proof(in), out)
 		}
-	case Asked:
+	case ObjectionRequest:
 		out.Objects = !m.justifiesShutdown(now, Proof(in), out)
-	case Polled:
+	case PollResult:
 		m.endPoll(in, out)
 	}
 	if m.phase == checking && m.isStartupCheckOver(now-m.checkStartedAt) {
@@ -179,7 +179,7 @@ func (m *Machine) isStartupCheckOver(waited time.Duration) bool {
 	call := min(callRoundTrips*m.roundTrip, maxCallWait)
 	allAsked := len(m.probes) >= m.lastTick.Peers
 	heardEnough := allAsked && (present == len(m.probes) || checked || waited >= max(successorCallWait, call))
-	return !m.lastTick.Known || running || waited >= max(startupCheckTimeout, call) || heardEnough
+	return !m.lastTick.WasConnected || running || waited >= max(startupCheckTimeout, call) || heardEnough
 }
 
 // justifiesShutdown reports whether another cluster's claim to replace this one is grounds for shutting down. A claim
@@ -190,7 +190,7 @@ func (m *Machine) isStartupCheckOver(waited time.Duration) bool {
 // address and the old cluster is not running.
 func (m *Machine) justifiesShutdown(now time.Duration, p Proof, out *Output) bool {
 	switch {
-	case p.Of != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.By):
+	case p.OldCluster != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.NewCluster):
 	case p.InPlace != nil && p.Signer == m.cfg.Self:
 		// This server is still running, so the recovered directory was a clone of its disk.
 		m.dismissAsTestRestore(p, out)
@@ -207,7 +207,7 @@ func (m *Machine) justifiesShutdown(now time.Duration, p Proof, out *Output) boo
 }
 
 func (m *Machine) dismissAsTestRestore(p Proof, out *Output) {
-	m.cfg.Dismissed = append(m.cfg.Dismissed, p.By)
+	m.cfg.Dismissed = append(m.cfg.Dismissed, p.NewCluster)
 	out.Dismiss = true
 }
 
@@ -223,12 +223,12 @@ func (m *Machine) beginPoll(p Proof, out *Output) {
 
 // endPoll stops the server unless a member has objected. A member that did not respond counts as agreeing. Any response
 // from the member that was supposedly recovered is an objection, even if its version doesn't support polls.
-func (m *Machine) endPoll(in Polled, out *Output) {
+func (m *Machine) endPoll(in PollResult, out *Output) {
 	i := slices.IndexFunc(m.polls, func(p poll) bool { return p.id == in.Poll })
 	if i < 0 {
 		return
 	}
-	if !slices.ContainsFunc(in.Answers, func(a Answer) bool { return a.Objects || a.Member == m.polls[i].recovered }) {
+	if !slices.ContainsFunc(in.Responses, func(a ObjectionResponse) bool { return a.Objects || a.Member == m.polls[i].recovered }) {
 		m.phase = stopped
 		out.Stop = true
 	}

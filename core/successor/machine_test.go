@@ -20,24 +20,24 @@ func TestWhichProofsStopAServer(t *testing.T) {
 	ignore := Output{}
 	dismiss := Output{Dismiss: true}
 	stop := Output{Poll: 1}
-	running := []Leader{{true}}
-	electing := []Leader{{true}, {false}}
+	running := []LeaderStatus{{true}}
+	electing := []LeaderStatus{{true}, {false}}
 	for _, c := range []struct {
 		name    string
 		at      *replica.Kept
-		leaders []Leader
+		leaders []LeaderStatus
 		alter   func(*Proof)
 		want    Output
 	}{
 		{"recovered", recovered, nil, func(*Proof) {}, stop},
 		{"recovered behind a partition", recovered, running, func(*Proof) {}, stop},
-		{"of another cluster", recovered, nil, func(p *Proof) { p.Of = "other" }, ignore},
+		{"of another cluster", recovered, nil, func(p *Proof) { p.OldCluster = "other" }, ignore},
 		{"signed by a removed server", recovered, nil, func(p *Proof) {
 			p.Member = false
 			p.AtMember = true
 		}, ignore},
 		{"dismissed before", recovered, nil, func(p *Proof) {
-			p.By = "drill"
+			p.NewCluster = "drill"
 			p.AtMember = true
 		}, ignore},
 		{"a clone of this server", recovered, nil, func(p *Proof) { p.Signer = 1 }, dismiss},
@@ -60,7 +60,7 @@ func TestWhichProofsStopAServer(t *testing.T) {
 		for _, in := range c.leaders {
 			step(m, 0, in)
 		}
-		p := Proof{Of: "old", By: "new", Signer: 3, InPlace: c.at, Member: true,
+		p := Proof{OldCluster: "old", NewCluster: "new", Signer: 3, InPlace: c.at, Member: true,
 			Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
 		c.alter(&p)
 		if got := step(m, time.Second, Shown(p)); got != c.want {
@@ -73,7 +73,7 @@ func TestWhichProofsStopAServer(t *testing.T) {
 // each other for ever.
 func TestStartWaitsForItsPolls(t *testing.T) {
 	m := New(Config{Self: 1})
-	tick := Tick{Peers: 2, Known: true}
+	tick := Tick{Peers: 2, WasConnected: true}
 	shown := Shown{Member: true, AtMember: true}
 	step(m, 0, tick)
 	first := step(m, 0, shown).Poll
@@ -81,7 +81,7 @@ func TestStartWaitsForItsPolls(t *testing.T) {
 		t.Error("it begins while it polls")
 	}
 	step(m, startupCheckTimeout, shown)
-	if got := step(m, startupCheckTimeout, Polled{first, []Answer{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
+	if got := step(m, startupCheckTimeout, PollResult{first, []ObjectionResponse{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
 		t.Errorf("after an objection: %+v", got)
 	}
 }
@@ -99,11 +99,11 @@ func TestStartupCheckFollowsTheRoundTrip(t *testing.T) {
 		{false, 1900 * time.Millisecond, maxCallWait},
 	} {
 		m := New(Config{Self: 1})
-		tick := Tick{Peers: 1, Known: true}
+		tick := Tick{Peers: 1, WasConnected: true}
 		step(m, 0, tick)
-		step(m, c.roundTrip, Dialed{c.roundTrip})
+		step(m, c.roundTrip, DialResult{c.roundTrip})
 		if c.refused {
-			step(m, c.roundTrip, Met{Member: 2})
+			step(m, c.roundTrip, ProbeResult{Member: 2})
 		}
 		if step(m, c.want-1, tick).Begin || !step(m, c.want, tick).Begin {
 			t.Errorf("%+v: the check ended at another time", c)

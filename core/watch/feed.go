@@ -31,7 +31,7 @@ import (
 // state again.
 
 // attachTimeout is how long a server has to grant a subscription before the client tries another server. The shell
-// leaves an unresponsive server much sooner (see Move), so this timeout can be long enough for any connection. It
+// leaves an unresponsive server much sooner (see Failover), so this timeout can be long enough for any connection. It
 // doubles after as many timeouts as there are servers, until a subscription is granted.
 const (
 	attachTimeout      = 10 * time.Second

@@ -26,13 +26,13 @@ import (
 // Pos returns the highest log position that the device has seen.
 func (m *Machine) Pos() replica.Pos { return m.pos }
 
-// Crossings returns how often the device has followed a restore or rollback of the cluster, counting only the switches
+// HistorySwitches returns how often the device has followed a restore or rollback of the cluster, counting only the switches
 // that its outbox has saved.
-func (m *Machine) Crossings() uint64 { return m.historySwitches }
+func (m *Machine) HistorySwitches() uint64 { return m.historySwitches }
 
-// LastFed returns the most recent log position and checksum (anchor) that any event feed has received. It is used for a
+// LastAnchor returns the most recent log position and checksum (anchor) that any event feed has received. It is used for a
 // reader that resumes with a cursor but no anchor.
-func (m *Machine) LastFed() session.Anchor { return m.lastFeedAnchor }
+func (m *Machine) LastAnchor() session.Anchor { return m.lastFeedAnchor }
 
 // AfterRollback returns the log position and checksum (anchor) that event feeds should remember once the device has
 // followed a rollback. An anchor without a checksum could be mistaken for one from the new history, so it is replaced
@@ -68,9 +68,9 @@ func (m *Machine) advancePos(p replica.Pos) {
 // handleOutboxSaved moves the device and its event feeds to the cluster's new history if the saved outbox has followed
 // a restore or rollback.
 func (m *Machine) handleOutboxSaved(in Saved, out *Output) {
-	out.Crossed = in.Crossings > m.historySwitches || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
+	out.SwitchedHistory = in.Crossings > m.historySwitches || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
-	case !out.Crossed:
+	case !out.SwitchedHistory:
 		return
 	case in.Pos.Epoch == m.pos.Epoch:
 		m.lastFeedAnchor = AfterRollback(m.lastFeedAnchor)

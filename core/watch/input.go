@@ -64,9 +64,9 @@ type (
 	// ServerDown reports that the connection to a server has closed, which ends all subscriptions there.
 	ServerDown struct{ Server int }
 
-	// Move reports that the shell has ended all subscriptions at the unresponsive server From, and that server To is
+	// Failover reports that the shell has ended all subscriptions at the unresponsive server From, and that server To is
 	// responding.
-	Move struct{ From, To int }
+	Failover struct{ From, To int }
 
 	// Saw reports the position and error code of a response to the device, or the position of a reloaded outbox.
 	Saw struct {
@@ -90,7 +90,7 @@ func (Push) isInput()       {}
 func (Closing) isInput()    {}
 func (Tick) isInput()       {}
 func (ServerDown) isInput() {}
-func (Move) isInput()       {}
+func (Failover) isInput()   {}
 func (Saw) isInput()        {}
 func (Saved) isInput()      {}
 
@@ -110,8 +110,8 @@ type Output struct {
 	// PassOver may be set after Closing. It asks the shell to close the connection, because that server's cluster was
 	// superseded.
 	PassOver bool
-	// Crossed may be set after Saved. It means that the device has followed a restore or rollback of the cluster.
-	Crossed bool
+	// SwitchedHistory may be set after Saved. It means that the device has followed a restore or rollback of the cluster.
+	SwitchedHistory bool
 }
 
 // Note is a notification about one feed, for its reader or for a recorder.

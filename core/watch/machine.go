@@ -21,7 +21,7 @@ type Config struct {
 	// session.ClientConfig.FollowRestore does for commands.
 	FollowRestore bool
 	// LastFed is the newest log position and checksum that any feed had received before the client restarted
-	// (Machine.LastFed).
+	// (Machine.LastAnchor).
 	LastFed session.Anchor
 
 	// Session returns the device's current session client, which tracks the history that the device follows. The
@@ -87,7 +87,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		for _, f := range m.dropSubscriptions(in.Server) {
 			m.tryNextServer(f, "connection lost", out)
 		}
-	case Move:
+	case Failover:
 		for _, f := range m.dropSubscriptions(in.From) {
 			f.emitNote(Note{Kind: Left, Why: "server silent"}, out)
 			f.Server = in.To

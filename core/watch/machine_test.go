@@ -92,7 +92,7 @@ func TestFeedFollowsARestore(t *testing.T) {
 		{Attached{Sub: 2, After: 4, Pos: at(2, 10)}, "began"},
 		{Ack{N: 4, Epoch: 1}, ""},
 		{Ack{N: 4}, "acked, ack 4"},
-		{Move{1, 0}, "left, ask s0 at 2/10 after 4"},
+		{Failover{1, 0}, "left, ask s0 at 2/10 after 4"},
 		{Closing{Sub: 3, Why: replica.OtherHistory, Pos: at(3, 7)}, "left, ask s1 at 3/7, read"},
 		{Attached{Sub: 4, After: 2, Pos: at(3, 7)}, "began"},
 		{Ack{N: 4}, ""},
@@ -144,7 +144,7 @@ func TestAttachTimeoutGrowsAndShrinks(t *testing.T) {
 		m.Step(m.Deadline(), Tick{}, &out) // ends the pause
 	}
 	m.Step(m.now, Attached{Sub: m.Subscription(0).Sub}, &out)
-	m.Step(m.now, Move{}, &out)
+	m.Step(m.now, Failover{}, &out)
 	if got := m.Deadline() - m.now; got != attachTimeout {
 		t.Errorf("after a grant, the feed waits %v", got)
 	}

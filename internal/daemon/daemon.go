@@ -34,7 +34,7 @@ type Config struct {
 
 // Run runs the server until ctx is done, or until it stops with an error that a restart won't fix.
 func Run(ctx context.Context, c Config) error {
-	var restarts replica.Restarts
+	var restarts replica.RestartBackoff
 	releasePort := func() {}
 	defer func() { releasePort() }()
 	for starts := 1; ; starts++ {
@@ -58,7 +58,7 @@ func Run(ctx context.Context, c Config) error {
 			return err
 		}
 		releasePort = c.reportDiskFailure(ctx, cfg.Listen, err)
-		if !realnet.AwaitAgain(ctx, c.DataDir, err, pause, c.Log) {
+		if !realnet.WaitBeforeRestart(ctx, c.DataDir, err, pause, c.Log) {
 			return nil
 		}
 	}

@@ -15,17 +15,17 @@ import (
 type Health struct {
 	// Inspect queries the cluster, including this server at its listening address. The verdict is nil if this server
 	// doesn't respond.
-	Inspect func(ctx context.Context, dataDir, listen string) (*health.Verdict, chat.WarningLook)
+	Inspect func(ctx context.Context, dataDir, listen string) (*health.Verdict, chat.HealthSample)
 	// Publish receives each verdict, or nil if there is none.
 	Publish func(*health.Verdict)
 	// WarnAfter is how long a problem must last before the administrators get a chat message, or 0 for never.
 	WarnAfter time.Duration
 }
 
-// watchHealth checks the cluster until ctx ends. chat.WarningWatch decides when to warn.
+// watchHealth checks the cluster until ctx ends. chat.WarningDebouncer decides when to warn.
 func (c *Config) watchHealth(ctx context.Context, listen string) {
 	defer c.Health.Publish(nil)
-	watch := chat.WarningWatch{After: c.Health.WarnAfter}
+	watch := chat.WarningDebouncer{After: c.Health.WarnAfter}
 	began := time.Now()
 	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
 	defer looks.Stop()
@@ -41,7 +41,7 @@ func (c *Config) watchHealth(ctx context.Context, listen string) {
 			continue
 		}
 		look.Now = time.Since(began)
-		for _, warn := range watch.Look(look) {
+		for _, warn := range watch.Observe(look) {
 			if err := sendWarning(ctx, c.DataDir, warn); err != nil && ctx.Err() == nil {
 				c.Log.Warn("cannot warn the administrators about a problem", "topic", warn.Topic, "err", err)
 			}

@@ -28,8 +28,8 @@ const DefaultBudget = 2_000_000
 
 // Options configures Check.
 type Options struct {
-	Budget int  // model steps per name or conversation; 0 means DefaultBudget
-	Whole  bool // assume that every client was recorded, even if the history does not say so
+	Budget         int  // model steps per name or conversation; 0 means DefaultBudget
+	AssumeComplete bool // assume that every client was recorded, even if the history does not say so
 }
 
 // Report is the result of Check. Its verdict is never lin.PositionContract.
@@ -108,11 +108,11 @@ func Check(h *lin.History, o Options) Report {
 	for _, c := range rec.calls {
 		people.assignToPartition(c, &all)
 		c.count(&r.Counts.Sends, &r.Counts.Pages)
-		if stranger == "" && !rec.hasAllClients && !o.Whole {
+		if stranger == "" && !rec.hasAllClients && !o.AssumeComplete {
 			stranger = people.unrecordedAccount(c)
 		}
 	}
-	findConversations(rec.calls, people, rec.hasAllClients || o.Whole).assign(rec.calls, &all)
+	findConversations(rec.calls, people, rec.hasAllClients || o.AssumeComplete).assign(rec.calls, &all)
 	for _, p := range all.list {
 		switch result := r.search(p, cmp.Or(o.Budget, DefaultBudget)); {
 		case result == porcupine.Ok:
@@ -122,7 +122,7 @@ func Check(h *lin.History, o Options) Report {
 		case stranger != "":
 			r.addUndecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s",
 				stranger, joinHint)
-		case !rec.hasAllClients && !o.Whole && p.mayPredateHistory():
+		case !rec.hasAllClients && !o.AssumeComplete && p.mayPredateHistory():
 			r.addUndecided(p, lin.RulePart, "it has more messages than were sent in this history. %s", joinHint)
 		default:
 			r.addDecided(p, &r.failed)

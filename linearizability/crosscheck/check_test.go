@@ -126,7 +126,7 @@ func TestRules(t *testing.T) {
 			taken, " = 4"},
 	} {
 		for ending, want := range map[string]lin.Verdict{c.right: lin.Pass, c.wrong: lin.Illegal} {
-			if r := Check(script(c.history+ending), Options{Whole: true}); r.Verdict != want {
+			if r := Check(script(c.history+ending), Options{AssumeComplete: true}); r.Verdict != want {
 				t.Errorf("%s: %s%s: want %v, got %v", c.name, c.history, ending, want, r)
 			}
 		}
@@ -143,7 +143,7 @@ func TestManyWaitingItems(t *testing.T) {
 		"bob page ann = 1 1:w300": lin.Pass, "bob send ann m = 4": lin.Pass,
 		"bob send ann m = 4; bob page ann = 0": lin.Illegal,
 	} {
-		if r := Check(script(many.String()+text), Options{Whole: true, Budget: 1000}); r.Verdict != want {
+		if r := Check(script(many.String()+text), Options{AssumeComplete: true, Budget: 1000}); r.Verdict != want {
 			t.Errorf("%s: want %v, got %v", text, want, r)
 		}
 	}

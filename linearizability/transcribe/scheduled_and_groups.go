@@ -40,7 +40,7 @@ func schedule(c chat.Schedule) lin.Event {
 	e.Op = lin.OpRoom
 	e.Repeats = c.Repeat != chat.Repeat{}
 	switch {
-	case c.Kind == chat.StatusEnd:
+	case c.Kind == chat.StatusExpiry:
 		return lin.Event{Op: lin.OpRoom, Kind: lin.RoomEndStatus}
 	case c.Kind != chat.Reminder:
 		e.Kind = lin.RoomSchedule

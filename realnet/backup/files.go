@@ -43,7 +43,7 @@ func (s *FileRows) Take(r row.Row) error {
 		}
 	}
 	for _, b := range buckets {
-		s.bucketURLs[b.Since] = b.Place()
+		s.bucketURLs[b.Since] = b.FolderURL()
 		s.currentBucket = max(s.currentBucket, b.Since)
 	}
 	return errors.Join(err, bad)
@@ -66,9 +66,9 @@ type Contents uint8
 
 // The values of Contents.
 const (
-	Beside   Contents = iota // contains none: they are in an adjacent folder, or there are none
-	Inside                   // contains all that were available when it was created
-	CutShort                 // should contain them, but its end is truncated or corrupt
+	FilesExternal Contents = iota // contains none: they are in an adjacent folder, or there are none
+	FilesEmbedded                 // contains all that were available when it was created
+	CutShort                      // should contain them, but its end is truncated or corrupt
 )
 
 // listHead describes the attachment list that follows the backup's header. The list duplicates information in the rows,
@@ -188,7 +188,7 @@ func (b *Backup) findFiles(size int64) error {
 			return err
 		}
 		if sum := sha256.Sum256(tail[:len(b.Files)]); bytes.Equal(sum[:], tail[len(b.Files):]) {
-			b.Contents = Inside
+			b.Contents = FilesEmbedded
 			marks = tail
 		}
 	}

@@ -103,7 +103,7 @@ func TestBackupWithFilesIsRead(t *testing.T) {
 	}
 	for _, text := range [][]byte{golden, withFiles(t)} {
 		b, err := read(text)
-		if err != nil || b.Contents != backup.Inside || !slices.Equal(held(b), []string{"first", "-", "third"}) {
+		if err != nil || b.Contents != backup.FilesEmbedded || !slices.Equal(held(b), []string{"first", "-", "third"}) {
 			t.Fatalf("%+v, %v", b, err)
 		}
 		list, err := backup.ReadFileList(bytes.NewReader(text))
@@ -142,7 +142,7 @@ func TestDamageToABackupWithFiles(t *testing.T) {
 		text[i] ^= 1
 		b, err := read(text)
 		if (err == nil) != (i >= files) ||
-			(err == nil && (b.Contents == backup.Inside) == slices.Equal(held(b), []string{"first", "-", "third"})) {
+			(err == nil && (b.Contents == backup.FilesEmbedded) == slices.Equal(held(b), []string{"first", "-", "third"})) {
 			t.Errorf("byte %d is another; files begin at %d: %v", i, files, err)
 		}
 		text[i] ^= 1
@@ -161,7 +161,7 @@ func TestBackupWithFilesBesideIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := read(out.Bytes()); err != nil || b.Sum != sum || b.Contents != backup.Beside ||
+	if b, err := read(out.Bytes()); err != nil || b.Sum != sum || b.Contents != backup.FilesExternal ||
 		!slices.Equal(held(b), []string{"-", "-", "-"}) {
 		t.Errorf("%+v, %v", b, err)
 	}

@@ -10,9 +10,9 @@ import (
 	"parley/realnet"
 )
 
-// WriteLater writes a backup of a later snapshot of b's cluster, such as the result of applying log entries to b. Like
+// WriteSnapshot writes a backup of a later snapshot of b's cluster, such as the result of applying log entries to b. Like
 // Write, it includes only rows.
-func (b *Backup) WriteLater(w io.Writer, s replica.Snapshot, from replica.Pieces, taken time.Time) error {
+func (b *Backup) WriteSnapshot(w io.Writer, s replica.Snapshot, from replica.Pieces, taken time.Time) error {
 	h := b.Head
 	h.Taken = taken.UTC().Truncate(time.Second)
 	h.Version = realnet.BuildVersion()

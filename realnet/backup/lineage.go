@@ -52,9 +52,9 @@ func (l Lineage) common(other Lineage) (n int) {
 	return n
 }
 
-// SharedWith returns the last log index that two histories have in common. isLater is true if the other one is a longer
+// LastCommonIndex returns the last log index that two histories have in common. isLater is true if the other one is a longer
 // history of the same cluster, or belongs to a related cluster that was restored after this one began.
-func (l Lineage) SharedWith(other Lineage) (index uint64, isLater bool) {
+func (l Lineage) LastCommonIndex(other Lineage) (index uint64, isLater bool) {
 	n := l.common(other)
 	if n == 0 {
 		return 0, false
@@ -65,9 +65,9 @@ func (l Lineage) SharedWith(other Lineage) (index uint64, isLater bool) {
 	return min(l[n-1].Index, other[n-1].Index), isLonger || theirs.Epoch > own.Epoch
 }
 
-// SharedWith is Lineage.SharedWith for two backups.
-func (b *Backup) SharedWith(other *Backup) (index uint64, isLater bool) {
-	return b.Lineage().SharedWith(other.Lineage())
+// LastCommonIndex is Lineage.LastCommonIndex for two backups.
+func (b *Backup) LastCommonIndex(other *Backup) (index uint64, isLater bool) {
+	return b.Lineage().LastCommonIndex(other.Lineage())
 }
 
 // IsUnconfirmed reports whether the backup's cluster was restored from another one, and had not been confirmed as its

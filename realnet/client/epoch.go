@@ -60,7 +60,7 @@ func replicaPos(p session.Pos) replica.Pos {
 // a new history, meaning that the cluster was restored or rolled back. In that case it renumbers the waiting requests
 // and sends a Restored note.
 func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
-	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).Crossed {
+	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).SwitchedHistory {
 		return false
 	}
 	for _, o := range c.ops {

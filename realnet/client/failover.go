@@ -39,10 +39,10 @@ const probeID = 1
 
 var errSilent = errors.New("it is unresponsive or behind, and another server is responding")
 
-// trunkTick is the event that the probe timer of a server stream (trunk) posts when it fires.
-type trunkTick struct{ trunk *trunk }
+// probeTick is the event that the probe timer of a server stream (trunk) posts when it fires.
+type probeTick struct{ trunk *trunk }
 
-func (e trunkTick) happen(*Client) {
+func (e probeTick) happen(*Client) {
 	if t := e.trunk; !t.closed {
 		t.tick()
 	}
@@ -75,7 +75,7 @@ func (t *trunk) tick() {
 
 func (t *trunk) tickIn(d time.Duration) {
 	if p := &t.probing; p.timer == nil {
-		p.timer = time.AfterFunc(d, func() { t.owner.post(nil, trunkTick{t}) })
+		p.timer = time.AfterFunc(d, func() { t.owner.post(nil, probeTick{t}) })
 	} else {
 		p.timer.Reset(d)
 	}
@@ -129,7 +129,7 @@ func (t *trunk) probeAnswered(r *wire.Reply) {
 
 func (t *trunk) tickWaitingTrunks() {
 	for _, other := range t.probing.suspectTrunks {
-		t.owner.post(nil, trunkTick{other})
+		t.owner.post(nil, probeTick{other})
 	}
 	t.probing.suspectTrunks = nil
 }
@@ -154,7 +154,7 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	lost := c.machine.Server() == l.server
 	// Closing the link moves commands to another server too.
 	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent))
-	c.stepFeeds(watch.Move{From: l.server, To: max(c.placeOf(address), 0)})
+	c.stepFeeds(watch.Failover{From: l.server, To: max(c.placeOf(address), 0)})
 	// The user is notified of the lost connection, and only a response clears that status, so send a query.
 	if lost {
 		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})

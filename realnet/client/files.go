@@ -24,7 +24,7 @@ import (
 
 // Upload describes a file to upload.
 type Upload struct {
-	Name    string // servers normalise it with chat.FileName
+	Name    string // servers normalise it with chat.SanitizeFileName
 	Size    int64
 	Content io.ReaderAt // read again for each server that is tried
 
@@ -61,16 +61,16 @@ type FileError struct {
 	Label string // the limit that was reached, such as "max-file=100MiB"
 	Why   string // the server's reason, if it gave one
 
-	scope refusalScope
+	scope errorScope
 }
 
-// refusalScope says whether a FileError applies to the whole cluster, to one server, or only temporarily.
-type refusalScope uint8
+// errorScope says whether a FileError applies to the whole cluster, to one server, or only temporarily.
+type errorScope uint8
 
 const (
-	scopeCluster   refusalScope = iota
-	scopeServer                 // another server may accept the transfer
-	scopeTemporary              // the same server may accept a retry
+	scopeCluster   errorScope = iota
+	scopeServer               // another server may accept the transfer
+	scopeTemporary            // the same server may accept a retry
 )
 
 func (e *FileError) Error() string {
@@ -97,8 +97,8 @@ var (
 	// ErrFileChanged means that the content of an upload was shorter than its size, or differed when it was read again.
 	// If the content has a Stat method, as *os.File does, a change of size or modification time also causes this error.
 	ErrFileChanged = errors.New("the file changed while it was uploaded")
-	// ErrWrongBytes means that the downloaded data doesn't match the requested SHA-256. The caller must discard it.
-	ErrWrongBytes = errors.New("the download does not match the file's SHA-256")
+	// ErrChecksumMismatch means that the downloaded data doesn't match the requested SHA-256. The caller must discard it.
+	ErrChecksumMismatch = errors.New("the download does not match the file's SHA-256")
 )
 
 // Upload stores a file and returns once it is as durable as a message. Use the file within a day, by passing it to
@@ -148,7 +148,7 @@ func (u *uploadState) runAttempt(ctx context.Context, a *attempt) error {
 	a.noteStreamOpened(stream)
 	cfg := &a.client.cfg
 	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key,
-		Name: chat.FileName(u.Name), Size: u.Size,
+		Name: chat.SanitizeFileName(u.Name), Size: u.Size,
 		ForEmoji: u.ForEmoji}
 	// After io.EOF from Send, the next Recv returns the real error.
 	if err := stream.Send(&wire.UploadPart{Head: head}); err != nil && err != io.EOF {
@@ -237,7 +237,7 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 }
 
 // Download writes a file's content to d.To and verifies its SHA-256 at the end. If the server fails, the download
-// resumes on another one at the same offset. It returns the same errors as Upload, or ErrWrongBytes. After any error,
+// resumes on another one at the same offset. It returns the same errors as Upload, or ErrChecksumMismatch. After any error,
 // part of the file may have been written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	down := &downloadState{Download: d, hash: sha256.New()}
@@ -245,7 +245,7 @@ func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 		return chat.File{}, err
 	}
 	if [sha256.Size]byte(down.hash.Sum(nil)) != d.File.Sum {
-		return chat.File{}, ErrWrongBytes
+		return chat.File{}, ErrChecksumMismatch
 	}
 	return down.file, nil
 }
@@ -267,7 +267,7 @@ func (d *downloadState) runAttempt(ctx context.Context, a *attempt) error {
 	}
 	a.noteStreamOpened(stream)
 	part := &wire.DownloadPart{}
-	in := &wire.Part{Frame: part, Most: wire.MaxServerFrame}
+	in := &wire.Part{Frame: part, MaxBytes: wire.MaxServerFrame}
 	for described := false; !described || d.written < d.file.Size; described = true {
 		err := stream.RecvMsg(in)
 		switch {

@@ -266,7 +266,7 @@ func TestTransferErrorsOfThisSide(t *testing.T) {
 		{upload(t.Context(), growing), ErrFileChanged},
 		{upload(cancelled, whileSending), context.Canceled},
 		{download(fileOf(f.content).Key(), brokenDisk{}), errBrokenDisk},
-		{download(fileOf([]byte("other")).Key(), io.Discard), ErrWrongBytes},
+		{download(fileOf([]byte("other")).Key(), io.Discard), ErrChecksumMismatch},
 		{errors.Join(c.Close(), upload(t.Context(), f.upload())), ErrClosed},
 	} {
 		if !errors.Is(row[0], row[1]) {

@@ -33,7 +33,7 @@ func (c *Client) load(hold bool) error {
 	}
 	if c.machine != nil {
 		rec.Server = c.machine.Server()
-		rec.Current = c.machine.Current()
+		rec.Current = c.machine.IsOutboxCurrent()
 	}
 	c.opened = c.opened || rec.NextDSeq > 1
 	c.machine = session.NewClient(session.ClientConfig{
@@ -105,7 +105,7 @@ func (c *Client) reload() error {
 	}
 	clear(c.renumbered)
 	c.stepFeeds(watch.Saw{Pos: replicaPos(c.machine.Pos())})
-	crossings := c.watcher.Crossings()
+	crossings := c.watcher.HistorySwitches()
 	crossed := c.followOutbox(c.machine.Pos())
 	open := map[uint64]bool{}
 	for _, line := range c.machine.Outbox() {
@@ -140,7 +140,7 @@ func (c *Client) reload() error {
 		c.start(o)
 	}
 	for _, o := range fresh {
-		if (crossed || c.watcher.Crossings() != crossings) && isUnsafeAfterRestore(o.request.Command) {
+		if (crossed || c.watcher.HistorySwitches() != crossings) && isUnsafeAfterRestore(o.request.Command) {
 			o.request.done(Outcome{Err: &NotAppliedError{Code: string(session.Outdated)}})
 			continue
 		}

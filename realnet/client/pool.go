@@ -58,7 +58,7 @@ func (p *Pool) askForKeys(refused transport.Target) {
 		key.Address = address
 		p.running.Go(func() {
 			defer onpanic.CleanUp()
-			ctx, cancel := context.WithTimeout(context.Background(), transport.ConnectWithin)
+			ctx, cancel := context.WithTimeout(context.Background(), transport.ConnectTimeout)
 			defer cancel()
 			if cc, err := p.conn(key); err == nil {
 				// Errors are ignored, because the next rejected key triggers another request.
@@ -168,7 +168,7 @@ func (p *Pool) findOrDial(key transport.Target, usable func(*sharedConn) bool) (
 	if p.perConn == 1 {
 		buffers = transport.SmallBuffers()
 	}
-	cc, err := key.DialLasting(buffers...)
+	cc, err := key.DialPersistent(buffers...)
 	if err != nil {
 		return nil, err
 	}

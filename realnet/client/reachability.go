@@ -47,15 +47,15 @@ func (e *LeaderError) Error() string {
 }
 func (e *LeaderError) Unwrap() error { return e.Err }
 
-// ErrCutOff means that a server has been without a majority for too long to serve stale reads.
-var ErrCutOff = errors.New("the server's data may be too old")
+// ErrTooStale means that a server has been without a majority for too long to serve stale reads.
+var ErrTooStale = errors.New("the server's data may be too old")
 
 // answered records whether a reply rejected a stale read. That is the only E_UNAVAILABLE response that includes a
 // reason.
 func (r *reach) answered(reply *replica.Reply) {
 	r.cutOff = nil
 	if reply.Code == string(replica.Unavailable) && reply.Why != "" {
-		r.cutOff = fmt.Errorf("%w: %s", ErrCutOff, reply.Why)
+		r.cutOff = fmt.Errorf("%w: %s", ErrTooStale, reply.Why)
 	}
 }
 
@@ -108,7 +108,7 @@ func askAgain(ctx context.Context, list ...ServerStatus) bool {
 	end, _ := ctx.Deadline()
 	if time.Until(end) < transport.MaxBackoff ||
 		slices.ContainsFunc(list, func(s ServerStatus) bool { return s.Err == nil }) ||
-		!slices.ContainsFunc(list, func(s ServerStatus) bool { return transport.TimedOut(s.Err) }) {
+		!slices.ContainsFunc(list, func(s ServerStatus) bool { return transport.IsTimeout(s.Err) }) {
 		return false
 	}
 	select {

@@ -14,7 +14,7 @@ import (
 // Crossings returns how many times this device has switched to a new history after a restore or a rollback. With an
 // OutboxFile, the count covers the device's whole lifetime.
 func (c *Client) Crossings() uint64 {
-	return inspect(c, func(c *Client) uint64 { return c.watcher.Crossings() })
+	return inspect(c, func(c *Client) uint64 { return c.watcher.HistorySwitches() })
 }
 
 // Anchor returns a checksum that identifies the history of all events that the feed has delivered. Store it with the
@@ -35,7 +35,7 @@ type storedHistory struct {
 	// epoch is the epoch that the anchors belong to. Version 0.2 changes the outbox's epoch without updating this
 	// record.
 	epoch uint64
-	// lastFed is the anchor (log checksum) of the most recent event feed, as returned by watch.Machine.LastFed.
+	// lastFed is the anchor (log checksum) of the most recent event feed, as returned by watch.Machine.LastAnchor.
 	lastFed session.Anchor
 }
 
@@ -140,10 +140,10 @@ func (s *OutboxFile) saveAnchors(pos session.Pos, own, fed session.Anchor) error
 // event feeds advance them without a Save.
 func (c *Client) keepAnchors() {
 	box, ok := c.cfg.Store.(*OutboxFile)
-	if !ok || c.machine.History().Crossings != c.watcher.Crossings() {
+	if !ok || c.machine.History().Crossings != c.watcher.HistorySwitches() {
 		return
 	}
-	fed := c.watcher.LastFed()
+	fed := c.watcher.LastAnchor()
 	// Don't write back an unchanged anchor, because another process may have stored a newer one.
 	if fed == c.storedFed {
 		fed = session.Anchor{}

@@ -112,7 +112,7 @@ func (t *trunk) dropWithdrawnCalls() {
 	}
 	t.calls = slices.DeleteFunc(t.calls, func(w *wire.Call) bool {
 		l := t.commandLink(w)
-		if l == nil || !l.client.machine.Withdrawn(w.Dseq) {
+		if l == nil || !l.client.machine.IsWithdrawn(w.Dseq) {
 			return false
 		}
 		_, _, _ = l.answered(w.Id) // no response will come

@@ -16,7 +16,7 @@ import (
 // The newest format that a release writes, and that release's feature level.
 const (
 	releasedFormat format = 10
-	releasedLevel         = chat.Oversight
+	releasedLevel         = chat.Level12
 )
 
 // firstDescribed is the oldest format with a golden file.

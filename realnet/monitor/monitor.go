@@ -52,14 +52,14 @@ func Handler(source Source, profiles bool) http.Handler {
 // HandlerWithLatencies is like Handler, but also exports the histograms that a server records in
 // ServerConfig.Latencies. latencies may be nil. It is intended for parleyd, and other programs should use Handler.
 func HandlerWithLatencies(source Source, latencies *latency.Set, profiles bool) http.Handler {
-	return HandlerWithVerdict(source, func() *Verdict { return nil }, latencies, profiles)
+	return HandlerWithHealth(source, func() *ClusterHealth { return nil }, latencies, profiles)
 }
 
-// HandlerWithVerdict is like HandlerWithLatencies, but also exports metrics on the health of the whole cluster. verdict
+// HandlerWithHealth is like HandlerWithLatencies, but also exports metrics on the health of the whole cluster. verdict
 // must not block, and returns nil while no result is available. It is also intended for parleyd.
-func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *latency.Set, profiles bool) http.Handler {
+func HandlerWithHealth(source Source, verdict func() *ClusterHealth, latencies *latency.Set, profiles bool) http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(verdictSource(verdict))
+	registry.MustRegister(healthSource(verdict))
 	if latencies != nil {
 		registry.MustRegister(histograms{latencies})
 	}

@@ -89,7 +89,7 @@ func TestMetricsReference(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := Source(func(context.Context) (*wire.StatusReply, error) { return status, nil })
-	verdict := verdictSource(func() *Verdict { return &Verdict{Causes: map[string]bool{"dns": true}} })
+	verdict := healthSource(func() *ClusterHealth { return &ClusterHealth{Causes: map[string]bool{"dns": true}} })
 	table, faults := metricsReference(t, string(source), server, verdict, histograms{new(latency.Set)})
 	for _, fault := range faults {
 		t.Error(fault)

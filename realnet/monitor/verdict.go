@@ -2,22 +2,22 @@ package monitor
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Verdict is one server's assessment of the whole cluster's health, as parleyd status would print it on that server.
-type Verdict struct {
+// ClusterHealth is one server's assessment of the whole cluster's health, as parleyd status would print it on that server.
+type ClusterHealth struct {
 	Available bool
 	CanLose   int
 	Causes    map[string]bool // whether each possible problem is present
 }
 
-// verdictSource is a Prometheus collector for the Verdict that the function returns, which is nil while none is
+// healthSource is a Prometheus collector for the ClusterHealth that the function returns, which is nil while none is
 // available.
-type verdictSource func() *Verdict
+type healthSource func() *ClusterHealth
 
 // Describe implements prometheus.Collector. It describes no metrics, because they are absent until the first verdict.
-func (verdictSource) Describe(chan<- *prometheus.Desc) {}
+func (healthSource) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (source verdictSource) Collect(to chan<- prometheus.Metric) {
+func (source healthSource) Collect(to chan<- prometheus.Metric) {
 	v := source()
 	if v == nil {
 		return

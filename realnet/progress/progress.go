@@ -64,12 +64,12 @@ func (l *Line) Report() longtask.Report {
 
 type contextKey struct{}
 
-// With returns a context that carries l, so that operations using the context report their progress there.
-func With(ctx context.Context, l *Line) context.Context {
+// NewContext returns a context that carries l, so that operations using the context report their progress there.
+func NewContext(ctx context.Context, l *Line) context.Context {
 	return context.WithValue(ctx, contextKey{}, l)
 }
 
-// From returns the Line that With stored in ctx, or nil.
+// From returns the Line that NewContext stored in ctx, or nil.
 func From(ctx context.Context) *Line {
 	l, _ := ctx.Value(contextKey{}).(*Line)
 	return l
@@ -190,7 +190,7 @@ type Unit uint8
 const (
 	Items Unit = iota
 	Bytes
-	Share // an arbitrary unit, displayed only as a percentage
+	Percent // an arbitrary unit, displayed only as a percentage
 )
 
 func (u Unit) format(n int64) string {
@@ -221,7 +221,7 @@ func (s *step) text(spent time.Duration) string {
 	case s.total <= 0:
 	case done >= s.total:
 		text += "finishing, "
-	case s.unit == Share:
+	case s.unit == Percent:
 		text += fmt.Sprintf("%d%%, ", 100*done/s.total)
 	default:
 		text += fmt.Sprintf("%d%% (%s of %s), ", 100*done/s.total, s.unit.format(done), s.unit.format(s.total))

@@ -19,11 +19,11 @@ func TestTextOfStep(t *testing.T) {
 	}{
 		{25, 100, Items, "25% (25 of 100), about 30s left"},
 		{512 << 20, 4 << 30, Bytes, "12% (512.0 MiB of 4.00 GiB), about 1m10s left"},
-		{999, 1000, Share, "99%, about 1s left"},
+		{999, 1000, Percent, "99%, about 1s left"},
 		{0, 7, Items, "0% (0 of 7), 10s so far"},
-		{-5, 7, Share, "0%, 10s so far"},
-		{9, 7, Share, "finishing, 10s so far"},
-		{1, 1 << 62, Share, "0%, 10s so far"},
+		{-5, 7, Percent, "0%, 10s so far"},
+		{9, 7, Percent, "finishing, 10s so far"},
+		{1, 1 << 62, Percent, "0%, 10s so far"},
 		{1 << 20, 0, Bytes, "1.0 MiB, 10s so far"},
 		{0, 0, Items, "10s so far"},
 	} {
@@ -47,7 +47,7 @@ func TestLineOnTerminal(t *testing.T) {
 		_, _ = io.Copy(io.Discard, l.Reader(strings.NewReader("x")))
 		tick()
 		fmt.Fprintln(l.Above(&screen), "news")
-		endInner := l.Poll("inner", 2, Share, func() int64 { return 1 })
+		endInner := l.Poll("inner", 2, Percent, func() int64 { return 1 })
 		tick()
 		endInner()
 		l.Set(3)

@@ -13,16 +13,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// Refused is the error for an upload or download that a server has rejected.
-type Refused struct{ *wire.Reply }
+// TransferError is the error for an upload or download that a server has rejected.
+type TransferError struct{ *wire.Reply }
 
-func (r Refused) Error() string {
+func (r TransferError) Error() string {
 	return r.GetCode() + " " + r.GetResult().GetLabel() + ": " + r.GetWhy()
 }
 
-// Uploading is an upload in progress to one server, which gives a test full control over what is sent. It is aborted
+// UploadStream is an upload in progress to one server, which gives a test full control over what is sent. It is aborted
 // when its context is cancelled.
-type Uploading struct {
+type UploadStream struct {
 	Stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply]
 }
 
@@ -37,10 +37,10 @@ func dialFiles(ctx context.Context, address string) (wire.FilesClient, error) {
 }
 
 // BeginUpload sends an upload's header and waits for the server to accept it. Like the other upload and download calls,
-// it may return a Refused error.
+// it may return a TransferError error.
 func (p *Person) BeginUpload(
 	ctx context.Context, address string, key uint64, name string, size int,
-) (*Uploading, error) {
+) (*UploadStream, error) {
 	files, err := dialFiles(ctx, address)
 	if err != nil {
 		return nil, err
@@ -49,32 +49,32 @@ func (p *Person) BeginUpload(
 	if err != nil {
 		return nil, err
 	}
-	u := &Uploading{stream}
+	u := &UploadStream{stream}
 	_ = stream.Send(&wire.UploadPart{Head: &wire.UploadHead{Device: p.Device[:], Secret: p.Secrets.Device[:], Key: key,
 		Name: name, Size: int64(size)}})
-	_, err = u.Answer()
+	_, err = u.NextResponse()
 	return u, err
 }
 
-// Write sends data. If that fails, Answer returns the error.
-func (u *Uploading) Write(data []byte) {
+// Write sends data. If that fails, NextResponse returns the error.
+func (u *UploadStream) Write(data []byte) {
 	for part := range slices.Chunk(data, wire.PartSize) {
 		_ = u.Stream.Send(&wire.UploadPart{Data: part})
 	}
 }
 
 // Finish sends the file's SHA-256 and waits for the server's response.
-func (u *Uploading) Finish(sum [sha256.Size]byte) (chat.File, error) {
+func (u *UploadStream) Finish(sum [sha256.Size]byte) (chat.File, error) {
 	_ = u.Stream.Send(&wire.UploadPart{Sum: sum[:]})
-	return u.Answer()
+	return u.NextResponse()
 }
 
-// Answer waits for the server's next response.
-func (u *Uploading) Answer() (chat.File, error) {
+// NextResponse waits for the server's next response.
+func (u *UploadStream) NextResponse() (chat.File, error) {
 	r, err := u.Stream.Recv()
 	switch {
 	case r.GetRefusal() != nil:
-		return chat.File{}, Refused{r.GetRefusal()}
+		return chat.File{}, TransferError{r.GetRefusal()}
 	case r.GetFile() != nil:
 		return wire.DecodeFile(r.GetFile())
 	}
@@ -109,7 +109,7 @@ func (p *Person) Download(
 	for err == nil {
 		var part *wire.DownloadPart
 		if part, err = stream.Recv(); part.GetRefusal() != nil {
-			return data, Refused{part.GetRefusal()}
+			return data, TransferError{part.GetRefusal()}
 		}
 		data = append(data, part.GetData()...)
 	}

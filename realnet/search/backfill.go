@@ -35,14 +35,14 @@ CREATE TABLE IF NOT EXISTS gap_root(id INTEGER PRIMARY KEY);`
 	maxLag = 20_000
 )
 
-// Build is the progress of an index that is still missing older messages.
-type Build struct {
+// BuildProgress is the progress of an index that is still missing older messages.
+type BuildProgress struct {
 	Done, Total uint64        // counted in log entries
 	Left        time.Duration // estimated time remaining, or 0 if not known yet
 }
 
 // Building returns the progress of the build, or nil if the index is complete or unavailable. It never blocks.
-func (x *Index) Building() *Build { return x.progress.Load().build }
+func (x *Index) Building() *BuildProgress { return x.progress.Load().build }
 
 // backfill is the index writer's in-memory summary of the gaps, which are ranges of the log that the index has skipped
 // and must still fill.
@@ -61,11 +61,11 @@ func (g *backfill) load(f indexDB) error {
 	return f.QueryRow(query).Scan(&g.newestGap.from, &g.newestGap.before, &g.missingEntries)
 }
 
-func (g *backfill) progress(at logPosition) *Build {
+func (g *backfill) progress(at logPosition) *BuildProgress {
 	if g.missingEntries == 0 {
 		return nil
 	}
-	b := &Build{Done: uint64(at.messages) - g.missingEntries, Total: uint64(at.messages)}
+	b := &BuildProgress{Done: uint64(at.messages) - g.missingEntries, Total: uint64(at.messages)}
 	if g.filledEntries > 0 {
 		b.Left = time.Duration(float64(time.Since(g.startedAt)) * float64(g.missingEntries) / float64(g.filledEntries))
 	}

@@ -30,7 +30,7 @@ func TestGroupsGuestsAndSharedHistory(t *testing.T) {
 	open := f.say("cy", "#open", "word")
 	f.finds("gil", "word", open, group, reply)
 	asGuest := f.query("gil")
-	asGuest.Spans = f.chat.Spans(asGuest.Account)
+	asGuest.Spans = f.chat.ReadableSpans(asGuest.Account)
 	asGuest.Account = 0
 	if got, err := f.file.find(t.Context(), f.parse("word"), asGuest); err != nil ||
 		!slices.Equal(got, []uint64{group.Index, reply.Index}) {
@@ -70,7 +70,7 @@ func TestHooksOfOneName(t *testing.T) {
 		want   []chat.UID
 	}{{ada, "Alerts", []chat.UID{inDev, inOps}}, {gil, "alerts", []chat.UID{inOps}}, {gil, "builds", nil},
 		{ada, "gil", []chat.UID{gil}}} {
-		if got := f.chat.AuthorsMeant(c.viewer, c.name); !slices.Equal(got, c.want) {
+		if got := f.chat.MatchingAuthors(c.viewer, c.name); !slices.Equal(got, c.want) {
 			t.Errorf("for %d, %s means %v, want %v", c.viewer, c.name, got, c.want)
 		}
 	}

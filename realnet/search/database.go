@@ -98,7 +98,7 @@ func anyAuthor(uids []chat.UID) string {
 // indexDB is the open SQLite database of the index.
 type indexDB struct {
 	*sql.DB
-	vocabulary *vocabulary
+	vocabulary *termFilter
 	// partialTimeout is the time after which a search that accepts partial results starts on no further FTS5 table.
 	partialTimeout time.Duration
 }

@@ -44,10 +44,10 @@ func (f *fixture) raise() {
 
 // sweep commits one step of a sweep, if one is due.
 func (f *fixture) sweep() {
-	if toDelete, walking := f.chat.Sweeps(); toDelete == 0 && !walking {
+	if toDelete, walking := f.chat.PendingSweeps(); toDelete == 0 && !walking {
 		return
 	}
-	p := f.chat.NextPiece(chat.Piece{}, 20)
+	p := f.chat.NextSweepBatch(chat.SweepBatch{}, 20)
 	if p.Conversation == 0 {
 		f.internal(chat.BlankErased{Walk: p.Walk})
 		return
@@ -61,9 +61,9 @@ func (f *fixture) sweep() {
 	})
 	var step chat.Command
 	if others := slices.Concat(view.Sets[:last]...); p.Walk == 0 {
-		step, err = chat.Deletion(p, messages, others)
+		step, err = chat.BuildDeleteErased(p, messages, others)
 	} else {
-		step, err = f.chat.Blanking(p, messages, others)
+		step, err = f.chat.BuildBlankErased(p, messages, others)
 	}
 	f.must(err)
 	f.internal(step)
@@ -327,7 +327,7 @@ func TestRebuildSkipsErasedRows(t *testing.T) {
 	}
 	h.follow()
 	h.answers()
-	if toDelete, walking := h.chat.Sweeps(); toDelete == 0 || !walking || len(h.left(h.erased)) > 0 {
+	if toDelete, walking := h.chat.PendingSweeps(); toDelete == 0 || !walking || len(h.left(h.erased)) > 0 {
 		t.Errorf("%d rows wait to be deleted, blanking is %v; the files hold %q", toDelete, walking, h.left(h.erased))
 	}
 }
@@ -336,8 +336,8 @@ func TestRebuildSkipsErasedRows(t *testing.T) {
 func TestPurgeForgetsRemindersOfErasedAccount(t *testing.T) {
 	for _, indexedBefore := range []bool{true, false} {
 		h := newHistory(t, 1)
-		h.at.Level = chat.Everyday
-		h.internal(chat.Raise{Level: chat.Everyday})
+		h.at.Level = chat.Level10
+		h.internal(chat.Raise{Level: chat.Level10})
 		secret, _ := h.text()
 		h.do("p1", chat.Schedule{Kind: chat.Reminder, Due: h.at.Date + 1000, Body: secret}, nil)
 		h.do("p1", chat.ManageScheduled{ID: chat.ScheduledID(h.at.Index), Op: chat.SendScheduledNow}, nil)

@@ -155,7 +155,7 @@ func TestTraits(t *testing.T) {
 	f.at.Index = f.at.Index + 1
 	f.at.Level = chat.Teams
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Teams}, new(chat.Outcome))
-	finds := func(with, without replica.Traits, want ...*chat.Message) {
+	finds := func(with, without replica.MessageTraits, want ...*chat.Message) {
 		t.Helper()
 		f.filter = replica.Filter{With: with, Without: without}
 		f.finds("ada", "", want...)

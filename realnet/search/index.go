@@ -26,13 +26,13 @@ import (
 
 // Config configures an Index. It can't change after New.
 type Config struct {
-	Dir     string // a directory for the index alone, created and deleted as needed
-	History string // identifies the cluster and its epoch
-	Rows    Rows
-	Spare   func() int64 // disk bytes that the index may still use; if negative, it is deleted
-	Log     *slog.Logger
-	Opened  func() // optional; called after the index is opened or created
-	Off     bool   // disables the index, so that Run only deletes an existing one
+	Dir       string // a directory for the index alone, created and deleted as needed
+	History   string // identifies the cluster and its epoch
+	Rows      Rows
+	FreeBytes func() int64 // disk bytes that the index may still use; if negative, it is deleted
+	Log       *slog.Logger
+	Opened    func() // optional; called after the index is opened or created
+	Off       bool   // disables the index, so that Run only deletes an existing one
 }
 
 // Searchers is the useful number of concurrent calls to Find.
@@ -91,8 +91,8 @@ type Index struct {
 // one's superseded channel.
 type indexState struct {
 	logPosition
-	unavailable error  // why the index can't be used, or nil
-	build       *Build // backfill progress; nil if the index is complete
+	unavailable error          // why the index can't be used, or nil
+	build       *BuildProgress // backfill progress; nil if the index is complete
 	superseded  chan struct{}
 }
 
@@ -227,7 +227,7 @@ func (x *Index) indexNextBatch() (*batch, error) {
 	switch {
 	case x.condemned.Load():
 		return nil, x.discard(errCondemned)
-	case x.cfg.Spare() < x.requiredSpace:
+	case x.cfg.FreeBytes() < x.requiredSpace:
 		if info, err := os.Stat(filepath.Join(x.cfg.Dir, fileName)); err == nil {
 			// Require more space than deleting the index frees, or it would be rebuilt and deleted endlessly.
 			x.requiredSpace = 2*info.Size() + 16*batchBytes

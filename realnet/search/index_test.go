@@ -41,7 +41,7 @@ func newFixture(t testing.TB, names ...string) *fixture {
 	settings.MaxQueue = 1_000_000
 	f := &fixture{TB: t, chat: chat.New(settings), tables: map[*row.Table][]row.Row{},
 		at: chat.Stamp{Index: 1, Level: chat.Rooms}}
-	f.Index = New(Config{Dir: filepath.Join(t.TempDir(), "a ?#%"), Rows: f.rows, Spare: func() int64 { return f.spare },
+	f.Index = New(Config{Dir: filepath.Join(t.TempDir(), "a ?#%"), Rows: f.rows, FreeBytes: func() int64 { return f.spare },
 		Log: slog.New(slog.DiscardHandler)}, false)
 	t.Cleanup(f.close)
 	f.chat.ApplyInternal(f.at, chat.Raise{Level: chat.Rooms}, new(chat.Outcome))
@@ -436,7 +436,7 @@ func TestIndexYieldsItsRoom(t *testing.T) {
 // As many private rooms as an account can have fit into one query: an error of FTS5 would count as damage.
 func TestSearchInMostRooms(t *testing.T) {
 	f := newFixture(t, "ada")
-	for i := 1; i < chat.MaxRoomsEach; i++ {
+	for i := 1; i < chat.MaxRoomsPerAccount; i++ {
 		f.do("ada", chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#" + strconv.Itoa(i)}, Private: true},
 			nil)
 	}

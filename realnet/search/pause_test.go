@@ -26,7 +26,7 @@ func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 			}
 			return replica.Rows{Index: 100 * burstRate, Sets: make([][]row.Row, len(ranges))}, nil
 		}
-		x := New(Config{Dir: dir, Rows: rows, Spare: func() int64 { return 1 << 40 },
+		x := New(Config{Dir: dir, Rows: rows, FreeBytes: func() int64 { return 1 << 40 },
 			Log: slog.New(slog.DiscardHandler)}, false)
 		x.runIndexing(ctx)
 		if at := x.progress.Load(); at.unavailable != nil || at.messages != 100*burstRate {

@@ -19,8 +19,8 @@ const knownTraits = replica.HasLink | replica.HasFile | replica.IsThread
 
 // traitTerms returns the index terms for the has:link, has:file and is:thread traits that are set, each preceded by
 // separator.
-func traitTerms(separator string, traits replica.Traits) (terms string) {
-	for trait := replica.Traits(1); trait < knownTraits; trait <<= 1 {
+func traitTerms(separator string, traits replica.MessageTraits) (terms string) {
+	for trait := replica.MessageTraits(1); trait < knownTraits; trait <<= 1 {
 		if traits&trait != 0 {
 			terms += separator + "_t" + strconv.Itoa(int(trait))
 		}
@@ -28,7 +28,7 @@ func traitTerms(separator string, traits replica.Traits) (terms string) {
 	return terms
 }
 
-func (d *document) traits() (traits replica.Traits) {
+func (d *document) traits() (traits replica.MessageTraits) {
 	if hasLink(d.body) {
 		traits |= replica.HasLink
 	}
@@ -72,7 +72,7 @@ func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) 
 	view, err := rows(ranges)
 	entries := map[uint64]bool{}
 	for _, r := range slices.Concat(view.Sets...) {
-		_, entry := chat.Listed(r)
+		_, entry := chat.DecodeListRow(r)
 		entries[entry] = true
 	}
 	return entries, err

@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 )
 
-// vocabulary is an in-memory Bloom filter of the index's terms. A word has dozens of possible inflected forms, and FTS5
+// termFilter is an in-memory Bloom filter of the index's terms. A word has dozens of possible inflected forms, and FTS5
 // looks up each one in every part. The filter skips the forms that appear in no message. It never changes a search
 // result.
-type vocabulary struct {
+type termFilter struct {
 	seed maphash.Seed
 	bits [1 << 17]atomic.Uint64 // 1 MiB, which gives 3% false positives with a million terms
 
@@ -21,14 +21,14 @@ type vocabulary struct {
 	unloadedBelow atomic.Uint64
 }
 
-func newVocabulary() *vocabulary {
-	v := &vocabulary{seed: maphash.MakeSeed()}
+func newVocabulary() *termFilter {
+	v := &termFilter{seed: maphash.MakeSeed()}
 	v.unloadedBelow.Store(math.MaxInt64)
 	return v
 }
 
 // bitPositions returns the positions of a term's three bits in the filter.
-func (v *vocabulary) bitPositions(term string) (places [3]uint64) {
+func (v *termFilter) bitPositions(term string) (places [3]uint64) {
 	hash := maphash.String(v.seed, term)
 	for i := range places {
 		places[i] = (hash + uint64(i)*(hash>>32)) % uint64(64*len(v.bits))
@@ -37,7 +37,7 @@ func (v *vocabulary) bitPositions(term string) (places [3]uint64) {
 }
 
 // add inserts a space-separated list of terms into the filter.
-func (v *vocabulary) add(terms string) {
+func (v *termFilter) add(terms string) {
 	for term := range strings.SplitSeq(terms, " ") {
 		for _, at := range v.bitPositions(term) {
 			v.bits[at/64].Or(1 << (at % 64))
@@ -45,11 +45,11 @@ func (v *vocabulary) add(terms string) {
 	}
 }
 
-func (v *vocabulary) isComplete() bool { return v.unloadedBelow.Load() == 0 }
+func (v *termFilter) isComplete() bool { return v.unloadedBelow.Load() == 0 }
 
 // mayHave reports whether any message may contain term. It never returns a false negative for a term that starts with a
 // letter.
-func (v *vocabulary) mayHave(term string) bool {
+func (v *termFilter) mayHave(term string) bool {
 	if !v.isComplete() {
 		return true
 	}

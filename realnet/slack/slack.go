@@ -60,12 +60,12 @@ type Names struct {
 // because Text doesn't know who will read the message. See TextAndLiterals.
 func (c Content) Text(names Names, fromProgram bool) string {
 	text, literals := c.TextAndLiterals(names, fromProgram)
-	reachesMany := func(name string) bool { return chat.ReachOf("@"+name) != chat.ReachesNamed }
-	return chat.Disarm(text, literals, math.MaxInt, reachesMany)
+	reachesMany := func(name string) bool { return chat.MentionScopeOf("@"+name) != chat.ScopeNamed }
+	return chat.EscapeMentions(text, literals, math.MaxInt, reachesMany)
 }
 
 // TextAndLiterals is like Text, but leaves every @ unchanged. It also returns the offsets of the @ signs that Slack
-// treats literally, such as those in plain_text, for use with chat.Disarm.
+// treats literally, such as those in plain_text, for use with chat.EscapeMentions.
 func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, literals []int) {
 	if fromProgram || strings.TrimSpace(string(c.Body)) == "" || !onlyRichText(c.Blocks) {
 		text = names.convertBlocks(decodeList(c.Blocks), 0)

@@ -16,7 +16,7 @@ import (
 // repair.
 func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 	var damage error // the corruption that the previous check found
-	seen, err := replica.LookTwice(func() replica.Look {
+	seen, err := replica.ConfirmCorruption(func() replica.Look {
 		if damage != nil {
 			if err := errors.Join(s.leaveDatabase(), s.leaveMarker(), s.reread()); err != nil {
 				return replica.Look{Failed: ending(err)}

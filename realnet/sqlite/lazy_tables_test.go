@@ -174,7 +174,7 @@ func BenchmarkMillionMemberships(b *testing.B) {
 	c := newChatStore(b, chat.MaxMembers)
 	before := c.size()
 	c.do(byLeader, chat.Raise{Level: chat.Rooms})
-	for i := 1; i < chat.MaxRoomsEach; i++ {
+	for i := 1; i < chat.MaxRoomsPerAccount; i++ {
 		in := chat.Where{Name: fmt.Sprint("#", i)}
 		c.do(0, chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
 		for account := range chat.MaxMembers {

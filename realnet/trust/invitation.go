@@ -37,7 +37,7 @@ func (k ClusterKeys) Invitation(code []byte) Invitation {
 	in := Invitation{Code: code}
 	var keyless []string
 	for _, address := range slices.Sorted(maps.Keys(k.Servers)) {
-		if key := k.Servers[address]; fingerprint.Known(key) {
+		if key := k.Servers[address]; fingerprint.IsSet(key) {
 			in.Servers = append(in.Servers, address)
 			in.Keys = append(in.Keys, key)
 		} else {
@@ -50,7 +50,7 @@ func (k ClusterKeys) Invitation(code []byte) Invitation {
 
 // ClusterKeys returns the keys that a client trusts after receiving the invitation.
 func (in Invitation) ClusterKeys() ClusterKeys {
-	k := ClusterKeys{Servers: map[string]Key{}, Required: true, Chosen: true}
+	k := ClusterKeys{Servers: map[string]Key{}, Required: true, UserConfirmed: true}
 	for i, key := range in.Keys {
 		k.Servers[in.Servers[i]] = key
 	}

@@ -25,9 +25,9 @@ type ClusterKeys struct {
 	Cluster  string         `json:"cluster,omitempty"`  // the cluster ID, once a server has reported it
 	Servers  map[string]Key `json:"servers"`            // by address; any of the keys is accepted at any address
 	Required bool           `json:"required,omitempty"` // all servers have keys, so plaintext is never used
-	// Chosen is true if a user supplied or confirmed the first key. Otherwise, a different cluster may replace this one
+	// UserConfirmed is true if a user supplied or confirmed the first key. Otherwise, a different cluster may replace this one
 	// on loopback without confirmation, because local clusters are often created and discarded.
-	Chosen bool `json:"chosen,omitempty"`
+	UserConfirmed bool `json:"chosen,omitempty"`
 	// Epoch and Index are the version of the server list, or 0 if it is unknown.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Index uint64 `json:"index,omitempty"`
@@ -45,7 +45,7 @@ func (k ClusterKeys) clone() ClusterKeys {
 
 // Has reports whether key belongs to one of the servers.
 func (k ClusterKeys) Has(key Key) bool {
-	return fingerprint.Known(key) && slices.Contains(slices.Collect(maps.Values(k.Servers)), key)
+	return fingerprint.IsSet(key) && slices.Contains(slices.Collect(maps.Values(k.Servers)), key)
 }
 
 // Keyring decides which servers the clients of one cluster accept, and learns the keys of other servers from the
@@ -100,7 +100,7 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	// Until all servers have keys, any of them may be downgraded to a version without TLS.
 	mayClear := !known.Required && (insecure || hostport.IsLoopback(address))
 	conn, err := socket.Dial(ctx, address)
-	prefersClear := (mayClear && !fingerprint.Known(want)) || r.plaintextOnLoopback
+	prefersClear := (mayClear && !fingerprint.IsSet(want)) || r.plaintextOnLoopback
 	if err != nil || (hostport.IsLoopback(address) && prefersClear) {
 		return &transport.Conn{Conn: conn}, err
 	}
@@ -129,7 +129,7 @@ func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure boo
 	case first && insecure:
 		k.Servers[address] = key
 	case first && hasTrustedCertificate(address, certs):
-	case wrong.Problem == OtherCluster && !k.Chosen && allOnLoopback(k.Servers):
+	case wrong.Problem == OtherCluster && !k.UserConfirmed && allOnLoopback(k.Servers):
 		*k = ClusterKeys{Servers: map[string]Key{address: key}}
 	default:
 		return wrong
@@ -172,7 +172,7 @@ func announcedKeys[M keyedMember](address string, cluster []byte, id uint64, mem
 	for _, m := range members {
 		key := fingerprint.From(m.GetKey())
 		told.Servers[m.GetAddress()] = key
-		told.Required = told.Required && fingerprint.Known(key)
+		told.Required = told.Required && fingerprint.IsSet(key)
 		if m.GetId() == id {
 			told.Servers[address] = key
 		}
@@ -183,7 +183,7 @@ func announcedKeys[M keyedMember](address string, cluster []byte, id uint64, mem
 // learn merges the keys that the server at address has announced, if the announcement can be trusted. shown is the key
 // that the server presented in TLS.
 func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
-	if !fingerprint.Known(told.Servers[address]) { // the server runs a version without keys
+	if !fingerprint.IsSet(told.Servers[address]) { // the server runs a version without keys
 		return
 	}
 	r.mu.Lock()
@@ -192,24 +192,24 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	before := r.saved
 	age := cmp.Or(cmp.Compare(told.Epoch, k.Epoch), cmp.Compare(told.Index, k.Index))
 	// A recovered cluster has a new ID and a later epoch, but its server keeps its key.
-	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1)
+	recovered := fingerprint.IsSet(shown) && told.Epoch > max(k.Epoch, 1)
 	// Behind a proxy, the client never sees the server's own key.
-	isProxy := fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address])
-	lacksRequiredTLS := !fingerprint.Known(shown) && k.Required
+	isProxy := fingerprint.IsSet(shown) && (!k.Has(shown) || shown != told.Servers[address])
+	lacksRequiredTLS := !fingerprint.IsSet(shown) && k.Required
 	isOtherCluster := k.Cluster != "" && k.Cluster != told.Cluster && !recovered
 	isOutdated := told.Epoch != 0 && age < 0
 	if isProxy || lacksRequiredTLS || isOtherCluster || isOutdated {
 		return
 	}
-	if age > 0 && told.Required && fingerprint.Known(shown) { // stop trusting servers that were removed
+	if age > 0 && told.Required && fingerprint.IsSet(shown) { // stop trusting servers that were removed
 		maps.DeleteFunc(k.Servers, func(_ string, key Key) bool { return !told.Has(key) })
 		k.Epoch = told.Epoch
 		k.Index = told.Index
 	}
 	for address, key := range told.Servers {
-		if !fingerprint.Known(k.Servers[address]) ||
+		if !fingerprint.IsSet(k.Servers[address]) ||
 			// While keys are still accepted on first use, a known key is never replaced.
-			(k.Required && fingerprint.Known(key)) {
+			(k.Required && fingerprint.IsSet(key)) {
 			k.Servers[address] = key
 		}
 	}
@@ -243,7 +243,7 @@ func (r *Keyring) refreshCandidates() (addresses []string) {
 	}
 	r.lastRefresh = time.Now()
 	for address, key := range r.keys.Servers {
-		if fingerprint.Known(key) && r.dialErrors[address] == nil {
+		if fingerprint.IsSet(key) && r.dialErrors[address] == nil {
 			addresses = append(addresses, address)
 		}
 	}

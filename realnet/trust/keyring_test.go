@@ -32,10 +32,10 @@ func certificate(t *testing.T, cluster string) tls.Certificate {
 // Which servers a client speaks to, and how, follows from what it knows.
 func TestClientChecksKeys(t *testing.T) {
 	cert := certificate(t, "ours")
-	right := testport.Answer(t, testport.Listen(t), cert)
-	changed := testport.Answer(t, testport.Listen(t), certificate(t, "ours"))
-	foreign := testport.Answer(t, testport.Listen(t), certificate(t, "another"))
-	old := testport.Answer(t, testport.Listen(t))
+	right := testport.Accept(t, testport.Listen(t), cert)
+	changed := testport.Accept(t, testport.Listen(t), certificate(t, "ours"))
+	foreign := testport.Accept(t, testport.Listen(t), certificate(t, "another"))
+	old := testport.Accept(t, testport.Listen(t))
 	knows := func(address string, chosen bool) ClusterKeys {
 		return ClusterKeys{cert.Leaf.Subject.SerialNumber, map[string]Key{address: fingerprint.Of(cert.Leaf)},
 			true, chosen, 0, 0, nil}
@@ -48,18 +48,18 @@ func TestClientChecksKeys(t *testing.T) {
 	}{
 		{right, ClusterKeys{}, false, "clear text"},
 		{right, knows(right, false), false, "encrypted"},
-		{testport.Far(right), knows(right, true), false, "encrypted"},
-		{testport.Far(right), ClusterKeys{}, false, "is not known here"},
-		{testport.Far(right), ClusterKeys{}, true, "encrypted"},
-		{testport.Far(changed), knows(right, false), true, "is not known here"},
+		{testport.AsRemote(right), knows(right, true), false, "encrypted"},
+		{testport.AsRemote(right), ClusterKeys{}, false, "is not known here"},
+		{testport.AsRemote(right), ClusterKeys{}, true, "encrypted"},
+		{testport.AsRemote(changed), knows(right, false), true, "is not known here"},
 		{changed, knows(changed, false), true, "its key has changed"},
-		{testport.Far(foreign), knows(testport.Far(foreign), false), true, "another cluster"},
+		{testport.AsRemote(foreign), knows(testport.AsRemote(foreign), false), true, "another cluster"},
 		{foreign, knows(foreign, true), false, "another cluster"},
 		{foreign, knows(foreign, false), false, "encrypted"},
-		{testport.Far(old), ClusterKeys{}, false, "doesn't use TLS"},
-		{testport.Far(old), ClusterKeys{}, true, "clear text"},
-		{testport.Far(old), knows(right, false), true, "doesn't use TLS"},
-		{testport.Far(old), ClusterKeys{Servers: map[string]Key{testport.Far(old): {1}}}, true, "clear text"},
+		{testport.AsRemote(old), ClusterKeys{}, false, "doesn't use TLS"},
+		{testport.AsRemote(old), ClusterKeys{}, true, "clear text"},
+		{testport.AsRemote(old), knows(right, false), true, "doesn't use TLS"},
+		{testport.AsRemote(old), ClusterKeys{Servers: map[string]Key{testport.AsRemote(old): {1}}}, true, "clear text"},
 		{old, knows(old, false), true, "although it did before"},
 	} {
 		got := "clear text"
@@ -67,7 +67,7 @@ func TestClientChecksKeys(t *testing.T) {
 			got = err.Error()
 		} else {
 			_ = conn.Close()
-			if fingerprint.Known(conn.Key) {
+			if fingerprint.IsSet(conn.Key) {
 				got = "encrypted"
 			}
 		}

@@ -31,7 +31,7 @@ func (e *TLSError) Error() string { return e.Server + ": " + e.Reason() }
 // Reason returns the error text without the server's address.
 func (e *TLSError) Reason() string {
 	switch {
-	case e.Problem == NoTLS && fingerprint.Known(e.Want):
+	case e.Problem == NoTLS && fingerprint.IsSet(e.Want):
 		return "it doesn't use TLS, although it did before; another program may be using that port"
 	case e.Problem == NoTLS:
 		return "it doesn't use TLS"
@@ -47,9 +47,9 @@ func (e *TLSError) Reason() string {
 func keyMismatchError(server string, cert *x509.Certificate, want Key, cluster string) *TLSError {
 	e := &TLSError{Server: server, Problem: ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
-	case !fingerprint.Known(want):
+	case !fingerprint.IsSet(want):
 		e.Problem = UnknownKey
-	case transport.OfOtherCluster(cert, cluster):
+	case transport.IsOtherCluster(cert, cluster):
 		e.Problem = OtherCluster
 	}
 	return e

@@ -49,12 +49,12 @@ const (
 type fileHandler func(http.ResponseWriter, *http.Request, transfer.Caller) error
 
 // withTransfer wraps a fileHandler: it identifies the device and writes any error as the response. It disables the
-// httpbase.AnswerWithin deadline, because a transfer extends its own deadlines as it makes progress.
+// httpbase.ResponseTimeout deadline, because a transfer extends its own deadlines as it makes progress.
 func (h *handler) withTransfer(next fileHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		// If the connection is closed, the next write reports the error.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-		var err error = &transfer.Refusal{Code: string(session.NoSession)}
+		var err error = &transfer.Rejection{Code: string(session.NoSession)}
 		if d := h.deviceOf(r); d != nil {
 			err = next(w, r, transfer.Caller{Device: session.DeviceID(d.id()),
 				Token: wire.TokenOf([wire.SecretLen]byte(d.secret()))})
@@ -66,17 +66,17 @@ func (h *handler) withTransfer(next fileHandler) http.HandlerFunc {
 }
 
 func writeFileError(w http.ResponseWriter, r *http.Request, err error) {
-	refusal, ok := errors.AsType[*transfer.Refusal](err)
+	refusal, ok := errors.AsType[*transfer.Rejection](err)
 	if !ok {
-		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
+		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Why: err.Error(), Retryable: true}
 	}
 	// Marshalling strings cannot fail.
 	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why})
-	httpbase.AnswerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
+	httpbase.RespondEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
 }
 
-func refusalStatus(r *transfer.Refusal) int {
-	if r.Again {
+func refusalStatus(r *transfer.Rejection) int {
+	if r.Retryable {
 		return http.StatusServiceUnavailable
 	}
 	switch chat.Code(r.Code) {
@@ -105,7 +105,7 @@ func refusalStatus(r *transfer.Refusal) int {
 func queryNumber(r *http.Request, name string, bits int) (uint64, error) {
 	n, err := strconv.ParseUint(r.URL.Query().Get(name), 10, bits)
 	if err != nil {
-		return 0, &transfer.Refusal{Code: codeBadRequest, Why: fmt.Sprintf("the URL must contain %s=NUMBER", name)}
+		return 0, &transfer.Rejection{Code: codeBadRequest, Why: fmt.Sprintf("the URL must contain %s=NUMBER", name)}
 	}
 	return n, nil
 }
@@ -124,7 +124,7 @@ func (h *handler) checkUpload(w http.ResponseWriter, r *http.Request, who transf
 	if err := h.gateway.MayUpload(r.Context(), httpbase.ConnOf(r), who, key, int64(size)); err != nil {
 		return err
 	}
-	httpbase.BeginAnswer(w)
+	httpbase.BeginResponse(w)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
@@ -135,7 +135,7 @@ func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transf
 		return err
 	}
 	if r.ContentLength < 0 {
-		return &transfer.Refusal{Code: codeBadRequest,
+		return &transfer.Rejection{Code: codeBadRequest,
 			Why: "an upload requires a Content-Length header, which any proxy must forward"}
 	}
 	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
@@ -144,7 +144,7 @@ func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transf
 	if err != nil {
 		return err
 	}
-	httpbase.BeginAnswer(w)
+	httpbase.BeginResponse(w)
 	writeJSON(w, http.StatusOK, json.RawMessage(appendFileJSON(nil, wire.EncodeFile(&file))))
 	return nil
 }
@@ -152,7 +152,7 @@ func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transf
 // openFile checks access to the requested file and opens it. A key whose hash doesn't match refers to a file from
 // before a restore, and is treated as missing.
 func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Download, error) {
-	none := &transfer.Refusal{Code: string(chat.NoSuchFile)}
+	none := &transfer.Rejection{Code: string(chat.NoSuchFile)}
 	key, ok := chat.ParseFileKey(r.PathValue("key"))
 	if !ok {
 		return nil, none
@@ -185,15 +185,15 @@ func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, who tran
 	}
 	kind := mediaInfo(d.File).Type
 	if !mediaInfo(d.File).Inline() {
-		kind = media.Download
+		kind = media.BinaryType
 	}
-	setFileHeaders(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
+	setFileHeaders(w.Header(), d.File.Name, kind, etag, kind != media.BinaryType && !r.URL.Query().Has("download"))
 	cacheIfEmoji(w.Header(), d.File)
 	// Ignore requests for multiple ranges. Browsers don't send them, and each range would require verifying a block.
 	if strings.Contains(r.Header.Get("Range"), ",") {
 		r.Header.Del("Range")
 	}
-	httpbase.BeginAnswer(w)
+	httpbase.BeginResponse(w)
 	d.SetDeadline = http.NewResponseController(w).SetWriteDeadline
 	http.ServeContent(w, r, "", time.Time{}, d)
 	return nil
@@ -204,9 +204,9 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	if err != nil {
 		return err
 	}
-	shape := media.Fitted
+	shape := media.ShapeFit
 	if r.URL.Query().Has("square") {
-		shape = media.Square
+		shape = media.ShapeSquare
 	}
 	// The ETag is weak, because other server versions may encode the preview differently.
 	etag := fmt.Sprintf(`W/"%x-%s"`, d.File.Sum, shape)
@@ -216,7 +216,7 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 		cacheIfEmoji(w.Header(), d.File)
 		// The browser keeps its cached Content-Disposition, as it does the content type.
 		w.Header().Del("Content-Disposition")
-		httpbase.BeginAnswer(w)
+		httpbase.BeginResponse(w)
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
@@ -226,9 +226,9 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	_ = d.Close() // the error is ignored: the file was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):
-		return &transfer.Refusal{Code: codeNoPreview, Why: err.Error()}
+		return &transfer.Rejection{Code: codeNoPreview, Why: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &transfer.Refusal{Code: string(replica.Busy), Why: "the server is busy creating other previews", Again: true}
+		return &transfer.Rejection{Code: string(replica.Busy), Why: "the server is busy creating other previews", Retryable: true}
 	case err != nil:
 		return err
 	}
@@ -239,7 +239,7 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	kind := http.DetectContentType(preview)
 	setFileHeaders(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
 	cacheIfEmoji(w.Header(), d.File)
-	httpbase.BeginAnswer(w)
+	httpbase.BeginResponse(w)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(preview))
 	return nil
 }

@@ -351,7 +351,7 @@ func TestRefusedUploadIsRead(t *testing.T) {
 // takesMore sends more than sockets buffer. On a slow machine the server may rightly have given up by then.
 func takesMore(t *testing.T, conn net.Conn, began time.Time) {
 	t.Helper()
-	if _, err := conn.Write(make([]byte, 16<<20)); err != nil && time.Since(began) < httpbase.DiscardWithin {
+	if _, err := conn.Write(make([]byte, 16<<20)); err != nil && time.Since(began) < httpbase.DrainTimeout {
 		t.Errorf("the server has not read on after its answer: %v", err)
 	}
 	check(t, conn.Close())

@@ -56,7 +56,7 @@ func TestAttentionCases(t *testing.T) {
 		tab.run("settle()")
 		return tab
 	}
-	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
+	attentiontest.Run(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // scriptTab is the page in that script.
@@ -83,7 +83,7 @@ func (s scriptTab) OpenThread()             { s.run("show(world.root)") }
 func (s scriptTab) PressKey()               { s.run("pressKey()") }
 func (s scriptTab) WalkAway()               { s.run("walkAway()") }
 
-func (s scriptTab) Sign() (sign attentiontest.Sign) {
+func (s scriptTab) Sign() (sign attentiontest.Badge) {
 	check(s.t, s.vm.ExportTo(s.run("sign()"), &sign))
 	return sign
 }

@@ -61,7 +61,7 @@ func (c *certificate) tlsConfig() *tls.Config {
 
 // watch refreshes the certificate's warnings and status every second until ctx ends.
 func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
-	for httpbase.Pause(ctx, time.Second) {
+	for httpbase.Sleep(ctx, time.Second) {
 		c.reportStatus(g)
 	}
 }

@@ -75,12 +75,12 @@ func readRoots(path string) (roots string, err error) {
 }
 
 // RequestDomain stores cmd in dir, so that the server submits it to the cluster the next time it starts serving.
-func RequestDomain(dir string, cmd chat.SetDomain) error { return certs.Request(dir, cmd) }
+func RequestDomain(dir string, cmd chat.SetDomain) error { return certs.SavePendingDomain(dir, cmd) }
 
 // RequestedDomain returns the name passed to RequestDomain, or "" if there is no request or the cluster has already
 // applied it.
 func RequestedDomain(dir string) string {
-	if cmd, err := certs.Requested(dir); cmd != nil && err == nil {
+	if cmd, err := certs.PendingDomain(dir); cmd != nil && err == nil {
 		return cmd.Name
 	}
 	return ""
@@ -89,8 +89,8 @@ func RequestedDomain(dir string) string {
 // DNSRecords returns the DNS records that a server needs under a domain.
 func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
 	id := uint64(server.ID)
-	return []*wire.DNSRecord{certs.Record(domain, id, server.Address),
-		certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
+	return []*wire.DNSRecord{certs.DNSRecord(domain, id, server.Address),
+		certs.DNSRecord((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
 }
 
 // siteAnnouncer publishes the web app's address in the server's status and to its peers. A server can have two sites.
@@ -149,7 +149,7 @@ func (s *Site) startDomain(
 	site.cfg.URL = "https://" + d.Name
 	h := newHandler(site, g, site.cfg.URL)
 	h.previewer = previewer
-	keeper := certs.NewKeeper(g.Certificates(), d)
+	keeper := certs.NewRenewer(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.domainSite, h)
 	g.Logger().Info("serving the cluster's domain",
@@ -163,14 +163,14 @@ func (s *Site) startDomain(
 		if l == nil {
 			return
 		}
-		keeper.Listens()
+		keeper.MarkListening()
 		h.listening.Store(true)
 		page.set(&page.domainSite, h)
 		if host, port, _ := net.SplitHostPort(address); port == "443" {
 			work.Go(func() { site.redirectPort80(ctx, g, net.JoinHostPort(host, "80")) })
 		}
 		g.Logger().Info("serving the web app", "url", site.cfg.URL, "listen", l.Addr().String())
-		h.serve(ctx, tls.NewListener(g.Limit(l, site.isProxy), keeper.TLSConfig()))
+		h.serve(ctx, tls.NewListener(g.LimitListener(l, site.isProxy), keeper.TLSConfig()))
 	})
 	return func() {
 		cancel()
@@ -181,19 +181,19 @@ func (s *Site) startDomain(
 // recordNameUse records the TLS server name of r, so that the status can show who still uses a previous domain.
 func (h *handler) recordNameUse(r *http.Request) {
 	if r.TLS != nil {
-		h.gateway.Certificates().NoteUse(r.TLS.ServerName, clientKindOf(r))
+		h.gateway.Certificates().RecordUse(r.TLS.ServerName, clientKindOf(r))
 	}
 }
 
-func clientKindOf(r *http.Request) certs.User {
+func clientKindOf(r *http.Request) certs.ClientKind {
 	switch at := r.URL.Path; {
 	case r.Method == http.MethodPost && strings.HasPrefix(at, webapi.HooksPath),
 		slices.Contains(webapi.MethodNames, strings.TrimPrefix(at, "/api/")):
-		return certs.Program
+		return certs.IntegrationClient
 	case at == "/api/socket":
-		return certs.Page
+		return certs.BrowserClient
 	}
-	return certs.Other
+	return certs.OtherClient
 }
 
 // listenForDomain retries until it can listen on address. It returns nil if ctx ends first.
@@ -212,7 +212,7 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 			remedy = "Run the server with the package's systemd unit, or let it bind the port: run sudo setcap cap_net_bind_service=+ep on the program, and start it again"
 		}
 		g.Warn("domain", fmt.Sprintf("this server cannot serve https://%s: %v. %s", domain, err, remedy))
-		if !httpbase.Pause(ctx, time.Second) {
+		if !httpbase.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}
@@ -226,7 +226,7 @@ func (s *Site) redirectPort80(ctx context.Context, g *realnet.Gateway, address s
 		g.Logger().Info("cannot redirect from port 80 to the web app", "err", err)
 		return
 	}
-	serveHTTP(ctx, g, g.Limit(l, s.isProxy), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	serveHTTP(ctx, g, g.LimitListener(l, s.isProxy), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Connection", "close")
 		http.Redirect(w, r, s.cfg.URL+"/"+strings.TrimPrefix(r.URL.EscapedPath(), "/"), http.StatusTemporaryRedirect)
 	}))

@@ -49,7 +49,7 @@ func offerUnsubscribe(w http.ResponseWriter, _ *http.Request) {
 // unsubscribe implements RFC 8058. Mail providers send neither a cookie nor an origin and must not be redirected, so
 // the token is the only credential.
 func (h *handler) unsubscribe(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.CallTimeout)
 	defer cancel()
 	switch err := h.gateway.Unsubscribe(ctx, r.URL.Query().Get("t")); {
 	case err == nil:

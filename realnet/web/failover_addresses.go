@@ -80,7 +80,7 @@ func (h *handler) withRequestHost(r *http.Request, address string) string {
 
 // isMemberOrigin reports whether origin is the loopback web address of a current or former cluster member.
 func (h *handler) isMemberOrigin(r *http.Request, origin string) bool {
-	return h.isAtOwnPort(r) && slices.ContainsFunc(h.gateway.Pages().View().LoopbackOrigins, func(known string) bool {
+	return h.isAtOwnPort(r) && slices.ContainsFunc(h.gateway.WebAddresses().View().LoopbackOrigins, func(known string) bool {
 		return h.withRequestHost(r, known) == origin
 	})
 }
@@ -111,7 +111,7 @@ func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 // sendServerUpdates writes a frame whenever the list of failover addresses changes, until ctx ends.
 func (h *handler) sendServerUpdates(ctx context.Context, r *http.Request, write func(object) error) {
 	var told []string
-	for view := range h.gateway.Pages().Watch(ctx) {
+	for view := range h.gateway.WebAddresses().Watch(ctx) {
 		if list := h.failoverAddresses(r, view); !slices.Equal(list, told) {
 			told = list
 			// Write errors are ignored, because the socket's reader also detects a closed connection.
@@ -143,10 +143,10 @@ func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !h.gateway.Ready(r.Context()):
 		err = errors.New(notReady)
-	case (query.Has("voter") || query.Has("reachable")) && !h.gateway.Votes():
+	case (query.Has("voter") || query.Has("reachable")) && !h.gateway.IsVoter():
 		err = errors.New("the server is not a voter yet")
 	case query.Has("reachable"):
-		err = h.gateway.Reached(r.Context())
+		err = h.gateway.CheckPeerLinks(r.Context())
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -154,7 +154,7 @@ func TestHookAnswers(t *testing.T) {
 		`{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")
 	// it is not even read
 	v.posts(webapi.HooksPath+"unknown", strings.Repeat("no JSON", webapi.LargePayload), "404 no_service")
-	room.has("#ops", "hello", chat.CutText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody))
+	room.has("#ops", "hello", chat.TruncateText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody))
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
 	v.posts(room.path, hello, "410 channel_is_archived")

@@ -52,7 +52,7 @@ func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 	servers := g.Keys().Invitation(nil).Servers
 	l, err := ListenLoopback(g.Addr(), servers)
 	if usual := loopbackAddresses(g.Addr(), servers)[0]; err == nil && l.Addr().String() != usual {
-		g.PortTaken(usual)
+		g.ReportPortInUse(usual)
 		g.Logger().Warn(
 			"the web app is using a different port, because its usual port is in use. Browsers store drafts and unsent messages per port",
 			"usual", usual,
@@ -76,7 +76,7 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 			return l
 		}
 		g.Warn("page", fmt.Sprintf("the web app cannot listen on its address (%v). Free that address, or choose another with --web", err))
-		if !httpbase.Pause(ctx, time.Second) {
+		if !httpbase.Sleep(ctx, time.Second) {
 			return nil
 		}
 	}

@@ -10,10 +10,10 @@ import (
 
 // Webhooks, bots and pages count as users of an old name. Crawlers do not.
 func TestUsersOfAnOldName(t *testing.T) {
-	for request, want := range map[string]certs.User{
-		"POST /hooks/x": certs.Program, "POST /api/chat.postMessage": certs.Program,
-		"GET /api/users.list": certs.Program,
-		"GET /api/socket":     certs.Page, "GET /hooks/x": certs.Other, "GET /api/swagger.json": certs.Other,
+	for request, want := range map[string]certs.ClientKind{
+		"POST /hooks/x": certs.IntegrationClient, "POST /api/chat.postMessage": certs.IntegrationClient,
+		"GET /api/users.list": certs.IntegrationClient,
+		"GET /api/socket":     certs.BrowserClient, "GET /hooks/x": certs.OtherClient, "GET /api/swagger.json": certs.OtherClient,
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		if got := clientKindOf(httptest.NewRequest(method, path, nil)); got != want {

@@ -79,7 +79,7 @@ func (m *timestamp) get() time.Time {
 func (m *timestamp) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
 		left := time.Until(m.get().Add(quiet))
-		if left <= 0 || !httpbase.Pause(ctx, left) {
+		if left <= 0 || !httpbase.Sleep(ctx, left) {
 			return ctx.Err() == nil
 		}
 	}
@@ -101,7 +101,7 @@ func pingUntilSilent(
 				pause(over)
 			}
 		})
-		isAnswered := httpbase.PingAnswered(ctx, ping, httpbase.PongWithin+backlog)
+		isAnswered := httpbase.PingAnswered(ctx, ping, httpbase.PongTimeout+backlog)
 		late.Stop()
 		close(over)
 		if !isAnswered {

@@ -45,10 +45,10 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 			begin := time.Now()
 			err := pingUntilSilent(ctx, func(ctx context.Context) error {
 				if c.blocked--; c.blocked >= 0 {
-					httpbase.Pause(ctx, 5*time.Second)
+					httpbase.Sleep(ctx, 5*time.Second)
 					return errors.New("failed to acquire lock")
 				}
-				httpbase.Pause(ctx, c.pong)
+				httpbase.Sleep(ctx, c.pong)
 				return ctx.Err()
 			}, &passed, func() int64 { return c.others }, func(<-chan struct{}) {})
 			if took := time.Since(begin); took != c.want || (c.want != stays && err != errNoPong) {
@@ -67,7 +67,7 @@ func TestLatePongPausesFrames(t *testing.T) {
 			begin := time.Now()
 			paused := make(chan string, 1)
 			_ = pingUntilSilent(ctx, func(ctx context.Context) error {
-				httpbase.Pause(ctx, pong)
+				httpbase.Sleep(ctx, pong)
 				return ctx.Err()
 			}, new(socketTraffic), func() int64 { return 1 }, func(until <-chan struct{}) {
 				from := time.Since(begin)

@@ -73,7 +73,7 @@ func (h *handler) signOutAddress(w http.ResponseWriter, r *http.Request) {
 		key = signOutKey(rand.Text())
 	}
 	address := ""
-	if strings.EqualFold(r.Header.Get("Origin"), h.gateway.SignInPage()) {
+	if strings.EqualFold(r.Header.Get("Origin"), h.gateway.SignInOrigin()) {
 		address = h.beginSignOut(r, key, silentSignOut)
 	}
 	if address != "" {
@@ -111,7 +111,7 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.Redirect(w, r, openid.ReturnPath+"?state=out.&outcome="+outcome, http.StatusSeeOther)
+	http.Redirect(w, r, openid.RedirectPath+"?state=out.&outcome="+outcome, http.StatusSeeOther)
 }
 
 // maxURLLength is roughly the longest request line that web servers accept. If the sign-out URL would be longer, its

@@ -30,7 +30,7 @@ func TestSignOutAtTheProvider(t *testing.T) {
 	defer provider.Close()
 	provider.Add("ada", nil)
 	offersIt := oidctest.Claims{"end_session_endpoint": provider.Issuer + oidctest.SignOutPath}
-	provider.Behave(oidctest.Behavior{Discovery: offersIt})
+	provider.SetBehavior(oidctest.Behavior{Discovery: offersIt})
 	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.SetProvider{Provider: chat.Provider{
 		Issuer: provider.Issuer, ClientID: oidctest.ClientID, Everybody: true, Options: `{"page":"` + page + `"}`}})
 	check(t, err)
@@ -98,14 +98,14 @@ func TestSignOutAtTheProvider(t *testing.T) {
 	contains(t, open(back), "outcome=failed")
 
 	provider.SignInAs("ada")
-	provider.Behave(oidctest.Behavior{Discovery: offersIt,
+	provider.SetBehavior(oidctest.Behavior{Discovery: offersIt,
 		IDToken: oidctest.Claims{"groups": strings.Repeat("g", 12<<10)}})
 	form := open(passOn(link()))
 	token := url.Values{"id_token_hint": {find(`name="id_token_hint" value="([^"]+)`, form)}}
 	contains(t, ask("POST", find(`action="([^"]+)`, form), "document", token), "ada is signed out")
 
 	// A provider that refuses prompt=none is asked once more, without it.
-	provider.Behave(oidctest.Behavior{Discovery: offersIt})
+	provider.SetBehavior(oidctest.Behavior{Discovery: offersIt})
 	refused := func(address string) string {
 		return open(page + "/api/signout?error=invalid_request&state=" + find(`state=([^&]+)`, address))
 	}

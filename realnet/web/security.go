@@ -23,7 +23,7 @@ func (h *handler) contentPolicy(r *http.Request) string {
 	if r.URL.Path == "/worker.js" { // the service worker uses data: URLs for notification icons
 		return "default-src 'none'; connect-src 'self'; img-src 'self' data:"
 	}
-	if webapi.CallsMethod(r) { // a JSON response needs no resources
+	if webapi.IsMethodCall(r) { // a JSON response needs no resources
 		return "default-src 'none'; frame-ancestors 'none'"
 	}
 	others := h.cspOtherServers(r)

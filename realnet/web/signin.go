@@ -110,7 +110,7 @@ func (h *handler) serveSession(w http.ResponseWriter, r *http.Request) {
 	hello.Policy.InviteOnly = hello.Policy.InviteOnly || (h.mayBeRemote(r) && h.gateway.NeedsInvite())
 	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, hello)), "code": who.GetCode(),
 		"why": who.GetWhy(), "url": h.cfg.URL,
-		"ready": ready, "servers": h.failoverAddresses(r, h.gateway.Pages().View())}
+		"ready": ready, "servers": h.failoverAddresses(r, h.gateway.WebAddresses().View())}
 	if d != nil {
 		answer["device"] = hex.EncodeToString(d.id())
 	}
@@ -155,7 +155,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 
 // passkeyOnlyHosts returns the hosts of an account's passkeys, or nil if the account also has an authenticator app.
 func (h *handler) passkeyOnlyHosts(r *http.Request, name string) (hosts []string) {
-	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestTimeout)
 	defer cancel()
 	for _, f := range h.gateway.FactorsOf(ctx, name) {
 		if !f.Passkey {
@@ -205,10 +205,10 @@ func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{})
 }
 
-// callWithRetry sends a call and retries while the cluster is unavailable, for up to httpbase.DecideWithin. If that
+// callWithRetry sends a call and retries while the cluster is unavailable, for up to httpbase.CallTimeout. If that
 // time expires, the outcome is unknown.
 func (h *handler) callWithRetry(r *http.Request, call *wire.Call) *wire.Reply {
-	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.CallTimeout)
 	defer cancel()
 	s := h.openSession(ctx, r)
 	defer s.Close()
@@ -230,7 +230,7 @@ func (h *handler) callWithRetry(r *http.Request, call *wire.Call) *wire.Reply {
 		}
 		unknown.Code = replies[0].GetCode()
 		unknown.Why = replies[0].GetWhy()
-		httpbase.Pause(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
+		httpbase.Sleep(ctx, time.Duration(max(replies[0].GetAfterMs(), 100))*time.Millisecond)
 	}
 }
 

@@ -39,11 +39,11 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 			badRequest(errors.New("expected JSON with a state and a challenge, each 32 bytes in base64url")))
 		return
 	}
-	if h.gateway.SignInPage() == "" {
+	if h.gateway.SignInOrigin() == "" {
 		writeJSON(w, http.StatusForbidden, object{"code": chat.NoProvider})
 		return
 	}
-	address, err := h.gateway.SignInAddress(r.Context(), asked.State, asked.Challenge, asked.Fresh)
+	address, err := h.gateway.SignInURL(r.Context(), asked.State, asked.Challenge, asked.Fresh)
 	if err != nil { // the cause is logged for the operator
 		// Avoid status 503, which might make a proxy stop using this server.
 		writeJSON(w, http.StatusFailedDependency, object{"code": chat.ProviderAway})
@@ -62,7 +62,7 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 			badRequest(errors.New("passkeys do not work at an IP address: open the web app by its host name, or as localhost")))
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestTimeout)
 	defer cancel()
 	challenge, err := h.gateway.PasskeyChallenge(ctx, httpbase.ConnOf(r), origin, host)
 	if err != nil {

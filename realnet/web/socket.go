@@ -76,7 +76,7 @@ func (h *handler) serveSocket(w http.ResponseWriter, r *http.Request) {
 	// Reads and writes end when the connection closes. That happens immediately if the server is stopping, and
 	// otherwise after a final frame that gives the reason.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
-	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestWithin)) })
+	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestTimeout)) })
 	var running sync.WaitGroup
 	running.Go(func() { end(p.readLoop()) })
 	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load, p.session.Pause)) })

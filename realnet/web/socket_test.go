@@ -43,7 +43,7 @@ func TestPageThatDoesNotRead(t *testing.T) {
 	o.Web = func(ctx context.Context, g *realnet.Gateway) {
 		h := newHandler(&Site{}, g, "http://"+l.Addr().String())
 		g.Announce(h.pageURL)
-		h.serve(ctx, g.Limit(smallSockets{l}, h.isProxy))
+		h.serve(ctx, g.LimitListener(smallSockets{l}, h.isProxy))
 	}
 	ada := visit(t, realnettest.Start(t, o), 0).signUp("ada")
 	sender := ada.socket()

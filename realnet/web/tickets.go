@@ -70,7 +70,7 @@ func (t *ticketKeys) redeem(ticket []byte) *device {
 
 // encryptCredential encrypts a device's credential. It returns nil if there is no key.
 func encryptCredential(key []byte, d *device) []byte {
-	if aead := httpbase.Sealer(key); aead != nil {
+	if aead := httpbase.NewAEAD(key); aead != nil {
 		return aead.Seal(nil, nil, d[:], nil)
 	}
 	return nil
@@ -78,7 +78,7 @@ func encryptCredential(key []byte, d *device) []byte {
 
 // decryptCredential decrypts a credential. It returns nil unless sealed was encrypted with key.
 func decryptCredential(key, sealed []byte) *device {
-	if aead := httpbase.Sealer(key); aead != nil {
+	if aead := httpbase.NewAEAD(key); aead != nil {
 		if b, err := aead.Open(nil, nil, sealed, nil); err == nil && len(b) == len(device{}) {
 			return (*device)(b)
 		}
@@ -93,11 +93,11 @@ func (h *handler) announceToPeers() {
 	if note.Shared != "" {
 		note.TicketKey = h.tickets.rotate()
 	}
-	h.gateway.Pages().Hear(h.gateway.Hello().GetId(), note)
+	h.gateway.WebAddresses().Hear(h.gateway.Hello().GetId(), note)
 }
 
 func (h *handler) rotateTicketKeys(ctx context.Context) {
-	for h.sharedOrigin() != "" && httpbase.Pause(ctx, ticketKeyLifetime) {
+	for h.sharedOrigin() != "" && httpbase.Sleep(ctx, ticketKeyLifetime) {
 		h.announceToPeers()
 	}
 }
@@ -120,7 +120,7 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	tickets := []ticket{}
-	for _, note := range h.gateway.Pages().View().Notes {
+	for _, note := range h.gateway.WebAddresses().View().Notes {
 		if sealed := encryptCredential(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.sharedOrigin() {
 			tickets = append(tickets, ticket{note.GetAddress(), sealed})
 		}

@@ -194,7 +194,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	page.set(&page.flagSite, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
 	g.Logger().Info("serving the web app", "url", h.pageURL, "listen", l.Addr().String())
-	l = g.Limit(l, s.isProxy)
+	l = g.LimitListener(l, s.isProxy)
 	if s.cert != nil {
 		l = tls.NewListener(l, s.cert.tlsConfig())
 	}
@@ -209,7 +209,7 @@ func (h *handler) serve(ctx context.Context, l net.Listener) {
 
 func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.Handler) {
 	server := &http.Server{
-		Handler: h, ReadTimeout: httpbase.RequestWithin, WriteTimeout: httpbase.AnswerWithin,
+		Handler: h, ReadTimeout: httpbase.RequestTimeout, WriteTimeout: httpbase.ResponseTimeout,
 		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaders,
 		// Log at debug level, because any client can trigger these errors.
 		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug),
@@ -256,13 +256,13 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.matchSlot = make(chan struct{}, 1)
 	h.qrSlot = make(chan struct{}, 1)
 	h.bots = webapi.New(webapi.Config{
-		Gateway:        g,
-		PageURL:        s.cfg.URL,
-		BaseURL:        s.baseURL,
-		ClientAddr:     s.clientAddr,
-		Decide:         h.callWithRetry,
-		Download:       h.serveDownload,
-		RefuseTransfer: writeFileError,
+		Gateway:            g,
+		PageURL:            s.cfg.URL,
+		BaseURL:            s.baseURL,
+		ClientAddr:         s.clientAddr,
+		SendCall:           h.callWithRetry,
+		Download:           h.serveDownload,
+		WriteTransferError: writeFileError,
 	})
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
@@ -319,9 +319,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.routes.ServeHTTP(w, r)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
-	case webapi.CallsMethod(r):
+	case webapi.IsMethodCall(r):
 		h.bots.ServeMethod(w, r)
-	case webapi.UploadsWithTicket(r):
+	case webapi.IsTicketUpload(r):
 		h.bots.ServeUpload(w, r)
 	case h.isAtOwnName(r) && !isAPI(r):
 		// Redirect to the shared name, because a tab on this origin would have a separate outbox.

@@ -126,7 +126,7 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 				TokenHolder: a.GetTokenHolder(),
 				Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
 				PasskeyHost: a.GetPasskeyHost(),
-				Email:       a.GetEmail(), Paused: chat.Pause(enumByte(a.GetPaused())),
+				Email:       a.GetEmail(), Paused: chat.PauseReason(enumByte(a.GetPaused())),
 				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
 				Options: chat.BotOptions{
 					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),

@@ -133,7 +133,7 @@ func decodeHooks(w *HookList) (*replica.HookList, error) {
 			RoomName: m.GetRoomName(), Maker: m.GetMaker(),
 			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(),
 			RoomArchived: m.GetRoomArchived(),
-			Paused:       chat.Pause(enumByte(m.GetPaused())),
+			Paused:       chat.PauseReason(enumByte(m.GetPaused())),
 		}
 		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
 	})

@@ -156,7 +156,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(w *Call) (chat.Send, error) {
 			m := w.GetSend()
 			return chat.Send{
-				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
+				To: NormalizeRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
 				ReplyTo:   m.GetReplyTo(),
 				Placement: chat.Placement(enumByte(m.GetPlacement())),
 				Files:     chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...),
@@ -219,7 +219,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(w *Call) (replica.History, error) {
 			m := w.GetHistory()
 			return replica.History{
-				With: NormalRoomName(m.GetWith()), Members: members(m.GetMemberA(), m.GetMemberB()),
+				With: NormalizeRoomName(m.GetWith()), Members: members(m.GetMemberA(), m.GetMemberB()),
 				Conversation: chat.ConversationID(m.GetConversation()),
 				After:        m.GetAfter(), Before: m.GetBefore(), Latest: m.GetLatest(), Limit: limit(m.GetLimit()),
 				Root: m.GetRoot(), WithoutReplies: m.GetWithoutReplies(),
@@ -239,9 +239,9 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(w *Call) (replica.Search, error) {
 			m := w.GetSearch()
 			return replica.Search{
-				Words: m.GetWords(), In: NormalRoomName(m.GetIn()), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
+				Words: m.GetWords(), In: NormalizeRoomName(m.GetIn()), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
 				From: m.GetFrom(), Since: m.GetSince(), Until: m.GetUntil(),
-				Forgiving: m.GetForgiving(), With: replica.Traits(m.GetWith()), Without: replica.Traits(m.GetWithout()),
+				Forgiving: m.GetForgiving(), With: replica.MessageTraits(m.GetWith()), Without: replica.MessageTraits(m.GetWithout()),
 				NotFrom: m.GetNotFrom(), NotIn: normalRoomNames(m.GetNotIn()), Aliases: m.GetAliases(),
 				ExcludeForms: m.GetExcludeForms(), Partial: m.GetPartial(),
 			}, nil
@@ -286,7 +286,7 @@ var callCodecs = slices.Concat([]*callCodec{
 			}, nil
 		},
 		func(c chat.ChangeRoom) error {
-			if !c.Op.Known() {
+			if !c.Op.IsValid() {
 				return unknown("change of a room: operation %d is not known", c.Op)
 			}
 			return errors.Join(text("room", c.Room.Name), text("user", c.User),

@@ -90,10 +90,10 @@ var conversationCodecs = []*callCodec{
 		func(w *Call) (chat.ConfigureRoom, error) {
 			m := w.GetConfigureRoom()
 			return chat.ConfigureRoom{Op: chat.ConfigureOp(enumByte(m.GetOp())), Room: decodeWhere(m.GetRoom()),
-				Name: NormalRoomName(m.GetName())}, nil
+				Name: NormalizeRoomName(m.GetName())}, nil
 		},
 		func(c chat.ConfigureRoom) error {
-			if !c.Op.Known() {
+			if !c.Op.IsValid() {
 				return unknown("configure a room: operation %d is not known", c.Op)
 			}
 			return errors.Join(text("room", c.Room.Name), text("name", c.Name))
@@ -112,7 +112,7 @@ var conversationCodecs = []*callCodec{
 			}, nil
 		},
 		func(q replica.ListMessages) error {
-			if !q.Kind.Known() {
+			if !q.Kind.IsValid() {
 				return unknown("list messages: kind %d is not known", q.Kind)
 			}
 			return text("conversation", q.In.Name)

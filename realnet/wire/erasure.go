@@ -52,7 +52,7 @@ var erasureCodecs = []*callCodec{
 		},
 		func(w *Call) (chat.DeleteRoom, error) {
 			m := w.GetDeleteRoom()
-			return chat.DeleteRoom{Room: chat.ConversationID(m.GetRoom()), Name: NormalRoomName(m.GetName())}, nil
+			return chat.DeleteRoom{Room: chat.ConversationID(m.GetRoom()), Name: NormalizeRoomName(m.GetName())}, nil
 		},
 		func(c chat.DeleteRoom) error { return text("room", c.Name) },
 	),
@@ -99,7 +99,7 @@ var erasureCodecs = []*callCodec{
 		},
 		func(w *Call) (replica.PreviewErasure, error) { return DecodePreviewErasure(w.GetPreviewErasure()), nil },
 		func(q replica.PreviewErasure) error {
-			if !q.Kind.Known() {
+			if !q.Kind.IsValid() {
 				return unknown("preview of an erasure: kind %d is not known", q.Kind)
 			}
 			return text("name", q.Name)
@@ -133,7 +133,7 @@ func EncodePreviewErasure(q replica.PreviewErasure) *PreviewErasure {
 // DecodePreviewErasure decodes a PreviewErasure query without validating it. Use Check for that.
 func DecodePreviewErasure(w *PreviewErasure) replica.PreviewErasure {
 	return replica.PreviewErasure{
-		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalRoomName(w.GetName()), Seconds: w.GetSeconds(),
+		Kind: replica.PreviewKind(enumByte(w.GetKind())), Name: NormalizeRoomName(w.GetName()), Seconds: w.GetSeconds(),
 		Deleted: w.GetDeleted(),
 		DateMs:  w.GetDateMs(), Pins: w.GetPins(),
 	}

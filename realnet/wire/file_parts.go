@@ -54,8 +54,8 @@ func readPart(b []byte, m proto.Message) bool {
 // Part wraps an untrusted file stream message for RecvMsg and enforces a size limit. Its buffer is reused, so the data
 // in Frame is valid only until the next RecvMsg.
 type Part struct {
-	Frame proto.Message
-	Most  int // maximum size in bytes
+	Frame    proto.Message
+	MaxBytes int // maximum size in bytes
 
 	Bytes int   // actual size in bytes
 	Err   error // set if the message was too large to decode
@@ -66,8 +66,8 @@ type Part struct {
 func (p *Part) read(data mem.BufferSlice) error {
 	p.Bytes = data.Len()
 	p.Err = nil
-	if p.Bytes > p.Most {
-		p.Err = fmt.Errorf("a part of %d bytes, at most %d", p.Bytes, p.Most)
+	if p.Bytes > p.MaxBytes {
+		p.Err = fmt.Errorf("a part of %d bytes, at most %d", p.Bytes, p.MaxBytes)
 		return nil
 	}
 	p.buffer = slices.Grow(p.buffer[:0], p.Bytes)[:p.Bytes]

@@ -23,7 +23,7 @@ func FuzzFileParts(f *testing.F) {
 			&FilePart{Data: []byte("old")}, &UploadPart{Sum: []byte("old")}, &DownloadPart{File: &File{}},
 		} {
 			want := used.ProtoReflect().New().Interface()
-			got := &Part{Frame: used, Most: len(b)}
+			got := &Part{Frame: used, MaxBytes: len(b)}
 			wantErr := proto.Unmarshal(b, want)
 			err := Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, got)
 			if (err == nil) != (wantErr == nil) || (err == nil && !proto.Equal(got.Frame, want)) {

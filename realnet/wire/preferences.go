@@ -33,7 +33,7 @@ var preferenceCodecs = []*callCodec{
 				Conversation: chat.ConversationID(m.GetConversation())}, nil
 		},
 		func(c chat.ChangeSidebar) error {
-			if !c.Op.Known() {
+			if !c.Op.IsValid() {
 				return unknown("change of the sidebar: operation %d is not known", c.Op)
 			}
 			return text("name", c.Name)

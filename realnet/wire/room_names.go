@@ -10,10 +10,10 @@ import (
 	"parley/core/chat"
 )
 
-// NormalRoomName returns the canonical form of a room name: NFC, with non-ASCII letters in lower case. This is done
+// NormalizeRoomName returns the canonical form of a room name: NFC, with non-ASCII letters in lower case. This is done
 // here because package chat must not depend on Unicode tables, and folds only ASCII itself. Names that aren't rooms,
 // and invalid strings, are returned unchanged.
-func NormalRoomName(name string) string {
+func NormalizeRoomName(name string) string {
 	if !chat.IsRoom(name) || !strings.ContainsFunc(name, beyondASCII) || text("room", name) != nil {
 		return name
 	}
@@ -36,11 +36,11 @@ func NormalRoomName(name string) string {
 	return name // far too long to be a valid room name anyway
 }
 
-// normalRoomList applies NormalRoomName to each name in a comma-separated list.
+// normalRoomList applies NormalizeRoomName to each name in a comma-separated list.
 func normalRoomList(list string) string {
 	names := strings.Split(list, ",")
 	for i, name := range names {
-		names[i] = NormalRoomName(name)
+		names[i] = NormalizeRoomName(name)
 	}
 	return strings.Join(names, ",")
 }

@@ -20,7 +20,7 @@ func TestRoomNamesHaveOneForm(t *testing.T) {
 		"#ΟΔΟΣ": "#οδος", "#ΣΟΦΟΣ-2": "#σοφος-2", "#\u1112\u1161\u11ab": "#한", "#\u212a": "#K",
 		"#Ops": "#Ops", "Ärger": "Ärger", "#Ä\xff": "#Ä\xff", "": "", tooLong: tooLong,
 	} {
-		if got := NormalRoomName(typed); got != want {
+		if got := NormalizeRoomName(typed); got != want {
 			t.Errorf("%+.40q becomes %+.40q, want %+.40q", typed, got, want)
 		}
 	}
@@ -32,9 +32,9 @@ func TestNormalRoomNameIsIdempotent(t *testing.T) {
 		for r := rune(cases.Lo); r <= rune(cases.Hi); r++ {
 			for _, after := range []string{"", "\u0323\u0301x"} {
 				typed := "#" + string(r) + after
-				normal := NormalRoomName(typed)
-				if again, decomposed := NormalRoomName(normal),
-					NormalRoomName(norm.NFD.String(typed)); again != normal || decomposed != normal {
+				normal := NormalizeRoomName(typed)
+				if again, decomposed := NormalizeRoomName(normal),
+					NormalizeRoomName(norm.NFD.String(typed)); again != normal || decomposed != normal {
 					t.Errorf("%+q becomes %+q, and then %+q; decomposed it becomes %+q",
 						typed, normal, again, decomposed)
 				}

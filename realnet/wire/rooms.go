@@ -11,7 +11,7 @@ import (
 func encodeWhere(w chat.Where) *Where { return &Where{Name: w.Name, Id: uint64(w.ID)} }
 
 func decodeWhere(w *Where) chat.Where {
-	return chat.Where{Name: NormalRoomName(w.GetName()), ID: chat.ConversationID(w.GetId())}
+	return chat.Where{Name: NormalizeRoomName(w.GetName()), ID: chat.ConversationID(w.GetId())}
 }
 
 func encodeSummary(s *chat.Summary) *Summary {

@@ -25,7 +25,7 @@ var scheduledCodecs = []*callCodec{
 			m := w.GetSchedule()
 			return chat.Schedule{
 				Kind: chat.ScheduledKind(enumByte(m.GetKind())), Due: m.GetDue(), Repeat: decodeRepeat(m.GetRepeat()),
-				To: NormalRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
+				To: NormalizeRoomName(m.GetTo()), ToUID: chat.UID(m.GetToUid()), Body: string(m.GetBody()),
 				ReplyTo:   m.GetReplyTo(),
 				Placement: chat.Placement(enumByte(m.GetPlacement())),
 				Files:     chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...),
@@ -93,7 +93,7 @@ var scheduledCodecs = []*callCodec{
 		func(w *Call) (chat.ManageReminder, error) {
 			m := w.GetManageReminder()
 			return chat.ManageReminder{ID: chat.ScheduledID(m.GetId()), Op: chat.ReminderOp(enumByte(m.GetOp())),
-				Room: NormalRoomName(m.GetRoom()), Due: m.GetDue(), Body: string(m.GetBody())}, nil
+				Room: NormalizeRoomName(m.GetRoom()), Due: m.GetDue(), Body: string(m.GetBody())}, nil
 		},
 		func(c chat.ManageReminder) error {
 			return errors.Join(text("room", c.Room), checkScheduled(c.Body, "", chat.Repeat{}))

@@ -8,11 +8,11 @@ import (
 	"parley/core/replica"
 )
 
-// normalRoomNames applies NormalRoomName to each line.
+// normalRoomNames applies NormalizeRoomName to each line.
 func normalRoomNames(lines string) string {
 	names := strings.Split(lines, "\n")
 	for i := range names {
-		names[i] = NormalRoomName(names[i])
+		names[i] = NormalizeRoomName(names[i])
 	}
 	return strings.Join(names, "\n")
 }

@@ -45,7 +45,7 @@ var signInCodecs = []*callCodec{
 		func(w *Call) (chat.ApproveDevice, error) {
 			// A user typed the code, so an invalid one is passed on for Apply to reject rather than treated as a
 			// protocol error.
-			code, _ := chat.ParseApproval(w.GetApproveDevice().GetCode())
+			code, _ := chat.ParseApprovalCode(w.GetApproveDevice().GetCode())
 			return chat.ApproveDevice{Code: code}, nil
 		},
 		noTextToCheck[chat.ApproveDevice],

@@ -29,7 +29,7 @@ var userGroupCodecs = []*callCodec{
 			}, nil
 		},
 		func(c chat.ChangeUserGroup) error {
-			if !c.Op.Known() {
+			if !c.Op.IsValid() {
 				return unknown("change of a user group: operation %d is not known", c.Op)
 			}
 			return errors.Join(text("name", c.Name), text("new name", c.NewName),

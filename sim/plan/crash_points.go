@@ -18,8 +18,8 @@ type Point struct {
 func (at Point) Deaths(p Plan, down Span) []Plan {
 	var all []Plan
 	if kind, _ := at.On.Place(); kind == 'c' {
-		for r := range HalfThere {
-			if r == AllThere && !at.Saving {
+		for r := range SaveTorn {
+			if r == SaveDurable && !at.Saving {
 				break
 			}
 			q := at.withCrash(p, down, r, at.On)
@@ -29,10 +29,10 @@ func (at Point) Deaths(p Plan, down Span) []Plan {
 		return all
 	}
 	for r := range RemainsKinds {
-		if r == NothingThere || at.Saving {
+		if r == SaveLost || at.Saving {
 			all = append(all, at.withCrash(p, down, r, at.On))
 		}
-		if r != OnlyVisible {
+		if r != SaveUnsynced {
 			var everybody []Target
 			for _, id := range p.VoterIDs() {
 				everybody = append(everybody, Target(id.String()))
@@ -57,10 +57,10 @@ type Remains uint64
 
 // The possible states of an in-flight save after a crash. Earlier, durable saves survive in all of them.
 const (
-	NothingThere Remains = iota
-	AllThere
-	HalfThere   // a torn write, which recovery detects
-	OnlyVisible // written and not synced: recovery makes it durable
+	SaveLost Remains = iota
+	SaveDurable
+	SaveTorn     // a torn write, which recovery detects
+	SaveUnsynced // written and not synced: recovery makes it durable
 	RemainsKinds
 )
 

@@ -158,7 +158,7 @@ const ClusterRollback FaultKind = "cluster-rollback"
 // chooses both at random.
 const Die FaultKind = "die"
 
-// ClientDie is like Die, but crashes a client. Its in-flight outbox save survives only if Arg is AllThere.
+// ClientDie is like Die, but crashes a client. Its in-flight outbox save survives only if Arg is SaveDurable.
 const ClientDie FaultKind = "client-die"
 
 // LyingDisk makes a replica's disk acknowledge saves without keeping them, until the replica restarts. No protocol can

@@ -14,7 +14,7 @@ import (
 // eight seconds of faults.
 func (c Catalog) Read(r io.Reader) (Plan, error) {
 	p := Plan{Format: planFormat, Profile: Lite, Voters: 3, Clients: 2, Chaos: Span(sizes(Lite).chaos),
-		Knobs: PlainKnobs(), Network: PlainNetwork()}
+		Knobs: DefaultKnobs(), Network: ReliableNetwork()}
 	data, err := io.ReadAll(r)
 	var text string
 	if err == nil {

@@ -4,18 +4,18 @@ package plan
 // and draws its moves during the run, so a generated plan lists none. Shrinking records a run's moves and then removes
 // some.
 type Move struct {
-	Turn string `json:"turn"`
+	Segment string `json:"turn"`
 	// Do is "turn" for a whole turn. Otherwise it names a command, a query or an action such as "restart".
 	Do  string `json:"do"`
 	Nth int    `json:"nth,omitempty"` // the number of earlier moves of this kind in the turn
-	// Drawn is the crowd's position in its random stream before this move. A replay resumes from it, so removing other
+	// RandomOffset is the crowd's position in its random stream before this move. A replay resumes from it, so removing other
 	// moves doesn't affect this one.
-	Drawn uint64 `json:"drawn"`
-	Arg   int    `json:"arg,omitempty"` // a choice that would otherwise depend on earlier turns
+	RandomOffset uint64 `json:"drawn"`
+	Arg          int    `json:"arg,omitempty"` // a choice that would otherwise depend on earlier turns
 }
 
-// IsTurn reports whether the move represents a whole turn.
-func (m Move) IsTurn() bool { return m.Do == "turn" }
+// IsSegment reports whether the move represents a whole turn.
+func (m Move) IsSegment() bool { return m.Do == "turn" }
 
 // Drawn returns the number of values that the stream has produced.
 func (r *Roll) Drawn() uint64 { return r.ordinal }

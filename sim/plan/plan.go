@@ -269,14 +269,14 @@ func (p *Plan) Items() int {
 	return n
 }
 
-// PlainKnobs returns default knobs, which don't provoke any rare conditions.
-func PlainKnobs() Knobs {
+// DefaultKnobs returns default knobs, which don't provoke any rare conditions.
+func DefaultKnobs() Knobs {
 	ms := Span(time.Millisecond)
 	return Knobs{KeepEntries: 1 << 20, MaxAppend: 1 << 20, MaxQueue: 10_000, Lease: 30_000 * ms, Effects: 20 * ms,
 		Window: 1, Page: 50, SaveMin: ms / 10, SaveMax: ms}
 }
 
-// PlainNetwork returns a fast network with no packet loss.
-func PlainNetwork() Network {
+// ReliableNetwork returns a fast network with no packet loss.
+func ReliableNetwork() Network {
 	return Network{DelayMin: Span(100 * time.Microsecond), DelayMax: Span(time.Millisecond)}
 }

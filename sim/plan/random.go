@@ -9,14 +9,14 @@ import (
 // removing a fault from a plan doesn't change any unrelated value.
 type Dice uint64
 
-// Purpose separates independent streams of random values.
-type Purpose uint64
+// RandomStream separates independent streams of random values.
+type RandomStream uint64
 
 // planPurpose identifies the random values that are used to generate a plan.
-const planPurpose Purpose = 2
+const planPurpose RandomStream = 2
 
 // Draw is a 64-bit hash of its arguments (the finalizer of splitmix64, chained).
-func (d Dice) Draw(dom Purpose, actor, ordinal uint64) uint64 {
+func (d Dice) Draw(dom RandomStream, actor, ordinal uint64) uint64 {
 	x := Mix(uint64(d) ^ Mix(uint64(dom)+0x9e3779b97f4a7c15))
 	return Mix(Mix(x+actor) + ordinal)
 }
@@ -32,13 +32,13 @@ func Mix(x uint64) uint64 {
 // Roll is a stream of random values for one purpose and actor.
 type Roll struct {
 	dice    Dice
-	purpose Purpose
+	purpose RandomStream
 	actor   uint64
 	ordinal uint64
 }
 
 // Roll returns the stream of random values for a purpose and an actor.
-func (d Dice) Roll(dom Purpose, actor uint64) *Roll {
+func (d Dice) Roll(dom RandomStream, actor uint64) *Roll {
 	return &Roll{dice: d, purpose: dom, actor: actor}
 }
 

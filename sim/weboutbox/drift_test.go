@@ -44,7 +44,7 @@ const rounding = time.Microsecond
 // twins gives the real page and its model the same random events, and compares what they do.
 type twins struct {
 	vm     *goja.Runtime
-	model  *webfailover.Page
+	model  *webfailover.Tab
 	random *rand.Rand
 	now    time.Duration
 	deaf   bool // sockets seldom open, so the page reaches its greatest patience
@@ -82,7 +82,7 @@ func newTwins(script *goja.Program, seed uint64) *twins {
 	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), deaf: seed%8 == 7}
 	cfg.Home = w.random.IntN(cfg.Servers)
 	w.model = webfailover.New(cfg)
-	w.vm.SetRandSource(func() float64 { return float64(webfailover.Chance(seed, w.now)) / webfailover.Chances })
+	w.vm.SetRandSource(func() float64 { return float64(webfailover.Random(seed, w.now)) / webfailover.RandomRange })
 	must(0, w.vm.Set("did", func(what string, atMs float64) {
 		if at := time.Duration(atMs * 1e6); at < w.now-rounding {
 			what += fmt.Sprint(" at ", at)
@@ -130,8 +130,8 @@ func (w *twins) step(in webfailover.Input) {
 		w.inquiry = nil
 		w.socket.whoami = w.call()
 	}
-	if out.Beats > 0 {
-		w.expect("beats %d", out.Beats.Milliseconds())
+	if out.HeartbeatInterval > 0 {
+		w.expect("beats %d", out.HeartbeatInterval.Milliseconds())
 	}
 	if out.Probe {
 		w.expect("probe")
@@ -154,7 +154,7 @@ func (w *twins) call() (id int) {
 	w.expect("call")
 	w.lastCall++
 	w.socket.calls = append(w.socket.calls, twinCall{w.lastCall, w.now})
-	w.step(webfailover.Busy{Since: w.socket.calls[0].since})
+	w.step(webfailover.PendingCalls{Since: w.socket.calls[0].since})
 	return w.lastCall
 }
 
@@ -226,11 +226,11 @@ func (w *twins) happen() {
 func (w *twins) answerRequest() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
 	request := w.unanswered[i]
-	verdict := min(webfailover.Verdict(w.random.IntN(4)), webfailover.Ready)
+	verdict := min(webfailover.Readiness(w.random.IntN(4)), webfailover.Ready)
 	w.unanswered = slices.Delete(w.unanswered, i, i+1)
 	w.run("clock += %g", w.skewsMs[request]) // patience would multiply an error in the round trip by up to 64
-	w.run("answer(%d, %t, %t)", request, verdict != webfailover.NoAnswer, verdict == webfailover.Ready)
-	w.step(webfailover.Answered{Request: w.requests[request], Verdict: verdict})
+	w.run("answer(%d, %t, %t)", request, verdict != webfailover.NoResponse, verdict == webfailover.Ready)
+	w.step(webfailover.SearchResponse{Request: w.requests[request], Readiness: verdict})
 }
 
 func (w *twins) answerInquiry() {
@@ -239,11 +239,11 @@ func (w *twins) answerInquiry() {
 	if !s.open {
 		s.open = true
 		w.run("sockets[%d].accept()", s.number)
-		w.expect("beats %d", webfailover.VisibleBeat.Milliseconds())
+		w.expect("beats %d", webfailover.VisibleHeartbeat.Milliseconds())
 	}
 	w.run("sockets[%d].deliver({beat: {lost: [%d]}})", s.number, lost+1)
 	if lost == w.model.Server() {
-		w.step(webfailover.Lost{})
+		w.step(webfailover.ServerLost{})
 	}
 }
 
@@ -251,7 +251,7 @@ func (w *twins) deliverFrame(s *twinSocket) {
 	var f webfailover.Frame
 	var fields string
 	if w.oneIn(2) {
-		b := webfailover.Beat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
+		b := webfailover.Heartbeat{Current: !w.oneIn(4), Return: time.Duration(w.random.IntN(4)) * time.Second}
 		b.Lost = w.random.IntN(5) / 3
 		fields = fmt.Sprintf("beat: {current: %t, lost: Array(%d), returnMs: %d}, ",
 			b.Current, b.Lost, b.Return.Milliseconds())
@@ -288,7 +288,7 @@ func (w *twins) deliverFrame(s *twinSocket) {
 func (w *twins) finishCall(s *twinSocket) (id int) {
 	id = s.calls[0].id
 	s.calls = s.calls[1:]
-	busy := webfailover.Busy{Since: webfailover.Never}
+	busy := webfailover.PendingCalls{Since: webfailover.Never}
 	if len(s.calls) > 0 {
 		busy.Since = s.calls[0].since
 	}

@@ -5,10 +5,10 @@ package exitcode
 // The exit codes.
 const (
 	OK       = 0
-	No       = 1 // a negative result, or an error without a more specific code
+	Failure  = 1 // a negative result, or an error without a more specific code
 	NoQuorum = 2 // used by parleyd status
 	Usage    = 64
-	Nobody   = 69 // no server responds
+	NoServer = 69 // no server responds
 	Disk     = 74
 	TryAgain = 75 // a server error that may be transient
 	Config   = 78

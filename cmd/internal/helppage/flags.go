@@ -19,8 +19,8 @@ import (
 // commonThreshold is the number of commands that must share a flag before it moves to "Common flags".
 const commonThreshold = 10
 
-// Related names a top-level command that shares many flags with another one.
-type Related struct {
+// RelatedCommand names a top-level command that shares many flags with another one.
+type RelatedCommand struct {
 	Command string // links to Base for the flags that they share
 	Base    string // describes those flags
 }

@@ -18,11 +18,11 @@ type pageWriter struct {
 	strings.Builder
 	problems []string
 	common   []flagRow // described once, under "Common flags"
-	related  []Related
+	related  []RelatedCommand
 }
 
 // Write returns a program's command reference in Markdown. faults lists the commands and flags that have no help text.
-func Write(root *cobra.Command, related ...Related) (markdown string, faults []string) {
+func Write(root *cobra.Command, related ...RelatedCommand) (markdown string, faults []string) {
 	root.InitDefaultVersionFlag()
 	root.InitDefaultCompletionCmd()
 	commands := slices.DeleteFunc(visibleCommands(root), (*cobra.Command).IsAdditionalHelpTopicCommand)

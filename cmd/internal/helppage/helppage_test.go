@@ -40,7 +40,7 @@ func TestSharedFlagsAreDescribedOnce(t *testing.T) {
 	add("serve", "log JSON").Flags().Bool("web", false, "serve the web app")
 	add("join", "read JSON").Flags().Bool("web", false, "serve the web app")
 
-	page, _ := Write(root, Related{Command: "join", Base: "serve"})
+	page, _ := Write(root, RelatedCommand{Command: "join", Base: "serve"})
 	for text, want := range map[string]int{
 		"print JSON": 1,
 		"log JSON":   1,

@@ -37,9 +37,9 @@ var (
 	)
 )
 
-// Faults returns the invalid commands, flags and documentation paths in texts, and the number of commands that it
+// Problems returns the invalid commands, flags and documentation paths in texts, and the number of commands that it
 // checked.
-func (p Program) Faults(texts []Text) (faults []string, commands int) {
+func (p Program) Problems(texts []Text) (faults []string, commands int) {
 	p.Root.InitDefaultHelpCmd()
 	p.Root.InitDefaultCompletionCmd()
 	p.Root.InitDefaultVersionFlag()

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// ExampleFaults lists the commands that take arguments but have no example, and the examples that do not parse.
+// ExampleProblems lists the commands that take arguments but have no example, and the examples that do not parse.
 // newRoot must build a new command tree on each call, because parsing sets flags.
-func ExampleFaults(newRoot func() *cobra.Command) (faults []string) {
+func ExampleProblems(newRoot func() *cobra.Command) (faults []string) {
 	for todo := newRoot().Commands(); len(todo) > 0; todo = todo[1:] {
 		cmd := todo[0]
 		todo = append(todo, cmd.Commands()...)

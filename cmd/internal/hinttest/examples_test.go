@@ -19,7 +19,7 @@ func TestBadExamplesAreFound(t *testing.T) {
 		"  tool get a --most 3":     "unknown flag",
 		"  tool get a --limit many": "invalid argument",
 	} {
-		got := strings.Join(ExampleFaults(func() *cobra.Command {
+		got := strings.Join(ExampleProblems(func() *cobra.Command {
 			get := &cobra.Command{Use: "get NAME", Example: example, Args: cobra.MaximumNArgs(1)}
 			get.Flags().Int("limit", 0, "")
 			root := &cobra.Command{Use: "tool"}

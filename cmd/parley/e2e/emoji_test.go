@@ -38,8 +38,8 @@ func TestEmojiCommands(t *testing.T) {
 		{"bob", 0, "emoji add party $D/one.png --json", `"state":"unchanged","name":"party","by":"ada"`},
 		{"bob", 0, "emoji add 了解 $D/two.png --json",
 			`"added","name":"了解","by":"bob","type":"image/png",.*"width":2,.*"pos":\d+`},
-		{"bob", exit.Taken, "emoji add party $D/two.png", `an emoji named "party" already exists`},
-		{"bob", exit.Taken, "emoji add tada $D/two.png", `belongs to a standard emoji`},
+		{"bob", exit.NameTaken, "emoji add party $D/two.png", `an emoji named "party" already exists`},
+		{"bob", exit.NameTaken, "emoji add tada $D/two.png", `belongs to a standard emoji`},
 		{"bob", exit.Data, "emoji add a.b $D/two.png", `is not a valid emoji name: the name has "\."`},
 		{"bob", exit.Data, "emoji add x1 $D/a.txt", `cannot use "a.txt" as an emoji: it is a text file`},
 		{"bob", exit.Data, "emoji add x1 $D/wide.png", `1025×1025 pixels`},
@@ -80,11 +80,11 @@ func TestEmojiFolder(t *testing.T) {
 	p.write(".hidden.png", squarePNG(1))
 	p.write("out/nested.png", squarePNG(1))
 	p.play([]step{
-		{"ada", exit.Taken, "emoji add $D",
+		{"ada", exit.NameTaken, "emoji add $D",
 			`(?s)Added :e1:.*Added :my_holiday:.*"a\.txt": the name "a" belongs.*"b\.txt".*Refused: "e1\.png": an emoji named`},
-		{"ada", exit.Taken, "emoji add $D",
+		{"ada", exit.NameTaken, "emoji add $D",
 			`(?s)skipped the subfolder "out".*of 14 files, 0 added, 11 unchanged, 3 refused`},
-		{"ada", exit.Taken, "emoji add $D --json",
+		{"ada", exit.NameTaken, "emoji add $D --json",
 			`"state":"refused","name":"e1","path":".*e1\.png","code":"E_EMOJI_TAKEN","why":`},
 	})
 	p.stores(11)

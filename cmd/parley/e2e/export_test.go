@@ -87,7 +87,7 @@ func TestPersonalExport(t *testing.T) {
 	p.play([]step{
 		{"bob", 0, "export $D/out/bob.zip",
 			`Exported 2 accounts, 3 public rooms, 1 private room, 1 direct conversation, \d messages, 1 file \(6 B\) to `},
-		{"bob", exit.Taken, "export $D/out/bob.zip", "already exists"},
+		{"bob", exit.NameTaken, "export $D/out/bob.zip", "already exists"},
 		{"bob", exit.IO, "export $D/none/bob.zip", "none"},
 		{"bob", exit.Usage, "export - --json", "cannot be combined"},
 	})
@@ -101,7 +101,7 @@ func TestPersonalExport(t *testing.T) {
 		t.Errorf("the export has the mode %v", info.Mode())
 	}
 
-	p.wrap = func(l app.Link) app.Link { return smallPages{l, client.ErrWrongBytes} }
+	p.wrap = func(l app.Link) app.Link { return smallPages{l, client.ErrChecksumMismatch} }
 	zipped, said := p.as("ada", exit.No, "export -")
 	exportHas(t, zipped, "own-note", `"name":"b.txt"`, "!second", "!sections.json")
 	if !strings.Contains(said, `not exported: file "b.txt"`) {

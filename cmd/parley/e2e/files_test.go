@@ -99,7 +99,7 @@ func TestSendAndDownloadFiles(t *testing.T) {
 		{"bob", 0, "download #ops 2 a.txt -o $D/out --json",
 			`\A{"v":1,"t":"file","conv":"#ops","seq":2,"from":"ada",.*"path":".*/a \(1\)\.txt"}\n\z`},
 		{"bob", 0, "download #ops last -o $D/out", `out/_\.profile$`},
-		{"bob", exit.Taken, "download #ops 2 2 -o $D/out/a.txt", "already exists"},
+		{"bob", exit.NameTaken, "download #ops 2 2 -o $D/out/a.txt", "already exists"},
 		{"bob", exit.Usage, "download #ops 2 -o -", `1 is "a.txt", 2 is "b.txt"`},
 		{"ada", 0, "edit #ops 2 see", `is now: see\n    \[file: a.txt\]\n    \[file: b.txt\]\n\z`},
 		{"bob", 0, "download #ops 2 2 -o -", `\Asecond\n\z`},

@@ -65,14 +65,14 @@ func TestHintsWork(t *testing.T) {
 		{"ada", "edit #ops 2 mine", exit.Refused, "parley history .* to", "hello", false},
 		{"ada", "send #ops $HOME `is` it's -", exit.Usage, "parley send", "", false},
 		{"ada", "send #ops -h", exit.OK, "parley send --profile .* sends", "", false},
-		{"eve", "room create ops", exit.Taken, "parley room join .* to", "#ops", false},
+		{"eve", "room create ops", exit.NameTaken, "parley room join .* to", "#ops", false},
 		{"eve", "room leave #ops", exit.OK, "", "", false},
 		{"eve", "join #ops", exit.Data, "parley room join", "#ops", false},
 		{"ada", "block bob", exit.OK, "", "", false},
 		{"ada", "send bob hi", exit.Refused, "parley unblock .* to", "bob", true},
 		{"eve", "login carl", exit.Refused, "parley logout .* first", "", false},
-		{"eve", "signup eve", exit.Taken, "parley login .* if", "Login successful", false},
-		{"phone", "login ada", exit.Elsewhere, "parley login .* to", "Login successful", false},
+		{"eve", "signup eve", exit.NameTaken, "parley login .* if", "Login successful", false},
+		{"phone", "login ada", exit.SignedInElsewhere, "parley login .* to", "Login successful", false},
 		{"ada", "send bob again", exit.Refused, "parley login .* to", "Login successful", true},
 	} {
 		printed := as(c.profile, c.code, c.trouble)

@@ -107,7 +107,7 @@ func TestBotCommands(t *testing.T) {
 	p := newInProcess(t)
 	p.prints("bob", exit.Refused, "bot create echo", "only administrators")
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
-	p.prints("ada", exit.Taken, "bot create bob", "parley bot token bob")
+	p.prints("ada", exit.NameTaken, "bot create bob", "parley bot token bob")
 	p.prints("ada", exit.Refused, "bot token bob", "is not a bot")
 	token, _ := p.as("ada", 0, "bot create echo")
 	p.keepsNo("ada", strings.TrimSpace(token))

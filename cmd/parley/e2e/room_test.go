@@ -68,7 +68,7 @@ func TestReadCatchesUpWithRoom(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
 	want := "-- you are now a member of #ops\n"
-	for i := range chat.RoomQueue + cluster.HistoryPage + 10 {
+	for i := range chat.RoomQueue + cluster.HistoryPageSize + 10 {
 		p.stdin += fmt.Sprintln(i)
 		want += fmt.Sprintln("R[#ops ada]", i)
 	}
@@ -101,7 +101,7 @@ func TestReceiptsFollowEdits(t *testing.T) {
 func TestSearchPrintsNewestFirst(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.stdin = strings.Repeat("deploy\n", cluster.HistoryPage+1)
+	p.stdin = strings.Repeat("deploy\n", cluster.HistoryPageSize+1)
 	p.as("ada", 0, "send #ops --lines")
 	p.as("ada", 0, "send bob deploy")
 	for found := ""; !strings.Contains(found, "R[ada] deploy"); { // until the index has the last one

@@ -58,7 +58,7 @@ func setUpScript(env *testscript.Env) error {
 	}
 	s, err := startServers(t, env.WorkDir, 1, !strings.Contains(name, "password"), nil, func(b *realnet.Birth) {
 		if strings.Contains(name, "level12") {
-			b.Level = chat.Oversight
+			b.Level = chat.Level12
 		}
 	})
 	if err != nil {

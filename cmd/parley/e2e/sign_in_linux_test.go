@@ -177,7 +177,7 @@ func TestTerminalApprovedInABrowser(t *testing.T) {
 	ok(t, err)
 	defer browser.Close()
 	approve := func(s *sitter) {
-		code, _ := chat.ParseApproval(codeText.FindString(s.see("Waiting")))
+		code, _ := chat.ParseApprovalCode(codeText.FindString(s.see("Waiting")))
 		for _, cmd := range []chat.Command{chat.Login{Name: "ada", Token: sha256.Sum256(cfg.Secret[:]), Takeover: true},
 			chat.Prove{}, chat.ApproveDevice{Code: code}} {
 			if reply, err := browser.Do(t.Context(), cmd, "secret"); err != nil || reply.Code != "" {
@@ -206,7 +206,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	defer provider.Close()
 	provider.Add("cy", nil)
 	home := r.servers.nodes[0].home
-	options := openid.Options{Page: "http://localhost", SecretMark: openid.MarkOf(oidctest.ClientSecret)}
+	options := openid.Options{Page: "http://localhost", SecretMark: openid.Fingerprint(oidctest.ClientSecret)}
 	ok(t, os.WriteFile(filepath.Join(home, openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
 	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true,
@@ -226,7 +226,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	}
 	approve := func(s *sitter, done string) {
 		s.see("http://localhost/approve")
-		code, _ := chat.ParseApproval(codeText.FindString(s.see("Waiting")))
+		code, _ := chat.ParseApprovalCode(codeText.FindString(s.see("Waiting")))
 		inBrowser(chat.ApproveDevice{Code: code}, chat.ByPassword, "")
 		s.see(done)
 	}

@@ -20,7 +20,7 @@ func TestUserGroupCommands(t *testing.T) {
 	p.as("rota", 0, "login rota --password-stdin")
 	p.play([]step{
 		{"bob", 0, "usergroup list", "There are no user groups."},
-		{"ada", exit.Taken, "usergroup create Bob", `the name "Bob" is already used by an account or a user group`},
+		{"ada", exit.NameTaken, "usergroup create Bob", `the name "Bob" is already used by an account or a user group`},
 		{"ada", exit.Data, "usergroup create here", "reserved"},
 		{"ada", exit.Data, "usergroup create a/b", "is not a valid user group name"},
 		{"ada", exit.Data, "usergroup create oncall --description " + strings.Repeat("é", 141),

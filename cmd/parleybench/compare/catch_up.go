@@ -20,7 +20,7 @@ import (
 )
 
 // -catch-up kills the leader during a simulated working day and measures the time until all users have all messages.
-// day.Ledger.CaughtUp defines that moment for both systems.
+// day.DeliveryTracker.CaughtUp defines that moment for both systems.
 
 const (
 	catchUpSystems  = "parley,nats-consumers"
@@ -87,7 +87,7 @@ func (o *options) catchUpParley(ctx context.Context, _ string) (seconds float64,
 }
 
 func (o *options) catchUpNATS(ctx context.Context, dir string) (seconds float64, err error) {
-	defer day.CollectSeldom()()
+	defer day.ReduceGC()()
 	defer os.RemoveAll(dir)
 	c, err := startPeer(ctx, o, "nats", dir)
 	if err != nil {
@@ -110,7 +110,7 @@ type natsDay struct {
 	cluster *cluster
 	people  []*natsPerson
 	leader  int // index of the stream's leader
-	ledger  day.Ledger
+	ledger  day.DeliveryTracker
 	running sync.WaitGroup
 
 	alive    map[string]context.Context // by node name; cancelled when the node is killed
@@ -128,8 +128,8 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 		d.ledger.Sent(due, readers)
 		d.running.Go(func() { d.people[person].post(ctx, kind, day.Body(due, d.o.size)) })
 	}
-	habit := day.Habit{People: people, PerSecond: day.Rate(people), Do: write}
-	d.running.Go(func() { habit.Pace(ctx, day.Clock(), math.MaxInt64) })
+	habit := day.OpenLoopLoad{People: people, PerSecond: day.Rate(people), Do: write}
+	d.running.Go(func() { habit.Run(ctx, day.Clock(), math.MaxInt64) })
 	time.Sleep(d.o.warmup)
 	if _, missing := d.ledger.Await(ctx, day.Clock(), day.Clock()+stepPatience); missing > 0 {
 		return 0, fmt.Errorf("%d deliveries are missing before the kill", missing)

@@ -117,7 +117,7 @@ func (o *options) rampParley(ctx context.Context, report func(day.Step)) error {
 // rampPeer runs the rate ramp against another system. It fails if a connection closes, because all later steps would
 // miss that user's deliveries.
 func (o *options) rampPeer(ctx context.Context, system chatSystem, dir string, report func(day.Step)) error {
-	defer day.CollectSeldom()()
+	defer day.ReduceGC()()
 	defer os.RemoveAll(dir)
 	c, err := startPeer(ctx, o, system.program, dir)
 	if err != nil {
@@ -147,7 +147,7 @@ func (o *options) rampPeer(ctx context.Context, system chatSystem, dir string, r
 	if err != nil {
 		return errors.Join(err, c.said())
 	}
-	b := day.Bench{People: o.people, Count: phase.Store, Warmup: o.warmup, Duration: o.duration, Patience: stepPatience}
+	b := day.Bench{People: o.people, SetPhase: phase.Store, Warmup: o.warmup, Duration: o.duration, DeliveryTimeout: stepPatience}
 	b.Write = func(person, kind int, due time.Duration) {
 		_, readers := day.Room(o.people, person, kind)
 		phase.Load().Sent(due, readers)

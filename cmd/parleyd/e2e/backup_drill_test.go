@@ -34,7 +34,7 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 	drill := s.machine()
 	o.dir = s.Dirs[drill]
 	o.sees("backup restore "+file+" --name n1 --peers n1="+s.Addresses[drill], cli.ExitOK, "")
-	o.sees(deletion, cli.ExitNobody, "nothing was deleted")
+	o.sees(deletion, cli.ExitNoServer, "nothing was deleted")
 	serve(drill)
 	o.sees(deletion, cli.ExitNo, "never delete them during a test restore")
 	o.sees("backup delete --before-restore", cli.ExitOK, live)

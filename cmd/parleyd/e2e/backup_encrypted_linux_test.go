@@ -27,7 +27,7 @@ func TestEncryptedBackupInVersionedBucket(t *testing.T) {
 	s3 := newSeaweed(t)
 	recipient, key := newBackupKey(t)
 	s3.shell("s3.bucket.versioning -name chat -enable")
-	buckettest.GiveCredentials(t, a.s.Dirs[0], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, a.s.Dirs[0], buckettest.BucketSecret)
 	a.send(9 << 20)
 	a.s.on(0, "set", "backup-recipient", recipient)
 	a.restartWith("--backups", s3.url+"/backups")

@@ -110,14 +110,14 @@ func TestScheduledBackupsAreEncrypted(t *testing.T) {
 	says(t, cli.ExitNo, "nothing was deleted", "backup", "delete", "--renamed", "--yes", "--data", data)
 
 	says(t, cli.ExitOK, "if you lose the secret key", "set", "backup-recipient", recipient, "--data", data)
-	says(t, cli.ExitNobody, "has just changed", "backup", "create", "--scheduled",
+	says(t, cli.ExitNoServer, "has just changed", "backup", "create", "--scheduled",
 		filepath.Join(t.TempDir(), "x.backup"), "--data", data)
 	a.until(0, "unencrypted backups remain", "status")
 	a.until(0, "were deleted too", "backup", "delete", "--unencrypted", "--yes")
 	a.mustHide(dir)
 	says(t, cli.ExitNo, "needs --identity FILE", "files", "import", dir, "--data", data)
 
-	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 	a.restartWith("--backups", url)
 	a.until(0, " --former-folders", "status")
 	says(t, cli.ExitOK, "deleted "+dir, "backup", "delete", "--former-folders", "--yes", "--data", data)
@@ -132,7 +132,7 @@ func (a *album) restoreFromBucket(url, key string) {
 	latest := regexp.MustCompile(`parley-\S+\.backup`).FindString(a.until(0, "  good\n", "backup", "schedule"))
 	a.s.Kill(0)
 	data := a.t.TempDir()
-	buckettest.GiveCredentials(a.t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(a.t, data, buckettest.BucketSecret)
 	says(a.t, cli.ExitOK, "new backups are saved in the bucket only if",
 		"backup", "restore", url+"/"+latest, "--identity", key,
 		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)

@@ -37,7 +37,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 		file := filepath.Join(dir, "ada's $backup")
 		code, _, stderr := outcome(t, "backup", "create", file, "--data", s.Dirs[0])
 		what, remedy, _ := strings.Cut(stderr, "\nhint: ")
-		if code != cli.ExitNobody || !strings.Contains(what, why) {
+		if code != cli.ExitNoServer || !strings.Contains(what, why) {
 			t.Fatalf("exit code %d, want %q in\n%s", code, why, stderr)
 		}
 		nothingIn(t, dir)

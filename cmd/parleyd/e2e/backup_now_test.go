@@ -45,7 +45,7 @@ func TestBackupNow(t *testing.T) {
 	}
 	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", taken.Path, "--identity", key)
 	a.s.Kill(0)
-	says(t, cli.ExitNobody, "parleyd backup create FILE", "backup", "now", "--data", data)
+	says(t, cli.ExitNoServer, "parleyd backup create FILE", "backup", "now", "--data", data)
 }
 
 // An unchanged backup to S3 takes a few requests, and can be restored with all its attachments.
@@ -57,7 +57,7 @@ func TestBackupNowToS3(t *testing.T) {
 		a.send(100)
 	}
 	s3 := buckettest.NewFakeS3(t)
-	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 	a.restartWith("--backups", s3.URL+"/backups?region=test", "--backup-keep", "1")
 	a.s.AwaitText(0, "backup created")
 	says(t, cli.ExitOK, "", "backup", "now", "--data", data)

@@ -73,7 +73,7 @@ func objectsAt(t *testing.T, url string) (names []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sizes, err := bucket.Open(at, bucket.Typed(buckettest.BucketKey, buckettest.BucketSecret)).List(t.Context(), "")
+	sizes, err := bucket.Open(at, bucket.StaticCredentials(buckettest.BucketKey, buckettest.BucketSecret)).List(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)
 	}

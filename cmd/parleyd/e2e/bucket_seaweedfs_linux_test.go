@@ -237,14 +237,14 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("a wrong secret is refused, and servers without credentials are named")
 	choose := []string{"files", "bucket", s3.url + "/files", "--data", u.Dirs[0]}
-	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret+"wrong")
+	buckettest.WriteCredentials(t, u.Dirs[0], buckettest.BucketSecret+"wrong")
 	u.runs(cli.ExitNo, "the secret key is wrong", choose...)
-	buckettest.GiveCredentials(t, u.Dirs[0], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, u.Dirs[0], buckettest.BucketSecret)
 	u.runs(cli.ExitOK, "every server needs the credentials", choose...)
 	u.until("n3 to miss its credentials", func(v *status.View) bool { return v.Members[2].Files.BucketError != "" })
 	u.runs(cli.ExitNo, "n3 cannot use the bucket", "files", "bucket", "--data", u.Dirs[0])
-	buckettest.GiveCredentials(t, u.Dirs[1], buckettest.BucketSecret)
-	buckettest.GiveCredentials(t, u.Dirs[2], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, u.Dirs[1], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, u.Dirs[2], buckettest.BucketSecret)
 
 	t.Log("files move, the caches stay bounded, and evicted files can be downloaded")
 	files = append(files, u.send(700<<10))
@@ -290,7 +290,7 @@ func TestWithSeaweedFS(t *testing.T) {
 	backupsBefore := s3.objects("backups")
 	r.runs(cli.ExitOK, "Restored 4 files", "backup", "restore", url, "--name", "n1", "--data", r.Dirs[0], "--peers",
 		"n1="+r.Addresses[0])
-	buckettest.GiveCredentials(t, r.Dirs[0], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, r.Dirs[0], buckettest.BucketSecret)
 	r.serve(0)
 	r.connect(3, func(token [32]byte) chat.Command { return chat.Login{Name: "ann", Token: token, Takeover: true} })
 	r.downloads(files...)

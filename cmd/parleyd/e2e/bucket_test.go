@@ -44,9 +44,9 @@ func TestFilesBucketCommand(t *testing.T) {
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	o := operator{t: t, dir: c.Dir(0)}
 	choose := "files bucket " + s3.URL + "?region=test"
-	buckettest.GiveCredentials(t, credentials, "")
+	buckettest.WriteCredentials(t, credentials, "")
 	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
-	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)
 	o.sees("files bucket "+s3.URL+"ter?region=test", cli.ExitNo, "the bucket does not exist")
 	s3.Refuses.Store("DELETE")
 	o.sees(choose, cli.ExitNo, "access is denied")
@@ -83,7 +83,7 @@ func TestRefusedUploadShowsInStatus(t *testing.T) {
 	t.Parallel()
 	s3 := buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
-	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
 	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")

@@ -31,7 +31,7 @@ func newContinuousSite(t *testing.T, servers int, location string) *continuousSi
 	c := &continuousSite{album: newAlbum(t, servers), location: location}
 	c.recipient, c.key = newBackupKey(t)
 	for i, data := range c.s.Dirs {
-		buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+		buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 		c.s.Stop(i, syscall.SIGTERM)
 		c.s.Launch(i, parleyd("serve", "--data", data, "--ballast", "0", "--backups", location))
 	}
@@ -65,7 +65,7 @@ func (c *continuousSite) say(text string) string {
 func (c *continuousSite) restore(flags ...string) {
 	c.t.Helper()
 	data := c.t.TempDir()
-	buckettest.GiveCredentials(c.t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(c.t, data, buckettest.BucketSecret)
 	s := serversIn(c.t, data)
 	says(c.t, cli.ExitOK, "replayed to index", append([]string{"backup", "restore", c.location, "--identity", c.key,
 		"--name", "n1", "--peers", "n1=" + s.Addresses[0], "--data", data}, flags...)...)
@@ -153,7 +153,7 @@ func TestContinuousBackupInABucket(t *testing.T) {
 
 func credentialsOnly(t *testing.T) string {
 	data := t.TempDir()
-	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 	return data
 }
 

@@ -114,7 +114,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	o.sees(fmt.Sprintf("room delete ops:%d --confirm ops --json", old), cli.ExitOK,
 		fmt.Sprintf(`"id":%d,"room":"#ops"`, old))
 
-	begun, err := cli.OperateFor(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
+	begun, err := cli.SubmitOperatorCommandResult(patient(t), o.dir, chat.BeginImport{Source: "C1", Name: "#plans"})
 	if err != nil {
 		t.Fatal(err)
 	}

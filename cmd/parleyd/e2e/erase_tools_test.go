@@ -161,7 +161,7 @@ func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 			keys, _ := realnet.ReadKeys(o.dir)
 			v := status.AskWithKeys(t.Context(), address, keys)
 			return v.Leader != "" && v.Erasure != nil &&
-				!slices.ContainsFunc(v.Erasure.MayHold, func(h status.Holding) bool {
+				!slices.ContainsFunc(v.Erasure.MayHold, func(h status.ErasureBlocker) bool {
 					return h.Reason != "before_recover" && h.Reason != "files"
 				})
 		})

@@ -14,7 +14,7 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// everydayTeam starts three servers, waits for feature level chat.Everyday, and signs people up. The
+// everydayTeam starts three servers, waits for feature level chat.Level10, and signs people up. The
 // judge sees what they do.
 func everydayTeam(t *testing.T, names ...string) (*servers, []*realnettest.Person) {
 	s := cluster(t, 3)
@@ -29,7 +29,7 @@ func everydayTeam(t *testing.T, names ...string) (*servers, []*realnettest.Perso
 	for _, address := range s.Addresses {
 		realnettest.Until(t, "the newest feature level", func() bool {
 			reply, _ := realnet.AskStatus(patient(t), address) // nil while the server starts
-			return reply.GetLevel() >= uint32(chat.Everyday)
+			return reply.GetLevel() >= uint32(chat.Level10)
 		})
 	}
 	for _, p := range people {

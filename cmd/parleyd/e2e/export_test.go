@@ -92,7 +92,7 @@ func (s *exportSite) post(hash chat.InviteHash, text string) {
 	s.must(err)
 	defer sender.Close()
 	g := <-s.gateway
-	conn, err := g.Limit(listener, func(netip.Addr) bool { return false }).Accept()
+	conn, err := g.LimitListener(listener, func(netip.Addr) bool { return false }).Accept()
 	s.must(err)
 	defer conn.Close()
 	r, err := g.Post(patient(s.t), conn.(*realnet.GatewayConn), netip.MustParseAddr("127.0.0.1"),
@@ -208,7 +208,7 @@ func TestExportRefusals(t *testing.T) {
 	dir := t.TempDir()
 
 	c.Stop(0)
-	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNobody, "start it: parleyd serve")
+	o.sees("export "+filepath.Join(dir, "a.zip"), cli.ExitNoServer, "start it: parleyd serve")
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("%v are left", left)
 	}

@@ -113,7 +113,7 @@ func bucketAlbum(
 	t.Parallel()
 	s3 = buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
-	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)
 	c = realnettest.Start(t,
 		realnettest.Options{Size: 1, Tuning: tuning, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
@@ -151,11 +151,11 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{FileGrace: 20 * time.Millisecond})
-	outside, err := realnet.ReadOutside(patient(t), c.Dir(0))
+	outside, err := realnet.ReadExternalServices(patient(t), c.Dir(0))
 	a.must(err)
 	credentials := t.TempDir()
-	buckettest.GiveCredentials(t, credentials, buckettest.BucketSecret)
-	folder, err := storage.BucketOpener(credentials)(outside.Bucket.Place())
+	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)
+	folder, err := storage.BucketOpener(credentials)(outside.Bucket.FolderURL())
 	a.must(err)
 	objects := func() int {
 		listed, err := folder.List(patient(t), f.Key().String())

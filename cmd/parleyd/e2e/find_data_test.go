@@ -49,7 +49,7 @@ func TestCommandsFindTheirDirectory(t *testing.T) {
 
 	c.Stop(0)
 	says(elsewhere, c.Dir(0), cli.ExitNoQuorum, "start it: parleyd serve --data "+c.Dir(0), "status")
-	says(here, "", cli.ExitNobody, "start it: parleyd serve --data "+filepath.Join("parley-data", "n1"), "user", "list")
+	says(here, "", cli.ExitNoServer, "start it: parleyd serve --data "+filepath.Join("parley-data", "n1"), "user", "list")
 	says(here, "", cli.ExitOK, "", "verify")
 	says(here, "", cli.ExitOK, "", "log", "inspect")
 	says(here, c.Dir(0), cli.ExitUsage, "--data", "condemn")

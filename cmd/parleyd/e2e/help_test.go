@@ -48,7 +48,7 @@ func TestHelpListsEachCommandOnce(t *testing.T) {
 
 // Every command that takes arguments has an example, and every example parses.
 func TestHelpExamplesParse(t *testing.T) {
-	for _, fault := range hinttest.ExampleFaults(func() *cobra.Command { return program.NewRoot(cli.Stdio{}) }) {
+	for _, fault := range hinttest.ExampleProblems(func() *cobra.Command { return program.NewRoot(cli.Stdio{}) }) {
 		t.Error(fault)
 	}
 }

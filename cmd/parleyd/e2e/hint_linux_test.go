@@ -64,7 +64,7 @@ func (f *follower) serve(printed string) {
 	f.t.Helper()
 	args := hinttest.Command(f.t, printed, "parleyd serve", nil)
 	f.Launch(0, parleyd(args...))
-	realnettest.Until(f.t, "the server to run", func() bool { return realnet.Runs(args[len(args)-1]) })
+	realnettest.Until(f.t, "the server to run", func() bool { return realnet.IsServerRunning(args[len(args)-1]) })
 }
 
 // Each hint about a server that is stopped, or that refuses a command, leads on as it is printed.
@@ -75,8 +75,8 @@ func TestHintsOfOneServerWork(t *testing.T) {
 	if !strings.Contains(start, cli.MovedRemedy) {
 		t.Errorf("status says nothing of new addresses:\n%s", start)
 	}
-	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNobody,
-		"upgrade": cli.ExitNobody, "lead n1": cli.ExitNobody} {
+	for line, code := range map[string]int{"status --only": cli.ExitNoQuorum, "user list": cli.ExitNoServer,
+		"upgrade": cli.ExitNoServer, "lead n1": cli.ExitNoServer} {
 		if got := hinttest.Command(
 			t, f.on(code, line), "parleyd serve", nil,
 		); !slices.Equal(got, []string{"serve", "--data", f.Dirs[0]}) {
@@ -120,7 +120,7 @@ func TestHintsOfOneServerWork(t *testing.T) {
 func TestHintsWithoutMajorityWork(t *testing.T) {
 	tier.Slow(t)
 	f := newFollower(t, 3)
-	f.serve(f.on(cli.ExitNobody, "set"))
+	f.serve(f.on(cli.ExitNoServer, "set"))
 	printed := f.on(cli.ExitNoQuorum, "status")
 	if !strings.Contains(printed, "n2 is not responding") {
 		t.Errorf("status hides the problems:\n%s", printed)
@@ -150,7 +150,7 @@ func TestFrozenServerIsNamed(t *testing.T) {
 	tier.Nightly(t, "servers")
 	tier.Again(t, "race")
 	f := newFollower(t, 1)
-	f.serve(f.on(cli.ExitNobody, "set"))
+	f.serve(f.on(cli.ExitNoServer, "set"))
 	f.on(cli.ExitOK, "set")
 	f.Signal(0, syscall.SIGSTOP)
 	realnettest.Until(t, "the server to stop", func() bool {

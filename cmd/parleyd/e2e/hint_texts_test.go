@@ -35,7 +35,7 @@ func checkedProgram() hinttest.Program {
 func TestNamedCommandsExist(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	faults, commands := checkedProgram().Faults(hinttest.Texts(t, "../../.."))
+	faults, commands := checkedProgram().Problems(hinttest.Texts(t, "../../.."))
 	t.Log(commands, "commands")
 	if len(faults) > 0 || commands < 200 {
 		t.Errorf("among %d commands:\n%s", commands, strings.Join(faults, "\n"))
@@ -63,7 +63,7 @@ func TestPlantedHintsAreFound(t *testing.T) {
 		"parleyd invite has no flag --days":       inManual("Run `parleyd invite --days 3`."),
 		`parleyd set does not know "max-room"`:    inManual("Run `parleyd set max-room 3`."),
 	} {
-		faults, _ := checkedProgram().Faults(texts)
+		faults, _ := checkedProgram().Problems(texts)
 		if !slices.ContainsFunc(faults, func(fault string) bool { return strings.HasSuffix(fault, ": "+want) }) {
 			t.Errorf("found %q, want %q", faults, want)
 		}

@@ -29,7 +29,7 @@ func TestOperatorListsAndRevokesInvites(t *testing.T) {
 	run(cli.ExitOK, `"invites":[]`, "invite", "list", "--json")
 	text := run(cli.ExitOK, "", "invite", "--expires", "1h")
 	run(cli.ExitOK, "", "invite", "--admin", "--uses", "3")
-	var list struct{ Invites []invites.Listed }
+	var list struct{ Invites []invites.InviteJSON }
 	if err := json.Unmarshal([]byte(run(cli.ExitOK, "", "invite", "list", "--json")), &list); err != nil ||
 		len(list.Invites) != 2 || list.Invites[1].AdminUses != 3 {
 		t.Fatalf("%+v, %v", list, err)

@@ -27,7 +27,7 @@ func TestErrorsHaveAJSONCode(t *testing.T) {
 	check(cli.ExitUsage, "E_USAGE", "user", "suspend", "--data", c.Dir(0))
 	check(cli.ExitConfig, "E_CONFIG", "user", "list", "--data", t.TempDir())
 	c.Stop(0)
-	check(cli.ExitNobody, "E_UNREACHABLE", "user", "list", "--data", c.Dir(0))
+	check(cli.ExitNoServer, "E_UNREACHABLE", "user", "list", "--data", c.Dir(0))
 }
 
 // Retrying never helps with the directory of a removed server.
@@ -37,6 +37,6 @@ func TestHopelessCommandsAreNotRetried(t *testing.T) {
 	s.startAll()
 	removed := (s.leader() + 1) % 3
 	says(t, cli.ExitOK, "Removed", "members", "remove", name(removed), "--data", s.Dirs[removed])
-	realnettest.Until(t, "the removed server to exit", func() bool { return !realnet.Runs(s.Dirs[removed]) })
+	realnettest.Until(t, "the removed server to exit", func() bool { return !realnet.IsServerRunning(s.Dirs[removed]) })
 	says(t, cli.ExitConfig, "cannot be used again", "user", "list", "--data", s.Dirs[removed])
 }

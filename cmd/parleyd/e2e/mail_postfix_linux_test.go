@@ -120,7 +120,7 @@ func TestEmailWhileTheLeaderIsKilled(t *testing.T) {
 	}
 	m.awaitEmptyQueue()
 	leader = m.leader()
-	t.Logf("the new leader %s submitted %d", name(leader), status.AskOwn(t.Context(), m.Dirs[leader]).GetMail().GetAccepted())
+	t.Logf("the new leader %s submitted %d", name(leader), status.AskLocal(t.Context(), m.Dirs[leader]).GetMail().GetAccepted())
 
 	idOf := map[string]string{}
 	copies := map[string]int{}

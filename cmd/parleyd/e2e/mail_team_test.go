@@ -70,7 +70,7 @@ func codeIn(email mailtest.Email) []byte {
 func (m mailTeam) awaitEmptyQueue() {
 	m.t.Helper()
 	realnettest.Until(m.t, "an empty mail queue", func() bool {
-		mail := status.AskOwn(m.t.Context(), m.Dirs[m.leader()]).GetMail()
+		mail := status.AskLocal(m.t.Context(), m.Dirs[m.leader()]).GetMail()
 		return mail != nil && mail.GetWaiting() == 0
 	})
 }

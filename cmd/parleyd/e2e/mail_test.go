@@ -218,16 +218,16 @@ func TestHungRelayDoesNotBlockChat(t *testing.T) {
 	}})
 	m := startMailTeam(t, 1, relay.Next, "--auth", "open")
 	m.on(0, relay.SetArgs()...)
-	const emails = replica.MaxOpenMails + 2
+	const emails = replica.MaxMailsInFlight + 2
 	for range emails {
 		m.operator(t, 0).sees("invite --email user@example.test", cli.ExitOK, "")
 	}
-	realnettest.Until(t, "hung connections", func() bool { return waiting.Load() == replica.MaxOpenMails })
+	realnettest.Until(t, "hung connections", func() bool { return waiting.Load() == replica.MaxMailsInFlight })
 	ada := realnettest.NewPerson("ada", "", m.Addresses)
 	defer ada.Close()
 	ada.Signup(t)
 	ada.Say(t, "ada", "still here")
-	if mail := status.AskOwn(t.Context(), m.Dirs[0]).GetMail(); mail.GetWaiting() != emails || mail.GetFailed() != 0 {
+	if mail := status.AskLocal(t.Context(), m.Dirs[0]).GetMail(); mail.GetWaiting() != emails || mail.GetFailed() != 0 {
 		t.Errorf("the chat waited for the relay: %v", mail)
 	}
 	resume()
@@ -257,7 +257,7 @@ func TestRelayThatRejectsEveryone(t *testing.T) {
 		o.sees("invite --email "+name+"@example.test", cli.ExitOK, "")
 	}
 	realnettest.Until(t, "a warning", func() bool {
-		return strings.Contains(strings.Join(status.AskOwn(t.Context(), o.dir).GetWarnings(), ""), "every recipient")
+		return strings.Contains(strings.Join(status.AskLocal(t.Context(), o.dir).GetWarnings(), ""), "every recipient")
 	})
 	o.sees("mail failures", cli.ExitOK, "<ada@example.test>")
 	isBroken.Store(false)
@@ -289,6 +289,6 @@ func TestHandoverDuringStalledAttempt(t *testing.T) {
 	m.on(old, "lead", name((old+1)%3))
 	relay.Next(t)
 	realnettest.Until(t, "the abandoned attempt", func() bool {
-		return status.AskOwn(t.Context(), m.Dirs[old]).GetMail().GetFailed() > 0
+		return status.AskLocal(t.Context(), m.Dirs[old]).GetMail().GetFailed() > 0
 	})
 }

@@ -107,7 +107,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.on(oldMachine, "set", "push-hosts", "http://"+unused)
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
-	buckettest.GiveCredentials(t, r.Dirs[oldMachine], buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, r.Dirs[oldMachine], buckettest.BucketSecret)
 	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
 		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
 		echo the plan | parley --profile ada send '#general' --file - --name plan.txt

@@ -30,7 +30,7 @@ func (s *servers) on(i int, args ...string) string {
 	s.t.Helper()
 	code, stdout, stderr := outcome(s.t, append(args, "--data", s.Dirs[i])...)
 	// on a busy machine a server may seem to be down
-	for tries := 0; tries < 5 && (code == cli.ExitNobody || code == cli.ExitNo); tries++ {
+	for tries := 0; tries < 5 && (code == cli.ExitNoServer || code == cli.ExitNo); tries++ {
 		code, stdout, stderr = outcome(s.t, append(args, "--data", s.Dirs[i])...)
 	}
 	if code != 0 {

@@ -83,7 +83,7 @@ func (p pod) awaitHeld() {
 		defer r.Body.Close()
 		return r.StatusCode == http.StatusOK
 	})
-	if realnet.Runs(p.Dirs[0]) {
+	if realnet.IsServerRunning(p.Dirs[0]) {
 		p.t.Fatal("the server runs")
 	}
 }
@@ -104,7 +104,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	p.annotate("true\n")
 	p.awaitHeld()
 	p.exec("verify --deep", "", cli.ExitOK, "No corruption")
-	p.exec("user list", "", cli.ExitNobody, "annotate pod chat-0 parley/hold-")
+	p.exec("user list", "", cli.ExitNoServer, "annotate pod chat-0 parley/hold-")
 
 	store := filepath.Join(data, "store", "node.db")
 	damaged, err := os.ReadFile(store)
@@ -130,7 +130,7 @@ func TestHeldPodIsRestoredFromItsOwnVolume(t *testing.T) {
 	p.exec("backup restore - --name n1 --data DIR", whole, cli.ExitConfig, "parleyd recover --data "+data+" --from -")
 	p.exec("recover --data DIR --from -", whole[:len(whole)-1], cli.ExitNo, "nothing was changed")
 	p.exec("recover --data DIR --from "+name, "", cli.ExitOK, "Kept 1 file")
-	p.exec("recover clean --yes --data DIR", "", cli.ExitNobody, "nothing was deleted")
+	p.exec("recover clean --yes --data DIR", "", cli.ExitNoServer, "nothing was deleted")
 	kept, _ := filepath.Glob(filepath.Join(data, "before-recover-*", "store", "node.db"))
 	if old, err := os.ReadFile(append(kept, "")[0]); err != nil || !bytes.Equal(old, damaged) {
 		t.Fatalf("the damaged store is not kept: %v", err)

@@ -63,7 +63,7 @@ type pressure struct {
 }
 
 // connect makes n connections, has each say something, and keeps them open.
-func (p *pressure) connect(n int, say func(i int, r *realnettest.Raw)) {
+func (p *pressure) connect(n int, say func(i int, r *realnettest.RawConn)) {
 	for i := 0; i < n && p.ctx.Err() == nil; i++ {
 		r, err := realnettest.DialRaw(p.address)
 		if err != nil {
@@ -87,21 +87,21 @@ func (p *pressure) connect(n int, say func(i int, r *realnettest.Raw)) {
 func (p *pressure) hellos() {
 	var dialing sync.WaitGroup
 	for range 4 {
-		dialing.Go(func() { p.connect(17000/4, func(_ int, r *realnettest.Raw) { r.Session(&wire.ClientFrame{}) }) })
+		dialing.Go(func() { p.connect(17000/4, func(_ int, r *realnettest.RawConn) { r.Session(&wire.ClientFrame{}) }) })
 	}
 	dialing.Wait()
 }
 
 func (p *pressure) pages() {
-	p.connect(63, func(i int, r *realnettest.Raw) {
+	p.connect(63, func(i int, r *realnettest.RawConn) {
 		who := p.authors[i%len(p.authors)]
-		r.Session(who.Asking(500, replica.History{With: who.Name, Latest: true, Limit: 500}))
+		r.Session(who.QueryFrame(500, replica.History{With: who.Name, Latest: true, Limit: 500}))
 	})
 }
 
 func (p *pressure) unfinished() {
 	part := make([]byte, 1000<<10)
-	p.connect(30, func(_ int, r *realnettest.Raw) {
+	p.connect(30, func(_ int, r *realnettest.RawConn) {
 		for range 100 {
 			r.Session(&wire.ClientFrame{})
 			r.Message(wire.MaxFrame, part)
@@ -110,7 +110,7 @@ func (p *pressure) unfinished() {
 }
 
 func (p *pressure) streams() {
-	p.connect(100, func(_ int, r *realnettest.Raw) {
+	p.connect(100, func(_ int, r *realnettest.RawConn) {
 		for range 4000 {
 			r.Open(wire.Chat_Status_FullMethodName)
 		}
@@ -119,7 +119,7 @@ func (p *pressure) streams() {
 
 func (p *pressure) tinyCalls() {
 	calls := bytes.Repeat([]byte{2<<3 | 2, 0}, 500_000)
-	p.connect(100, func(_ int, r *realnettest.Raw) {
+	p.connect(100, func(_ int, r *realnettest.RawConn) {
 		r.Session(&wire.ClientFrame{})
 		r.Message(len(calls), calls)
 	})

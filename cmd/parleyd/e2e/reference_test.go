@@ -17,9 +17,9 @@ var rewrite = flag.Bool("rewrite", false, "write docs/reference/parleyd.md anew"
 func TestParleydReference(t *testing.T) {
 	root := program.NewRoot(cli.Stdio{})
 	page, faults := helppage.Write(root,
-		helppage.Related{Command: "join", Base: "serve"},
-		helppage.Related{Command: "found", Base: "init"},
-		helppage.Related{Command: "dev", Base: "init"},
+		helppage.RelatedCommand{Command: "join", Base: "serve"},
+		helppage.RelatedCommand{Command: "found", Base: "init"},
+		helppage.RelatedCommand{Command: "dev", Base: "init"},
 	)
 	for _, fault := range faults {
 		t.Error(fault)

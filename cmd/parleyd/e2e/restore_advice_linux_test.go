@@ -40,7 +40,7 @@ func TestRestoreAdviceWorks(t *testing.T) {
 	s := serversIn(t, t.TempDir())
 	data := s.Dirs[0]
 	restoreInto := func(data string) []string {
-		buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+		buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 		return []string{"backup", "restore", c.location, "--at", "latest", "--identity", c.key,
 			"--name", "n1", "--peers", "n1=" + s.Addresses[0], "--data", data}
 	}

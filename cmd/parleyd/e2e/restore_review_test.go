@@ -115,7 +115,7 @@ func TestFoundersAgreeOnLaterRevocations(t *testing.T) {
 	early := filepath.Join(t.TempDir(), "early.backup")
 	late := filepath.Join(t.TempDir(), "late.backup")
 	says(t, cli.ExitOK, "", "backup", "create", early, "--data", old.Dirs[0])
-	a.must(cli.Operate(patient(t), old.Dirs[0], chat.SetPassword{Name: "ada", Hash: "an attacker's"}))
+	a.must(cli.SubmitOperatorCommand(patient(t), old.Dirs[0], chat.SetPassword{Name: "ada", Hash: "an attacker's"}))
 	says(t, cli.ExitOK, "", "backup", "create", late, "--data", old.Dirs[0])
 	old.Stop(0, syscall.SIGTERM)
 

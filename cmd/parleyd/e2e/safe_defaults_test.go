@@ -133,7 +133,7 @@ func TestPublishedClusterGetsSafeDefaults(t *testing.T) {
 		t.Helper()
 		for i := range s.Servers {
 			realnettest.Until(t, fmt.Sprint("the safe defaults ", want), func() bool {
-				own := status.AskOwn(t.Context(), s.Dirs[i])
+				own := status.AskLocal(t.Context(), s.Dirs[i])
 				return own.GetLevel() == uint32(chat.NewestLevel) && slices.Equal(own.GetSafeDefaults(), want) &&
 					(own.GetBackups() != nil) == slices.Contains(want, "backup-every")
 			})
@@ -161,7 +161,7 @@ func TestPublishedClusterGetsSafeDefaults(t *testing.T) {
 	}
 	signsUp("eve", 0, []byte("0123456789abcdef"), chat.NoSuchInvite)
 	code, create := trust.NewInvite(1, time.Hour, false)
-	if err := cli.Operate(patient(t), s.Dirs[0], create); err != nil {
+	if err := cli.SubmitOperatorCommand(patient(t), s.Dirs[0], create); err != nil {
 		t.Fatal(err)
 	}
 	signsUp("ada", 1, code, chat.OK)

@@ -87,7 +87,7 @@ func TestExternalSMTPPasswordStaysWithItsRelay(t *testing.T) {
 	s := found(t, 1)
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--ballast", "0", "--mail-password-file", file))
 	realnettest.Until(t, "the web app, at the newest level", func() bool {
-		own := status.AskOwn(t.Context(), s.Dirs[0])
+		own := status.AskLocal(t.Context(), s.Dirs[0])
 		return own.GetLevel() == uint32(chat.NewestLevel) && own.GetPage() != ""
 	})
 	o := operator{t: t, dir: s.Dirs[0], stdin: "second"}

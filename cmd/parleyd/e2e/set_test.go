@@ -114,7 +114,7 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 			t.Fatalf("exit %d, want %q in\n%s", code, want, log)
 		}
 	}
-	o.sees("set", cli.ExitNobody, "start it")
+	o.sees("set", cli.ExitNoServer, "start it")
 	o.sees("status --only", cli.ExitNoQuorum, "no server is responding at")
 }
 

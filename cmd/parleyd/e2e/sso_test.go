@@ -119,7 +119,7 @@ func (c *company) awaitRefreshes(n int) {
 }
 
 func (c *company) fail(path string, answer http.HandlerFunc) {
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{path: answer}})
+	c.provider.SetBehavior(oidctest.Behavior{Handlers: map[string]http.HandlerFunc{path: answer}})
 }
 
 // codeOfLink reads the last link that a command has printed.
@@ -191,10 +191,10 @@ func TestProviderIsAway(t *testing.T) {
 	c.fail(oidctest.TokenPath,
 		oidctest.Refuse(http.StatusUnauthorized, "invalid_client", oidctest.ClientSecret+" has expired"))
 	c.awaitWarning(0, "[hidden] has expired")
-	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"aud": "other"}})
+	c.provider.SetBehavior(oidctest.Behavior{IDToken: oidctest.Claims{"aud": "other"}})
 	c.awaitWarning(0, "without checking the user's domain")
 
-	c.provider.Behave(oidctest.Behavior{})
+	c.provider.SetBehavior(oidctest.Behavior{})
 	c.awaitRefreshes(6)
 	realnettest.Until(t, "the warning to end", func() bool { return !c.warns(0, "provider") })
 	bob.Say(t, "ada", "still here")
@@ -219,10 +219,10 @@ func TestBadSignInsAreLogged(t *testing.T) {
 		"it expired":          {"exp": 1},
 		"subject is too long": {"sub": strings.Repeat("x", 300)},
 	} {
-		c.provider.Behave(oidctest.Behavior{IDToken: claims})
+		c.provider.SetBehavior(oidctest.Behavior{IDToken: claims})
 		refused(c.redirect(0, "ada"), chat.BadProof, cause)
 	}
-	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"email_verified": false}})
+	c.provider.SetBehavior(oidctest.Behavior{IDToken: oidctest.Claims{"email_verified": false}})
 	proof := c.redirect(0, "ada")
 	refused(proof, chat.NotAdmitted, "the address is not verified")
 	refused(proof, chat.ProofSpent, "invalid_grant")
@@ -293,7 +293,7 @@ func (c *company) trialWith(remove func(), name string, code int, wants ...strin
 	}
 	out := bufio.NewReader(pipe)
 	address, _ := out.ReadString('\n')
-	_, _ = io.WriteString(in, c.provider.Return(strings.TrimSpace(address), name).String()+"\r\n")
+	_, _ = io.WriteString(in, c.provider.Authorize(strings.TrimSpace(address), name).String()+"\r\n")
 	if remove != nil {
 		realnettest.Until(c.t, "the request to remove", func() bool {
 			return strings.Contains(stderr.String(), "press Enter")
@@ -343,7 +343,7 @@ func TestSSOCommands(t *testing.T) {
 	c.trial("nobody", cli.ExitNo, "access_denied")
 	c.provider.Add("eve", oidctest.Claims{"email_verified": false, "name": "\x1b[2J\u009b"})
 	c.trial("eve", cli.ExitNo, "not verified", "verdict: refused")
-	c.provider.Behave(oidctest.Behavior{Tokens: oidctest.Claims{"refresh_token": nil}})
+	c.provider.SetBehavior(oidctest.Behavior{Tokens: oidctest.Claims{"refresh_token": nil}})
 	ada := c.signIn(c.redirect(0, "ada"), chat.OK)
 	c.trial("ada", cli.ExitOK, "signs in as ada", "no refresh token", "up to a day")
 
@@ -354,7 +354,7 @@ func TestSSOCommands(t *testing.T) {
 	c.provider.Add("bob", oidctest.Claims{"groups": []string{"cn=staff,dc=test"}})
 	bob := c.signIn(c.redirect(0, "bob"), chat.OK)
 	c.fail(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {
-		c.provider.Answer(w, r)
+		c.provider.ServeDefault(w, r)
 		c.provider.Add("bob", nil)
 	})
 	c.trial("bob", cli.ExitNo, "returns different claims when it refreshes")

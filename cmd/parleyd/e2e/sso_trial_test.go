@@ -18,7 +18,7 @@ import (
 func (c *company) refuseWith(status int, code, description string) {
 	c.fail(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {
 		usual := httptest.NewRecorder()
-		c.provider.Answer(usual, r)
+		c.provider.ServeDefault(usual, r)
 		if usual.Code != http.StatusOK {
 			oidctest.Refuse(status, code, description)(w, r)
 			return
@@ -50,7 +50,7 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 		"--scopes openid,email,profile,offline_access": {Tokens: noToken, Discovery: unlisted},
 		"may expire with the user's session":           {Discovery: unlisted},
 	} {
-		c.provider.Behave(b)
+		c.provider.SetBehavior(b)
 		c.trial("ada", cli.ExitOK, want)
 	}
 	c.refuseWith(http.StatusTooManyRequests, "", "")
@@ -69,7 +69,7 @@ func TestTrialRemoval(t *testing.T) {
 		t.Helper()
 		c.provider.Add("lea", nil)
 		c.trialWith(change, "lea", code, wants...)
-		c.provider.Behave(oidctest.Behavior{})
+		c.provider.SetBehavior(oidctest.Behavior{})
 	}
 	remove := func() { c.provider.Remove("lea") }
 	try(remove, cli.ExitOK, "Removal: detected", "within about 1h")

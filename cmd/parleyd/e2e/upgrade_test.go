@@ -17,7 +17,7 @@ func TestUpgrade(t *testing.T) {
 	s := found(t, 1)
 	says(t, cli.ExitUsage, "requires --data", "upgrade")
 	says(t, cli.ExitConfig, "is not a Parley data directory", "upgrade", "--data", t.TempDir())
-	says(t, cli.ExitNobody, "start it: parleyd serve", "upgrade", "--data", s.Dirs[0])
+	says(t, cli.ExitNoServer, "start it: parleyd serve", "upgrade", "--data", s.Dirs[0])
 	s.startAll()
 	s.leader()
 	for range 2 {

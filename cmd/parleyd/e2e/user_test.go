@@ -47,7 +47,7 @@ func TestUserRoleSurvivesRestore(t *testing.T) {
 		prints("bob is now an administrator.", "user", "role", "bob", "admin")
 	}
 	c.Stop(0)
-	says(t, cli.ExitNobody, "start it", "user", "role", "bob", "member", "--data", dir)
+	says(t, cli.ExitNoServer, "start it", "user", "role", "bob", "member", "--data", dir)
 	prints("setrole", "log", "inspect")
 	follows(t, dir, "", "--deep")
 	prints("", "backup", "create", file)

@@ -65,7 +65,7 @@ func startHooked(t *testing.T, program string) *hookedCluster {
 // page is the address at which a server takes webhooks.
 func (c *hookedCluster) page(i int) (url string) {
 	realnettest.Until(c.t, "a page", func() bool {
-		url = status.AnyPage(c.t.Context(), trust.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:",
+		url = status.FirstWebURL(c.t.Context(), trust.ClusterKeys{}, c.Addresses[i:i+1], "http://127.0.0.1:",
 			realnettest.Patience)
 		return url != ""
 	})

@@ -145,8 +145,8 @@ func linkBoundaryExamples() (list []Example) {
 	return list
 }
 
-// Hard returns texts of about size bytes on which a naive parser would take quadratic time.
-func Hard(size int) map[string]string {
+// PathologicalTexts returns texts of about size bytes on which a naive parser would take quadratic time.
+func PathologicalTexts(size int) map[string]string {
 	texts := map[string]string{}
 	for name, unit := range map[string]string{
 		"stars": "*", "openers": "*a ", "closers": "a* ", "styles": "*_~a~_* ", "brackets": "[", "labels": "[a](",

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// SignOutAddress returns the URL of the provider's sign-out page (RP-Initiated Logout), or "". It sets no redirect URI,
+// SignOutURL returns the URL of the provider's sign-out page (RP-Initiated Logout), or "". It sets no redirect URI,
 // because providers reject one that the operator has not registered.
-func (c *Client) SignOutAddress(ctx context.Context) string {
+func (c *Client) SignOutURL(ctx context.Context) string {
 	var offered struct {
 		Address string `json:"end_session_endpoint"`
 	}
@@ -32,11 +32,11 @@ func (c *Client) SignOutAddress(ctx context.Context) string {
 }
 
 // BeginSignOut returns the URL at which a browser gets an authorization code for FinishSignOut, or "" if there is no
-// SignOutAddress. It requests only the scope openid. That keeps the ID token short and avoids issuing a refresh token
+// SignOutURL. It requests only the scope openid. That keeps the ID token short and avoids issuing a refresh token
 // that could displace the cluster's.
 func (c *Client) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
 	d, err := c.discover(ctx)
-	if err != nil || c.SignOutAddress(ctx) == "" {
+	if err != nil || c.SignOutURL(ctx) == "" {
 		return ""
 	}
 	config := c.config(d)
@@ -48,13 +48,13 @@ func (c *Client) BeginSignOut(ctx context.Context, state, challenge string, sile
 	return config.AuthCodeURL(state, params...)
 }
 
-// FinishSignOut redeems the code in a Proof, and returns SignOutAddress with the resulting ID token as id_token_hint.
+// FinishSignOut redeems the code in a Proof, and returns SignOutURL with the resulting ID token as id_token_hint.
 func (c *Client) FinishSignOut(ctx context.Context, secret, proofJSON string) (*url.URL, error) {
 	proof, err := parseProof(proofJSON)
 	if err != nil {
 		return nil, err
 	}
-	address, err := url.Parse(c.SignOutAddress(ctx))
+	address, err := url.Parse(c.SignOutURL(ctx))
 	if err != nil || address.Host == "" {
 		return nil, errors.New("the provider has no sign-out page, or is not responding")
 	}

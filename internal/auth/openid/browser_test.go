@@ -23,7 +23,7 @@ func TestGoogleGetsTheDomainAsAHint(t *testing.T) {
 		f := start(t, row.issuer, Options{})
 		f.behave(behavior{})
 		f.Client.provider.Domains = strings.Fields(row.domains)
-		address, err := f.Address(t.Context(), "state", "challenge", row.fresh)
+		address, err := f.AuthorizationURL(t.Context(), "state", "challenge", row.fresh)
 		if u, _ := url.Parse(address); err != nil || u.Query().Get("hd") != row.want {
 			t.Errorf("%+v: %s, %v", row, address, err)
 		}
@@ -38,7 +38,7 @@ func TestSignOutAddress(t *testing.T) {
 	} {
 		f := start(t, "", Options{})
 		f.behave(behavior{Discovery: claims{"end_session_endpoint": offered}})
-		if got := f.SignOutAddress(t.Context()); got != want {
+		if got := f.SignOutURL(t.Context()); got != want {
 			t.Errorf("%v: got %q, want %q", offered, got, want)
 		}
 	}

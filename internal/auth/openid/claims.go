@@ -17,9 +17,9 @@ import (
 // Person holds what an identity provider reports about a user.
 type Person struct {
 	chat.Claims
-	All    map[string]any // the claims from the ID token and UserInfo, as the provider sent them
-	Doubts []string       // warnings for the operator: why Claims has no email address or groups
-	Gap    *Gap           // set if UserInfo failed; the caller decides whether the claims suffice
+	All             map[string]any   // the claims from the ID token and UserInfo, as the provider sent them
+	Warnings        []string         // warnings for the operator: why Claims has no email address or groups
+	UserInfoFailure *UserInfoFailure // set if UserInfo failed; the caller decides whether the claims suffice
 }
 
 // claimSet is a JSON object. A claim of an unexpected type counts as missing.
@@ -93,8 +93,8 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	}
 	person := c.personOf(all)
 	if gap != nil {
-		person.Gap = gap
-		person.Doubts = append(person.Doubts, "only the ID token was read: "+gap.Cause.Error())
+		person.UserInfoFailure = gap
+		person.Warnings = append(person.Warnings, "only the ID token was read: "+gap.Cause.Error())
 	}
 	if person.Subject == "" {
 		return Person{}, errors.New("the provider sent no subject (sub, or oid at Entra)")
@@ -165,7 +165,7 @@ func (c *Client) personOf(all claimSet) Person {
 		DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}}
 	var doubt string
 	if p.Address, p.Domain, doubt = c.addressOf(all); doubt != "" {
-		p.Doubts = append(p.Doubts, doubt)
+		p.Warnings = append(p.Warnings, doubt)
 	}
 	p.Username = proposeName(all, p.Address)
 	p.Aliases = aliasesOf(all, p.Username, p.Address)
@@ -173,10 +173,10 @@ func (c *Client) personOf(all claimSet) Person {
 	case len(c.provider.Groups) == 0 || p.Groups != nil:
 	case all.find("_claim_names."+c.groupsClaim()) != nil || (c.groupsClaim() == "groups" && all.isTrue("hasgroups")):
 		p.GroupsOmitted = true
-		p.Doubts = append(p.Doubts,
+		p.Warnings = append(p.Warnings,
 			"the provider omitted the groups, as Entra does for more than 200. Use application roles, with --groups-claim roles")
 	default:
-		p.Doubts = append(p.Doubts, fmt.Sprintf("the %s claim contains no groups", c.groupsClaim()))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("the %s claim contains no groups", c.groupsClaim()))
 	}
 	return p
 }

@@ -65,8 +65,8 @@ func New(p chat.Provider) *Client {
 // Provider returns the configuration that c was created with.
 func (c *Client) Provider() chat.Provider { return c.provider }
 
-// Page returns Options.Page.
-func (c *Client) Page() string { return c.options.Page }
+// Origin returns Options.Page.
+func (c *Client) Origin() string { return c.options.Page }
 
 // Close closes idle connections. Calls in progress continue.
 func (c *Client) Close() { c.transport.closeIdle() }
@@ -119,7 +119,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 		return nil, fmt.Errorf("it signs only with %s, which has no public key: choose a signing key at the provider",
 			strings.Join(d.Algorithms, ", "))
 	}
-	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: requestTimeout}
+	keys := &http.Client{Transport: &throttledTransport{next: c.transport}, Timeout: requestTimeout}
 	// checkTimes checks the expiry instead, allowing for clock skew.
 	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys),
 		&oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true})
@@ -128,7 +128,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 
 func (c *Client) config(d *discovery) *oauth2.Config {
 	return &oauth2.Config{ClientID: c.provider.ClientID, Endpoint: d.provider.Endpoint(),
-		RedirectURL: c.options.Page + ReturnPath, Scopes: c.scopes(d)}
+		RedirectURL: c.options.Page + RedirectPath, Scopes: c.scopes(d)}
 }
 
 func (c *Client) scopes(d *discovery) []string {
@@ -145,9 +145,9 @@ func (c *Client) scopes(d *discovery) []string {
 	return scopes
 }
 
-// Address returns the authorization URL at which a browser signs in. challenge is the browser's PKCE challenge. If
+// AuthorizationURL returns the authorization URL at which a browser signs in. challenge is the browser's PKCE challenge. If
 // fresh is set, the provider is asked to reauthenticate the user even if the browser has a session.
-func (c *Client) Address(ctx context.Context, state, challenge string, fresh bool) (string, error) {
+func (c *Client) AuthorizationURL(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
 		return "", c.forLog(err, "")

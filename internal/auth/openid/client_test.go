@@ -71,7 +71,7 @@ func (f fixture) behave(b behavior) {
 		b.IDToken = withDefaults(b.IDToken, claims{"tid": "our-tenant", "oid": "id-ada", "sub": "for-this-client",
 			"email_verified": nil, "xms_edov": true})
 	}
-	f.mock.Behave(b)
+	f.mock.SetBehavior(b)
 }
 
 func withDefaults(c, defaults claims) claims {
@@ -81,7 +81,7 @@ func withDefaults(c, defaults claims) claims {
 
 func (f fixture) proof(ctx context.Context) (string, error) {
 	proof := NewProof()
-	address, err := f.Address(ctx, "state", proof.Challenge(), false)
+	address, err := f.AuthorizationURL(ctx, "state", proof.Challenge(), false)
 	proof.Code = f.mock.Code(address, "ada")
 	return proof.JSON(), err
 }
@@ -92,14 +92,14 @@ func (f fixture) signIn(ctx context.Context) (Person, error) {
 		return Person{}, err
 	}
 	p, err := f.Exchange(ctx, oidctest.ClientSecret, proof)
-	if p.Gap != nil && p.Gap.MayAdmit { // as a server does for a stranger
-		return Person{}, p.Gap.Cause
+	if p.UserInfoFailure != nil && p.UserInfoFailure.MayAdmit { // as a server does for a stranger
+		return Person{}, p.UserInfoFailure.Cause
 	}
 	return p, err
 }
 
 func at(path string, h http.HandlerFunc) behavior {
-	return behavior{Instead: map[string]http.HandlerFunc{path: h}}
+	return behavior{Handlers: map[string]http.HandlerFunc{path: h}}
 }
 
 func token(c claims) behavior { return behavior{IDToken: c} }
@@ -184,8 +184,8 @@ func TestQuirksOfProviders(t *testing.T) {
 			check := func(p Person, err error) Person {
 				t.Helper()
 				got := fmt.Sprintf("%s %s %s %v %v", p.Subject, p.Address, p.Domain, p.Groups, p.GroupsOmitted)
-				if err != nil || got != row.want || !strings.Contains(fmt.Sprint(p.Doubts), row.doubt) {
-					t.Errorf("got %q, %q, %v; want %q, %q", got, p.Doubts, err, row.want, row.doubt)
+				if err != nil || got != row.want || !strings.Contains(fmt.Sprint(p.Warnings), row.doubt) {
+					t.Errorf("got %q, %q, %v; want %q, %q", got, p.Warnings, err, row.want, row.doubt)
 				}
 				return p
 			}
@@ -211,7 +211,7 @@ func TestQuirksOfTheAddress(t *testing.T) {
 	} {
 		f := start(t, row.issuer, Options{})
 		f.behave(behavior{Discovery: claims{"scopes_supported": row.offered}})
-		address, err := f.Address(t.Context(), "a&prompt=none", "challenge", row.fresh)
+		address, err := f.AuthorizationURL(t.Context(), "a&prompt=none", "challenge", row.fresh)
 		u, _ := url.Parse(address)
 		q := u.Query()
 		if q.Get("scope")+"|"+q.Get("prompt")+"|"+q.Get("access_type")+q.Get("max_age") != row.want ||
@@ -278,7 +278,7 @@ func TestBadAnswersAreRefused(t *testing.T) {
 		{"", token(claims{"sub": nil}), chat.BadProof, "no subject"},
 		{"", behavior{Tokens: claims{"id_token": nil}}, chat.BadProof, "no ID token"},
 		{"", behavior{Tokens: claims{"id_token": "eyJhbGciOiJub25lIn0.e30."}}, chat.BadProof, `algorithm "none"`},
-		{"", at(oidctest.KeysPath, stranger.Answer), chat.BadProof, "signature"},
+		{"", at(oidctest.KeysPath, stranger.ServeDefault), chat.BadProof, "signature"},
 		{"", thin(behavior{UserInfo: claims{"sub": "id-bob"}}), chat.BadProof, "subjects in UserInfo"},
 		{entraIssuer, token(claims{"tid": "other"}), chat.BadProof, "tenant"},
 		{entraIssuer, token(claims{"oid": nil}), chat.BadProof, "no subject"},
@@ -387,7 +387,7 @@ func TestClientSecret(t *testing.T) {
 	wantError(t, f.Check(t.Context(), oidctest.SecretPrefix+"old"), chat.ProviderAway, "refuses the client")
 	f.behave(at(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("Authorization")
-		f.mock.Answer(w, r)
+		f.mock.ServeDefault(w, r)
 	}))
 	_, err := f.signIn(t.Context())
 	wantError(t, cmp.Or(err, f.Check(t.Context(), oidctest.ClientSecret)), chat.OK, "")
@@ -473,9 +473,9 @@ func TestFailedUserInfo(t *testing.T) {
 		b.IDToken = claims{row.missing: nil}
 		f.behave(b)
 		p, err := f.signIn(t.Context())
-		if FailureOf(err).IsRefusal() != row.needed || (err != nil) != row.needed ||
-			!strings.Contains(fmt.Sprint(err, p.Doubts), "status 401") {
-			t.Errorf("%+v: %v, %q", row, err, p.Doubts)
+		if FailureOf(err).IsRejection() != row.needed || (err != nil) != row.needed ||
+			!strings.Contains(fmt.Sprint(err, p.Warnings), "status 401") {
+			t.Errorf("%+v: %v, %q", row, err, p.Warnings)
 		}
 	}
 }
@@ -512,7 +512,7 @@ func FuzzAnswers(f *testing.F) {
 			if r.URL.Path == paths[int(which)%len(paths)] {
 				_, _ = w.WriteString(strings.ReplaceAll(body, oidctest.SecretPrefix, " "))
 			} else {
-				x.mock.Answer(w, r)
+				x.mock.ServeDefault(w, r)
 			}
 			return w.Result(), nil
 		})
@@ -541,7 +541,7 @@ func FuzzTexts(f *testing.F) {
 		if asProof == nil || asLogout == nil || p.IssuedAt < 0 || hasUnverifiedAddress {
 			t.Errorf("%v, %v, %+v", asProof, asLogout, p)
 		}
-		if page, err := ParsePage(text); err == nil && strings.Count(page, "/") != 2 {
+		if page, err := ParseOrigin(text); err == nil && strings.Count(page, "/") != 2 {
 			t.Errorf("%q is no origin", page)
 		}
 		if secret, _ := ParseSecret(strings.NewReader(text)); strings.ContainsAny(secret, "\x00\r\n") {

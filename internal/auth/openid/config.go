@@ -19,8 +19,8 @@ import (
 
 // The paths under Options.Page that must be registered with the provider.
 const (
-	ReturnPath = "/signin"         // the redirect URI
-	LogoutPath = "/api/sso/logout" // the back-channel logout endpoint
+	RedirectPath = "/signin"         // the redirect URI
+	LogoutPath   = "/api/sso/logout" // the back-channel logout endpoint
 )
 
 // Options is the part of a provider's configuration that package chat stores as JSON but does not interpret.
@@ -28,7 +28,7 @@ type Options struct {
 	Page        string   `json:"page"`                   // the web app's origin, to which browsers are redirected
 	Scopes      []string `json:"scopes,omitempty"`       // if empty, chosen from the scopes that the provider offers
 	GroupsClaim string   `json:"groups_claim,omitempty"` // defaults to "groups"
-	SecretMark  string   `json:"secret_mark,omitempty"`  // MarkOf the most recently set client secret
+	SecretMark  string   `json:"secret_mark,omitempty"`  // Fingerprint the most recently set client secret
 }
 
 // OptionsOf decodes the options of a provider.
@@ -71,9 +71,9 @@ func hostAndTenant(issuer string) (host, tenant string) {
 // IsPublic reports whether anyone in the world can create an account with an issuer.
 func IsPublic(issuer string) bool { return vendorOf(issuer) == google }
 
-// LacksOffline reports whether scopes is missing the scope that requests a long-lived refresh token. Google has no such
+// MissingOfflineScope reports whether scopes is missing the scope that requests a long-lived refresh token. Google has no such
 // scope.
-func LacksOffline(issuer string, scopes []string) bool {
+func MissingOfflineScope(issuer string, scopes []string) bool {
 	return vendorOf(issuer) != google && !slices.Contains(scopes, "offline_access")
 }
 
@@ -91,9 +91,9 @@ func CheckIssuer(issuer string) error {
 	return nil
 }
 
-// ParsePage normalises the web app's address for Options.Page, to the form in which browsers serialise an origin.
-func ParsePage(address string) (string, error) {
-	page := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(address), "/"), ReturnPath)
+// ParseOrigin normalises the web app's address for Options.Page, to the form in which browsers serialise an origin.
+func ParseOrigin(address string) (string, error) {
+	page := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(address), "/"), RedirectPath)
 	u, err := url.Parse(page)
 	if err != nil || !isSecure(page, true) || page != u.Scheme+"://"+u.Host {
 		return "", errors.New("expected https://NAME without a path; http is allowed only on loopback")
@@ -150,8 +150,8 @@ func ParseSecret(r io.Reader) (string, error) {
 	return secret, nil
 }
 
-// MarkOf returns a short fingerprint of a secret, which lets servers detect that their secrets differ. It appears in
+// Fingerprint returns a short fingerprint of a secret, which lets servers detect that their secrets differ. It appears in
 // backups, so it is deliberately too short to confirm a guess.
-func MarkOf(secret string) string {
+func Fingerprint(secret string) string {
 	return fmt.Sprintf("%.2x", sha256.Sum256([]byte("parley client secret "+secret)))
 }

@@ -65,7 +65,7 @@ func (c *Client) forLog(err error, clientSecret string, others ...string) error 
 	if len(text) > maxErrorLen {
 		text = strings.ToValidUTF8(text[:maxErrorLen-len("…")], "") + "…"
 	}
-	if kind := FailureOf(err); kind.IsRefusal() {
+	if kind := FailureOf(err); kind.IsRejection() {
 		return tokenRejection{codedError{CodeOf(err), text}, kind}
 	}
 	return codedError{CodeOf(err), text}

@@ -24,7 +24,7 @@ func FailureOf(err error) chat.TokenFailure {
 	if r, ok := errors.AsType[tokenRejection](err); ok {
 		return r.kind
 	} else if err != nil {
-		return chat.TokenUnanswered
+		return chat.TokenNoResponse
 	}
 	return 0
 }
@@ -56,11 +56,11 @@ func classify(explained, cause error) error {
 	case expiredPattern.MatchString(answer.ErrorDescription):
 		return tokenRejection{explained, chat.TokenExpired}
 	case accountGonePattern.MatchString(answer.ErrorDescription):
-		return tokenRejection{explained, chat.TokenDisowned}
+		return tokenRejection{explained, chat.TokenAccountDisabled}
 	case answer.ErrorCode == "invalid_grant":
 		return tokenRejection{explained, chat.TokenInvalid}
 	}
-	return tokenRejection{explained, chat.TokenRefused}
+	return tokenRejection{explained, chat.TokenRejected}
 }
 
 func isTransientStatus(status int) bool {
@@ -79,7 +79,7 @@ func classifyClaims(err error) error {
 	}
 	if match := userInfoStatus.FindStringSubmatch(err.Error()); match != nil {
 		if status, _ := strconv.Atoi(match[1]); !isTransientStatus(status) {
-			return tokenRejection{err, chat.TokenRefused}
+			return tokenRejection{err, chat.TokenRejected}
 		}
 	}
 	return err

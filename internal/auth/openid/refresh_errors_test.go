@@ -18,13 +18,13 @@ func TestFailuresOfARenewal(t *testing.T) {
 		code, words string
 		want        chat.TokenFailure
 	}{
-		{400, "invalid_grant", "AADSTS50057: disabled", chat.TokenDisowned},
+		{400, "invalid_grant", "AADSTS50057: disabled", chat.TokenAccountDisabled},
 		{400, "invalid_grant", "AADSTS500341: The user account has been deleted from the directory.",
-			chat.TokenDisowned},
-		{400, "invalid_grant", "User disabled", chat.TokenDisowned},
-		{400, "invalid_grant", "Account has been deleted", chat.TokenDisowned},
-		{403, "access_denied", "Refresh failed: the user is deactivated.", chat.TokenDisowned},
-		{500, "server_error", "user not found", chat.TokenRefused},
+			chat.TokenAccountDisabled},
+		{400, "invalid_grant", "User disabled", chat.TokenAccountDisabled},
+		{400, "invalid_grant", "Account has been deleted", chat.TokenAccountDisabled},
+		{403, "access_denied", "Refresh failed: the user is deactivated.", chat.TokenAccountDisabled},
+		{500, "server_error", "user not found", chat.TokenRejected},
 		{400, "invalid_grant", "", chat.TokenInvalid},
 		{400, "invalid_grant", "User session not found", chat.TokenInvalid},
 		{400, "invalid_grant", "Account temporarily disabled", chat.TokenInvalid},
@@ -41,15 +41,15 @@ func TestFailuresOfARenewal(t *testing.T) {
 		{400, "invalid_grant", "Token is not active", chat.TokenExpired},
 		{400, "invalid_grant", "reauth related error (invalid_rapt)", chat.TokenExpired},
 		{400, "invalid_grant", "reauth related error (rapt_required)", chat.TokenExpired},
-		{400, "", "", chat.TokenRefused},
-		{400, "admin_policy_enforced", "", chat.TokenRefused},
-		{401, "", "", chat.TokenRefused},
-		{500, "invalid_request", "", chat.TokenRefused},
-		{429, "invalid_grant", "", chat.TokenUnanswered},
-		{504, "", "", chat.TokenUnanswered},
+		{400, "", "", chat.TokenRejected},
+		{400, "admin_policy_enforced", "", chat.TokenRejected},
+		{401, "", "", chat.TokenRejected},
+		{500, "invalid_request", "", chat.TokenRejected},
+		{429, "invalid_grant", "", chat.TokenNoResponse},
+		{504, "", "", chat.TokenNoResponse},
 	} {
-		f.mock.Behave(behavior{
-			Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(row.status, row.code, row.words)},
+		f.mock.SetBehavior(behavior{
+			Handlers: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(row.status, row.code, row.words)},
 		})
 		if _, err := f.Refresh(t.Context(), "the-secret", "t0ken"); FailureOf(err) != row.want {
 			t.Errorf("%+v is failure %d: %v", row, FailureOf(err), err)
@@ -62,8 +62,8 @@ func TestUserInfoFailsAfterARenewal(t *testing.T) {
 	f := start(t, "", Options{})
 	last, _ := f.signIn(t.Context())
 	for status, want := range map[int]chat.TokenFailure{
-		401: chat.TokenRefused, 404: chat.TokenRefused, 410: chat.TokenRefused, 500: chat.TokenRefused,
-		429: chat.TokenUnanswered, 504: chat.TokenUnanswered,
+		401: chat.TokenRejected, 404: chat.TokenRejected, 410: chat.TokenRejected, 500: chat.TokenRejected,
+		429: chat.TokenNoResponse, 504: chat.TokenNoResponse,
 	} {
 		b := at(oidctest.UserInfoPath, oidctest.Refuse(status, "", ""))
 		b.Tokens = claims{"id_token": nil}

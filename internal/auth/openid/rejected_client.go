@@ -21,7 +21,7 @@ func (c *Client) explainClient(err error, secret string) error {
 		return err
 	}
 	// Authentik returns the same error for an unknown redirect URI.
-	cause := ", which may have expired, or does not know the redirect URI " + c.options.Page + ReturnPath
+	cause := ", which may have expired, or does not know the redirect URI " + c.options.Page + RedirectPath
 	switch {
 	case namePrefix.MatchString(secret):
 		cause = ". The secret has a prefix such as NAME=, so save it without that"

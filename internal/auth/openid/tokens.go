@@ -28,7 +28,7 @@ type Proof struct {
 // NewProof generates a PKCE verifier. The code is added once the provider has issued it.
 func NewProof() Proof { return Proof{Verifier: oauth2.GenerateVerifier()} }
 
-// Challenge returns the verifier's PKCE challenge, for Client.Address.
+// Challenge returns the verifier's PKCE challenge, for Client.AuthorizationURL.
 func (p Proof) Challenge() string { return oauth2.S256ChallengeFromVerifier(p.Verifier) }
 
 // JSON encodes the proof for a request.

@@ -61,15 +61,15 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// pacedTransport spaces requests at least minKeyFetchInterval apart. go-oidc refetches the signing keys, one fetch at a
+// throttledTransport spaces requests at least minKeyFetchInterval apart. go-oidc refetches the signing keys, one fetch at a
 // time, for every token that it can't verify, and anyone can send a logout token.
-type pacedTransport struct {
+type throttledTransport struct {
 	next http.RoundTripper
 	mu   sync.Mutex
 	last time.Time
 }
 
-func (t *pacedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *throttledTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	t.mu.Lock()
 	time.Sleep(time.Until(t.last.Add(minKeyFetchInterval)))
 	t.last = time.Now()

@@ -7,9 +7,9 @@ import (
 	"parley/core/chat"
 )
 
-// Gap records that the UserInfo request failed, so that a Person has only the claims from the ID token. Some providers
+// UserInfoFailure records that the UserInfo request failed, so that a Person has only the claims from the ID token. Some providers
 // never allow a client to call UserInfo, so this alone is no reason to reject a user.
-type Gap struct {
+type UserInfoFailure struct {
 	Cause      error
 	MayAdmit   bool   // no admission rule matches, but a claim that a rule needs is missing
 	Unverified string // the email address in the ID token, if any
@@ -21,7 +21,7 @@ const optionalUserInfoTimeout = 4 * time.Second
 // completeClaims adds the claims from UserInfo if they are needed. ofToken is nil if there was no ID token.
 func (c *Client) completeClaims(
 	ctx context.Context, d *discovery, accessToken string, ofToken claimSet,
-) (claimSet, *Gap, error) {
+) (claimSet, *UserInfoFailure, error) {
 	if d.provider.UserInfoEndpoint() == "" || !c.needsUserInfo(ofToken) {
 		return ofToken, nil, nil
 	}
@@ -35,11 +35,11 @@ func (c *Client) completeClaims(
 	if ofToken == nil || CodeOf(err) != chat.ProviderAway {
 		return all, nil, err
 	}
-	return ofToken, &Gap{c.forLog(classifyClaims(err), "", accessToken), mayAdmit, ofToken.text("email")}, nil
+	return ofToken, &UserInfoFailure{c.forLog(classifyClaims(err), "", accessToken), mayAdmit, ofToken.text("email")}, nil
 }
 
 func (c *Client) lacksClaimsForRules(ofToken claimSet) bool {
 	lacksAddress := len(c.provider.Domains) > 0 && (ofToken["email"] == nil || ofToken["email_verified"] == nil)
 	lacksGroups := len(c.provider.Groups) > 0 && ofToken.find(c.groupsClaim()) == nil
-	return (lacksAddress || lacksGroups) && !c.provider.Passes(c.personOf(ofToken).Claims)
+	return (lacksAddress || lacksGroups) && !c.provider.MatchesRules(c.personOf(ofToken).Claims)
 }

@@ -142,7 +142,7 @@ func (r *Record) write(entries []entry, next entry) error {
 	// The server and an operator's command may write at the same time.
 	err := durable.ReplaceShared(r.path, filepath.Base(r.path)+".*", func(draft *os.File) error {
 		_, err := draft.Write(append(text, '\n'))
-		return errors.Join(err, durable.GiveToOwnerOf(filepath.Dir(r.path), draft))
+		return errors.Join(err, durable.ChownToDirOwner(filepath.Dir(r.path), draft))
 	})
 	if err == nil {
 		r.unsaved = nil

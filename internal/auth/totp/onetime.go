@@ -129,8 +129,8 @@ func normaliseCode(typed string) string {
 	}, width.Narrow.String(typed))
 }
 
-// WayOf determines whether the input is a TOTP code or a recovery code, so that one prompt can accept both.
-func WayOf(typed string) chat.Way {
+// MethodOf determines whether the input is a TOTP code or a recovery code, so that one prompt can accept both.
+func MethodOf(typed string) chat.Way {
 	if code := normaliseCode(typed); len(code) == digits && strings.Trim(code, "0123456789") == "" {
 		return chat.ByCode
 	}

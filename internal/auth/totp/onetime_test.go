@@ -16,7 +16,7 @@ func TestStepsOfTheRFC(t *testing.T) {
 	} {
 		for skew := int64(-2); skew <= 2; skew++ {
 			step, ok := Step("12345678901234567890", code, time.Unix(at+30*skew, 0))
-			if ok != (skew*skew <= 1) || (ok && step != uint64(at/30)) || WayOf(code) != chat.ByCode {
+			if ok != (skew*skew <= 1) || (ok && step != uint64(at/30)) || MethodOf(code) != chat.ByCode {
 				t.Errorf("%q, %d steps off: step %d, %v", code, skew, step, ok)
 			}
 		}
@@ -31,7 +31,7 @@ func TestRecoveryCodeAsTyped(t *testing.T) {
 	want, _ := HashRecovery("ABIO-2345-67ZZ-QRST")
 	for typed, same := range map[string]bool{"abio234567zzqrst": true, " A810 2345–67ZZ QRST\n": true,
 		"ABIO-2345-67ZZ-QRSU": false, "ABIO": false, "": false} {
-		if got, ok := HashRecovery(typed); (ok && got == want) != same || WayOf(typed) != chat.ByRecoveryCode {
+		if got, ok := HashRecovery(typed); (ok && got == want) != same || MethodOf(typed) != chat.ByRecoveryCode {
 			t.Errorf("%q: %x, %v", typed, got, ok)
 		}
 	}

@@ -25,8 +25,8 @@ var (
 	errWrongKey = errors.New("it is not encrypted for any key in --identity")
 )
 
-// LacksKey reports whether decryption failed because no key, or the wrong key, was supplied.
-func LacksKey(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, errWrongKey) }
+// IsKeyError reports whether decryption failed because no key, or the wrong key, was supplied.
+func IsKeyError(err error) bool { return errors.Is(err, ErrNoKey) || errors.Is(err, errWrongKey) }
 
 // Identities is a set of age secret keys.
 type Identities []age.Identity

@@ -14,17 +14,17 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// Shortfall summarises the attachments of one backup that are missing or corrupt in the folder. It excludes attachments
+// MissingSummary summarises the attachments of one backup that are missing or corrupt in the folder. It excludes attachments
 // that were already lost when the backup was taken.
-type Shortfall struct {
+type MissingSummary struct {
 	Files, Bytes int64
 	IDs          []chat.FileID
 	Example      string // description of one of the problems
 }
 
-// Lacking returns a Shortfall for each named backup with missing or corrupt attachments. It checks the size and storage
+// CheckAttachments returns a MissingSummary for each named backup with missing or corrupt attachments. It checks the size and storage
 // class of every copy, but reads only those that have changed and those that Recheck selects.
-func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortfall, error) {
+func (d Folder) CheckAttachments(ctx context.Context, names ...string) (map[string]MissingSummary, error) {
 	have, err := d.list(ctx)
 	if err != nil {
 		return nil, err
@@ -34,13 +34,13 @@ func (d Folder) Lacking(ctx context.Context, names ...string) (map[string]Shortf
 	if err != nil {
 		return nil, err
 	}
-	found := map[string]Shortfall{}
+	found := map[string]MissingSummary{}
 	return found, d.forEachReferenced(ctx, names, func(name string, c chat.File) {
 		isCertain, isBad := damaged[c.Key()]
 		if have.has(c) && !isBad {
 			return
 		}
-		s := Shortfall{found[name].Files + 1, found[name].Bytes + c.Size, append(found[name].IDs, c.ID),
+		s := MissingSummary{found[name].Files + 1, found[name].Bytes + c.Size, append(found[name].IDs, c.ID),
 			fmt.Sprintf("file %d is missing", c.ID)}
 		if e, there := have.entries[c.Key()]; e.IsArchived {
 			s.Example = have.name(c.Key()) + " is in an archive storage class"
@@ -104,8 +104,8 @@ func (d Folder) findCorrupt(ctx context.Context, names []string, have folderList
 		return nil, err
 	}
 	if len(r.bad()) > 0 && len(sample) < len(others) {
-		if d.Widening != nil {
-			d.Widening()
+		if d.OnFullCheck != nil {
+			d.OnFullCheck()
 		}
 		err = r.read(ctx, others, false)
 	}
@@ -143,7 +143,7 @@ func (r *copyReader) read(ctx context.Context, copies []chat.File, areSuspect bo
 	defer end()
 	return objstore.ForEach(ctx, copies, func(c chat.File) error {
 		err := r.verify(ctx, c, m)
-		if err != nil && !objstore.IsDamage(err) {
+		if err != nil && !objstore.IsMissingOrCorrupt(err) {
 			return err
 		}
 		r.mu.Lock()
@@ -164,7 +164,7 @@ func (r *copyReader) verify(ctx context.Context, c chat.File, m *progressMeter) 
 	}
 	got, err := checksumOf(ctx, m.reader(raw))
 	if err == nil && !slices.Contains(r.known.byKey[c.Key()], got.CRC) {
-		return ErrDamaged
+		return ErrCorrupt
 	}
 	return err
 }
@@ -175,7 +175,7 @@ func (r *copyReader) bad() keySet {
 	return bad
 }
 
-// findUnusable returns the listed copies of files that Add must replace: those that Lacking has found to be corrupt,
+// findUnusable returns the listed copies of files that Add must replace: those that CheckAttachments has found to be corrupt,
 // and some of those that can never be verified, because a server crashed before it had recorded their checksum.
 func (d Folder) findUnusable(files []chat.File, have folderListing, known *crcTable) keySet {
 	unusable := keySet{}

@@ -16,8 +16,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// Missing is an attachment for which no source had a valid copy.
-type Missing struct {
+// MissingFile is an attachment for which no source had a valid copy.
+type MissingFile struct {
 	chat.File
 	Why string
 
@@ -40,14 +40,14 @@ const copyConcurrency = 4
 // Copy copies each attachment to the target from the first source that has a valid copy. It returns the attachments
 // that no source could supply, sorted by ID, and stops at the first error from the target. what is the label for the
 // progress line.
-func Copy(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]Missing, error) {
+func Copy(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]MissingFile, error) {
 	m, end := startMeter(ctx, what, files)
 	defer end()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var workers sync.WaitGroup
 	var next atomic.Int64
-	missing := make([][]Missing, copyConcurrency)
+	missing := make([][]MissingFile, copyConcurrency)
 	for w := range copyConcurrency {
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(files)) && ctx.Err() == nil; i = next.Add(1) - 1 {
@@ -67,8 +67,8 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 	return sortByID(slices.Concat(missing...)), context.Cause(ctx)
 }
 
-func sortByID(list []Missing) []Missing {
-	slices.SortFunc(list, func(a, b Missing) int { return cmp.Compare(a.ID, b.ID) })
+func sortByID(list []MissingFile) []MissingFile {
+	slices.SortFunc(list, func(a, b MissingFile) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
@@ -78,7 +78,7 @@ func sortByID(list []Missing) []Missing {
 func Stream(
 	ctx context.Context, files []chat.File, from Sources, scratch string,
 	write func(open func(chat.File) (io.ReadCloser, error)) error,
-) (missing []Missing, err error) {
+) (missing []MissingFile, err error) {
 	m, end := startMeter(ctx, "writing the files", files)
 	defer end()
 	err = write(func(f chat.File) (io.ReadCloser, error) {
@@ -88,7 +88,7 @@ func Stream(
 			return err
 		})
 		if why != "" {
-			missing = append(missing, Missing{File: f, Why: why})
+			missing = append(missing, MissingFile{File: f, Why: why})
 		}
 		if why != "" || err != nil {
 			return nil, err

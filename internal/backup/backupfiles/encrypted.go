@@ -161,22 +161,22 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 		if !strings.HasSuffix(e.Name, ".backup") {
 			continue
 		}
-		err = d.WithStart(ctx, e.Name, func(start []byte, all io.Reader) (err error) {
+		err = d.OpenWithHeader(ctx, e.Name, func(start []byte, all io.Reader) (err error) {
 			if backupcrypt.IsEncrypted(start) {
 				_, err = keys.Decrypt(all)
 			}
 			return err
 		})
-		if !backupcrypt.LacksKey(err) {
+		if !backupcrypt.IsKeyError(err) {
 			return nil
 		}
 	}
 	return err
 }
 
-// EncryptedInFolder is like InFolder, but for encrypted copies. It looks them up by attachment ID, because computing
+// EncryptedFolderSource is like FolderSource, but for encrypted copies. It looks them up by attachment ID, because computing
 // the full name would require knowing all the recipients.
-func EncryptedInFolder(name string, p objstore.Store, folder string, keys backupcrypt.Identities) Source {
+func EncryptedFolderSource(name string, p objstore.Store, folder string, keys backupcrypt.Identities) Source {
 	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
 		names: map[chat.FileID][]string{}}
 	return Source{name, s.get}
@@ -239,7 +239,7 @@ func (s *encryptedSource) get(ctx context.Context, f chat.File) (io.ReadCloser, 
 				return s.open(ctx, name)
 			}
 		}
-		if i == 0 || backupcrypt.LacksKey(why) {
+		if i == 0 || backupcrypt.IsKeyError(why) {
 			why = err
 		}
 	}

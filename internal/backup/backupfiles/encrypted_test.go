@@ -37,7 +37,7 @@ func (m memory) decryptable(keys backupcrypt.Identities) string {
 	var ids []chat.FileID
 	for _, f := range filesOf(1, 2, 3, 4, 5) {
 		if missing, _ := Copy(
-			context.Background(), "", []chat.File{f}, Sources{EncryptedInFolder("", m, FolderName, keys)}, Discard,
+			context.Background(), "", []chat.File{f}, Sources{EncryptedFolderSource("", m, FolderName, keys)}, Discard,
 		); missing == nil {
 			ids = append(ids, f.ID)
 		}
@@ -90,7 +90,7 @@ func TestDamageIsFoundWithoutTheKey(t *testing.T) {
 	m.files[a.encryptedName(1)][190]++
 	delete(m.files, a.encryptedName(2))
 	for _, want := range []int64{2, 0} {
-		if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"].Files != want {
+		if lacking, err := a.CheckAttachments(t.Context(), "a-1.backup"); err != nil || lacking["a-1.backup"].Files != want {
 			t.Errorf("lacking: %v, %v; want %d", lacking, err, want)
 		}
 		mustBackUp(t, a, "2", 1, 2, 3)
@@ -108,7 +108,7 @@ func TestRewrittenCopyIsUnverified(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.files[a.encryptedName(1)][190]++
-	lacking, err := a.Lacking(t.Context(), "a-1.backup")
+	lacking, err := a.CheckAttachments(t.Context(), "a-1.backup")
 	if s := lacking["a-1.backup"]; err != nil || s.Files != 1 || !strings.Contains(s.Example, "cannot be verified") {
 		t.Errorf("lacking: %v, %v; want one unverified copy", lacking, err)
 	}

@@ -50,13 +50,13 @@ type Folder struct {
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
 	Fits func(size int64) bool
-	// Recheck selects the copies that Lacking reads to detect decay, and those that Add replaces among the encrypted
+	// Recheck selects the copies that CheckAttachments reads to detect decay, and those that Add replaces among the encrypted
 	// copies whose checksum is unknown. If it is nil, it selects none.
 	Recheck func([]chat.File) []chat.File
-	// Versions is what earlier calls of Lacking have found. It may be nil.
+	// Versions is what earlier calls of CheckAttachments have found. It may be nil.
 	Versions *Versions
-	// Widening is called before Lacking reads all copies, because a selected one was damaged. It may be nil.
-	Widening func()
+	// OnFullCheck is called before CheckAttachments reads all copies, because a selected one was damaged. It may be nil.
+	OnFullCheck func()
 	// Removed reports whether the server that wrote a claim or notice was removed from the cluster. It may be nil.
 	Removed func(note string) bool
 
@@ -76,8 +76,8 @@ func attachmentPath(folder string, key chat.FileKey) string {
 	return path.Join(folder, fmt.Sprintf("%02x", uint8(key.ID)), key.String())
 }
 
-// InFolder returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
-func InFolder(name string, p objstore.Store, folder string) Source {
+// FolderSource returns a Source that reads from a folder of p, which is either FolderName or a server's attachment folder.
+func FolderSource(name string, p objstore.Store, folder string) Source {
 	return Source{name, func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 		return p.Get(ctx, attachmentPath(folder, f.Key()))
 	}}
@@ -87,7 +87,7 @@ func InFolder(name string, p objstore.Store, folder string) Source {
 // with references to them. It returns the attachments that it could not copy.
 func (d Folder) Add(
 	ctx context.Context, name string, files []chat.File, from Sources, publish func() error,
-) ([]Missing, error) {
+) ([]MissingFile, error) {
 	keys := keySet{}
 	for _, f := range files {
 		c := d.storedForm(f)
@@ -124,7 +124,7 @@ func (d Folder) Add(
 }
 
 // copyMissing performs step 3 of Add. For an encrypted backup, it also writes the manifest.
-func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File, from Sources) ([]Missing, error) {
+func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File, from Sources) ([]MissingFile, error) {
 	if known, isCovered := d.baseCovers(ctx, files); isCovered {
 		if d.Recipients == nil {
 			return nil, nil
@@ -145,7 +145,7 @@ func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File,
 		return have.has(c) && !decayed[c.Key()]
 	})
 	if d.Recipients != nil { // an unencrypted backup may hold the only remaining copy
-		from = append(slices.Clip(from), InFolder(FolderName, d.Store, FolderName))
+		from = append(slices.Clip(from), FolderSource(FolderName, d.Store, FolderName))
 	}
 	missing, err := d.copyWhatFits(ctx, wanted, from, known)
 	if err == nil && d.Recipients != nil {
@@ -156,16 +156,16 @@ func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File,
 
 func (d Folder) copyWhatFits(
 	ctx context.Context, wanted []chat.File, from Sources, known *crcTable,
-) ([]Missing, error) {
+) ([]MissingFile, error) {
 	var mu sync.Mutex
-	var large []Missing
+	var large []MissingFile
 	fits := func(f chat.File, before int64) bool {
 		if d.Fits == nil || d.Fits(before+f.Size) {
 			return true
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		large = append(large, Missing{File: f, Why: "the backup disk does not have enough space for it"})
+		large = append(large, MissingFile{File: f, Why: "the backup disk does not have enough space for it"})
 		return false
 	}
 	var fitting []chat.File
@@ -250,20 +250,20 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	return nil
 }
 
-// UnreadError means that Sweep has kept copies, because it cannot tell which ones a backup needs.
-type UnreadError struct {
+// UnreadableBackupError means that Sweep has kept copies, because it cannot tell which ones a backup needs.
+type UnreadableBackupError struct {
 	Backup string
 	Err    error
 }
 
-func (e *UnreadError) Error() string {
+func (e *UnreadableBackupError) Error() string {
 	return fmt.Sprintf("%s may need them, and cannot be read: %v. Repair or delete that backup", e.Backup, e.Err)
 }
 
-func (e *UnreadError) Unwrap() error { return e.Err }
+func (e *UnreadableBackupError) Unwrap() error { return e.Err }
 
 // keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
-// the ones it reads to that set. unread is an UnreadError if the references of a backup are unknown.
+// the ones it reads to that set. unread is an UnreadableBackupError if the references of a backup are unknown.
 func (d Folder) keepReferenced(
 	ctx context.Context, doomed keySet, have folderListing, read map[objstore.Entry]bool,
 ) (unread, err error) {
@@ -284,9 +284,9 @@ func (d Folder) keepReferenced(
 			case errors.Is(err, fs.ErrNotExist):
 				again = true // the backup may have been renamed
 			case errors.Is(err, ErrNoManifest):
-				unread = cmp.Or[error](unread, &UnreadError{e.Name, err})
+				unread = cmp.Or[error](unread, &UnreadableBackupError{e.Name, err})
 			case errors.Is(err, objstore.ErrArchived): // this takes precedence, because it may need unencrypted copies
-				unread = &UnreadError{e.Name, objstore.ErrArchived}
+				unread = &UnreadableBackupError{e.Name, objstore.ErrArchived}
 			case err != nil:
 				return nil, fmt.Errorf("find the files that %s needs: %w", e.Name, err)
 			}
@@ -333,7 +333,7 @@ func (l folderListing) has(f chat.File) bool {
 // add records a finished or unfinished copy.
 func (l folderListing) add(folder, name string, e objstore.Entry) {
 	whole := path.Join(folder, name)
-	if final, isDraft := objstore.Draft(name); isDraft {
+	if final, isDraft := objstore.ParseTempName(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
 			l.drafts[key] = append(l.drafts[key], whole)
 		}

@@ -103,7 +103,7 @@ func (m memory) Remove(_ context.Context, name string) error {
 }
 
 // backUp makes a scheduled backup that has a list and no rows.
-func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]Missing, error) {
+func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]MissingFile, error) {
 	var text bytes.Buffer
 	b := backup.Backup{FileRows: backup.FileRows{Files: filesOf(ids...)}}
 	if _, err := b.WriteWithFiles(&text, nil); err != nil {
@@ -284,13 +284,13 @@ func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	mustBackUp(t, a, "1", 1, 2)
 	m.files[attachmentPath(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, attachmentPath(FolderName, filesOf(2)[0].Key()))
-	if lacking, err := a.Lacking(t.Context(), "a-1.backup"); err != nil ||
-		!reflect.DeepEqual(lacking["a-1.backup"], Shortfall{2, Bytes(filesOf(1, 2)), []chat.FileID{1, 2}, "file 2 is missing"}) {
+	if lacking, err := a.CheckAttachments(t.Context(), "a-1.backup"); err != nil ||
+		!reflect.DeepEqual(lacking["a-1.backup"], MissingSummary{2, Bytes(filesOf(1, 2)), []chat.FileID{1, 2}, "file 2 is missing"}) {
 		t.Errorf("lacking: %v %v", lacking, err)
 	}
 	mustBackUp(t, a, "2", 1, 2)
 	m.mustBeWhole(t, "after the next backup")
-	if lacking, err := a.Lacking(t.Context(), "a-2.backup"); err != nil || len(lacking) > 0 {
+	if lacking, err := a.CheckAttachments(t.Context(), "a-2.backup"); err != nil || len(lacking) > 0 {
 		t.Errorf("after the next backup, lacking: %v %v", lacking, err)
 	}
 	a.Fits = func(size int64) bool { return size <= filesOf(3)[0].Size }
@@ -327,7 +327,7 @@ func TestWrongCopiesAreSkipped(t *testing.T) {
 // A machine that is silent costs a few waits, and not one for each file.
 func TestSilentSourceIsLeftAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		silent := Remote("n2", func(ctx context.Context, _ chat.File) (io.ReadCloser, error) {
+		silent := RemoteSource("n2", func(ctx context.Context, _ chat.File) (io.ReadCloser, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		})

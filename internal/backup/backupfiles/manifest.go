@@ -64,11 +64,11 @@ func (c *Checksum) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Compare reads r to EOF and returns ErrDamaged if its size or CRC differs from c.
+// Compare reads r to EOF and returns ErrCorrupt if its size or CRC differs from c.
 func (c *Checksum) Compare(ctx context.Context, r io.Reader) error {
 	got, err := checksumOf(ctx, r)
 	if err == nil && (got.Size != c.Size || got.CRC != c.CRC) {
-		return ErrDamaged
+		return ErrCorrupt
 	}
 	return err
 }
@@ -86,7 +86,7 @@ func checksumOf(ctx context.Context, r io.Reader) (c Checksum, err error) {
 
 // Errors from verifying an encrypted backup.
 var (
-	ErrDamaged    = errors.New("it is corrupt: its checksum does not match")
+	ErrCorrupt    = errors.New("it is corrupt: its checksum does not match")
 	ErrNoManifest = errors.New("it is encrypted, and the " + ManifestSuffix +
 		" file next to it is missing, is corrupt or belongs to another backup")
 )
@@ -123,8 +123,8 @@ func (d Folder) readManifest(ctx context.Context, name string) (*Manifest, error
 	return decodeManifest(data)
 }
 
-// WithStart opens a backup and calls use with its first bytes and a reader of its entire contents.
-func (d Folder) WithStart(ctx context.Context, name string, use func(start []byte, all io.Reader) error) error {
+// OpenWithHeader opens a backup and calls use with its first bytes and a reader of its entire contents.
+func (d Folder) OpenWithHeader(ctx context.Context, name string, use func(start []byte, all io.Reader) error) error {
 	raw, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (d Folder) WithStart(ctx context.Context, name string, use func(start []byt
 
 // IsEncrypted reports whether the named backup is encrypted.
 func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err error) {
-	err = d.WithStart(ctx, name, func(start []byte, _ io.Reader) error {
+	err = d.OpenWithHeader(ctx, name, func(start []byte, _ io.Reader) error {
 		is = backupcrypt.IsEncrypted(start)
 		return nil
 	})
@@ -149,7 +149,7 @@ func (d Folder) IsEncrypted(ctx context.Context, name string) (is bool, err erro
 
 // withManifest opens a backup and calls use with its manifest, which is nil if the backup is not encrypted.
 func (d Folder) withManifest(ctx context.Context, name string, use func(m *Manifest, all io.Reader) error) error {
-	return d.WithStart(ctx, name, func(start []byte, all io.Reader) error {
+	return d.OpenWithHeader(ctx, name, func(start []byte, all io.Reader) error {
 		if !backupcrypt.IsEncrypted(start) {
 			return use(nil, all)
 		}

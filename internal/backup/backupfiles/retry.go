@@ -15,8 +15,8 @@ import (
 var retryPauses = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second}
 
 // CopyWithRetries is like Copy, but tries again to copy the attachments whose sources had a temporary failure.
-func CopyWithRetries(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]Missing, error) {
-	var lost []Missing
+func CopyWithRetries(ctx context.Context, what string, files []chat.File, from Sources, to Target) ([]MissingFile, error) {
+	var lost []MissingFile
 	idleRounds := 0
 	for round := 0; ; round++ {
 		missing, err := Copy(context.WithValue(ctx, roundKey{}, time.Now()), what, files, from, to)

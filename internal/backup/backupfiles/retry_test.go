@@ -34,7 +34,7 @@ func TestCopyWithRetries(t *testing.T) {
 				files = append(files, chat.File{ID: id + 1, Size: 1, Sum: sha256.Sum256([]byte("x"))})
 			}
 			start := time.Now()
-			source := Remote("the bucket", func(_ context.Context, f chat.File) (io.ReadCloser, error) {
+			source := RemoteSource("the bucket", func(_ context.Context, f chat.File) (io.ReadCloser, error) {
 				return io.NopCloser(strings.NewReader("x")), c.failure(f, time.Since(start))
 			})
 			missing, err := CopyWithRetries(t.Context(), "", files, Sources{source}, Discard)

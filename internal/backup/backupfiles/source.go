@@ -30,8 +30,8 @@ type Source struct {
 // Sources is a list of sources, which are tried in order.
 type Sources []Source
 
-// InBackup returns a Source for the attachments embedded in a backup.
-func InBackup(name string, b *backup.Backup) Source {
+// BackupSource returns a Source for the attachments embedded in a backup.
+func BackupSource(name string, b *backup.Backup) Source {
 	return Source{name, func(_ context.Context, f chat.File) (io.ReadCloser, error) {
 		r, err := b.OpenFile(f)
 		// Use a large buffer, because age decrypts a whole chunk for every read.
@@ -39,7 +39,7 @@ func InBackup(name string, b *backup.Backup) Source {
 	}}
 }
 
-// NoCopy is the Missing.Why value when every source responded and none has the attachment.
+// NoCopy is the MissingFile.Why value when every source responded and none has the attachment.
 const NoCopy = "no copy was found"
 
 // readFirstValid calls use with the copy from each source in turn, until one is valid. If none is, why describes the
@@ -55,7 +55,7 @@ func (sources Sources) readFirstValid(
 // tryEach implements readFirstValid. The failure's Why is empty if a copy is valid.
 func (sources Sources) tryEach(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
-) (failure Missing, err error) {
+) (failure MissingFile, err error) {
 	var faults []string
 	for _, s := range sources {
 		raw, fault := s.Get(ctx, f)
@@ -64,11 +64,11 @@ func (sources Sources) tryEach(
 			err := use(raw, r)
 			_ = raw.Close() // opened read-only
 			if fault = r.sourceErr; fault == nil {
-				return Missing{}, err
+				return MissingFile{}, err
 			}
 		}
 		if ctx.Err() != nil {
-			return Missing{}, context.Cause(ctx)
+			return MissingFile{}, context.Cause(ctx)
 		}
 		if !errors.Is(fault, fs.ErrNotExist) {
 			faults = append(faults, s.Name+": "+fault.Error())
@@ -143,9 +143,9 @@ const (
 	remoteBackoff = time.Minute
 )
 
-// Remote returns a Source on another machine. It adds an idle timeout and a circuit breaker, so that an unreachable
+// RemoteSource returns a Source on another machine. It adds an idle timeout and a circuit breaker, so that an unreachable
 // machine doesn't cost one timeout per attachment.
-func Remote(name string, get func(context.Context, chat.File) (io.ReadCloser, error)) Source {
+func RemoteSource(name string, get func(context.Context, chat.File) (io.ReadCloser, error)) Source {
 	return Source{name, (&remoteSource{get: get}).open}
 }
 

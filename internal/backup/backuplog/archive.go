@@ -26,8 +26,8 @@ type Archive struct {
 	ctx     context.Context
 	dest    objstore.Store
 	keys    backupcrypt.Identities
-	surveys []*Survey
-	points  map[chainIndex]Point // the results of pointAt
+	surveys []*FolderSummary
+	points  map[chainIndex]RestorePoint // the results of pointAt
 }
 
 type chainIndex struct {
@@ -39,9 +39,9 @@ type chainIndex struct {
 func OpenArchive(
 	ctx context.Context, p objstore.Store, keys backupcrypt.Identities, servers []ServerID, backups []Backup,
 ) (*Archive, error) {
-	a := &Archive{ctx: ctx, dest: p, keys: keys, points: map[chainIndex]Point{}}
+	a := &Archive{ctx: ctx, dest: p, keys: keys, points: map[chainIndex]RestorePoint{}}
 	for _, server := range servers {
-		s, err := TakeSurvey(ctx, p, server, Head{})
+		s, err := SummarizeFolder(ctx, p, server, Head{})
 		if err != nil {
 			return nil, err
 		}
@@ -63,15 +63,15 @@ func (e *SegmentError) Error() string { return "segment " + e.Path + ": " + e.Er
 
 func (e *SegmentError) Unwrap() error { return e.Err }
 
-// located is a segment in a chain.
-type located struct {
+// chainSegment is a segment in a chain.
+type chainSegment struct {
 	listedSegment
 	path string
 }
 
 // segmentsOf lists the segments of t that end after a log index and contain an entry captured at date or later.
-func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date int64) iter.Seq2[located, error] {
-	return func(yield func(located, error) bool) {
+func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date int64) iter.Seq2[chainSegment, error] {
+	return func(yield func(chainSegment, error) bool) {
 		for _, st := range t.spans {
 			if st.To.Index <= after || st.Date < date {
 				continue
@@ -82,11 +82,11 @@ func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date i
 				err = fmt.Errorf("the segments up to index %d have just been deleted", start.Index)
 			}
 			if err != nil {
-				yield(located{}, err)
+				yield(chainSegment{}, err)
 				return
 			}
 			for _, n := range segments {
-				if n.To.Index > after && n.Date >= date && !yield(located{n, t.Server.path(st.Subfolder, n.String())}, nil) {
+				if n.To.Index > after && n.Date >= date && !yield(chainSegment{n, t.Server.path(st.Subfolder, n.String())}, nil) {
 					return
 				}
 			}
@@ -108,7 +108,7 @@ func (l subfolderListing) segmentsIn(st Span) (found []listedSegment, start Link
 	return found, start
 }
 
-func (a *Archive) read(ctx context.Context, l located) (s *segment, err error) {
+func (a *Archive) read(ctx context.Context, l chainSegment) (s *segment, err error) {
 	defer func() {
 		if err != nil {
 			err = &SegmentError{l.path, l.From.Index, l.To.Index, err}
@@ -126,18 +126,20 @@ func (a *Archive) read(ctx context.Context, l located) (s *segment, err error) {
 	return decodeSegment(data.Bytes(), l.segmentName, a.keys)
 }
 
-func pointOf(e *logtap.Entry) Point { return Point{logtap.LinkOf(e.Index, e.Chain), e.Date} }
+func pointOf(e *logtap.Entry) RestorePoint {
+	return RestorePoint{logtap.LinkOf(e.Index, e.Chain), e.Date}
+}
 
-func (a *Archive) pointAt(t *Chain, index uint64) (Point, error) {
+func (a *Archive) pointAt(t *Chain, index uint64) (RestorePoint, error) {
 	if p, isKnown := a.points[chainIndex{t, index}]; isKnown {
 		return p, nil
 	} else if index == t.End.Index {
 		return t.End, nil
 	} else if index == t.Start.Index {
-		return Point{Link: t.Start}, nil // only a full backup knows its date
+		return RestorePoint{Link: t.Start}, nil // only a full backup knows its date
 	}
 	for l, err := range a.segmentsOf(a.ctx, t, index-1, 0) {
-		p := Point{l.To, l.Date}
+		p := RestorePoint{l.To, l.Date}
 		if err == nil && index != l.To.Index {
 			var s *segment
 			if s, err = a.read(a.ctx, l); err == nil {
@@ -149,17 +151,17 @@ func (a *Archive) pointAt(t *Chain, index uint64) (Point, error) {
 		}
 		return p, err
 	}
-	return Point{}, ErrOutOfRange
+	return RestorePoint{}, ErrOutOfRange
 }
 
-func (a *Archive) cutAt(t *Chain, base Point, date int64) (Point, error) {
+func (a *Archive) cutAt(t *Chain, base RestorePoint, date int64) (RestorePoint, error) {
 	for l, err := range a.segmentsOf(a.ctx, t, base.Index, date+1) {
 		if err != nil {
-			return Point{}, err
+			return RestorePoint{}, err
 		}
 		s, err := a.read(a.ctx, l)
 		if err != nil {
-			return Point{}, err
+			return RestorePoint{}, err
 		}
 		i := slices.IndexFunc(s.Entries, func(e logtap.Entry) bool { return uint64(e.Index) > base.Index && e.Date > date })
 		if i < 0 {
@@ -181,7 +183,7 @@ const (
 )
 
 // fetch downloads the segments of a route in parallel, and calls use with each in log order.
-func (a *Archive) fetch(route Route, use func(*segment) error) error {
+func (a *Archive) fetch(route RestorePath, use func(*segment) error) error {
 	type download struct {
 		done    chan struct{}
 		slots   int

@@ -56,7 +56,7 @@ func BenchmarkMemoryBySegments(b *testing.B) {
 			dest := r.store(b, segments)
 			for b.Loop() {
 				before := liveHeapMiB()
-				survey, err := TakeSurvey(b.Context(), dest, testServer, Head{})
+				survey, err := SummarizeFolder(b.Context(), dest, testServer, Head{})
 				must(b, err)
 				b.ReportMetric(max(liveHeapMiB()-before, 0), "survey-MiB")
 				runtime.KeepAlive(survey)

@@ -15,11 +15,11 @@ type Checker struct {
 	shipper *Shipper
 	store   objstore.Store
 
-	damage map[Subfolder][]Damage
+	damage map[Subfolder][]DamagedObject
 }
 
-// Damage is an object that a restore could not use.
-type Damage struct {
+// DamagedObject is an object that a restore could not use.
+type DamagedObject struct {
 	Path      string // relative to the backup location
 	Why       string
 	Index     uint64 // a full backup at this log index makes the object unnecessary for later points
@@ -28,12 +28,12 @@ type Damage struct {
 	Since time.Time
 }
 
-// Reread selects the objects that a check reads, besides those that a listing shows to have changed.
-type Reread uint8
+// RereadMode selects the objects that a check reads, besides those that a listing shows to have changed.
+type RereadMode uint8
 
 // The values of Reread.
 const (
-	RereadNothing Reread = iota
+	RereadNothing RereadMode = iota
 	RereadSample
 	RereadSegments
 	RereadAll
@@ -47,20 +47,20 @@ const (
 	maxSampleBytes = 8 << 20
 )
 
-// Check describes one pass over a server's objects.
-type Check struct {
+// CheckOptions describes one pass over a server's objects.
+type CheckOptions struct {
 	Head           Head
 	Oldest, Latest uint64 // the log indexes of the server's full backups
-	Reread         Reread
+	Reread         RereadMode
 }
 
 // NewChecker returns a Checker for the objects that s has uploaded to store.
 func (s *Shipper) NewChecker(store objstore.Store) *Checker {
-	return &Checker{shipper: s, store: store, damage: map[Subfolder][]Damage{}}
+	return &Checker{shipper: s, store: store, damage: map[Subfolder][]DamagedObject{}}
 }
 
-// Damage returns the damaged objects that are needed for the points after a log index, in log order.
-func (c *Checker) Damage(after uint64) (list []Damage) {
+// DamagedObjects returns the damaged objects that are needed for the points after a log index, in log order.
+func (c *Checker) DamagedObjects(after uint64) (list []DamagedObject) {
 	for _, found := range c.damage {
 		for _, d := range found {
 			if d.Index > after {
@@ -68,12 +68,14 @@ func (c *Checker) Damage(after uint64) (list []Damage) {
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b Damage) int { return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(list, func(a, b DamagedObject) int {
+		return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Path, b.Path))
+	})
 	return list
 }
 
-// HasDoubts reports whether an upload since the last check needs to be looked at.
-func (c *Checker) HasDoubts() bool {
+// NeedsCheck reports whether an upload since the last check needs to be looked at.
+func (c *Checker) NeedsCheck() bool {
 	st := c.shipper.snapshot()
 	return st.doubts != st.settledDoubts
 }
@@ -89,9 +91,9 @@ func (c *Checker) settleDoubts(doubts int) {
 }
 
 // CheckRecent checks the objects that follow the latest full backup.
-func (c *Checker) CheckRecent(ctx context.Context, check Check) error {
+func (c *Checker) CheckRecent(ctx context.Context, check CheckOptions) error {
 	doubts := c.shipper.snapshot().doubts
-	p := &pass{Checker: c, Check: check, after: check.Latest}
+	p := &checkPass{Checker: c, CheckOptions: check, after: check.Latest}
 	for _, in := range c.shipper.receipts.subfolders(c.store) {
 		if c.shipper.receipts.highest(c.store, in) <= check.Latest {
 			continue
@@ -104,11 +106,11 @@ func (c *Checker) CheckRecent(ctx context.Context, check Check) error {
 	return nil
 }
 
-// Survey is like TakeSurvey, but also checks all objects, with the same listings. If hasSampleFailed is true, the
+// CheckAll is like SummarizeFolder, but also checks all objects, with the same listings. If hasSampleFailed is true, the
 // caller should repeat it with RereadAll.
-func (c *Checker) Survey(ctx context.Context, check Check) (s *Survey, hasSampleFailed bool, err error) {
+func (c *Checker) CheckAll(ctx context.Context, check CheckOptions) (s *FolderSummary, hasSampleFailed bool, err error) {
 	doubts := c.shipper.snapshot().doubts
-	p := &pass{Checker: c, Check: check, after: check.Oldest}
+	p := &checkPass{Checker: c, CheckOptions: check, after: check.Oldest}
 	unlisted := c.shipper.receipts.subfolders(c.store)
 	s, err = takeSurvey(ctx, c.store, c.shipper.server, check.Head, func(in Subfolder) (subfolderListing, error) {
 		unlisted = slices.DeleteFunc(unlisted, func(other Subfolder) bool { return other == in })
@@ -131,8 +133,8 @@ func (c *Checker) Survey(ctx context.Context, check Check) (s *Survey, hasSample
 	return s, hasSampleFailed, nil
 }
 
-// Expect voids the receipts for the objects that a Pruning is about to delete.
-func (c *Checker) Expect(p Pruning, s *Survey) {
+// ExpectPruning voids the receipts for the objects that a PrunePlan is about to delete.
+func (c *Checker) ExpectPruning(p PrunePlan, s *FolderSummary) {
 	for _, r := range s.Subfolders {
 		if floor, has := p.floors[r.Subfolder]; has && r.Lowest <= floor {
 			c.shipper.receipts.add(c.store, r.Subfolder, receipt{Pruned: floor})

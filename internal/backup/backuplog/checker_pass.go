@@ -16,10 +16,10 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// pass is one check in progress.
-type pass struct {
+// checkPass is one check in progress.
+type checkPass struct {
 	*Checker
-	Check
+	CheckOptions
 	after uint64 // it reads only the objects that are needed for points after this log index
 
 	sample []*object // a uniform selection of the objects that look intact
@@ -35,7 +35,7 @@ type object struct {
 }
 
 // list lists a subfolder and checks its objects.
-func (p *pass) list(ctx context.Context, in Subfolder) (subfolderListing, error) {
+func (p *checkPass) list(ctx context.Context, in Subfolder) (subfolderListing, error) {
 	// Load the receipts first, so that each belongs to an upload that the listing must show.
 	byName, pruned := p.shipper.receipts.load(p.store, in)
 	l, err := listSubfolder(ctx, p.store, p.shipper.server, in)
@@ -62,7 +62,7 @@ func (p *pass) list(ctx context.Context, in Subfolder) (subfolderListing, error)
 
 // match pairs receipts with listed objects, in log order. An object without a receipt gets one, unless the uploader may
 // be about to write it.
-func (p *pass) match(in Subfolder, byName map[string]receipt, pruned uint64, l subfolderListing) (objects []*object) {
+func (p *checkPass) match(in Subfolder, byName map[string]receipt, pruned uint64, l subfolderListing) (objects []*object) {
 	abandoned := l.abandoned()
 	for _, e := range l.entries {
 		r, hasReceipt := byName[e.Name]
@@ -101,7 +101,7 @@ func (o *object) listingProblem() string {
 }
 
 // mustRead decides whether to read an object now. Otherwise it may add the object to the sample.
-func (p *pass) mustRead(o *object) bool {
+func (p *checkPass) mustRead(o *object) bool {
 	if o.listingProblem() != "" || o.index() <= p.after {
 		return false
 	}
@@ -127,7 +127,7 @@ func (p *pass) mustRead(o *object) bool {
 	return false
 }
 
-func (p *pass) readSample(ctx context.Context) (hasFailed bool, err error) {
+func (p *checkPass) readSample(ctx context.Context) (hasFailed bool, err error) {
 	rand.Shuffle(len(p.sample), func(i, j int) { p.sample[i], p.sample[j] = p.sample[j], p.sample[i] })
 	left := int64(maxSampleBytes)
 	var chosen []*object
@@ -146,12 +146,12 @@ func (p *pass) readSample(ctx context.Context) (hasFailed bool, err error) {
 	return hasFailed, err
 }
 
-func (p *pass) readAll(ctx context.Context, objects []*object) error {
+func (p *checkPass) readAll(ctx context.Context, objects []*object) error {
 	return objstore.ForEach(ctx, objects, func(o *object) error { return p.read(ctx, o) })
 }
 
 // read updates an object's receipt with what the location returns.
-func (p *pass) read(ctx context.Context, o *object) error {
+func (p *checkPass) read(ctx context.Context, o *object) error {
 	name, isSegment := parseSegmentName(o.Name)
 	var data bytes.Buffer
 	contents := io.Discard
@@ -159,7 +159,7 @@ func (p *pass) read(ctx context.Context, o *object) error {
 		contents = &data
 	}
 	sum, err := readMD5(ctx, p.store, p.shipper.server.path(o.in, o.Name), contents)
-	if err != nil && !objstore.IsDamage(err) {
+	if err != nil && !objstore.IsMissingOrCorrupt(err) {
 		return err
 	}
 	isIntact := sum == o.MD5
@@ -188,7 +188,7 @@ func (p *pass) read(ctx context.Context, o *object) error {
 }
 
 // save stores the edited receipts of objects in one subfolder.
-func (p *pass) save(objects []*object) {
+func (p *checkPass) save(objects []*object) {
 	var edited []receipt
 	for _, o := range objects {
 		if o.isEdited {
@@ -202,10 +202,10 @@ func (p *pass) save(objects []*object) {
 }
 
 // findDamage returns the damage among objects that are in log order.
-func (p *pass) findDamage(objects []*object) (found []Damage) {
+func (p *checkPass) findDamage(objects []*object) (found []DamagedObject) {
 	var previous time.Time // the date of the last segment
 	for _, o := range objects {
-		d := Damage{Path: p.shipper.server.path(o.in, o.Name), Why: cmp.Or(o.listingProblem(), o.Damage), Index: o.index()}
+		d := DamagedObject{Path: p.shipper.server.path(o.in, o.Name), Why: cmp.Or(o.listingProblem(), o.Damage), Index: o.index()}
 		if n, isSegment := parseSegmentName(o.Name); isSegment {
 			d.IsSegment = true
 			d.Since = previous

@@ -214,10 +214,10 @@ func TestSegmentsWithoutReceiptsAreChecked(t *testing.T) {
 		f.dest.objects[names[1]][100] ^= 1
 		head, _ := f.Head()
 		checker := f.NewChecker(f.dest)
-		_, _, err := checker.Survey(t.Context(), Check{Head: head})
+		_, _, err := checker.CheckAll(t.Context(), CheckOptions{Head: head})
 		delete(f.dest.objects, names[2])
-		err = errors.Join(err, checker.CheckRecent(t.Context(), Check{Head: head}))
-		if d := checker.Damage(0); err != nil || len(d) != 2 || d[0].Why != "is corrupt" || d[1].Why != "is missing" {
+		err = errors.Join(err, checker.CheckRecent(t.Context(), CheckOptions{Head: head}))
+		if d := checker.DamagedObjects(0); err != nil || len(d) != 2 || d[0].Why != "is corrupt" || d[1].Why != "is missing" {
 			t.Errorf("the damage is %+v: %v", d, err)
 		}
 	})

@@ -13,27 +13,27 @@ import (
 type Catalog struct {
 	Backups []Backup
 	Chains  []*Chain // highest end first
-	finder  finder
+	finder  segmentSearcher
 }
 
-// finder looks inside segments.
-type finder interface {
+// segmentSearcher looks inside segments.
+type segmentSearcher interface {
 	// pointAt returns the entry of t at a log index in its range.
-	pointAt(t *Chain, index uint64) (Point, error)
+	pointAt(t *Chain, index uint64) (RestorePoint, error)
 	// cutAt returns the entry of t before the first one after base that was captured later than date.
-	cutAt(t *Chain, base Point, date int64) (Point, error)
+	cutAt(t *Chain, base RestorePoint, date int64) (RestorePoint, error)
 }
 
-// Point is a state that can be restored: the one after an entry.
-type Point struct {
+// RestorePoint is a state that can be restored: the one after an entry.
+type RestorePoint struct {
 	Link
 	Date int64 // when the entry was captured or the full backup was taken, in Unix milliseconds
 }
 
 // Time returns p.Date.
-func (p Point) Time() time.Time { return time.UnixMilli(p.Date).UTC() }
+func (p RestorePoint) Time() time.Time { return time.UnixMilli(p.Date).UTC() }
 
-func (p Point) String() string {
+func (p RestorePoint) String() string {
 	return fmt.Sprintf("index %d (%s)", p.Index, p.Time().Format(time.RFC3339))
 }
 
@@ -41,7 +41,7 @@ func (p Point) String() string {
 type Backup struct {
 	Name   string
 	Server ServerID
-	Point
+	RestorePoint
 	IsAbandoned bool // it was renamed after a rollback
 }
 
@@ -50,7 +50,7 @@ type Chain struct {
 	ID          string // normally the series of its last segment, which stays the same while the chain grows
 	Server      ServerID
 	Start       Link
-	End         Point
+	End         RestorePoint
 	IsAbandoned bool
 	spans       []Span // in log order
 }
@@ -63,11 +63,11 @@ type Branch struct {
 // Top returns the chain that reaches furthest, whose ID names the branch.
 func (b Branch) Top() *Chain { return b.Chains[0] }
 
-// Route is a way to reach a point: a full backup, and the chain whose entries follow it.
-type Route struct {
+// RestorePath is a way to reach a point: a full backup, and the chain whose entries follow it.
+type RestorePath struct {
 	Base  Backup
 	Chain *Chain
-	To    Point
+	To    RestorePoint
 }
 
 // Target selects a point. If neither Index nor Time is set, it selects the latest one.
@@ -89,8 +89,8 @@ var (
 
 // GapError means that the newest segments can't be reached from any full backup.
 type GapError struct {
-	Before Route  // to the last point that can be restored
-	Last   uint64 // the log index at which the unreachable segments end
+	Before RestorePath // to the last point that can be restored
+	Last   uint64      // the log index at which the unreachable segments end
 }
 
 func (e *GapError) Error() string {
@@ -98,15 +98,15 @@ func (e *GapError) Error() string {
 		e.Before.To, e.Last)
 }
 
-// ChoiceError means that several branches match a target.
-type ChoiceError struct{ Branches []Branch }
+// AmbiguousTargetError means that several branches match a target.
+type AmbiguousTargetError struct{ Branches []Branch }
 
-func (e *ChoiceError) Error() string {
+func (e *AmbiguousTargetError) Error() string {
 	return fmt.Sprintf("%d different histories match, because of a rollback, a restore or a shared location",
 		len(e.Branches))
 }
 
-func newCatalog(backups []Backup, surveys []*Survey, f finder) *Catalog {
+func newCatalog(backups []Backup, surveys []*FolderSummary, f segmentSearcher) *Catalog {
 	c := &Catalog{Backups: slices.Clone(backups), finder: f}
 	slices.SortStableFunc(c.Backups, func(a, b Backup) int { return cmp.Compare(b.Index, a.Index) })
 	for _, s := range surveys {
@@ -121,7 +121,7 @@ func newCatalog(backups []Backup, surveys []*Survey, f finder) *Catalog {
 	}
 	for _, b := range c.Backups {
 		c.Chains = append(c.Chains,
-			&Chain{ID: hashID(b.Link), Server: b.Server, Start: b.Link, End: b.Point, IsAbandoned: b.IsAbandoned})
+			&Chain{ID: hashID(b.Link), Server: b.Server, Start: b.Link, End: b.RestorePoint, IsAbandoned: b.IsAbandoned})
 	}
 	slices.SortStableFunc(c.Chains, func(a, b *Chain) int { return cmp.Compare(b.End.Index, a.End.Index) })
 	return c
@@ -129,8 +129,8 @@ func newCatalog(backups []Backup, surveys []*Survey, f finder) *Catalog {
 
 func hashID(l Link) string { return fmt.Sprintf("%.4x", l.Hash) }
 
-func (s *Survey) chainTo(tip Span) *Chain {
-	t := &Chain{ID: tip.Subfolder.Series, Server: s.Server, Start: tip.From, End: Point{tip.To, tip.Date},
+func (s *FolderSummary) chainTo(tip Span) *Chain {
+	t := &Chain{ID: tip.Subfolder.Series, Server: s.Server, Start: tip.From, End: RestorePoint{tip.To, tip.Date},
 		IsAbandoned: tip.IsAbandoned, spans: []Span{tip}}
 	earlier, _ := s.ancestors(tip.From)
 	for _, st := range earlier {
@@ -199,7 +199,7 @@ func (c *Catalog) bases(t *Chain) (found []Backup, failure error) {
 
 // Ranges returns routes that together cover the restorable points of a branch, newest first, and any error that may
 // have hidden one.
-func (c *Catalog) Ranges(b Branch) (ranges []Route, failure error) {
+func (c *Catalog) Ranges(b Branch) (ranges []RestorePath, failure error) {
 	for _, t := range b.Chains {
 		bases, err := c.bases(t)
 		failure = cmp.Or(failure, err)
@@ -208,7 +208,7 @@ func (c *Catalog) Ranges(b Branch) (ranges []Route, failure error) {
 		}
 		oldest := bases[len(bases)-1]
 		if n := len(ranges); n == 0 || oldest.Index < ranges[n-1].Base.Index {
-			ranges = append(ranges, Route{oldest, t, t.End})
+			ranges = append(ranges, RestorePath{oldest, t, t.End})
 		}
 	}
 	return ranges, failure
@@ -216,28 +216,28 @@ func (c *Catalog) Ranges(b Branch) (ranges []Route, failure error) {
 
 // Salvage returns the parts of a route that remain after its replay has failed with err: the part before an unusable
 // segment, and the part from the next full backup on.
-func (c *Catalog) Salvage(r Route, err error) (parts []Route) {
+func (c *Catalog) Salvage(r RestorePath, err error) (parts []RestorePath) {
 	resume := r.Base.Index + 1
 	if broken, is := errors.AsType[*SegmentError](err); is {
 		resume = max(resume, broken.Last)
 		if broken.Before <= r.Base.Index {
-			parts = append(parts, Route{r.Base, r.Chain, r.Base.Point})
+			parts = append(parts, RestorePath{r.Base, r.Chain, r.Base.RestorePoint})
 		} else if to, err := c.finder.pointAt(r.Chain, broken.Before); err == nil {
-			parts = append(parts, Route{r.Base, r.Chain, to})
+			parts = append(parts, RestorePath{r.Base, r.Chain, to})
 		}
 	}
 	bases, _ := c.bases(r.Chain) // the caller already has an error to report
 	for _, b := range slices.Backward(bases) {
 		if resume <= b.Index && b.Index <= r.To.Index {
-			return append(parts, Route{b, r.Chain, r.To})
+			return append(parts, RestorePath{b, r.Chain, r.To})
 		}
 	}
 	return parts
 }
 
-// Unreached returns a chain with later segments than the route that Choose has selected for the latest point, or nil.
+// UnreachableChain returns a chain with later segments than the route that Choose has selected for the latest point, or nil.
 // Such a chain has no usable full backup, but isn't known to continue the route after a gap.
-func (c *Catalog) Unreached(target Target, r Route) *Chain {
+func (c *Catalog) UnreachableChain(target Target, r RestorePath) *Chain {
 	if !target.IsLatest() || target.Branch != "" {
 		return nil
 	}
@@ -255,7 +255,7 @@ func (c *Catalog) Unreached(target Target, r Route) *Chain {
 }
 
 // Choose returns the routes to the point that a target selects, best first.
-func (c *Catalog) Choose(target Target) ([]Route, error) {
+func (c *Catalog) Choose(target Target) ([]RestorePath, error) {
 	branches := c.Branches()
 	if target.Branch != "" {
 		i := slices.IndexFunc(branches, func(b Branch) bool {
@@ -268,7 +268,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 	}
 	type candidate struct {
 		Branch
-		routes []Route
+		routes []RestorePath
 		err    error
 	}
 	var candidates []candidate
@@ -286,7 +286,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 		return nil, ErrOutOfRange
 	}
 	first := candidates[0]
-	choice := new(ChoiceError)
+	choice := new(AmbiguousTargetError)
 	differs := false
 	for i, other := range candidates {
 		choice.Branches = append(choice.Branches, other.Branch)
@@ -301,7 +301,7 @@ func (c *Catalog) Choose(target Target) ([]Route, error) {
 
 // routes returns the routes to the target within a branch. It returns neither routes nor an error if the target is out
 // of the branch's range.
-func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error) {
+func (c *Catalog) routes(b Branch, target Target) (routes []RestorePath, failure error) {
 	for _, t := range b.Chains {
 		found, err := c.routesOn(t, target)
 		routes = append(routes, found...)
@@ -311,7 +311,7 @@ func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error
 		return nil, failure
 	}
 	// For a time, the highest index is the most exact, because a server that was catching up has captured entries late.
-	slices.SortStableFunc(routes, func(a, b Route) int {
+	slices.SortStableFunc(routes, func(a, b RestorePath) int {
 		return cmp.Or(cmp.Compare(b.To.Index, a.To.Index), cmp.Compare(b.Base.Index, a.Base.Index))
 	})
 	best := routes[0]
@@ -321,11 +321,11 @@ func (c *Catalog) routes(b Branch, target Target) (routes []Route, failure error
 	if target.IsLatest() && best.To.Index < top.End.Index && !isAlmostLatest {
 		return nil, cmp.Or[error](failure, &GapError{best, top.End.Index})
 	}
-	return slices.DeleteFunc(routes, func(r Route) bool { return r.To.Link != best.To.Link }), nil
+	return slices.DeleteFunc(routes, func(r RestorePath) bool { return r.To.Link != best.To.Link }), nil
 }
 
 // routesOn returns a route along t from each full backup that precedes the target.
-func (c *Catalog) routesOn(t *Chain, target Target) (routes []Route, err error) {
+func (c *Catalog) routesOn(t *Chain, target Target) (routes []RestorePath, err error) {
 	date := target.Time.UnixMilli()
 	if (target.Index != 0 && !t.covers(target.Index)) || (!target.Time.IsZero() && t.End.Date < date) {
 		return nil, nil
@@ -339,17 +339,17 @@ func (c *Catalog) routesOn(t *Chain, target Target) (routes []Route, err error) 
 	}
 	to := t.End
 	if target.Index == bases[0].Index {
-		to = bases[0].Point
+		to = bases[0].RestorePoint
 	} else if target.Index != 0 {
 		to, err = c.finder.pointAt(t, target.Index)
 	} else if !target.IsLatest() {
-		to, err = c.finder.cutAt(t, bases[0].Point, date)
+		to, err = c.finder.cutAt(t, bases[0].RestorePoint, date)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for _, b := range bases {
-		routes = append(routes, Route{b, t, to})
+		routes = append(routes, RestorePath{b, t, to})
 	}
 	return routes, nil
 }

@@ -48,7 +48,7 @@ func (h history) ship(t *testing.T, p *memoryStore, r Subfolder, ends ...int) (p
 }
 
 func (h history) backupAt(index int) Backup {
-	return Backup{Name: fmt.Sprint("backup", index), Server: testServer, Point: pointOf(&h[index])}
+	return Backup{Name: fmt.Sprint("backup", index), Server: testServer, RestorePoint: pointOf(&h[index])}
 }
 
 func openTestArchive(t *testing.T, p *memoryStore, backups ...Backup) *Archive {
@@ -97,20 +97,20 @@ func TestForkWithinASubfolder(t *testing.T) {
 func TestRollbackThatTurnsTheFeatureOff(t *testing.T) {
 	for _, c := range []struct {
 		offAt       uint64
-		bases       []Base
+		bases       []BaseBackup
 		isAbandoned bool
 		segments    int
 	}{
-		{2, []Base{{"new", 2, false}, {"renamed", 4, true}}, true, 2},
-		{9, []Base{{"new", 12, false}}, false, 0},
+		{2, []BaseBackup{{"new", 2, false}, {"renamed", 4, true}}, true, 2},
+		{9, []BaseBackup{{"new", 12, false}}, false, 0},
 	} {
 		dest := newMemoryStore()
 		newHistory(9).ship(t, dest, Subfolder{3, "0000000a"}, 6, 9)
 		f := newFakeServer(t)
-		f.batches <- &logtap.Batch{Kind: logtap.Ends, After: raft.Mark{Index: raft.Index(c.offAt)}}
+		f.batches <- &logtap.Batch{Kind: logtap.SeriesEnd, After: raft.Mark{Index: raft.Index(c.offAt)}}
 		must(t, f.sealer.step(time.Now(), false))
 		head, _ := f.Head()
-		survey, err := TakeSurvey(t.Context(), dest, testServer, head)
+		survey, err := SummarizeFolder(t.Context(), dest, testServer, head)
 		must(t, err)
 		must(t, PlanPruning(survey, head, c.bases).Apply(t.Context(), dest, survey))
 		if len(dest.names(".segment")) != c.segments || survey.HasAbandoned() != c.isAbandoned {
@@ -128,7 +128,7 @@ func TestLaterSegmentsWithoutABackupAreReported(t *testing.T) {
 		a := openTestArchive(t, dest, h.backupAt(3))
 		routes, err := a.Choose(Target{})
 		must(t, err)
-		return a.Unreached(Target{}, routes[0])
+		return a.UnreachableChain(Target{}, routes[0])
 	}
 	if chain := unreached(); chain != nil {
 		t.Errorf("%v is reported, although it can be restored", chain.End)

@@ -105,9 +105,9 @@ func (w *world) start() {
 	w.queue = nil
 	end := w.shipper.spoolEnd()
 	if i := int(end.Index); i >= w.compacted && i < len(w.log) && linkOf(w.log[i]) == end {
-		w.capture(logtap.Begins, i)
+		w.capture(logtap.SeriesStart, i)
 	} else {
-		w.capture(logtap.Begins, len(w.log)-2)
+		w.capture(logtap.SeriesStart, len(w.log)-2)
 	}
 }
 
@@ -155,16 +155,16 @@ func (w *world) allowFault(err error) {
 }
 
 // prune does what the scheduler does. It returns false if it can't know which backups are pinned.
-func (w *world) prune() (plan Pruning, ok bool) {
+func (w *world) prune() (plan PrunePlan, ok bool) {
 	head, isSettled := w.shipper.Head()
 	if !isSettled {
 		return plan, false
 	}
-	survey, err := TakeSurvey(context.Background(), w.dest, testServer, head)
+	survey, err := SummarizeFolder(context.Background(), w.dest, testServer, head)
 	must(w.t, err)
-	var bases []Base
+	var bases []BaseBackup
 	for _, b := range w.backups {
-		bases = append(bases, Base{b.Name, b.Index, b.IsAbandoned})
+		bases = append(bases, BaseBackup{b.Name, b.Index, b.IsAbandoned})
 	}
 	// A backup that is kept for an abandoned branch doesn't keep the live one.
 	needed := w.restorable(func(b Backup) bool { return !b.IsAbandoned })
@@ -190,7 +190,7 @@ func (w *world) backUp() {
 	w.now = w.now.Add(time.Second)
 	w.lastBackup = w.end()
 	w.backups = append(w.backups,
-		Backup{Name: fmt.Sprint(w.now.Unix()), Server: testServer, Point: Point{w.end(), w.now.UnixMilli()}})
+		Backup{Name: fmt.Sprint(w.now.Unix()), Server: testServer, RestorePoint: RestorePoint{w.end(), w.now.UnixMilli()}})
 	plan, ok := w.prune()
 	if !ok {
 		return
@@ -272,7 +272,7 @@ func (w *world) archive() *Archive {
 }
 
 // checkRoutes demands that each route yields exactly the committed entries between its full backup and its point.
-func (w *world) checkRoutes(a *Archive, routes []Route) {
+func (w *world) checkRoutes(a *Archive, routes []RestorePath) {
 	for _, r := range routes[:min(len(routes), 2)] {
 		at := r.Base.Link
 		must(w.t, a.fetch(r, func(s *segment) error {
@@ -303,7 +303,7 @@ func (w *world) checkIndex(index uint64) {
 	a := w.archive()
 	routes, err := a.Choose(Target{Index: index})
 	switch {
-	case len(want) == 0 && errors.Is(err, ErrOutOfRange), len(want) > 1 && errors.As(err, new(*ChoiceError)):
+	case len(want) == 0 && errors.Is(err, ErrOutOfRange), len(want) > 1 && errors.As(err, new(*AmbiguousTargetError)):
 	case len(want) == 1 && err == nil && routes[0].To.Link == want[0]:
 		w.checkRoutes(a, routes)
 	default:
@@ -315,7 +315,7 @@ func (w *world) checkIndex(index uint64) {
 func (w *world) checkTime(at time.Time) {
 	a := w.archive()
 	routes, err := a.Choose(Target{Time: at})
-	if errors.Is(err, ErrOutOfRange) || errors.As(err, new(*ChoiceError)) {
+	if errors.Is(err, ErrOutOfRange) || errors.As(err, new(*AmbiguousTargetError)) {
 		return
 	}
 	must(w.t, err)
@@ -378,7 +378,7 @@ func (w *world) rollBack(thenExpire bool) {
 	if !w.restorable(func(Backup) bool { return true })[abandoned] {
 		w.t.Fatalf("the abandoned index %d is no longer restorable", abandoned.Index)
 	}
-	if _, err := w.archive().Choose(Target{}); !errors.As(err, new(*ChoiceError)) {
+	if _, err := w.archive().Choose(Target{}); !errors.As(err, new(*AmbiguousTargetError)) {
 		w.t.Fatalf("the latest point needs no choice after a rollback: %v", err)
 	}
 }
@@ -407,13 +407,13 @@ func (w *world) actions(rollsBack bool) map[string]func(*rapid.T) {
 		"commit and ship": func(t *rapid.T) {
 			after := len(w.log) - 1
 			w.commit(rapid.IntRange(1, 3).Draw(t, "entries"), rapid.Bool().Draw(t, "file"))
-			w.capture(logtap.Continues, after)
+			w.capture(logtap.SeriesContinuation, after)
 			w.mayCrash(w.ship)(t)
 		},
 		"commit in an outage": func(t *rapid.T) {
 			after := len(w.log) - 1
 			w.commit(2, rapid.Bool().Draw(t, "file"))
-			w.capture(logtap.Continues, after)
+			w.capture(logtap.SeriesContinuation, after)
 			w.shipper.SetDestination(nil, errOutage)
 			w.mayCrash(w.ship)(t)
 			w.shipper.SetDestination(w.dest, nil)
@@ -425,7 +425,7 @@ func (w *world) actions(rollsBack bool) map[string]func(*rapid.T) {
 		"gap": func(*rapid.T) {
 			w.commit(3, false)
 			w.compacted = len(w.log) - 2
-			w.capture(logtap.Begins, w.compacted)
+			w.capture(logtap.SeriesStart, w.compacted)
 		},
 		"snapshot or roll back": func(t *rapid.T) {
 			if w.snapshot != nil && rollsBack {

@@ -19,15 +19,15 @@ import (
 // at a gap, or was abandoned by a rollback. An abandoned branch may be the only copy of acknowledged messages, so it is
 // marked and kept, with its full backups, until an operator deletes it.
 
-// Base is one of the server's own full backups.
-type Base struct {
+// BaseBackup is one of the server's own full backups.
+type BaseBackup struct {
 	Name   string
 	Index  uint64 // 0 if it is unknown, which prevents all pruning
 	IsKept bool   // it is never pruned, because it predates a rollback
 }
 
-// Pruning is what a server should do with its folder.
-type Pruning struct {
+// PrunePlan is what a server should do with its folder.
+type PrunePlan struct {
 	// Start is the lowest log index from which the segments reach the head. The server needs a full backup at that
 	// index or later.
 	Start uint64
@@ -42,10 +42,10 @@ type Pruning struct {
 }
 
 // PlanPruning decides what to delete from a server's folder, and which segments are abandoned.
-func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
-	p := Pruning{floors: map[Subfolder]uint64{}}
-	bases = slices.SortedFunc(slices.Values(bases), func(a, b Base) int { return cmp.Compare(a.Index, b.Index) })
-	regular := slices.DeleteFunc(slices.Clone(bases), func(b Base) bool { return b.IsKept })
+func PlanPruning(s *FolderSummary, head Head, bases []BaseBackup) PrunePlan {
+	p := PrunePlan{floors: map[Subfolder]uint64{}}
+	bases = slices.SortedFunc(slices.Values(bases), func(a, b BaseBackup) int { return cmp.Compare(a.Index, b.Index) })
+	regular := slices.DeleteFunc(slices.Clone(bases), func(b BaseBackup) bool { return b.IsKept })
 	isLive := p.keepLive(s, head, regular)
 	wasMarked := s.markedSpans(isLive)
 	marked := maps.Clone(wasMarked)
@@ -84,7 +84,7 @@ func PlanPruning(s *Survey, head Head, bases []Base) Pruning {
 // keepStrayAttachments sets the floors of the subfolders without segments. Such a subfolder may still have attachments,
 // whose entries are in a later subfolder. The oldest full backup can need them, and so can an abandoned branch that
 // ends after them.
-func (p *Pruning) keepStrayAttachments(s *Survey, oldest Base, abandonedFloors map[Link]uint64) {
+func (p *PrunePlan) keepStrayAttachments(s *FolderSummary, oldest BaseBackup, abandonedFloors map[Link]uint64) {
 	for _, r := range s.Subfolders {
 		if _, hasFloor := p.floors[r.Subfolder]; hasFloor {
 			continue
@@ -100,7 +100,7 @@ func (p *Pruning) keepStrayAttachments(s *Survey, oldest Base, abandonedFloors m
 
 // markedSpans returns the spans that are marked as abandoned or continue a marked one, except for the live
 // ones. A survey omits the end of a branch that is ahead of the head in the same series, so that end is marked later.
-func (s *Survey) markedSpans(isLive map[Span]bool) map[Span]bool {
+func (s *FolderSummary) markedSpans(isLive map[Span]bool) map[Span]bool {
 	marked := map[Span]bool{}
 	isMarkedEnd := map[Link]bool{}
 	for _, st := range s.Spans {
@@ -113,7 +113,7 @@ func (s *Survey) markedSpans(isLive map[Span]bool) map[Span]bool {
 }
 
 // markersFor returns a marker for each sequence of connected, marked spans in a subfolder.
-func (s *Survey) markersFor(marked map[Span]bool) map[Subfolder][]marker {
+func (s *FolderSummary) markersFor(marked map[Span]bool) map[Subfolder][]marker {
 	markers := map[Subfolder][]marker{}
 	for _, st := range s.Spans {
 		if !marked[st] {
@@ -130,7 +130,7 @@ func (s *Survey) markersFor(marked map[Span]bool) map[Subfolder][]marker {
 
 // keepLive sets p.Start and the floors of the live branch, and returns its spans. If the branch has no full backup
 // yet, all of it is kept.
-func (p *Pruning) keepLive(s *Survey, head Head, regular []Base) map[Span]bool {
+func (p *PrunePlan) keepLive(s *FolderSummary, head Head, regular []BaseBackup) map[Span]bool {
 	isLive := map[Span]bool{}
 	if head.Series == "" {
 		p.Start = head.Link.Index // a rollback can also revert the setting
@@ -157,7 +157,7 @@ func (p *Pruning) keepLive(s *Survey, head Head, regular []Base) map[Span]bool {
 
 // pin pins every full backup in the range of an abandoned branch, because any of them could be the only one that is on
 // it. It returns the branch's floor. While there is a backup, the last segment stays, because it shows what to pin.
-func (p *Pruning) pin(bases []Base, start, end uint64) (floor uint64) {
+func (p *PrunePlan) pin(bases []BaseBackup, start, end uint64) (floor uint64) {
 	first, found := firstBase(bases, start, end+1)
 	if !found {
 		return end
@@ -172,13 +172,13 @@ func (p *Pruning) pin(bases []Base, start, end uint64) (floor uint64) {
 
 // firstBase returns the first of the sorted backups with an index in [start, end). If there is none, the result has
 // only the index end.
-func firstBase(sorted []Base, start, end uint64) (b Base, found bool) {
+func firstBase(sorted []BaseBackup, start, end uint64) (b BaseBackup, found bool) {
 	for _, b := range sorted {
 		if start <= b.Index && b.Index < end {
 			return b, true
 		}
 	}
-	return Base{Index: end}, false
+	return BaseBackup{Index: end}, false
 }
 
 func lower(values map[Subfolder]uint64, r Subfolder, to uint64) {
@@ -188,7 +188,7 @@ func lower(values map[Subfolder]uint64, r Subfolder, to uint64) {
 }
 
 // Apply writes the markers and then deletes the objects. It is safe to interrupt at any point.
-func (p Pruning) Apply(ctx context.Context, dest objstore.Store, s *Survey) error {
+func (p PrunePlan) Apply(ctx context.Context, dest objstore.Store, s *FolderSummary) error {
 	for i, r := range s.Subfolders {
 		if err := setMarkers(ctx, dest, s.Server, r, p.markers[r.Subfolder]); err != nil {
 			return err
@@ -259,14 +259,14 @@ func removeAll(ctx context.Context, p objstore.Store, server ServerID, r Subfold
 }
 
 // HasAbandoned reports whether any segments are marked as abandoned.
-func (s *Survey) HasAbandoned() bool {
+func (s *FolderSummary) HasAbandoned() bool {
 	return slices.ContainsFunc(s.Subfolders, func(r SubfolderSummary) bool { return len(r.markers) > 0 })
 }
 
 // DeleteAbandoned deletes the segments that are marked as abandoned, and the attachments that only they can need. It
 // leaves the attachments of a subfolder without segments to pruning, because the subfolder may be the start of a live
 // branch.
-func DeleteAbandoned(ctx context.Context, p objstore.Store, s *Survey) error {
+func DeleteAbandoned(ctx context.Context, p objstore.Store, s *FolderSummary) error {
 	for _, r := range s.Subfolders {
 		if len(r.markers) == 0 {
 			continue
@@ -295,7 +295,7 @@ func DeleteAbandoned(ctx context.Context, p objstore.Store, s *Survey) error {
 }
 
 // continuesAfter reports whether a series has entries after a log index that are not abandoned.
-func (s *Survey) continuesAfter(series string, index uint64) bool {
+func (s *FolderSummary) continuesAfter(series string, index uint64) bool {
 	return slices.ContainsFunc(s.Spans, func(st Span) bool {
 		return st.Subfolder.Series == series && st.To.Index > index && !st.IsAbandoned
 	})

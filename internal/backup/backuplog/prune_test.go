@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func pruneTestStore(t *testing.T, p *memoryStore, head Head, bases ...Base) Pruning {
-	survey, err := TakeSurvey(t.Context(), p, testServer, head)
+func pruneTestStore(t *testing.T, p *memoryStore, head Head, bases ...BaseBackup) PrunePlan {
+	survey, err := SummarizeFolder(t.Context(), p, testServer, head)
 	must(t, err)
 	plan := PlanPruning(survey, head, bases)
 	must(t, plan.Apply(t.Context(), p, survey))
@@ -29,14 +29,14 @@ func TestDeletingAnAbandonedBranchSparesTheLiveOne(t *testing.T) {
 			dest.objects[live[len(live)-1]] = nil
 		}
 		for _, head := range []int{markedAt, 12} {
-			pruneTestStore(t, dest, Head{Series: subfolder.Series, Link: linkOf(after[head])}, Base{Name: "first", Index: 1})
+			pruneTestStore(t, dest, Head{Series: subfolder.Series, Link: linkOf(after[head])}, BaseBackup{Name: "first", Index: 1})
 			for _, chain := range openTestArchive(t, dest).Chains {
 				if chain.End.Index == 12 && chain.IsAbandoned {
 					t.Errorf("at index %d, the live branch is marked as abandoned", head)
 				}
 			}
 		}
-		survey, err := TakeSurvey(t.Context(), dest, testServer, Head{})
+		survey, err := SummarizeFolder(t.Context(), dest, testServer, Head{})
 		must(t, err)
 		must(t, DeleteAbandoned(t.Context(), dest, survey))
 		slices.Sort(live)
@@ -54,8 +54,8 @@ func TestDeletingAnAbandonedSeries(t *testing.T) {
 	old := Subfolder{1, "0000000a"}
 	live := append(before.ship(t, dest, old, 3, 9)[:1], after.ship(t, dest, Subfolder{3, "0000000b"}, 6)...)
 	dest.objects[testServer.path(old, attachmentName{Index: 5, ID: 1}.String())] = nil
-	pruneTestStore(t, dest, Head{Series: "0000000b", Link: linkOf(after[6])}, Base{Name: "first", Index: 1})
-	survey, err := TakeSurvey(t.Context(), dest, testServer, Head{})
+	pruneTestStore(t, dest, Head{Series: "0000000b", Link: linkOf(after[6])}, BaseBackup{Name: "first", Index: 1})
+	survey, err := SummarizeFolder(t.Context(), dest, testServer, Head{})
 	must(t, err)
 	must(t, DeleteAbandoned(t.Context(), dest, survey))
 	if got := dest.names(""); !slices.Equal(got, live) {
@@ -70,9 +70,9 @@ func TestFirstBackupAfterAGapIsNeeded(t *testing.T) {
 	h.ship(t, dest, Subfolder{1, "0000000a"}, 8)
 	h.ship(t, dest, Subfolder{10, "0000000b"}, 18)
 	h.ship(t, dest, Subfolder{20, "0000000c"}, 30)
-	var bases []Base
+	var bases []BaseBackup
 	for _, index := range []uint64{2, 5, 9, 11, 15, 21, 25, 30} {
-		bases = append(bases, Base{Name: fmt.Sprint(index), Index: index})
+		bases = append(bases, BaseBackup{Name: fmt.Sprint(index), Index: index})
 	}
 	plan := pruneTestStore(t, dest, Head{Series: "0000000c", Link: linkOf(h[30])}, bases...)
 	if got := slices.Sorted(slices.Values(plan.Needed)); !slices.Equal(got, []string{"11", "2", "21"}) {
@@ -95,9 +95,9 @@ func TestAbandonedBranchKeepsAttachmentsOfASubfolderWithoutSegments(t *testing.T
 	dest.objects[needed] = nil
 	dest.objects[expired] = nil
 	pruneTestStore(t, dest, Head{Series: "0000000f", Link: linkOf(after[20])},
-		Base{Name: "first", Index: 1}, Base{Name: "second", Index: 15})
+		BaseBackup{Name: "first", Index: 1}, BaseBackup{Name: "second", Index: 15})
 	pruneTestStore(t, dest, Head{Series: "0000000f", Link: linkOf(after[20])},
-		Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "second", Index: 15})
+		BaseBackup{Name: "first", Index: 1, IsKept: true}, BaseBackup{Name: "second", Index: 15})
 	if names := dest.names(""); !slices.Contains(names, needed) || slices.Contains(names, expired) {
 		t.Errorf("pruning has left %q, want %s without %s", names, needed, expired)
 	}
@@ -114,9 +114,9 @@ func TestAbandonedBranchDoesNotKeepLaterAttachments(t *testing.T) {
 	expired := testServer.path(Subfolder{7, "0000000d"}, attachmentName{Index: 22, ID: 1}.String())
 	dest.objects[expired] = nil
 	head := Head{Series: "0000000f", Link: linkOf(after[40])}
-	pruneTestStore(t, dest, head, Base{Name: "first", Index: 1}, Base{Name: "second", Index: 21})
-	pruneTestStore(t, dest, head, Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "second", Index: 21})
-	pruneTestStore(t, dest, head, Base{Name: "first", Index: 1, IsKept: true}, Base{Name: "third", Index: 30})
+	pruneTestStore(t, dest, head, BaseBackup{Name: "first", Index: 1}, BaseBackup{Name: "second", Index: 21})
+	pruneTestStore(t, dest, head, BaseBackup{Name: "first", Index: 1, IsKept: true}, BaseBackup{Name: "second", Index: 21})
+	pruneTestStore(t, dest, head, BaseBackup{Name: "first", Index: 1, IsKept: true}, BaseBackup{Name: "third", Index: 30})
 	if names := dest.names(""); slices.Contains(names, expired) {
 		t.Errorf("pruning has left %q, want them without %s", names, expired)
 	}

@@ -21,8 +21,8 @@ import (
 // replica as messages from an imaginary leader, so it applies them by the rules of their own feature level and compacts
 // its log as usual, which bounds its memory.
 
-// Replayed describes a completed replay.
-type Replayed struct {
+// ReplayResult describes a completed replay.
+type ReplayResult struct {
 	Segments int
 	Digests  int // how many of the server's digests were compared, all successfully
 	Erasures []Erasure
@@ -30,7 +30,7 @@ type Replayed struct {
 
 // Erasure is the deletion of a room or the erasure of an account. The index before it is the last one with that data.
 type Erasure struct {
-	Point
+	RestorePoint
 	What string // in the words of the server's log
 }
 
@@ -39,7 +39,7 @@ var ErrDiverged = errors.New("the replayed data differs from the server's")
 
 // Replay applies the entries of a route to its full backup, in the empty directory scratch. Unless w is nil, it writes
 // the result to w as a backup without attachments.
-func (a *Archive) Replay(route Route, base *backup.Backup, scratch string, w io.Writer) (result Replayed, err error) {
+func (a *Archive) Replay(route RestorePath, base *backup.Backup, scratch string, w io.Writer) (result ReplayResult, err error) {
 	mark := base.Snapshot.Mark
 	if logtap.LinkOf(mark.Index, mark.Chain) != route.Base.Link {
 		return result, fmt.Errorf("%s has just been replaced", route.Base.Name)
@@ -69,7 +69,7 @@ func (a *Archive) Replay(route Route, base *backup.Backup, scratch string, w io.
 	if err != nil {
 		return r.result, err
 	}
-	return r.result, errors.Join(base.WriteLater(w, spool.Snapshot(), spool.Load, route.To.Time()), spool.Close())
+	return r.result, errors.Join(base.WriteSnapshot(w, spool.Snapshot(), spool.Load, route.To.Time()), spool.Close())
 }
 
 // replayer feeds entries to a replica.
@@ -77,7 +77,7 @@ type replayer struct {
 	store   *sqlite.Store
 	machine *replica.Machine
 	now     time.Duration // the replica's clock, which advances only to make it write its rows
-	result  Replayed
+	result  ReplayResult
 
 	last         raft.Mark      // the last entry applied
 	pending      []logtap.Entry // the entries after it

@@ -69,9 +69,9 @@ func record(t testing.TB, users, messages int) *recording {
 	realnettest.Until(t, "the last digest", func() bool {
 		_, _ = realnet.ReadSettings(t.Context(), dir) // wakes the event loop
 		for b := tap.Next(); b != nil; b = tap.Next() {
-			if b.Kind == logtap.Begins && r.entries != nil {
+			if b.Kind == logtap.SeriesStart && r.entries != nil {
 				t.Fatal("the tap has lost entries")
-			} else if b.Kind == logtap.Begins {
+			} else if b.Kind == logtap.SeriesStart {
 				r.after = b.After
 			}
 			r.entries = append(r.entries, b.Entries...)
@@ -137,10 +137,10 @@ func (r *recording) store(t testing.TB, segments int) *memoryStore {
 }
 
 // replay restores the index of r.last.
-func (r *recording) replay(t testing.TB, dest *memoryStore, w io.Writer) (Replayed, error) {
+func (r *recording) replay(t testing.TB, dest *memoryStore, w io.Writer) (ReplayResult, error) {
 	_, keys := testKeys(t)
 	mark := r.base.Snapshot.Mark
-	base := Backup{Name: "base", Server: testServer, Point: Point{Link: logtap.LinkOf(mark.Index, mark.Chain)}}
+	base := Backup{Name: "base", Server: testServer, RestorePoint: RestorePoint{Link: logtap.LinkOf(mark.Index, mark.Chain)}}
 	a, err := OpenArchive(t.Context(), dest, keys, []ServerID{testServer}, []Backup{base})
 	must(t, err)
 	routes, err := a.Choose(Target{Index: r.last.Head.Index})

@@ -21,7 +21,7 @@ type sealer struct {
 	next func() *logtap.Batch // the tap's Next
 
 	held       *logtap.Batch // taken from the tap, but not added to the draft yet
-	draft      draft
+	draft      openSegment
 	wants      []item // attachments that must be in the spool before the draft
 	sealed     item   // the encrypted draft, if ciphertext is not nil
 	ciphertext []byte
@@ -31,11 +31,11 @@ type sealer struct {
 	objects   int // in the subfolder
 
 	// These carry the age of the oldest change that can't be restored over a crash, which would otherwise reset the lag.
-	unsealed, unprotected stamp
+	unsealed, unprotected durableTime
 }
 
-// draft is the segment that is being collected.
-type draft struct {
+// openSegment is the segment that is being collected.
+type openSegment struct {
 	segment
 	recipients  string
 	bytes       int
@@ -53,7 +53,7 @@ const (
 	sealRenewalsAfter = 5 * time.Minute
 )
 
-func (d *draft) add(b *logtap.Batch) {
+func (d *openSegment) add(b *logtap.Batch) {
 	if len(d.Entries) == 0 {
 		d.After = b.After
 		d.since = b.Since
@@ -85,7 +85,7 @@ func isRenewal(e *raft.Entry) bool {
 }
 
 // isDue reports whether the draft must be sealed now.
-func (d *draft) isDue(now time.Time) bool {
+func (d *openSegment) isDue(now time.Time) bool {
 	switch {
 	case len(d.Entries) == 0:
 		return false
@@ -124,7 +124,7 @@ func (s *sealer) sealDue(now time.Time, isFinal bool) error {
 		if err := s.spoolWants(); err != nil {
 			return err
 		}
-		endsSeries := s.held != nil && s.held.Kind != logtap.Continues
+		endsSeries := s.held != nil && s.held.Kind != logtap.SeriesContinuation
 		isLast := endsSeries || (isFinal && s.held == nil)
 		// A draft that is merely old still takes the queued batches, so that a backlog yields full segments.
 		isDue := s.draft.isDue(now) && (s.held == nil || s.draft.bytes >= logtap.BatchBytes)
@@ -143,17 +143,17 @@ func (s *sealer) sealDue(now time.Time, isFinal bool) error {
 
 func (s *sealer) take(b *logtap.Batch) {
 	switch b.Kind {
-	case logtap.Ends:
-		s.draft = draft{}
+	case logtap.SeriesEnd:
+		s.draft = openSegment{}
 		s.beginSeries(Head{Link: Link{Index: uint64(b.After.Index)}})
 		return
-	case logtap.Begins:
+	case logtap.SeriesStart:
 		var series [4]byte
 		rand.Read(series[:])
-		s.draft = draft{}
+		s.draft = openSegment{}
 		s.subfolder = Subfolder{uint64(b.After.Index), fmt.Sprintf("%x", series)}
 		s.objects = 0
-		s.tap.Sealed(s.subfolder.After)
+		s.tap.MarkSpooled(s.subfolder.After)
 		s.beginSeries(Head{Series: s.subfolder.Series, Link: logtap.LinkOf(b.After.Index, b.After.Chain)})
 	}
 	if b.IsBacklog {
@@ -203,9 +203,9 @@ func (s *sealer) seal() error {
 		return err
 	}
 	end := uint64(s.draft.Entries[len(s.draft.Entries)-1].Index)
-	s.tap.Sealed(end)
+	s.tap.MarkSpooled(end)
 	s.ciphertext = nil
-	s.draft = draft{recipients: s.draft.recipients}
+	s.draft = openSegment{recipients: s.draft.recipients}
 	s.update(func(st *state) { st.draftSince = time.Time{} })
 	s.objects++
 	if s.objects >= s.maxObjects {

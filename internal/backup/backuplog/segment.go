@@ -137,7 +137,7 @@ func decodeSegment(data []byte, want segmentName, keys backupcrypt.Identities) (
 	}
 	plain := bytes.NewBuffer(make([]byte, 0, h.Size+bytes.MinRead))
 	r, err := keys.Decrypt(bytes.NewReader(data[headerSize:]))
-	if backupcrypt.LacksKey(err) {
+	if backupcrypt.IsKeyError(err) {
 		return nil, err
 	} else if err == nil {
 		_, err = plain.ReadFrom(r)

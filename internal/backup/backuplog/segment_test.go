@@ -97,7 +97,7 @@ func TestUnreadableSegmentErrors(t *testing.T) {
 	must(t, err)
 	s := exampleSegment()
 	data, _ := s.encode(to)
-	if _, err := decodeSegment(data, s.name(), backupcrypt.Identities{other}); !backupcrypt.LacksKey(err) {
+	if _, err := decodeSegment(data, s.name(), backupcrypt.Identities{other}); !backupcrypt.IsKeyError(err) {
 		t.Errorf("with another key: %v", err)
 	}
 	renamed := s.name()

@@ -59,9 +59,9 @@ type Tap interface {
 	ResumeAt(Link)
 	HasBacklog() bool
 	Next() *logtap.Batch
-	Full() <-chan struct{}
+	BatchReady() <-chan struct{}
 	Oldest() time.Time
-	Sealed(index uint64)
+	MarkSpooled(index uint64)
 	Bucket() string
 }
 
@@ -193,7 +193,7 @@ func (s *Shipper) Run(ctx context.Context) {
 	for isFinal := false; !isFinal; {
 		select {
 		case <-tick.C:
-		case <-s.tap.Full():
+		case <-s.tap.BatchReady():
 		case <-ctx.Done():
 			isFinal = true
 		}
@@ -339,7 +339,7 @@ func (s *Shipper) putAndReadBack(ctx context.Context, to objstore.Store, it item
 	if err == nil && sum != r.MD5 {
 		err = ErrCorrupt
 	}
-	if objstore.IsDamage(err) {
+	if objstore.IsMissingOrCorrupt(err) {
 		return fmt.Errorf("read back %s: %w", to.Path(name), err)
 	}
 	r.IsUnread = err != nil

@@ -59,7 +59,7 @@ func (f *fakeServer) open() {
 			return nil
 		}
 	}
-	f.batches <- &logtap.Batch{Kind: logtap.Begins, After: f.last}
+	f.batches <- &logtap.Batch{Kind: logtap.SeriesStart, After: f.last}
 }
 
 // run runs the shipper until stop is called or the test ends.

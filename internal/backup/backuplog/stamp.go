@@ -11,17 +11,17 @@ import (
 	"parley/internal/sys/disk"
 )
 
-// stamp is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only
+// durableTime is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only
 // makes the lag start again at zero.
-type stamp struct {
+type durableTime struct {
 	disk        disk.Disk
 	dir, prefix string
 	at          time.Time // zero if there is no file
 }
 
 // loadStamp reads a stamp. A crash can leave two files, of which it keeps the later one.
-func loadStamp(d disk.Disk, dir, prefix string) stamp {
-	s := stamp{disk: d, dir: dir, prefix: prefix}
+func loadStamp(d disk.Disk, dir, prefix string) durableTime {
+	s := durableTime{disk: d, dir: dir, prefix: prefix}
 	names, _ := d.Names(dir)
 	slices.Sort(names)
 	for _, name := range names {
@@ -33,12 +33,12 @@ func loadStamp(d disk.Disk, dir, prefix string) stamp {
 	return s
 }
 
-func (s *stamp) path(at time.Time) string {
+func (s *durableTime) path(at time.Time) string {
 	return filepath.Join(s.dir, fmt.Sprint(s.prefix, at.UnixMilli()))
 }
 
 // set replaces the time. The zero time removes it.
-func (s *stamp) set(at time.Time) {
+func (s *durableTime) set(at time.Time) {
 	if at.UnixMilli() == s.at.UnixMilli() {
 		return
 	}
@@ -53,7 +53,7 @@ func (s *stamp) set(at time.Time) {
 	s.at = at
 }
 
-func (s *stamp) remove() {
+func (s *durableTime) remove() {
 	if !s.at.IsZero() {
 		_ = s.disk.Remove(s.path(s.at))
 	}

@@ -9,8 +9,8 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// Survey summarises a server's folder. Its size depends on the number of subfolders, and not on the number of segments.
-type Survey struct {
+// FolderSummary summarises a server's folder. Its size depends on the number of subfolders, and not on the number of segments.
+type FolderSummary struct {
 	Server     ServerID
 	Subfolders []SubfolderSummary // in ascending order
 	Spans      []Span
@@ -43,9 +43,9 @@ func Servers(ctx context.Context, p objstore.Store) (servers []ServerID, err err
 	return servers, err
 }
 
-// TakeSurvey lists a server's folder, one subfolder at a time. It ignores the segments that the head's series uploads
+// SummarizeFolder lists a server's folder, one subfolder at a time. It ignores the segments that the head's series uploads
 // meanwhile, of which a listing could miss some.
-func TakeSurvey(ctx context.Context, p objstore.Store, server ServerID, head Head) (*Survey, error) {
+func SummarizeFolder(ctx context.Context, p objstore.Store, server ServerID, head Head) (*FolderSummary, error) {
 	return takeSurvey(ctx, p, server, head, func(r Subfolder) (subfolderListing, error) {
 		return listSubfolder(ctx, p, server, r)
 	})
@@ -53,7 +53,7 @@ func TakeSurvey(ctx context.Context, p objstore.Store, server ServerID, head Hea
 
 func takeSurvey(
 	ctx context.Context, p objstore.Store, server ServerID, head Head, list func(Subfolder) (subfolderListing, error),
-) (*Survey, error) {
+) (*FolderSummary, error) {
 	subfolders, err := listSubfolders(ctx, p, server)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func takeSurvey(
 	for _, r := range subfolders {
 		joints[r.After] = true
 	}
-	s := &Survey{Server: server}
+	s := &FolderSummary{Server: server}
 	for _, r := range subfolders {
 		l, err := list(r)
 		if err != nil {
@@ -76,7 +76,7 @@ func takeSurvey(
 	return s, nil
 }
 
-func (s *Survey) add(r Subfolder, l subfolderListing, joints map[uint64]bool) {
+func (s *FolderSummary) add(r Subfolder, l subfolderListing, joints map[uint64]bool) {
 	summary := SubfolderSummary{Subfolder: r, Lowest: math.MaxUint64, markers: l.markers}
 	for _, o := range l.objects {
 		summary.Lowest = min(summary.Lowest, o.index)
@@ -105,7 +105,7 @@ func (s *Survey) add(r Subfolder, l subfolderListing, joints map[uint64]bool) {
 }
 
 // tips returns the spans that no other one continues.
-func (s *Survey) tips() []Span {
+func (s *FolderSummary) tips() []Span {
 	isContinued := map[Link]bool{}
 	for _, st := range s.Spans {
 		isContinued[st.From] = true
@@ -114,7 +114,7 @@ func (s *Survey) tips() []Span {
 }
 
 // ancestors returns the spans that lead to end, last first, and the lowest log index that they connect to it.
-func (s *Survey) ancestors(end Link) (found []Span, start uint64) {
+func (s *FolderSummary) ancestors(end Link) (found []Span, start uint64) {
 	byEnd := slices.SortedStableFunc(slices.Values(s.Spans), func(a, b Span) int {
 		return cmp.Or(cmp.Compare(b.To.Index, a.To.Index), cmp.Compare(a.From.Index, b.From.Index))
 	})
@@ -178,7 +178,7 @@ type listedObject struct {
 func listSubfolder(ctx context.Context, p objstore.Store, server ServerID, r Subfolder) (l subfolderListing, err error) {
 	entries, err := p.List(ctx, server.path(r, ""))
 	for _, e := range entries {
-		name, isDraft := objstore.Draft(e.Name)
+		name, isDraft := objstore.ParseTempName(e.Name)
 		if !isDraft {
 			name = e.Name
 		}

@@ -14,9 +14,9 @@ import (
 	"parley/internal/sys/disk"
 )
 
-// Unshipped is what a stopped server had not uploaded. If its store became corrupt during an outage of the backup
+// UnshippedSpool is what a stopped server had not uploaded. If its store became corrupt during an outage of the backup
 // location, that is the only copy of the latest changes.
-type Unshipped struct {
+type UnshippedSpool struct {
 	Last   uint64 // the highest log index in the segments; 0 if there are none
 	Series string // of that segment
 
@@ -29,7 +29,7 @@ type spooledFile struct {
 }
 
 // ReadUnshipped lists the spools in the given directories. A directory may have none.
-func ReadUnshipped(dirs ...string) (u Unshipped, err error) {
+func ReadUnshipped(dirs ...string) (u UnshippedSpool, err error) {
 	u.files = map[string]spooledFile{}
 	for _, dir := range dirs {
 		root := filepath.Join(dir, SpoolName)
@@ -50,7 +50,7 @@ func ReadUnshipped(dirs ...string) (u Unshipped, err error) {
 	return u, nil
 }
 
-func (u *Unshipped) add(server ServerID, q *queue) error {
+func (u *UnshippedSpool) add(server ServerID, q *queue) error {
 	items, err := q.list()
 	for _, it := range items {
 		if it.State != ready {
@@ -66,7 +66,7 @@ func (u *Unshipped) add(server ServerID, q *queue) error {
 }
 
 // AddTo returns a view of a backup location for reading, in which the uploads appear to have finished.
-func (u Unshipped) AddTo(p objstore.Store) objstore.Store { return completedStore{p, u.files} }
+func (u UnshippedSpool) AddTo(p objstore.Store) objstore.Store { return completedStore{p, u.files} }
 
 type completedStore struct {
 	objstore.Store

@@ -20,8 +20,8 @@ import (
 
 // Tap is a queue of batches. The event loop calls Observe, and any goroutine may call the other methods.
 type Tap struct {
-	full       chan struct{} // see Full
-	sealed     atomic.Uint64 // see Sealed
+	full       chan struct{} // see BatchReady
+	sealed     atomic.Uint64 // see MarkSpooled
 	bucket     atomic.Value  // see Bucket
 	hasBacklog atomic.Bool   // see HasBacklog
 
@@ -69,9 +69,9 @@ type Kind uint8
 
 // The values of Kind.
 const (
-	Continues Kind = iota
-	Begins         // the first batch of a series: after a start, after a gap, or when the feature is turned on
-	Ends           // the feature is off as of the entry After, and the batch is empty
+	SeriesContinuation Kind = iota
+	SeriesStart             // the first batch of a series: after a start, after a gap, or when the feature is turned on
+	SeriesEnd               // the feature is off as of the entry After, and the batch is empty
 )
 
 // Entry is a log entry with the server's wall clock at its capture, in Unix milliseconds. The dates inside entries can
@@ -185,7 +185,7 @@ func (t *Tap) follow(m *replica.Machine, applied raft.Index, date func() int64) 
 
 func (t *Tap) stop(applied raft.Index) {
 	t.phase = stopped
-	t.push(&Batch{Kind: Ends, After: raft.Mark{Index: applied}})
+	t.push(&Batch{Kind: SeriesEnd, After: raft.Mark{Index: applied}})
 }
 
 // resume begins the first series, at the end of the spool if possible, or reports that the feature is off.
@@ -229,13 +229,13 @@ func (t *Tap) beginAtEnd(m *replica.Machine, applied raft.Index) {
 }
 
 func (t *Tap) begin(m *replica.Machine, after raft.Mark) {
-	t.bucket.Store(m.Chat().Bucket().Place()) // for the attachments that were queued before a restart
+	t.bucket.Store(m.Chat().Bucket().FolderURL()) // for the attachments that were queued before a restart
 	t.phase = capturing
 	t.start = after
 	t.last = after
 	t.lastFile = 0
 	t.reserved = nil
-	t.push(&Batch{Kind: Begins, After: after})
+	t.push(&Batch{Kind: SeriesStart, After: after})
 }
 
 // capture queues as many of the applied entries as fit.
@@ -263,7 +263,7 @@ func (t *Tap) findStoredFiles(state *chat.State, b *Batch) {
 	isSettled := func(f *chat.FileRow) bool {
 		if f != nil && f.State == chat.FileStored && f.Changed > uint64(t.start.Index) {
 			b.Files = append(b.Files, File{f.Changed, f.Key(), f.Size})
-			t.bucket.Store(state.Bucket().Place())
+			t.bucket.Store(state.Bucket().FolderURL())
 		}
 		return f == nil || f.State != chat.FileReserved
 	}
@@ -345,11 +345,11 @@ func (t *Tap) Oldest() time.Time {
 	return time.Time{}
 }
 
-// Full receives a value when a batch is complete or has a backlog. The consumer must poll for other batches.
-func (t *Tap) Full() <-chan struct{} { return t.full }
+// BatchReady receives a value when a batch is complete or has a backlog. The consumer must poll for other batches.
+func (t *Tap) BatchReady() <-chan struct{} { return t.full }
 
-// Sealed records that the entries up to index are durable in the spool, so that the log may drop them.
-func (t *Tap) Sealed(index uint64) { t.sealed.Store(index) }
+// MarkSpooled records that the entries up to index are durable in the spool, so that the log may drop them.
+func (t *Tap) MarkSpooled(index uint64) { t.sealed.Store(index) }
 
 // Bucket returns the URL of the folder in which the cluster stores attachments, or "" if it uses the servers' disks.
 func (t *Tap) Bucket() string {

@@ -21,9 +21,9 @@ type Dir string
 // tempFileMarker appears in the name of the temporary file that Put writes before renaming it.
 const tempFileMarker = ".part-"
 
-// Draft reports whether entry is one of Put's temporary files, and returns the file's intended name. Only a crash
+// ParseTempName reports whether entry is one of Put's temporary files, and returns the file's intended name. Only a crash
 // leaves such a file behind.
-func Draft(entry string) (name string, is bool) {
+func ParseTempName(entry string) (name string, is bool) {
 	name, _, is = strings.Cut(strings.TrimPrefix(entry, "."), tempFileMarker)
 	return name, is && entry[0] == '.'
 }

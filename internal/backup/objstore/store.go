@@ -65,9 +65,9 @@ func IsServiceError(err error) bool { return errors.As(err, new(*ServiceError)) 
 // ErrArchived is the error for reading a file that a service has moved to an archive.
 var ErrArchived = errors.New("it is in an archive storage class")
 
-// IsDamage reports whether the error from reading a file means that the file is missing or unusable, rather than that
+// IsMissingOrCorrupt reports whether the error from reading a file means that the file is missing or unusable, rather than that
 // the attempt has failed.
-func IsDamage(err error) bool {
+func IsMissingOrCorrupt(err error) bool {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return false
 	}

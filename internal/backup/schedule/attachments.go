@@ -113,7 +113,7 @@ func (s *scheduler) checkAttachments(ctx context.Context, selection copySelectio
 		s.log.Warn(next.problem)
 	}
 	s.lastFileCheck = next
-	if objstore.IsDamage(err) { // a backup or its manifest has decayed
+	if objstore.IsMissingOrCorrupt(err) { // a backup or its manifest has decayed
 		s.reverifyBackups()
 	}
 	return err == nil
@@ -139,7 +139,7 @@ func (s *scheduler) findMissingFiles(ctx context.Context, backups []*backupFile,
 			return copies
 		}
 	}
-	shared.Widening = func() {
+	shared.OnFullCheck = func() {
 		allow(allBytes)
 		s.lastFileCheck.problem = "an attachment in " + s.plan.Dir + " is corrupt, so the server is reading all of them"
 		s.publishStatus()
@@ -165,7 +165,7 @@ func loadVersions(data string) *backupfiles.Versions {
 }
 
 // explainMissingFiles returns the likely reason why attachments are missing from the folder, and the remedy.
-func (s *scheduler) explainMissingFiles(l backupfiles.Shortfall) string {
+func (s *scheduler) explainMissingFiles(l backupfiles.MissingSummary) string {
 	const elsewhere = "Free up space, or move the backups to another disk or to S3"
 	free, known := s.freeSpace(s.plan.Dir)
 	reserved := localdisk.ReservedSpace(s.plan.Dir, s.data.Path, s.settings())
@@ -188,7 +188,7 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 	defer s.warnIfSlow(bytes, s.plan.Dir+" did not respond")()
 	err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix)
 	s.sweepNote = ""
-	if errors.As(err, new(*backupfiles.UnreadError)) { // only a note, like every bad earlier backup
+	if errors.As(err, new(*backupfiles.UnreadableBackupError)) { // only a note, like every bad earlier backup
 		s.sweepNote = "unused attachments are kept, because " + err.Error()
 	} else if err != nil && ctx.Err() == nil {
 		s.lastErr = fmt.Errorf("cannot delete the attachments of old backups: %w", err)

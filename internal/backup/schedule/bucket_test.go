@@ -34,10 +34,10 @@ func newBucketNights(t *testing.T) *bucketNights {
 }
 
 func (n *bucketNights) startIn(data string) {
-	buckettest.GiveCredentials(n.t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(n.t, data, buckettest.BucketSecret)
 	n.start(data, remembered.Settings{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
 	n.freeSpace = func(string) (int64, bool) { return 0, false }
-	n.create = func(ctx context.Context, o Order) error {
+	n.create = func(ctx context.Context, o BackupSpec) error {
 		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		var b bytes.Buffer

@@ -14,8 +14,8 @@ import (
 
 // This file has what the commands need to show and delete a server's backups, whether or not the server is running.
 
-// Verdict is the result of checking one backup.
-type Verdict struct {
+// CheckResult is the result of checking one backup.
+type CheckResult struct {
 	Name         string
 	Problem      string // empty if the backup is good
 	Recipients   string // their fingerprint; empty if the backup is not encrypted
@@ -24,14 +24,14 @@ type Verdict struct {
 
 // Check verifies the server's backups in the plan's location, newest first. hasGood is true if the current cluster has
 // a good one.
-func Check(ctx context.Context, data DataDir, home *realnet.Home, plan Plan) (list []Verdict, hasGood bool, err error) {
+func Check(ctx context.Context, data DataDir, home *realnet.Home, plan Plan) (list []CheckResult, hasGood bool, err error) {
 	f := newFolder(plan.Dir, data, home)
 	if err := f.listAndVerify(ctx, true); err != nil {
 		return nil, false, err
 	}
 	now := time.Now()
 	for _, b := range f.files {
-		list = append(list, Verdict{b.name, b.problem(now), b.recipients, b.missingFiles.IDs})
+		list = append(list, CheckResult{b.name, b.problem(now), b.recipients, b.missingFiles.IDs})
 	}
 	return list, f.newestGood(now) != nil, nil
 }

@@ -20,8 +20,8 @@ import (
 // a file in the data directory, which also works while the server is stopped. The server then reads the backups again
 // and takes a new one, and is unhealthy until it has succeeded.
 
-// Complaint is the result of a command that has found a server's backups to be unusable.
-type Complaint struct {
+// ProblemReport is the result of a command that has found a server's backups to be unusable.
+type ProblemReport struct {
 	Command string        `json:"command"`
 	Reason  string        `json:"reason"`
 	Files   []chat.FileID `json:"files,omitempty"` // the attachments without a good copy
@@ -32,23 +32,23 @@ type Complaint struct {
 
 const complaintFile = "backup-complaint.json"
 
-// Complain passes a complaint about the plan's location to the server in a data directory.
-func Complain(data string, plan Plan, c Complaint) error {
+// ReportProblem passes a complaint about the plan's location to the server in a data directory.
+func ReportProblem(data string, plan Plan, c ProblemReport) error {
 	c.Dir = plan.Dir
 	c.At = time.Now()
 	return durable.Replace(filepath.Join(data, complaintFile), func(draft *os.File) error {
-		return errors.Join(json.NewEncoder(draft).Encode(c), durable.GiveToOwnerOf(data, draft))
+		return errors.Join(json.NewEncoder(draft).Encode(c), durable.ChownToDirOwner(data, draft))
 	})
 }
 
-func (c *Complaint) problem() string {
+func (c *ProblemReport) problem() string {
 	return fmt.Sprintf("%s failed, so the server is checking its backups and taking a new one: %s", c.Command, c.Reason)
 }
 
 // readComplaint returns the complaint about the current location, or nil.
-func (s *scheduler) readComplaint() *Complaint {
+func (s *scheduler) readComplaint() *ProblemReport {
 	text, err := os.ReadFile(filepath.Join(s.data.Path, complaintFile))
-	c := new(Complaint)
+	c := new(ProblemReport)
 	if err != nil || json.Unmarshal(text, c) != nil || c.Dir != s.plan.Dir {
 		return nil
 	}

@@ -104,7 +104,7 @@ func (s *scheduler) directShipper() {
 type logCheck struct {
 	series string
 	inputs string // what it depended on
-	start  uint64 // see backuplog.Pruning
+	start  uint64 // see backuplog.PrunePlan
 	err    error
 	pause  time.Duration // until nextAt
 	nextAt time.Time
@@ -189,7 +189,7 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 		s.log.Warn("continuous backup has a gap, so the server takes a full backup", "before index", plan.Start+1)
 	}
 	if checker := s.checker(); checker != nil {
-		checker.Expect(plan, survey)
+		checker.ExpectPruning(plan, survey)
 	}
 	err = plan.Apply(ctx, f.store, survey)
 	if f.hasAbandoned != survey.HasAbandoned() {
@@ -209,7 +209,7 @@ func (s *scheduler) logNeedsBackup(now time.Time) bool {
 	}
 	last := s.folder.find(s.plan.last)
 	isProtected := last.isIntact(now) && last.prefix == s.folder.prefix && last.head.Index >= s.lastLogCheck.start
-	if slices.ContainsFunc(s.recentDamage(), func(d backuplog.Damage) bool { return d.IsSegment }) {
+	if slices.ContainsFunc(s.recentDamage(), func(d backuplog.DamagedObject) bool { return d.IsSegment }) {
 		isProtected = false
 	}
 	shipper.SetProtected(s.lastLogCheck.series, isProtected)
@@ -219,18 +219,18 @@ func (s *scheduler) logNeedsBackup(now time.Time) bool {
 func (f *Folder) logServer() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
 
 // logBases returns the server's full backups. The index of one that can't be verified is unknown.
-func (f *Folder) logBases(ctx context.Context) (bases []backuplog.Base) {
+func (f *Folder) logBases(ctx context.Context) (bases []backuplog.BaseBackup) {
 	for _, b := range f.files {
 		if f.hasComparableIndex(b) {
-			bases = append(bases, backuplog.Base{Name: b.name, Index: b.head.Index})
+			bases = append(bases, backuplog.BaseBackup{Name: b.name, Index: b.head.Index})
 		} else if b.prefix == f.prefix {
-			bases = append(bases, backuplog.Base{Name: b.name})
+			bases = append(bases, backuplog.BaseBackup{Name: b.name})
 		}
 	}
 	for _, name := range f.inherited {
 		if strings.HasPrefix(name, f.prefix) {
 			index, _ := f.attachmentFolder().IndexOf(ctx, name) // 0 on error
-			bases = append(bases, backuplog.Base{Name: name, Index: index, IsKept: true})
+			bases = append(bases, backuplog.BaseBackup{Name: name, Index: index, IsKept: true})
 		}
 	}
 	return bases
@@ -262,11 +262,11 @@ func (f *Folder) findLogLeftovers(isRemoved func(name string) bool) {
 }
 
 // surveyLog sets f.hasAbandoned, for a command.
-func (f *Folder) surveyLog(ctx context.Context) (*backuplog.Survey, error) {
+func (f *Folder) surveyLog(ctx context.Context) (*backuplog.FolderSummary, error) {
 	if !slices.Contains(f.logServers, f.logServer()) {
-		return new(backuplog.Survey), nil
+		return new(backuplog.FolderSummary), nil
 	}
-	survey, err := backuplog.TakeSurvey(ctx, f.store, f.logServer(), backuplog.Head{})
+	survey, err := backuplog.SummarizeFolder(ctx, f.store, f.logServer(), backuplog.Head{})
 	f.hasAbandoned = err == nil && survey.HasAbandoned()
 	return survey, err
 }

@@ -97,7 +97,7 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 	began := time.Now()
 	const never = time.Duration(-1)
 	reported := never
-	m.create = func(ctx context.Context, o Order) error {
+	m.create = func(ctx context.Context, o BackupSpec) error {
 		if m.problem() != "" && reported == never {
 			reported = time.Since(began)
 		}
@@ -202,7 +202,7 @@ func TestFailedSampleWidensTheCheck(t *testing.T) {
 				t.Fatalf("%s is still corrupt; status says %q", name, m.problem())
 			}
 		}
-		if found := len(m.checker().Damage(0)); found != len(segments) || m.problem() != "" {
+		if found := len(m.checker().DamagedObjects(0)); found != len(segments) || m.problem() != "" {
 			t.Errorf("%d of %d corrupt segments were found; status says %q", found, len(segments), m.problem())
 		}
 	})
@@ -216,7 +216,7 @@ func TestDamageIsRememberedUntilItIsRepaired(t *testing.T) {
 		m.commit()
 		m.pass(time.Minute, time.Second)
 		m.store.objects[m.store.named(".segment")[0]].data[110] ^= 1
-		fail := func(context.Context, Order) error { return errors.New("the disk is full") }
+		fail := func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
 		m.create = fail
 		m.pass(time.Hour, 10*time.Second)
 		m.restart()
@@ -249,7 +249,7 @@ func TestDailyReadingMakesUpForDowntime(t *testing.T) {
 			m.stop()
 			time.Sleep(day - time.Hour/2)
 			m.start(m.data.Path, true)
-			m.create = func(context.Context, Order) error { return errors.New("the disk is full") }
+			m.create = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
 			m.pass(time.Hour, time.Minute)
 			if !strings.Contains(m.problem(), "lack 1 file") {
 				t.Errorf("after %s has decayed, status says %q", victim, m.problem())
@@ -325,10 +325,10 @@ func TestComplaintLeadsToRepair(t *testing.T) {
 		victim := m.store.named(".age")[0]
 		m.store.objects[victim].data[110] ^= 1
 		m.store.objects[victim].isDamaged = true
-		if err := Complain(m.data.Path, m.plan, Complaint{Command: "verify", Reason: "file 1", Files: []chat.FileID{1}}); err != nil {
+		if err := ReportProblem(m.data.Path, m.plan, ProblemReport{Command: "verify", Reason: "file 1", Files: []chat.FileID{1}}); err != nil {
 			t.Fatal(err)
 		}
-		m.create = func(context.Context, Order) error { return errors.New("the disk is full") }
+		m.create = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
 		m.pass(time.Second, time.Second)
 		if !strings.Contains(m.problem(), "verify failed") {
 			t.Errorf("status says %q", m.problem())

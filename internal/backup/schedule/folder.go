@@ -49,7 +49,7 @@ type Folder struct {
 	reusedLogServers int                  // how many listings in a row have not refreshed logServers
 	hasAbandoned     bool                 // some of this server's segments were abandoned by a rollback
 	pinned           []string             // the backups that those segments start from
-	needed           []string             // see backuplog.Pruning.Needed
+	needed           []string             // see backuplog.PrunePlan.Needed
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -65,8 +65,8 @@ type backupFile struct {
 	isSuspect bool  // it must be verified again
 	isForeign bool  // may belong to another server, so it is never pruned
 
-	recipients   string                // fingerprint of the recipients; empty if unencrypted
-	missingFiles backupfiles.Shortfall // attachments that the shared folder is missing
+	recipients   string                     // fingerprint of the recipients; empty if unencrypted
+	missingFiles backupfiles.MissingSummary // attachments that the shared folder is missing
 }
 
 // KeepEarlierBackupsKey is the remembered setting that stops a server from deleting backups made before a recover.
@@ -240,7 +240,7 @@ func (f *Folder) verify(ctx context.Context, b *backupFile, now time.Time) {
 func (f *Folder) verifyEncrypted(ctx context.Context, b *backupFile) {
 	m, err := f.attachmentFolder().CheckEncrypted(ctx, b.name)
 	switch {
-	case errors.Is(err, backupfiles.ErrDamaged) || objstore.IsServiceError(err):
+	case errors.Is(err, backupfiles.ErrCorrupt) || objstore.IsServiceError(err):
 		b.readErr = err
 	case err != nil: // it may still be restorable with the key
 		b.readErr = err
@@ -260,7 +260,7 @@ func (f *Folder) checkFiles(ctx context.Context, shared backupfiles.Folder, back
 			names = append(names, b.name)
 		}
 	}
-	lacking, err := shared.Lacking(ctx, names...)
+	lacking, err := shared.CheckAttachments(ctx, names...)
 	if err != nil {
 		return err
 	}

@@ -165,7 +165,7 @@ func (f *Folder) readIndex(ctx context.Context, b *backupFile, inFull bool) erro
 		b.readAt = time.Now()
 		b.head.Index, b.readErr = f.attachmentFolder().IndexOf(ctx, b.name)
 	}
-	if b.readErr != nil && !objstore.IsDamage(b.readErr) {
+	if b.readErr != nil && !objstore.IsMissingOrCorrupt(b.readErr) {
 		return b.readErr
 	}
 	return nil
@@ -180,7 +180,7 @@ func (f *Folder) forgetAfter(b *backupFile, err error) error {
 }
 
 // pruneFormerLog prunes the server's segments in a former folder, and marks those that are ahead of its log.
-func (f *Folder) pruneFormerLog(ctx context.Context, plan Plan) (*backuplog.Survey, error) {
+func (f *Folder) pruneFormerLog(ctx context.Context, plan Plan) (*backuplog.FolderSummary, error) {
 	survey, err := f.surveyLog(ctx)
 	if err != nil {
 		return nil, err

@@ -120,7 +120,7 @@ func TestReturnToAnEarlierLocation(t *testing.T) {
 		first := n.dir
 		n.dir = t.TempDir()
 		n.start(n.data.Path, remembered.Settings{"backups": n.dir})
-		n.create = func(_ context.Context, o Order) error {
+		n.create = func(_ context.Context, o BackupSpec) error {
 			n.write(o.Path, n.home, n.clock, 20)
 			return nil
 		}

@@ -24,7 +24,7 @@ const someKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 // encrypt starts the server again with a recipient. Its backups name files, of which nobody has a copy.
 func (n *nights) encrypt(index uint64, files ...chat.File) {
 	n.start(n.data.Path, remembered.Settings{RecipientKey: someKey})
-	n.create = func(ctx context.Context, _ Order) error {
+	n.create = func(ctx context.Context, _ BackupSpec) error {
 		n.tries++
 		name := n.folder.nameAt(n.clock)
 		shared := n.folder.attachmentFolder()

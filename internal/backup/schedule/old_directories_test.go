@@ -23,7 +23,7 @@ func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
 	n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
 	kept := filepath.Join(n.data.Path, fmt.Sprint("before-recover-", n.home.Epoch))
 	n.must(realnet.CreateHome(kept, old, func(string, *realnet.Home) error { return nil }))
-	n.must(realnet.LetExpire(kept))
+	n.must(realnet.MarkExpirable(kept))
 	oldBackup := n.put(&old, n.clock.Add(-time.Hour), 10)
 	n.start(n.data.Path, nil)
 
@@ -40,7 +40,7 @@ func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
 	}
 
 	n.must(realnet.CreateHome(kept, old, func(string, *realnet.Home) error { return nil }))
-	n.must(realnet.LetExpire(kept))
+	n.must(realnet.MarkExpirable(kept))
 	recovered := time.UnixMilli(int64(n.home.Epoch))
 	for age, want := range map[time.Duration]int{6 * day: 0, 7 * day: 1} {
 		if got := expiredDirectories(n.data.Path, Plan{}, recovered.Add(age)); len(got) != want {

@@ -90,8 +90,8 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// Listed is an unverified scheduled backup of any server.
-type Listed struct {
+// ListedBackup is an unverified scheduled backup of any server.
+type ListedBackup struct {
 	Store   objstore.Store
 	Name    string
 	Cluster string // the first digits of its ID
@@ -101,20 +101,20 @@ type Listed struct {
 }
 
 // Path returns the backup's path or URL.
-func (b Listed) Path() string { return b.Store.Path(b.Name) }
+func (b ListedBackup) Path() string { return b.Store.Path(b.Name) }
 
 // IsInFuture reports whether the backup's date is later than clock skew can explain.
-func (b Listed) IsInFuture() bool { return b.Taken.After(time.Now().Add(time.Minute)) }
+func (b ListedBackup) IsInFuture() bool { return b.Taken.After(time.Now().Add(time.Minute)) }
 
 // List returns the scheduled backups of all servers in a location.
-func List(ctx context.Context, store objstore.Store) (found []Listed, err error) {
+func List(ctx context.Context, store objstore.Store) (found []ListedBackup, err error) {
 	entries, err := store.List(ctx, "")
 	for _, e := range entries {
 		parts := backupName.FindStringSubmatch(e.Name)
 		if parts == nil {
 			continue
 		}
-		b := Listed{Store: store, Name: e.Name, Cluster: parts[2], Size: e.Size}
+		b := ListedBackup{Store: store, Name: e.Name, Cluster: parts[2], Size: e.Size}
 		b.Taken, _ = time.Parse(backupTimeLayout, parts[3])                // generated names always have a valid date
 		b.Index, _ = backupfiles.Folder{Store: store}.IndexOf(ctx, b.Name) // on error, it is ordered by date
 		found = append(found, b)
@@ -123,8 +123,8 @@ func List(ctx context.Context, store objstore.Store) (found []Listed, err error)
 }
 
 // SortNewestFirst sorts backups by log index within a cluster, and otherwise by date.
-func SortNewestFirst(found []Listed) {
-	slices.SortStableFunc(found, func(a, b Listed) int {
+func SortNewestFirst(found []ListedBackup) {
+	slices.SortStableFunc(found, func(a, b ListedBackup) int {
 		return cmp.Or(falseFirst(a.IsInFuture(), b.IsInFuture()), b.Taken.Compare(a.Taken))
 	})
 	clusters := map[string]bool{}
@@ -132,7 +132,7 @@ func SortNewestFirst(found []Listed) {
 		clusters[b.Cluster] = true
 	}
 	for cluster := range clusters {
-		inLog := func(b Listed) bool { return b.Cluster == cluster && b.Index != 0 }
-		sortSubset(found, inLog, func(a, b Listed) int { return cmp.Compare(b.Index, a.Index) })
+		inLog := func(b ListedBackup) bool { return b.Cluster == cluster && b.Index != 0 }
+		sortSubset(found, inLog, func(a, b ListedBackup) int { return cmp.Compare(b.Index, a.Index) })
 	}
 }

@@ -30,9 +30,9 @@ const trialKey = "trial-epoch"
 // grantedKey is the remembered inode of a copied data directory whose server was passed --backups.
 const grantedKey = "backups-granted-to"
 
-// Withhold records that a restored server doesn't use the location that it was restored from, so that its status says
+// RecordWithheldLocation records that a restored server doesn't use the location that it was restored from, so that its status says
 // so. location may be empty.
-func Withhold(data DataDir, location string) error {
+func RecordWithheldLocation(data DataDir, location string) error {
 	if location == "" || location == data.DefaultFolder {
 		return nil
 	}
@@ -124,7 +124,7 @@ func isUnconfirmed(ctx context.Context, data string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
-	if outside, err := realnet.ReadOutside(ctx, data); err != nil || outside.KeysInherited {
+	if outside, err := realnet.ReadExternalServices(ctx, data); err != nil || outside.KeysInherited {
 		return true
 	}
 	_ = remembered.Update(data, remembered.Settings{confirmedKey: epoch}) // otherwise the server asks again

@@ -59,7 +59,7 @@ func TestRequestDuringABackupGetsTheNextOne(t *testing.T) {
 	n := newNights(t)
 	write := n.create
 	var results []<-chan *wire.BackupResult
-	n.create = func(ctx context.Context, o Order) error {
+	n.create = func(ctx context.Context, o BackupSpec) error {
 		n.create = write
 		results = append(results, n.state.requests.add(), n.state.requests.add())
 		return write(ctx, o)
@@ -104,7 +104,7 @@ func newAttachmentNights(t *testing.T, count int) *attachmentNights {
 	source := backupfiles.Sources{{Name: "n1", Get: func(context.Context, chat.File) (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader("x")), nil
 	}}}
-	n.create = func(ctx context.Context, o Order) error {
+	n.create = func(ctx context.Context, o BackupSpec) error {
 		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		_, name := at.Split()

@@ -30,7 +30,7 @@ type scheduler struct {
 	state     *backupState
 	log       *slog.Logger
 	now       func() time.Time
-	create    func(context.Context, Order) error
+	create    func(context.Context, BackupSpec) error
 	freeSpace func(path string) (bytes int64, known bool)
 
 	// catchUp fetches the cluster's latest settings, and ends the scheduler's context if they change the plan.
@@ -58,7 +58,7 @@ type scheduler struct {
 	copiesReadInHour int64
 	suspectFiles     map[chat.FileID]bool // the next check reads their copies
 	sweepNote        string               // why unused copies were kept
-	complaint        *Complaint           // nil unless one is being handled
+	complaint        *ProblemReport       // nil unless one is being handled
 	lastComplaintAt  time.Time
 	// inspectedAt is the time of the latest backup that included the integrity checks of a bucket. It is zero if the
 	// next backup must include them.
@@ -348,7 +348,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 	err := s.checkFreeSpace()
 	if err == nil {
 		s.announceOffSite(ctx)
-		err = s.create(ctx, Order{Path: s.folder.Path(name), Base: a.base, Recipients: s.recipients})
+		err = s.create(ctx, BackupSpec{Path: s.folder.Path(name), Base: a.base, Recipients: s.recipients})
 	}
 	if err == nil {
 		err = s.verifyNewBackup(ctx, name)

@@ -57,7 +57,7 @@ func (n *nights) start(data string, flags remembered.Settings) {
 	n.must(err)
 	n.scheduler = newScheduler(dir, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
 	n.now = func() time.Time { return n.clock }
-	n.create = func(_ context.Context, o Order) error {
+	n.create = func(_ context.Context, o BackupSpec) error {
 		n.tries++
 		if n.fails == nil {
 			n.write(o.Path, n.home, n.clock, 10)
@@ -301,7 +301,7 @@ func TestHungBackupShowsInStatus(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
 	write := n.create
-	n.create = func(ctx context.Context, o Order) error {
+	n.create = func(ctx context.Context, o BackupSpec) error {
 		n.shows(day, "", "")
 		n.clock = n.clock.Add(time.Minute)
 		n.shows(day+time.Minute, "did not finish within 10s: check the disk and the machine's load", "")

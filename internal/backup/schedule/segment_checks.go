@@ -41,8 +41,8 @@ func (s *scheduler) saveProgress(key string, n int64) {
 
 // segmentChecks is the state of the checks of continuous backup.
 type segmentChecks struct {
-	checker *backuplog.Checker // nil until there is a shipper
-	reread  backuplog.Reread   // what the next survey must read
+	checker *backuplog.Checker   // nil until there is a shipper
+	reread  backuplog.RereadMode // what the next survey must read
 	// day and hour count from 1970, so that frequent restarts neither repeat nor prevent the reading.
 	day, hour int64
 	recentAt  time.Time // when the recent objects were last checked
@@ -58,7 +58,7 @@ func (s *scheduler) checker() *backuplog.Checker {
 }
 
 // rereadSegments makes the next step survey all objects and read the selected ones.
-func (s *scheduler) rereadSegments(which backuplog.Reread) {
+func (s *scheduler) rereadSegments(which backuplog.RereadMode) {
 	s.segments.reread = max(s.segments.reread, which)
 	s.lastLogCheck.inputs = ""
 }
@@ -77,8 +77,8 @@ func (s *scheduler) scheduleRereading() {
 }
 
 // newCheck returns a check that is based on the intact full backups.
-func (s *scheduler) newCheck(head backuplog.Head, reread backuplog.Reread) backuplog.Check {
-	c := backuplog.Check{Head: head, Oldest: head.Link.Index, Latest: head.Link.Index, Reread: reread}
+func (s *scheduler) newCheck(head backuplog.Head, reread backuplog.RereadMode) backuplog.CheckOptions {
+	c := backuplog.CheckOptions{Head: head, Oldest: head.Link.Index, Latest: head.Link.Index, Reread: reread}
 	if last := s.folder.find(s.plan.last); last.isIntact(s.now()) {
 		c.Latest = last.head.Index
 	}
@@ -97,17 +97,17 @@ func (s *scheduler) oldestIndex() uint64 {
 }
 
 // surveyAndCheck surveys the server's segments, and checks them if continuous backup is on.
-func (s *scheduler) surveyAndCheck(ctx context.Context, head backuplog.Head) (*backuplog.Survey, error) {
+func (s *scheduler) surveyAndCheck(ctx context.Context, head backuplog.Head) (*backuplog.FolderSummary, error) {
 	checker := s.checker()
 	if checker == nil || head.Series == "" {
-		return backuplog.TakeSurvey(ctx, s.folder.store, s.folder.logServer(), head)
+		return backuplog.SummarizeFolder(ctx, s.folder.store, s.folder.logServer(), head)
 	}
-	survey, hasSampleFailed, err := checker.Survey(ctx, s.newCheck(head, s.segments.reread))
+	survey, hasSampleFailed, err := checker.CheckAll(ctx, s.newCheck(head, s.segments.reread))
 	if hasSampleFailed {
 		s.segments.reread = backuplog.RereadAll
 		s.logNeedsBackup(s.now())
 		s.publishStatus() // reading everything can take long
-		survey, _, err = checker.Survey(ctx, s.newCheck(head, s.segments.reread))
+		survey, _, err = checker.CheckAll(ctx, s.newCheck(head, s.segments.reread))
 	}
 	if err == nil {
 		s.saveProgress(segmentsReadKey, s.segments.day)
@@ -127,7 +127,7 @@ func (s *scheduler) checkRecentSegments(ctx context.Context) {
 		return
 	}
 	interval := diskCheckInterval
-	if c.err != nil || s.checker().HasDoubts() {
+	if c.err != nil || s.checker().NeedsCheck() {
 		interval = doubtInterval
 	} else if s.folder.isMetered() {
 		interval = recentCheckInterval
@@ -165,17 +165,17 @@ func (s *scheduler) logHead() (head backuplog.Head, isSettled bool) {
 }
 
 // recentDamage returns the damage that affects a restore of the latest point.
-func (s *scheduler) recentDamage() []backuplog.Damage {
+func (s *scheduler) recentDamage() []backuplog.DamagedObject {
 	last := s.folder.find(s.plan.last)
 	if head, _ := s.logHead(); head.Series == "" || !last.isIntact(s.now()) {
 		return nil
 	}
-	return s.checker().Damage(last.head.Index)
+	return s.checker().DamagedObjects(last.head.Index)
 }
 
 // reportSegments adds the damage to a status report.
 func (s *scheduler) reportSegments(r *backupReport) {
-	describe := func(list []backuplog.Damage) string {
+	describe := func(list []backuplog.DamagedObject) string {
 		return s.folder.Path(list[0].Path) + " " + list[0].Why + textformat.AndMore(len(list)-1)
 	}
 	recent := s.recentDamage()
@@ -183,7 +183,7 @@ func (s *scheduler) reportSegments(r *backupReport) {
 		s.segments.logged = ""
 	} else {
 		problem := "continuous backup is incomplete until the server has taken another full backup: " + describe(recent)
-		attachments := slices.DeleteFunc(slices.Clone(recent), func(d backuplog.Damage) bool { return d.IsSegment })
+		attachments := slices.DeleteFunc(slices.Clone(recent), func(d backuplog.DamagedObject) bool { return d.IsSegment })
 		if len(attachments) > 0 {
 			problem += ". A restore may lack " + textformat.Files(int64(len(attachments)))
 		}
@@ -193,14 +193,14 @@ func (s *scheduler) reportSegments(r *backupReport) {
 			s.segments.logged = problem
 		}
 	}
-	if i := slices.IndexFunc(recent, func(d backuplog.Damage) bool { return d.IsSegment }); i >= 0 {
+	if i := slices.IndexFunc(recent, func(d backuplog.DamagedObject) bool { return d.IsSegment }); i >= 0 {
 		r.lostSince = s.folder.find(s.plan.last).head.Taken
 		if recent[i].Since.After(r.lostSince) {
 			r.lostSince = recent[i].Since
 		}
 	} else if s.segments.checker != nil {
-		earlier := slices.DeleteFunc(s.segments.checker.Damage(s.oldestIndex()),
-			func(d backuplog.Damage) bool { return !d.IsSegment })
+		earlier := slices.DeleteFunc(s.segments.checker.DamagedObjects(s.oldestIndex()),
+			func(d backuplog.DamagedObject) bool { return !d.IsSegment })
 		if len(earlier) > 0 {
 			r.notes = append(r.notes, "some points in time before the latest full backup cannot be restored, because "+
 				describe(earlier))

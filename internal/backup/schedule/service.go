@@ -42,7 +42,7 @@ type Config struct {
 	// Flags has the values of --backups, --backup-every and --backup-keep that were passed.
 	Flags remembered.Settings
 	// Create writes a full backup, and restores it as a test. It returns a NoMajorityError if that is the cause.
-	Create func(context.Context, Order) error
+	Create func(context.Context, BackupSpec) error
 	// Sources implements backuplog.Config.Sources.
 	Sources func(bucket string) (from backupfiles.Sources, done func())
 }
@@ -57,8 +57,8 @@ type DataDir struct {
 	Quote func(path string) string
 }
 
-// Order describes a full backup to write.
-type Order struct {
+// BackupSpec describes a full backup to write.
+type BackupSpec struct {
 	Path       string                  // or URL
 	Base       string                  // see backupfiles.Folder
 	Recipients *backupcrypt.Recipients // nil for no encryption

@@ -93,7 +93,7 @@ func (m *team) start(path string, isContinuous bool) {
 		return
 	}
 	m.tap = &fakeTap{logtap.New(), make(chan *logtap.Batch, 16)}
-	m.tap.batches <- &logtap.Batch{Kind: logtap.Begins, After: m.last}
+	m.tap.batches <- &logtap.Batch{Kind: logtap.SeriesStart, After: m.last}
 	shipper := backuplog.Open(backuplog.Config{Disk: m.disk, DataDir: "/srv/data", Server: m.folder.logServer(), Tap: m.tap,
 		Log: log, Sources: func(string) (backupfiles.Sources, func()) { return everyFile, func() {} }})
 	m.state.shipper.Store(shipper)
@@ -112,7 +112,7 @@ func (m *team) restart() {
 	m.start(m.data.Path, true)
 }
 
-func (m *team) backUp(ctx context.Context, o Order) error {
+func (m *team) backUp(ctx context.Context, o BackupSpec) error {
 	shared := SharedFolder(m.store, m.data.Path, m.folder.home, chat.DefaultSettings(), o.Base)
 	shared.Recipients = o.Recipients
 	shared.Manifest = backupfiles.Manifest{Cluster: m.folder.clusterByPrefix[m.folder.prefix], Node: "n1",

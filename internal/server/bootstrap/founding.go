@@ -53,12 +53,12 @@ type Round uint8
 
 // The rounds, in order.
 const (
-	Look Round = iota + 1
+	Discover Round = iota + 1
 	Promise
 	Create
 )
 
-// Input is Tick, Request, Answers or Saved.
+// Input is Tick, Request, Responses or Saved.
 type Input interface{ input() }
 
 // Tick tells the machine that time has passed.
@@ -68,33 +68,33 @@ type Tick struct{}
 type Request struct {
 	Round    Round
 	Place    int    // the receiver's position
-	From, To Volume // To is 0 in the Look round
+	From, To Volume // To is 0 in the Discover round
 	Cluster  string // set only in the Create round
 }
 
-// Answer is the response to a Request and describes what runs at the receiver's position. The zero Answer means that
+// Response is the response to a Request and describes what runs at the receiver's position. The zero Response means that
 // there was no response.
-type Answer struct {
+type Response struct {
 	Server           bool   // a server runs there instead of a Machine
 	Volume, Promised Volume // the state of a founder whose volume is still empty
 }
 
-// Answers ends a round. It has one Answer for each of Output.Requests, in the same order.
-type Answers []Answer
+// Responses ends a round. It has one Response for each of Output.Requests, in the same order.
+type Responses []Response
 
 // Saved tells the machine that Output.Save is durable.
 type Saved struct{}
 
-func (Tick) input()    {}
-func (Request) input() {}
-func (Answers) input() {}
-func (Saved) input()   {}
+func (Tick) input()      {}
+func (Request) input()   {}
+func (Responses) input() {}
+func (Saved) input()     {}
 
 // Output lists the I/O that the caller must perform. Step overwrites it.
 type Output struct {
 	Save     *State    // make this state durable; the next input must be Saved
-	Requests []Request // send these, and pass Answers once each has a response or has timed out
-	Answer   Answer    // the response to the last Request, unless Save is set
+	Requests []Request // send these, and pass Responses once each has a response or has timed out
+	Response Response  // the response to the last Request, unless Save is set
 	Create   string    // create this founder's server for this cluster; the machine is then finished
 }
 
@@ -102,7 +102,7 @@ type Output struct {
 type Machine struct {
 	cfg    Config
 	state  State
-	seen   [maxFounders]Volume // the volumes reported in the last Look round
+	seen   [maxFounders]Volume // the volumes reported in the last Discover round
 	round  Round               // the round that is waiting for responses, or 0
 	nextAt time.Duration
 }
@@ -131,24 +131,24 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		if now >= m.Deadline() {
 			m.startRound(out)
 		}
-	case Answers:
+	case Responses:
 		m.nextAt = now + roundEvery
 		m.endRound(in, out)
 	case Request:
 		m.handleRequest(in, out)
 	case Saved:
-		out.Answer = m.answer()
+		out.Response = m.answer()
 	}
 }
 
-// ---- Sending requests. Every founder runs the Look round, so that each can tell its operator what it is waiting for.
+// ---- Sending requests. Every founder runs the Discover round, so that each can tell its operator what it is waiting for.
 
 func (m *Machine) startRound(out *Output) {
 	if m.state.Cluster != "" {
 		m.sendRound(Create, m.state.Volumes, out)
 		return
 	}
-	m.sendRound(Look, [maxFounders]Volume{}, out)
+	m.sendRound(Discover, [maxFounders]Volume{}, out)
 }
 
 func (m *Machine) sendRound(round Round, volumes [maxFounders]Volume, out *Output) {
@@ -163,12 +163,12 @@ func (m *Machine) sendRound(round Round, volumes [maxFounders]Volume, out *Outpu
 	}
 }
 
-func (m *Machine) endRound(answers Answers, out *Output) {
+func (m *Machine) endRound(answers Responses, out *Output) {
 	round := m.round
 	m.round = 0
 	switch {
 	case m.cfg.Place != 0:
-	case round == Look && !slices.ContainsFunc(answers, m.blocksBootstrap):
+	case round == Discover && !slices.ContainsFunc(answers, m.blocksBootstrap):
 		for i, a := range answers {
 			m.seen[i+1] = a.Volume
 		}
@@ -182,12 +182,12 @@ func (m *Machine) endRound(answers Answers, out *Output) {
 	}
 }
 
-// blocksBootstrap reports whether a response in the Look round prevents this founder from proceeding.
-func (m *Machine) blocksBootstrap(a Answer) bool {
+// blocksBootstrap reports whether a response in the Discover round prevents this founder from proceeding.
+func (m *Machine) blocksBootstrap(a Response) bool {
 	return a.Volume == 0 || (a.Promised != 0 && a.Promised != m.state.Volume)
 }
 
-func (m *Machine) allPromised(answers Answers) bool {
+func (m *Machine) allPromised(answers Responses) bool {
 	for i, a := range answers {
 		if a.Volume != m.seen[i+1] || a.Promised != m.state.Volume {
 			return false
@@ -198,7 +198,7 @@ func (m *Machine) allPromised(answers Answers) bool {
 
 // allHaveCluster reports whether every other founder either runs a server or has lost its volume. Until then, the first
 // founder must not become a server, because a server can't send the cluster to the others.
-func (m *Machine) allHaveCluster(answers Answers) bool {
+func (m *Machine) allHaveCluster(answers Responses) bool {
 	for i, a := range answers {
 		lost := a.Volume != 0 && a.Volume != m.state.Volumes[i+1]
 		if !a.Server && !lost {
@@ -219,8 +219,10 @@ func (m *Machine) handleRequest(r Request, out *Output) {
 	case meant && r.Round == Create && r.From == m.state.Promised:
 		out.Create = r.Cluster
 	default:
-		out.Answer = m.answer()
+		out.Response = m.answer()
 	}
 }
 
-func (m *Machine) answer() Answer { return Answer{Volume: m.state.Volume, Promised: m.state.Promised} }
+func (m *Machine) answer() Response {
+	return Response{Volume: m.state.Volume, Promised: m.state.Promised}
+}

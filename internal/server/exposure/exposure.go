@@ -51,7 +51,7 @@ func NeedsChoice(set chat.Set) bool {
 // choose one. level is the active feature level.
 func SafeDefault(setting string, level uint32) string {
 	where := ""
-	if level < uint32(chat.SafeDefaults) {
+	if level < uint32(chat.Level13) {
 		where = " on every server"
 	}
 	if setting == Registration {

@@ -12,8 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Answer says whether a server can be stopped safely, and why.
-type Answer struct {
+// StopDecision says whether a server can be stopped safely, and why.
+type StopDecision struct {
 	Yes bool
 	// Reason is a clause that can follow "n1 can be stopped safely: ", or its negation. It has no full stop.
 	Reason string
@@ -23,7 +23,9 @@ type Answer struct {
 	IsFinal bool
 }
 
-func denyStop(format string, args ...any) Answer { return Answer{Reason: fmt.Sprintf(format, args...)} }
+func denyStop(format string, args ...any) StopDecision {
+	return StopDecision{Reason: fmt.Sprintf(format, args...)}
+}
 
 // CanStop reports whether server id can be stopped safely. Unless it is the only voter, the other voters must include a
 // majority that is caught up and linked in both directions. Diverged data, a membership change in progress or a lack of
@@ -32,7 +34,7 @@ func denyStop(format string, args ...any) Answer { return Answer{Reason: fmt.Spr
 //
 // Servers respond at different times, so "caught up" means having all entries up to commit, which the caller takes from
 // earlier reports.
-func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
+func (v *Verdict) CanStop(id raft.ID, commit uint64) StopDecision {
 	c := v.cluster
 	rs := c.Reports
 	voters := rs.voters()
@@ -43,10 +45,10 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 	case len(rs) == 0:
 		return denyStop("no server is responding")
 	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesFloor):
-		return Answer{IsFinal: true, Reason: "a server runs a version older than 0.8, which cannot be upgraded one server at a time. " +
+		return StopDecision{IsFinal: true, Reason: "a server runs a version older than 0.8, which cannot be upgraded one server at a time. " +
 			"Take a backup, stop all servers, install this version on each, and start them"}
 	case len(others) == 0:
-		return Answer{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}
+		return StopDecision{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}
 	case len(others) < need:
 		return denyStop("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
@@ -75,13 +77,13 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) Answer {
 		return denyStop("the other servers would reject messages, because their disks are almost full")
 	}
 	if len(majority) == 1 {
-		return Answer{Yes: true, Reason: JoinIDs(majority) + " is a majority by itself"}
+		return StopDecision{Yes: true, Reason: JoinIDs(majority) + " is a majority by itself"}
 	}
-	return Answer{Yes: true, Reason: JoinIDs(majority) + " form a majority, are up to date and can reach each other"}
+	return StopDecision{Yes: true, Reason: JoinIDs(majority) + " form a majority, are up to date and can reach each other"}
 }
 
 // CanStopAny reports whether CanStop is true for every voter.
-func (v *Verdict) CanStopAny(commit uint64) Answer {
+func (v *Verdict) CanStopAny(commit uint64) StopDecision {
 	answer := denyStop("no server is responding")
 	for _, id := range v.cluster.Reports.voters() {
 		if answer = v.CanStop(id, commit); !answer.Yes {
@@ -144,20 +146,20 @@ func (rs Reports) missingLinks(ids []raft.ID) (missing []string) {
 // stop to become visible. All callers use the leader's clock. Unlike a lock, this needs nothing from the running
 // servers, which during an upgrade are still on the old version.
 const (
-	TurnLasts  = 15 * time.Second
-	turnOpenMs = 4000
+	StopSlotDuration = 15 * time.Second
+	turnOpenMs       = 4000
 )
 
-// HasTurn reports whether it is currently the turn of server id to stop, so that it can't collide with another server's
+// HasStopSlot reports whether it is currently the turn of server id to stop, so that it can't collide with another server's
 // stop. It is always true for a non-voter, for the only voter, and if no leader reports its clock.
-func (v *Verdict) HasTurn(id raft.ID) bool {
+func (v *Verdict) HasStopSlot(id raft.ID) bool {
 	voters := v.cluster.Reports.voters()
 	place := slices.Index(voters, id)
 	date := v.cluster.Reports.leader().GetDateMs()
 	if place < 0 || len(voters) == 1 || date == 0 {
 		return true
 	}
-	turnMs := uint64(TurnLasts.Milliseconds())
+	turnMs := uint64(StopSlotDuration.Milliseconds())
 	inCycle := uint64(date) % (turnMs * uint64(len(voters)))
 	return inCycle/turnMs == uint64(place) && inCycle%turnMs < turnOpenMs
 }

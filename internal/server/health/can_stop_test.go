@@ -33,7 +33,7 @@ func healthy(voters int) (rs Reports) {
 
 func address(id raft.ID) string { return id.String() + ".test:2056" }
 
-func judged(rs Reports) *Verdict { return new(Judge(Evidence{Reports: rs})) }
+func judged(rs Reports) *Verdict { return new(Assess(Evidence{Reports: rs})) }
 
 // without drops a server's report, although the other servers are still connected to it.
 func (rs Reports) without(id raft.ID) Reports {
@@ -157,9 +157,9 @@ func TestTurnsNeverCollide(t *testing.T) {
 		var last raft.ID
 		var lastMs int64
 		seen := map[raft.ID]bool{}
-		for ms := int64(1); ms < int64(voters+1)*TurnLasts.Milliseconds(); ms += 500 {
+		for ms := int64(1); ms < int64(voters+1)*StopSlotDuration.Milliseconds(); ms += 500 {
 			rs.Of(1).DateMs = ms
-			for _, id := range filter(rs.voters(), judged(rs).HasTurn) {
+			for _, id := range filter(rs.voters(), judged(rs).HasStopSlot) {
 				if last != 0 && id != last && ms-lastMs < 10_000 {
 					t.Fatalf("%v has its turn %d ms after %v", id, ms-lastMs, last)
 				}
@@ -189,7 +189,7 @@ func TestCanStopRecognizesSlowDisks(t *testing.T) {
 		rs.Of(3).DiskTestOverdue = true
 		rs.Of(3).MedianSyncUs = 1_500_000
 		c.change(rs)
-		v := Judge(Evidence{Reports: rs})
+		v := Assess(Evidence{Reports: rs})
 		if answer := v.CanStop(2, rs.Commit()); answer.Yes || answer.SlowDisks != c.want {
 			t.Errorf("%s: got %+v", name, answer)
 		}

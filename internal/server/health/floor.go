@@ -19,8 +19,8 @@ func predatesFloor(r *wire.StatusReply) bool {
 	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.FloorLevel)
 }
 
-// FloorProblem explains that a server's data or version is too old to serve clients, or returns "".
-func FloorProblem(r *wire.StatusReply) string {
+// MinLevelProblem explains that a server's data or version is too old to serve clients, or returns "".
+func MinLevelProblem(r *wire.StatusReply) string {
 	id := raft.ID(r.GetId())
 	switch {
 	case awaitsFloor(r):

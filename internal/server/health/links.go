@@ -40,12 +40,12 @@ func isConnected(m *wire.MemberStatus) bool {
 // hasHeardFrom reports whether a server is connected to a peer and has just heard from that peer.
 func hasHeardFrom(r *wire.StatusReply, peer raft.ID) bool {
 	m := memberStatusIn(r, peer)
-	return isConnected(m) && WasHeardLately(m)
+	return isConnected(m) && HasRecentContact(m)
 }
 
-// WasHeardLately reports whether a message from a peer has arrived recently. It allows for retransmissions on a slow
+// HasRecentContact reports whether a message from a peer has arrived recently. It allows for retransmissions on a slow
 // link.
-func WasHeardLately(m *wire.MemberStatus) bool {
+func HasRecentContact(m *wire.MemberStatus) bool {
 	return m.GetHeardMs() >= 0 && m.GetHeardMs() < heardLatelyMs+3*m.GetRoundTripMs()
 }
 

@@ -125,7 +125,7 @@ func TestStandbyIsOfferedOnlyWithoutItsVoter(t *testing.T) {
 		if c.change != nil {
 			c.change(learner)
 		}
-		v := Judge(Evidence{Reports: Reports{learner}, Failures: map[string]Failure{"10.0.0.1:2056": c.failure}})
+		v := Assess(Evidence{Reports: Reports{learner}, Failures: map[string]Failure{"10.0.0.1:2056": c.failure}})
 		if standby, _ := v.Standby(); (standby != 0) != (c.want != "") || (standby != 0 && standby.String() != c.want) {
 			t.Errorf("%s: the standby is %v, want %q", name, standby, c.want)
 		}

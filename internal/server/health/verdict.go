@@ -1,6 +1,6 @@
 // Package health decides whether a cluster accepts messages, which servers it could lose, and what is wrong with it.
 // parleyd status, its --can-stop, the administrators' warnings, the web app and the cluster metrics all present the
-// result of Judge, which is a pure function of the servers' status reports.
+// result of Assess, which is a pure function of the servers' status reports.
 //
 // It uses only public fields, so callers with and without the cluster secret get the same verdict. Older servers either
 // report those fields too or leave them at a value that means healthy.
@@ -68,15 +68,15 @@ type Leadership struct {
 	ForMs int64
 }
 
-// cluster holds the servers' status reports, together with the voters and the leader that Judge has derived from them.
+// cluster holds the servers' status reports, together with the voters and the leader that Assess has derived from them.
 type cluster struct {
 	Evidence
 	voters []raft.ID // excluding voters that are being removed
 	leader Leadership
 }
 
-// Judge returns the verdict on a cluster.
-func Judge(e Evidence) Verdict {
+// Assess returns the verdict on a cluster.
+func Assess(e Evidence) Verdict {
 	c := &cluster{Evidence: e}
 	for _, m := range e.Reports.Members() {
 		if !m.GetLearner() && !m.GetLeaving() {

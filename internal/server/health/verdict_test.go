@@ -174,7 +174,7 @@ func TestJudge(t *testing.T) {
 	} {
 		e := Evidence{Reports: healthy(c.voters), Failures: map[string]Failure{}}
 		c.change(&e)
-		v := Judge(e)
+		v := Assess(e)
 		words := []string{fmt.Sprint(v.State, " ", v.CanLose, " ", v.Spare)}
 		for _, f := range v.Findings {
 			words = append(words, fmt.Sprintf("%s%v", f.Cause, f.Servers))

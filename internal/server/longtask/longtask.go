@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// LogEvery is the interval between a task's log lines. Shorter tasks are not logged.
-const LogEvery = 10 * time.Second
+// LogInterval is the interval between a task's log lines. Shorter tasks are not logged.
+const LogInterval = 10 * time.Second
 
 // Backup begins the name of the task that backup create relays to its server.
 const Backup = "creating a backup"
@@ -51,7 +51,7 @@ func (b *Board) Start(name string, resumed, total int64) *Task {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.tasks = append(b.tasks, t)
-	t.timer = time.AfterFunc(LogEvery, t.logProgress)
+	t.timer = time.AfterFunc(LogInterval, t.logProgress)
 	return t
 }
 
@@ -79,7 +79,7 @@ func (t *Task) logProgress() {
 	b.mu.Lock()
 	isRunning := slices.Contains(b.tasks, t)
 	if isRunning {
-		t.timer.Reset(LogEvery)
+		t.timer.Reset(LogInterval)
 	}
 	b.mu.Unlock()
 	if isRunning {
@@ -93,15 +93,15 @@ func (t *Task) report() Report {
 	return r
 }
 
-// RelayEvery is how often another process must repeat its report. A killed process's report expires after three times
+// RelayInterval is how often another process must repeat its report. A killed process's report expires after three times
 // this interval.
-const RelayEvery = 2 * time.Second
+const RelayInterval = 2 * time.Second
 
 // Relay shows the progress of another process, replacing the previous report. A report without a name clears it.
 func (b *Board) Relay(r Report) {
 	b.mu.Lock()
 	now := time.Now()
-	isDue := b.isRelaying() && r.Name != "" && now.Sub(b.loggedAt) >= LogEvery
+	isDue := b.isRelaying() && r.Name != "" && now.Sub(b.loggedAt) >= LogInterval
 	if isDue || !b.isRelaying() {
 		b.loggedAt = now
 	}
@@ -114,7 +114,7 @@ func (b *Board) Relay(r Report) {
 }
 
 func (b *Board) isRelaying() bool {
-	return b.external.Name != "" && time.Since(b.relayedAt) < 3*RelayEvery
+	return b.external.Name != "" && time.Since(b.relayedAt) < 3*RelayInterval
 }
 
 // Reports describes the running tasks.

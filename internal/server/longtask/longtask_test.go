@@ -38,16 +38,16 @@ func TestTaskLogsTimeLeft(t *testing.T) {
 		log := make(logLines, 10)
 		b := NewBoard(slog.New(slog.NewTextHandler(log, nil)))
 		task := b.Start("copying", 50, 100)
-		advance(LogEvery)
+		advance(LogInterval)
 		log.want(t, "msg=copying progress=50%")
 		task.Add(10)
-		advance(LogEvery)
+		advance(LogInterval)
 		log.want(t, "60%, about 1m20s left")
 		task.Add(45)
-		advance(LogEvery)
+		advance(LogInterval)
 		log.want(t, "finishing")
 		task.End()
-		advance(LogEvery)
+		advance(LogInterval)
 		if len(log) > 0 || len(b.Reports()) > 0 {
 			t.Error("an ended task is still shown")
 		}
@@ -61,13 +61,13 @@ func TestRelayedReportExpires(t *testing.T) {
 		b := NewBoard(slog.New(slog.NewTextHandler(log, nil)))
 		for i := range int64(8) {
 			b.Relay(Report{Name: "backup", Done: i, Total: 10})
-			advance(RelayEvery)
+			advance(RelayInterval)
 		}
 		log.want(t, "msg=backup progress=50%")
 		if r := b.Reports(); len(r) != 1 || r[0].Done != 7 {
 			t.Errorf("reports: %v", r)
 		}
-		advance(2 * RelayEvery)
+		advance(2 * RelayInterval)
 		if r := b.Reports(); len(r) > 0 {
 			t.Errorf("reports after the process was killed: %v", r)
 		}

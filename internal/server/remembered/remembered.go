@@ -80,7 +80,7 @@ func Update(data string, changes Settings) error {
 	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail for this type
 	return durable.Replace(File(data), func(draft *os.File) error {
 		_, err := draft.Write(append(text, '\n'))
-		return errors.Join(err, durable.GiveToOwnerOf(data, draft))
+		return errors.Join(err, durable.ChownToDirOwner(data, draft))
 	})
 }
 

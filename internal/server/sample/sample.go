@@ -63,7 +63,7 @@ func Fill(ctx context.Context, dir string) (signIn string, err error) {
 	}
 	rooms := strings.Split(strings.ReplaceAll(roomsText, "\r", ""), "\n\n")
 	steps := len(strings.Split(people, ",")) + len(rooms) + 1
-	defer progress.From(ctx).Start("making up a team", int64(steps), progress.Share)()
+	defer progress.From(ctx).Start("making up a team", int64(steps), progress.Percent)()
 	t.setName()
 	t.addPeople()
 	for i, room := range rooms {

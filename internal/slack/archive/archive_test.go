@@ -54,8 +54,8 @@ func texts(data []byte, folder string) (string, error) {
 	}
 	var found []string
 	for _, day := range a.TakeDays(folder, false) {
-		var places []Place
-		if err := day.Records(func(_ []byte, at Place) error { places = append(places, at); return nil }); err != nil {
+		var places []RecordSpan
+		if err := day.Records(func(_ []byte, at RecordSpan) error { places = append(places, at); return nil }); err != nil {
 			return "", err
 		}
 		c, err := day.Text()
@@ -70,7 +70,7 @@ func texts(data []byte, folder string) (string, error) {
 			}
 			m, err := Decode[Message](record)
 			if err != nil {
-				return "", day.Refuse(at, err)
+				return "", day.ErrorAt(at, err)
 			}
 			found = append(found, string(m.Body))
 		}
@@ -212,7 +212,7 @@ func FuzzRecords(f *testing.F) {
 		day := &File{Name: "day", folder: fstest.MapFS{"day": {Data: []byte(text)}}}
 		c, _ := day.Text()
 		defer c.Close()
-		err := day.Records(func(record []byte, at Place) error {
+		err := day.Records(func(record []byte, at RecordSpan) error {
 			again := make([]byte, at.Size)
 			_, asUser := Decode[User](record)
 			_, asConversation := Decode[Conversation](record)

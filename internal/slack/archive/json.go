@@ -24,8 +24,8 @@ const (
 
 var lenientJSON = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
-// Place is the position of a record in the decoded text of its file.
-type Place struct {
+// RecordSpan is the position of a record in the decoded text of its file.
+type RecordSpan struct {
 	Offset int64
 	Size   int32
 }
@@ -70,10 +70,10 @@ func (c *Cursor) Read(b []byte) (int, error) {
 func (c *Cursor) Close() { _ = c.source.Close() } // opened read-only
 
 // Passed reports whether the cursor has moved beyond the start of the record at p.
-func (c *Cursor) Passed(p Place) bool { return p.Offset < c.offset }
+func (c *Cursor) Passed(p RecordSpan) bool { return p.Offset < c.offset }
 
 // Record reads the record at p into b, whose length must be p.Size. The cursor must not have passed p.
-func (c *Cursor) Record(p Place, b []byte) error {
+func (c *Cursor) Record(p RecordSpan, b []byte) error {
 	_, err := io.CopyN(io.Discard, c, p.Offset-c.offset)
 	if err == nil {
 		_, err = io.ReadFull(c, b)
@@ -86,7 +86,7 @@ func (c *Cursor) Record(p Place, b []byte) error {
 
 // Records calls each for every record in the file. The record is valid JSON, and its bytes are valid only until each
 // returns.
-func (f *File) Records(each func(record []byte, at Place) error) error {
+func (f *File) Records(each func(record []byte, at RecordSpan) error) error {
 	c, err := f.Text()
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (f *File) Records(each func(record []byte, at Place) error) error {
 	return c.syntaxError(end, "unexpected data after the end of the list")
 }
 
-func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, Place) error) error {
+func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, RecordSpan) error) error {
 	for {
 		start := d.InputOffset()
 		c.limit = start + maxRecordBytes
@@ -126,7 +126,7 @@ func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, Place) er
 		if err != nil {
 			return c.explainDecodeError(err, start)
 		}
-		at := Place{d.InputOffset() - int64(len(record)), int32(len(record))}
+		at := RecordSpan{d.InputOffset() - int64(len(record)), int32(len(record))}
 		if tooDeep(record) {
 			return c.syntaxError(at.Offset, nestedTooDeeply)
 		}
@@ -176,12 +176,12 @@ func (c *Cursor) syntaxError(offset int64, why string) error {
 	if c.readErr != nil {
 		return c.file.explainReadError(c.readErr)
 	}
-	return c.file.Refuse(Place{Offset: offset}, errors.New(why))
+	return c.file.ErrorAt(RecordSpan{Offset: offset}, errors.New(why))
 }
 
-// Refuse returns an error that reports why with the line and column of at. Corruption in a zip shows up as invalid JSON
-// before the checksum is reached, so Refuse verifies the checksum first.
-func (f *File) Refuse(at Place, why error) error {
+// ErrorAt returns an error that reports why with the line and column of at. Corruption in a zip shows up as invalid JSON
+// before the checksum is reached, so ErrorAt verifies the checksum first.
+func (f *File) ErrorAt(at RecordSpan, why error) error {
 	if err := f.Check(); err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (f *File) lineAndColumn(offset int64) (line, column int) {
 }
 
 // Decode decodes a record, skipping fields of unexpected types.
-func Decode[T User | UserGroup | Conversation | Message | Shared](record []byte) (*T, error) {
+func Decode[T User | UserGroup | Conversation | Message | Attachment](record []byte) (*T, error) {
 	var o Object[T]
 	err := json.Unmarshal(record, &o, lenientJSON)
 	return &o.Is, err

@@ -22,8 +22,8 @@ const (
 	Users    = "users.json"
 	Channels = "channels.json"
 	Groups   = "groups.json" // private channels
-	Directs  = "dms.json"
-	Multiple = "mpims.json" // group DMs
+	DMs      = "dms.json"
+	GroupDMs = "mpims.json" // group DMs
 
 	UserGroups = "usergroups.json" // not in Slack's own exports
 
@@ -57,7 +57,7 @@ func indexFiles(files []*File) (*Archive, error) {
 			"it is an export of an Enterprise Grid organization (it has %s), which cannot be imported", gridUsers)
 	case !has(Users):
 		return nil, newError(exportAgainHint, "it doesn't contain %s, which lists the users", Users)
-	case !slices.ContainsFunc([]string{Channels, Groups, Directs, Multiple}, has):
+	case !slices.ContainsFunc([]string{Channels, Groups, DMs, GroupDMs}, has):
 		return nil, newError(exportAgainHint, "it has no %s", Channels)
 	}
 	return a, nil
@@ -156,8 +156,8 @@ func (a *Archive) addUpload(id string, f *File) {
 	}
 }
 
-// Others returns the names of files in subfolders that are neither day files nor attachments with an ID in ids.
-func (a *Archive) Others(ids map[string]bool) (names []string) {
+// OtherFiles returns the names of files in subfolders that are neither day files nor attachments with an ID in ids.
+func (a *Archive) OtherFiles(ids map[string]bool) (names []string) {
 	for _, f := range a.others {
 		names = append(names, f.Name)
 	}
@@ -192,7 +192,7 @@ func (a *Archive) Upload(id string) *File {
 
 // UploadOf is like Upload, but takes a message's attachment. It also finds an attachment whose name looks like junk,
 // such as Thumbs.db.
-func (a *Archive) UploadOf(shared *Shared) *File {
+func (a *Archive) UploadOf(shared *Attachment) *File {
 	id := string(shared.ID)
 	if f := a.Upload(id); f != nil || id == "" || !junkfiles.Is(string(shared.Name)) {
 		return f
@@ -226,17 +226,17 @@ func (a *Archive) TakeDays(name string, exact bool) []*File {
 
 const garbledHint = "import Slack's original zip, rename the folder to its channel's name, or remove it"
 
-// RefuseGarbled returns an error if any remaining day files are in a folder whose name was garbled by a code page. A
+// CheckGarbledFolders returns an error if any remaining day files are in a folder whose name was garbled by a code page. A
 // Shift JIS byte that looks like a backslash may even have split the name into two folders.
 //
 // A garbled name can be valid UTF-8, such as "├╢fen" for "öfen". Any non-ASCII name therefore counts as garbled if
 // withoutFolder, the names of the conversations for which no folder was found, has a non-ASCII name too.
-func (a *Archive) RefuseGarbled(withoutFolder []string) error {
+func (a *Archive) CheckGarbledFolders(withoutFolder []string) error {
 	isNonASCII := func(name string) bool {
 		return strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf })
 	}
 	isFolderMissing := slices.ContainsFunc(withoutFolder, isNonASCII)
-	folders := a.Untaken()
+	folders := a.RemainingFolders()
 	for _, f := range a.others {
 		if isDayFile(path.Base(f.Name)) {
 			folders = append(folders, path.Dir(f.Name))
@@ -250,5 +250,5 @@ func (a *Archive) RefuseGarbled(withoutFolder []string) error {
 	return nil
 }
 
-// Untaken returns the folders with day files that TakeDays has not returned.
-func (a *Archive) Untaken() []string { return slices.Sorted(maps.Keys(a.days)) }
+// RemainingFolders returns the folders with day files that TakeDays has not returned.
+func (a *Archive) RemainingFolders() []string { return slices.Sorted(maps.Keys(a.days)) }

@@ -31,11 +31,11 @@ func TestLitterIsLeftOut(t *testing.T) {
 			t.Fatalf("%s: %v", form, err)
 		}
 		days := a.TakeDays("ops", true)
-		if others := a.Others(map[string]bool{"F1": true, "F5": true}); len(days) != 1 ||
-			len(others)+len(a.Untaken()) > 0 {
-			t.Errorf("%s: %d days, and %q and %q are left", form, len(days), others, a.Untaken())
+		if others := a.OtherFiles(map[string]bool{"F1": true, "F5": true}); len(days) != 1 ||
+			len(others)+len(a.RemainingFolders()) > 0 {
+			t.Errorf("%s: %d days, and %q and %q are left", form, len(days), others, a.RemainingFolders())
 		}
-		for shared, want := range map[Shared]string{
+		for shared, want := range map[Attachment]string{
 			{ID: "F1", Name: "a.txt"}: "a", {ID: "F2", Name: "lost.txt"}: "", {ID: "F3", Name: "Thumbs.db"}: "shared",
 			{ID: "F4", Name: "notes~"}: "shared", {ID: "F5", Name: "b.txt"}: "b",
 		} {

@@ -22,18 +22,18 @@ var (
 )
 
 // Messages is like Records, but for a day file, and also decodes each record.
-func (f *File) Messages(each func(m *Message, record []byte, at Place) error) error {
+func (f *File) Messages(each func(m *Message, record []byte, at RecordSpan) error) error {
 	given, err := f.scanOnce(each)
 	if !errors.Is(err, errNeedsRecords) {
 		return err
 	}
-	return f.Records(func(record []byte, at Place) error {
+	return f.Records(func(record []byte, at RecordSpan) error {
 		if at.Offset < given {
 			return nil
 		}
 		m, err := Decode[Message](record)
 		if err != nil {
-			return f.Refuse(at, err)
+			return f.ErrorAt(at, err)
 		}
 		return each(m, record, at)
 	})
@@ -41,7 +41,7 @@ func (f *File) Messages(each func(m *Message, record []byte, at Place) error) er
 
 // scanOnce is the fast path of Messages. It returns the offset up to which records were passed to each, so that the
 // fallback can resume there.
-func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, _ error) {
+func (f *File) scanOnce(each func(*Message, []byte, RecordSpan) error) (given int64, _ error) {
 	buffer := smallFileBuffers.Get().(*bytes.Buffer)
 	defer smallFileBuffers.Put(buffer)
 	buffer.Reset()
@@ -62,7 +62,7 @@ func (f *File) scanOnce(each func(*Message, []byte, Place) error) (given int64, 
 		if tooDeep(record) {
 			return given, errNeedsRecords
 		}
-		if err := each(&m.Is, record, Place{d.InputOffset() - int64(len(record)), int32(len(record))}); err != nil {
+		if err := each(&m.Is, record, RecordSpan{d.InputOffset() - int64(len(record)), int32(len(record))}); err != nil {
 			return given, err
 		}
 	}

@@ -136,11 +136,11 @@ type Message struct {
 		Creator String       `json:"created_by"`
 		People  List[String] `json:"participant_history"`
 	}] `json:"room"`
-	Edited     Edit                   `json:"edited"`
-	Reactions  List[Object[Reaction]] `json:"reactions"`
-	Files      List[Object[Shared]]   `json:"files"`
-	File       Object[Shared]         `json:"file"` // used instead of Files before 2018
-	PinnedTo   Flag                   `json:"pinned_to"`
+	Edited     Edit                     `json:"edited"`
+	Reactions  List[Object[Reaction]]   `json:"reactions"`
+	Files      List[Object[Attachment]] `json:"files"`
+	File       Object[Attachment]       `json:"file"` // used instead of Files before 2018
+	PinnedTo   Flag                     `json:"pinned_to"`
 	PinnedInfo Object[struct {
 		By String `json:"pinned_by"`
 	}] `json:"pinned_info"`
@@ -205,12 +205,12 @@ func (m *Message) Profile() *User {
 }
 
 // ForwardedFiles returns the attachments of the messages that m forwards.
-func (m *Message) ForwardedFiles() (files []*Shared) {
+func (m *Message) ForwardedFiles() (files []*Attachment) {
 	if !bytes.Contains(m.Attachments, []byte(`"files"`)) {
 		return nil
 	}
 	var attachments List[Object[struct {
-		Files List[Object[Shared]] `json:"files"`
+		Files List[Object[Attachment]] `json:"files"`
 	}]]
 	// The JSON is valid and unexpected types are skipped, so this fails only if a list exceeds maxElements.
 	_ = json.Unmarshal(m.Attachments, &attachments, lenientJSON)
@@ -234,8 +234,8 @@ type Reaction struct {
 	}] `json:"parley"`
 }
 
-// Shared is an attachment of a message. Its URLs contain an access token and must never be printed.
-type Shared struct {
+// Attachment is an attachment of a message. Its URLs contain an access token and must never be printed.
+type Attachment struct {
 	ID       String `json:"id"`
 	Name     String `json:"name"`
 	Title    String `json:"title"`

@@ -29,8 +29,8 @@ type conversationIndex struct {
 	pins    []pinRecord
 }
 
-// spooled is a message as stored in the temporary file between the two passes.
-type spooled struct {
+// spooledMessage is a message as stored in the temporary file between the two passes.
+type spooledMessage struct {
 	Message
 	Target  int // 1 + position of the thread root or quoted message; 0 if none
 	Records []fileRecord
@@ -61,7 +61,7 @@ func (w *writer) spoolMessages(o *conversationIndex) error {
 	buffer := bufio.NewWriter(w.spool)
 	enc := gob.NewEncoder(buffer)
 	standIns := map[uint64]int{} // Target of the placeholder for each missing root
-	put := func(s *spooled, seq uint64) (target int, _ error) {
+	put := func(s *spooledMessage, seq uint64) (target int, _ error) {
 		o.seqs = append(o.seqs, seq)
 		o.authors = append(o.authors, s.Author)
 		o.ts = append(o.ts, s.Date)
@@ -75,12 +75,12 @@ func (w *writer) spoolMessages(o *conversationIndex) error {
 		if m.Author == 0 && o.Type == Direct && len(o.Members) == 1 {
 			m.Author = o.Members[0]
 		}
-		s := spooled{Message: m.scrubIfDeleted(), Target: standIns[m.ReplyTo]}
+		s := spooledMessage{Message: m.scrubIfDeleted(), Target: standIns[m.ReplyTo]}
 		if behind, _ := slices.BinarySearch(o.seqs, m.ReplyTo+1); behind > 0 && o.seqs[behind-1] == m.ReplyTo {
 			s.Target = behind
 		}
 		if m.Placement != chat.InConversation && s.Target == 0 {
-			if s.Target, err = put(&spooled{Message: o.placeholderRoot(&m)}, m.Seq); err != nil {
+			if s.Target, err = put(&spooledMessage{Message: o.placeholderRoot(&m)}, m.Seq); err != nil {
 				return err
 			}
 			standIns[m.ReplyTo] = s.Target
@@ -126,7 +126,7 @@ func (w *writer) writeFiles(o *conversationIndex, m *Message) (list []fileRecord
 			Mimetype: f.Type, Size: f.Size,
 			Filetype: strings.ToLower(strings.TrimPrefix(path.Ext(f.Name), ".")), Created: m.Date / 1000,
 			Timestamp: m.Date / 1000, User: w.names.user(m.Author)}
-		name := path.Join("__uploads", r.ID, safename.Of(f.Name))
+		name := path.Join("__uploads", r.ID, safename.Sanitize(f.Name))
 		missing, err := w.writeFile(f, name, m.Date)
 		switch {
 		case err != nil:
@@ -170,7 +170,7 @@ func (w *writer) writeDays(o *conversationIndex) error {
 	dec := gob.NewDecoder(w.spool)
 	day := ""
 	for place, ts := range o.ts {
-		var s spooled
+		var s spooledMessage
 		if err := cmp.Or(w.ctx.Err(), dec.Decode(&s)); err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (w *writer) writeDays(o *conversationIndex) error {
 // deletedText is what Slack writes for a deleted message.
 const deletedText = "This message was deleted."
 
-func (w *writer) messageRecord(o *conversationIndex, place int, s *spooled) *messageRecord {
+func (w *writer) messageRecord(o *conversationIndex, place int, s *spooledMessage) *messageRecord {
 	author := w.names.account(s.Author)
 	r := &messageRecord{Type: "message", TS: formatTS(o.ts[place]), User: w.names.user(s.Author), Files: s.Records,
 		Extra: MessageExtra{Notice: s.Notice, Deleted: s.Deleted}}
@@ -223,7 +223,7 @@ func (w *writer) messageRecord(o *conversationIndex, place int, s *spooled) *mes
 	return r
 }
 
-func subtype(s *spooled, by Kind, hasReplies bool) string {
+func subtype(s *spooledMessage, by Kind, hasReplies bool) string {
 	switch {
 	case s.Placement == chat.InBoth:
 		return "thread_broadcast"
@@ -241,7 +241,7 @@ func subtype(s *spooled, by Kind, hasReplies bool) string {
 // maxReplyUsers is Slack's limit on the length of reply_users.
 const maxReplyUsers = 5
 
-func (w *writer) addThread(o *conversationIndex, place int, s *spooled, r *messageRecord) {
+func (w *writer) addThread(o *conversationIndex, place int, s *spooledMessage, r *messageRecord) {
 	if s.Placement != chat.InConversation {
 		r.ThreadTS = formatTS(o.ts[s.Target-1])
 		r.ParentUser = w.names.user(o.authors[s.Target-1])
@@ -264,7 +264,7 @@ func (w *writer) addThread(o *conversationIndex, place int, s *spooled, r *messa
 // maxQuoteBytes limits the excerpt of a quoted message.
 const maxQuoteBytes = 200
 
-func (w *writer) addQuote(o *conversationIndex, place int, s *spooled, r *messageRecord) {
+func (w *writer) addQuote(o *conversationIndex, place int, s *spooledMessage, r *messageRecord) {
 	if _, is := o.quoted[place]; is {
 		text := cmp.Or(s.Text, chat.WithFiles("", (&chat.Attachments{List: s.Files}).Names()...), deletedText)
 		if len(text) > maxQuoteBytes {
@@ -288,7 +288,7 @@ func (w *writer) addQuote(o *conversationIndex, place int, s *spooled, r *messag
 	r.Extra.Text = s.Text
 }
 
-func (w *writer) addReactionsAndPin(o *conversationIndex, place int, s *spooled, r *messageRecord) {
+func (w *writer) addReactionsAndPin(o *conversationIndex, place int, s *spooledMessage, r *messageRecord) {
 	for _, reaction := range s.Reactions {
 		record := reactionRecord{Name: slack.EmojiName(reaction.Emoji), Users: w.names.users(reaction.By),
 			Count: max(reaction.Count, len(reaction.By))}
@@ -334,7 +334,7 @@ func (w *writer) channelRecord(o *conversationIndex) channelRecord {
 }
 
 // readers converts each member's first readable sequence number to a ts, because an import renumbers the messages.
-func (w *writer) readers(o *conversationIndex) (list []Reader) {
+func (w *writer) readers(o *conversationIndex) (list []MemberAccess) {
 	for _, uid := range o.Members {
 		first, isKnown := o.FirstReadable[uid]
 		if !isKnown {
@@ -346,7 +346,7 @@ func (w *writer) readers(o *conversationIndex) (list []Reader) {
 		} else if i > 0 {
 			ts = o.ts[i-1] + 1
 		}
-		list = append(list, Reader{w.names.user(uid), formatTS(ts)})
+		list = append(list, MemberAccess{w.names.user(uid), formatTS(ts)})
 	}
 	return list
 }

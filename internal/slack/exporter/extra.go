@@ -36,12 +36,12 @@ type RoomExtra struct {
 
 	// SharedHistory means that all members of this private room can read its whole history. Otherwise, FirstReadable
 	// says what they can read. An importer gives the history to an owner who isn't listed, but to no other member.
-	SharedHistory bool     `json:"shared_history,omitempty"`
-	FirstReadable []Reader `json:"first_readable,omitempty"`
+	SharedHistory bool           `json:"shared_history,omitempty"`
+	FirstReadable []MemberAccess `json:"first_readable,omitempty"`
 }
 
-// Reader is a member of a private room who can read the messages from TS on.
-type Reader struct {
+// MemberAccess is a member of a private room who can read the messages from TS on.
+type MemberAccess struct {
 	User string `json:"user"`
 	TS   string `json:"ts"` // later than all messages if the member can read none of them
 }

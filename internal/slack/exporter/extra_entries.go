@@ -71,13 +71,13 @@ func (w *writer) writeEmoji() error {
 }
 
 // emojiFileName returns the file name for an emoji. A name that isn't safe on every file system, such as aux or -_-, is
-// wrapped in parentheses, which emojiname.OfFile removes.
+// wrapped in parentheses, which emojiname.FromFileName removes.
 func emojiFileName(e chat.CustomEmoji) string {
 	extension := "." + strings.TrimPrefix(e.File.Type, "image/")
-	if name := e.Name + extension; safename.Of(name) == name {
+	if name := e.Name + extension; safename.Sanitize(name) == name {
 		return name
 	}
-	return safename.Of("(" + e.Name + ")" + extension)
+	return safename.Sanitize("(" + e.Name + ")" + extension)
 }
 
 // scheduledRecord is a pending scheduled message, reminder or status expiry.
@@ -92,7 +92,7 @@ type scheduledRecord struct {
 }
 
 var scheduledKinds = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder",
-	chat.StatusEnd: "status"}
+	chat.StatusExpiry: "status"}
 
 func (w *writer) writeScheduled() error {
 	if len(w.Scheduled) == 0 {

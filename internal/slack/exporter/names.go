@@ -32,7 +32,7 @@ func newNameTable(from *Source) *nameTable {
 	n := &nameTable{source: from, cluster: slackid.Of(from.Cluster), referenced: map[chat.UID]bool{},
 		folders: map[chat.ConversationID]string{}, userIDs: map[string]string{}, roomIDs: map[string]string{},
 		nameByID: map[string]string{}}
-	for _, uid := range from.Living {
+	for _, uid := range from.ExistingAccounts {
 		id := n.user(uid)
 		name := from.Account(uid).Name
 		n.userIDs[chat.Key(name)] = id
@@ -131,7 +131,7 @@ func (n *nameTable) wantedFolder(c *Conversation) string {
 		name = "mpdm-" + strings.Join(members, "--") + "-1"
 	}
 	name = norm.NFC.String(strings.ToLower(name))
-	name = safename.Of(strings.ToValidUTF8(name[:min(len(name), maxFolderBytes)], ""))
+	name = safename.Sanitize(strings.ToValidUTF8(name[:min(len(name), maxFolderBytes)], ""))
 	// Avoid a name that could collide with a list file such as users.json.
 	if stem, is := strings.CutSuffix(foldName(name), ".json"); is {
 		return stem + "-json"

@@ -45,9 +45,9 @@ const (
 	whyErased = "it was erased during the export"
 )
 
-// Gone returns the reason to report if a download error means that the attachment is permanently missing, or ""
+// MissingReason returns the reason to report if a download error means that the attachment is permanently missing, or ""
 // otherwise.
-func Gone(refusal chat.Code) string {
+func MissingReason(refusal chat.Code) string {
 	return map[chat.Code]string{chat.LostFile: whyLost, chat.NoSuchFile: whyErased}[refusal]
 }
 

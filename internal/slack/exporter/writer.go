@@ -22,9 +22,9 @@ type Source struct {
 
 	// Account looks up any account that the export refers to. It is never called for UID 0.
 	Account func(chat.UID) Account
-	// Living lists the accounts that aren't deleted and can therefore be mentioned. They are exported even if nothing
+	// ExistingAccounts lists the accounts that aren't deleted and can therefore be mentioned. They are exported even if nothing
 	// refers to them.
-	Living []chat.UID
+	ExistingAccounts []chat.UID
 	// Messages yields a conversation's messages in order.
 	Messages func(*Conversation) iter.Seq2[Message, error]
 	// Fetch writes an attachment's contents, or returns the reason why they are missing. An error aborts the export.

@@ -39,7 +39,7 @@ var accounts = map[chat.UID]Account{
 
 // sourceOf gives each conversation the same messages. A file's bytes are its name.
 func sourceOf(conversations []Conversation, messages ...Message) Source {
-	return Source{Cluster: "one", Conversations: conversations, Living: []chat.UID{ada, bob},
+	return Source{Cluster: "one", Conversations: conversations, ExistingAccounts: []chat.UID{ada, bob},
 		Account: func(uid chat.UID) Account { return accounts[uid] },
 		Messages: func(*Conversation) iter.Seq2[Message, error] {
 			return func(yield func(Message, error) bool) {

@@ -30,7 +30,7 @@ func (p *plan) buildReport() *Report {
 }
 
 func (p *plan) describePerson(who *person) {
-	line := func(text string) string { return slack.Redact(chat.CleanLine(text, 320)) }
+	line := func(text string) string { return slack.Redact(chat.SanitizeLine(text, 320)) }
 	p.report.Accounts = append(p.report.Accounts, Account{
 		ID: line(who.id), Name: who.name, Role: roleWords[who.role], Email: line(who.email), Existing: who.matchedExisting,
 		Admin: who.admin, Unclaimed: who.unclaimed,
@@ -54,7 +54,7 @@ func (p *plan) describePerson(who *person) {
 	if who.fromOtherWorkspace {
 		p.report.addAdaptation("account", "%s belongs to another workspace and is imported as a guest", who.name)
 	}
-	if who.role.Lives() &&
+	if who.role.IsRealAccount() &&
 		(cleanLine(who.displayName, chat.MaxDisplayName) != cleanLine(who.displayName, len(who.displayName)) ||
 			cleanLine(who.title, chat.MaxTitle) != cleanLine(who.title, len(who.title))) {
 		p.report.addAdaptation("profile", "the display name or title of %s is truncated to %d characters",
@@ -62,7 +62,7 @@ func (p *plan) describePerson(who *person) {
 	}
 }
 
-func cleanLine(text string, most int) string { return chat.CleanLine(slack.Redact(text), most) }
+func cleanLine(text string, most int) string { return chat.SanitizeLine(slack.Redact(text), most) }
 
 func (p *plan) describeName(t *target) {
 	switch title := t.exported.title(); {

@@ -73,7 +73,7 @@ func (c *cluster) apply(device byte, cmd chat.Command) chat.Result {
 func (c *cluster) evidence(device byte, info chat.Info) chat.Evidence {
 	ev := chat.Evidence{Hash: "hash"}
 	if info.NeedsMessage {
-		id := c.s.Locate(c.s.Whoami(chat.DeviceID{device}).UID, info.In, info.Seq)
+		id := c.s.ConversationToRead(c.s.Whoami(chat.DeviceID{device}).UID, info.In, info.Seq)
 		list, _ := c.s.ReadMessages(id, info.Seq, info.Seq, c.fetch)
 		rows, _ := c.fetch(chat.ActivityRanges(id, info.Seq, info.Seq))
 		activities, _, _ := chat.ActivitiesOf(rows)
@@ -174,7 +174,7 @@ func (c *cluster) upload(key uint64, name string, size int64, body io.Reader, me
 	if _, err := c.step(chat.ReserveFile{Upload: upload, Type: mediaType, LifeNs: 1e12}); err != nil {
 		return chat.File{}, err
 	}
-	f := c.s.Uploaded(upload).File
+	f := c.s.FileOfPendingUpload(upload).File
 	c.apply(0, chat.StoreFiles{Files: chat.FileIDsOf(f.ID), LifeNs: 1e12})
 	c.contents[f.ID] = string(data)
 	return f, nil

@@ -48,14 +48,14 @@ import (
 //     and has a reply to one, the reply is attached to the first candidate, and the report says that its root is a
 //     guess.
 
-// presence is the state of an entry in the cluster.
-type presence uint8
+// entryState is the state of an entry in the cluster.
+type entryState uint8
 
 const (
-	absent   presence = iota
-	present           // stored, or queued to be sent
-	upToDate          // stored and identical to the export (settled)
-	erased            // erased in Parley; must not be imported again
+	absent   entryState = iota
+	present             // stored, or queued to be sent
+	upToDate            // stored and identical to the export (settled)
+	erased              // erased in Parley; must not be imported again
 )
 
 // compareProgress is the state that one comparison of a target passes to the next.
@@ -167,7 +167,7 @@ func (c *comparison) mustStayAbsent(e *entry) bool {
 }
 
 // setStored records that m is the stored message for e.
-func (e *entry) setStored(as presence, m *storedMessage) {
+func (e *entry) setStored(as entryState, m *storedMessage) {
 	e.presence = as
 	e.seq = uint32(m.Ordinal)
 	if m.importedAsDeleted() {

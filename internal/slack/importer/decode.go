@@ -14,7 +14,7 @@ import (
 
 type decodedMessage struct {
 	*archive.Message
-	at          archive.Place
+	at          archive.RecordSpan
 	invalidUTF8 bool
 	blank       bool // has only empty values, so skipping it loses nothing
 }
@@ -71,7 +71,7 @@ func (d *decodedDay) decode(ctx context.Context) error {
 		piece = nil
 		return ctx.Err()
 	}
-	err := d.Messages(func(m *archive.Message, raw []byte, at archive.Place) error {
+	err := d.Messages(func(m *archive.Message, raw []byte, at archive.RecordSpan) error {
 		blank := m.TS == "" && archive.IsBlank(raw)
 		piece = append(piece, decodedMessage{m, at, !utf8.Valid(raw), blank})
 		if len(piece) < pieceRecords && at.Offset+int64(at.Size)-piece[0].at.Offset < pieceBytes {

@@ -31,15 +31,15 @@ func FuzzFirstPassDecodesAsTheSecond(f *testing.F) {
 		}
 		day := source.TakeDays("ops", true)[0]
 		var got, want []any
-		gotErr := day.Messages(func(m *archive.Message, raw []byte, at archive.Place) error {
+		gotErr := day.Messages(func(m *archive.Message, raw []byte, at archive.RecordSpan) error {
 			got = append(got, *m, string(raw), at)
 			clear(raw) // the message must not share these bytes
 			return nil
 		})
-		wantErr := day.Records(func(raw []byte, at archive.Place) error {
+		wantErr := day.Records(func(raw []byte, at archive.RecordSpan) error {
 			m, err := archive.Decode[archive.Message](raw)
 			if err != nil {
-				return day.Refuse(at, err)
+				return day.ErrorAt(at, err)
 			}
 			want = append(want, *m, string(raw), at)
 			return nil

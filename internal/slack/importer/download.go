@@ -56,7 +56,7 @@ const (
 )
 
 // sampleLink keeps the first and last few attachments that must be downloaded from Slack, for checkDownloadToken.
-func (x *Export) sampleLink(shared *archive.Shared) {
+func (x *Export) sampleLink(shared *archive.Attachment) {
 	const most = 8
 	if link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link))); err == nil && isSlackURL(link) {
 		x.filesAtSlack++

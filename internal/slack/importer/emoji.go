@@ -29,7 +29,7 @@ func (r *importRun) importEmoji() error {
 	lacking := 0
 	brought := map[string]bool{}
 	for _, f := range pictures {
-		name := emojiname.OfFile(path.Base(f.Name))
+		name := emojiname.FromFileName(path.Base(f.Name))
 		whyNot, err := r.importOneEmoji(name, f, brought)
 		line.Add(1)
 		if err != nil {

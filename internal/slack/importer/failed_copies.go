@@ -17,7 +17,7 @@ import (
 const savedPageReason = "the export contains a web page instead, which Slack sends to programs that may not read files. Create a new export, or try --download-files"
 
 // isSavedPage reports whether the export contains a web page in place of an attachment.
-func isSavedPage(upload *archive.File, shared *archive.Shared) bool {
+func isSavedPage(upload *archive.File, shared *archive.Attachment) bool {
 	if upload.Size == shared.Size.Number() {
 		return false
 	}

@@ -87,7 +87,7 @@ var (
 	linkURLEscaper   = strings.NewReplacer("(", "%28", ")", "%29", " ", "%20")
 )
 
-func fileName(shared *archive.Shared, maxBody int) string {
+func fileName(shared *archive.Attachment, maxBody int) string {
 	name := cmp.Or(string(shared.Name),
 		strings.NewReplacer("/", "-", `\`, "-").Replace(slack.Redact(string(shared.Title))))
 	switch {
@@ -96,15 +96,15 @@ func fileName(shared *archive.Shared, maxBody int) string {
 	case name == "" && shared.Mode == "hidden_by_limit":
 		name = "hidden by the limit of Slack's free plan"
 	}
-	letters := []rune(chat.FileName(slack.Redact(name)))
+	letters := []rune(chat.SanitizeFileName(slack.Redact(name)))
 	for len(letters) > 1 && len(chat.WithFiles("", string(letters))) > maxBody {
 		letters = letters[1:] // trim from the front to keep the extension
 	}
-	return chat.FileName(string(letters))
+	return chat.SanitizeFileName(string(letters))
 }
 
 // externalLink returns the URL of a file hosted by another service, such as Google Drive, or "" for other files.
-func externalLink(shared *archive.Shared) string {
+func externalLink(shared *archive.Attachment) string {
 	link, err := url.Parse(slack.Redact(string(shared.Link)))
 	isExternal := bool(shared.External) || shared.Mode == "external"
 	isHTTP := err == nil && (link.Scheme == "https" || link.Scheme == "http")
@@ -119,7 +119,7 @@ func externalLink(shared *archive.Shared) string {
 	return linkURLEscaper.Replace(link.String())
 }
 
-func (b *batchBuilder) findSource(f *importFile, shared *archive.Shared) {
+func (b *batchBuilder) findSource(f *importFile, shared *archive.Attachment) {
 	f.size = shared.Size.Number()
 	f.hiddenByFreePlan = shared.Mode == "hidden_by_limit"
 	link, err := url.Parse(string(cmp.Or(shared.Download, shared.Link)))
@@ -168,7 +168,7 @@ func (o Options) cachedErasedLookup(ctx context.Context) func(*person) (bool, er
 		if who.erased {
 			return true, nil
 		}
-		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.alreadyImported || who.role.Lives() {
+		if erased, asked := known[who.uid]; asked || o.Erased == nil || !who.alreadyImported || who.role.IsRealAccount() {
 			return erased, nil
 		}
 		erased, err := o.Erased(ctx, who.name)

@@ -94,14 +94,14 @@ func (r *importRun) checkHistoryLimits() error {
 		if !t.limitsHistory() || t.imported.Public || t.current.SharedHistory {
 			continue
 		}
-		if !t.imported.Done && r.site.Level < chat.SafeDefaults {
+		if !t.imported.Done && r.site.Level < chat.Level13 {
 			return newImportError("run parleyd upgrade, then import again",
 				"nothing was imported: hiding the history of %s from later members needs feature level %d",
-				t.shownName(), chat.SafeDefaults)
+				t.shownName(), chat.Level13)
 		}
 		access := r.historyAccessOf(t)
 		isUnknown := func(who *person) bool {
-			return who.role.Lives() && access.listed[who.uid] == 0 && access.firstTS(who.uid) == readsNothing
+			return who.role.IsRealAccount() && access.listed[who.uid] == 0 && access.firstTS(who.uid) == readsNothing
 		}
 		if len(t.entries) > 0 && slices.ContainsFunc(t.members, isUnknown) {
 			r.report.addAdaptation("readers",
@@ -130,7 +130,7 @@ func (r *importRun) planLateMembers(t *target) (warning string, _ error) {
 	var names []string
 	for _, who := range t.members {
 		_, isMember := r.memberOf(t, who.uid)
-		isNew := !isMember && who.role.Lives() && !slices.Contains(t.note.Members, who.uid)
+		isNew := !isMember && who.role.IsRealAccount() && !slices.Contains(t.note.Members, who.uid)
 		switch first := access.firstTS(who.uid); {
 		case isMember && access.listed[who.uid] > oldestNew, isNew && t.current.SharedHistory && first > t.entries[0].ts:
 			names = append(names, who.name)

@@ -61,7 +61,7 @@ func TestHiddenHistoryStaysHidden(t *testing.T) {
 
 // A cluster that can't hide a history imports nothing.
 func TestHiddenHistoryNeedsTheLevel(t *testing.T) {
-	c := newClusterAt(t, chat.Oversight)
+	c := newClusterAt(t, chat.Level12)
 	_, err := c.try(board(adaAndBob, "", record(1, "U1", "a")), Options{})
 	if err == nil || !strings.Contains(err.Error(), "feature level 13") || c.s.Len() != 0 {
 		t.Errorf("error %v, and %d accounts", err, c.s.Len())
@@ -97,7 +97,7 @@ func TestLaterExportAsksBeforeExposingHistory(t *testing.T) {
 				asked = q
 				return errKilled
 			}})
-		if err == nil || !asked.Grave || !strings.Contains(asked.Text, "bob would be able to read") {
+		if err == nil || !asked.NeedsConsent || !strings.Contains(asked.Text, "bob would be able to read") {
 			t.Errorf("%s: asked %+v, error %v", name, asked, err)
 		}
 	}

@@ -42,8 +42,8 @@ type Options struct {
 
 // Question is a warning that the operator confirms before the import begins.
 type Question struct {
-	Text  string
-	Grave bool // requires explicit consent, even without a terminal
+	Text         string
+	NeedsConsent bool // requires explicit consent, even without a terminal
 }
 
 // callTimeout limits each call to the cluster, and is long enough to wait for elections.
@@ -253,7 +253,7 @@ func (r *importRun) createAccount(who *person) error {
 	var note accountNote
 	r.readNote(r.accountKey(who), &note)
 	isBeingMade := (!who.alreadyImported || note.ToSuspend) && !who.matchedExisting
-	onlyInOlder := r.isOlderExport && isBeingMade && who.role.Lives()
+	onlyInOlder := r.isOlderExport && isBeingMade && who.role.IsRealAccount()
 	if onlyInOlder {
 		// Without this note, a run killed before the suspension would leave an active account, which the next run would
 		// invite.
@@ -285,7 +285,7 @@ func (r *importRun) createAccount(who *person) error {
 		who.uid = did.UID
 	}
 	wasFinished := who.alreadyImported && r.resumed
-	startsSuspended := who.suspended && who.role.Lives() && !who.matchedExisting && !wasFinished
+	startsSuspended := who.suspended && who.role.IsRealAccount() && !who.matchedExisting && !wasFinished
 	if onlyInOlder || startsSuspended {
 		account := r.livingAccounts[who.uid]
 		account.Suspended = true
@@ -447,8 +447,8 @@ func (p *plan) findUnclaimed(site chat.ImportSite) {
 		waits[a.UID] = a.Unclaimed && !a.Suspended
 	}
 	for _, who := range p.people.all {
-		isPlanned := who.uid >= provisionalUID && who.role.Lives() && !who.isBotOrLabel() && !who.suspended
+		isPlanned := who.uid >= provisionalUID && who.role.IsRealAccount() && !who.isBotOrLabel() && !who.suspended
 		awaitsClaim := isPlanned || waits[who.uid]
-		who.unclaimed = !who.matchedExisting && who.exportRole.Lives() && !site.OpenAuth && awaitsClaim
+		who.unclaimed = !who.matchedExisting && who.exportRole.IsRealAccount() && !site.OpenAuth && awaitsClaim
 	}
 }

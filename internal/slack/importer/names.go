@@ -29,10 +29,10 @@ func accountName(p *person) string {
 
 // roomName returns the valid room name closest to wanted. The result starts with '#', and wanted does not.
 func roomName(wanted string) string {
-	if name := wire.NormalRoomName("#" + wanted); chat.ValidRoomName(name) {
+	if name := wire.NormalizeRoomName("#" + wanted); chat.ValidRoomName(name) {
 		return name
 	}
-	name := wire.NormalRoomName("#" + cmp.Or(accountname.Dashed(wanted, chat.MaxRoomName), "room"))
+	name := wire.NormalizeRoomName("#" + cmp.Or(accountname.Dashed(wanted, chat.MaxRoomName), "room"))
 	if !chat.ValidRoomName(name) {
 		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // the name is reserved
 	}
@@ -73,9 +73,9 @@ func (t takenNames) takeSimilar(name string) string {
 		case !chat.IsRoom(name):
 			like = withSuffix(name, fmt.Sprint("-", n+1), maxAccountName)
 		case n == 1:
-			like = wire.NormalRoomName(withSuffix(name, "-slack", 1+chat.MaxRoomName))
+			like = wire.NormalizeRoomName(withSuffix(name, "-slack", 1+chat.MaxRoomName))
 		default:
-			like = wire.NormalRoomName(withSuffix(name, fmt.Sprint("-slack-", n), 1+chat.MaxRoomName))
+			like = wire.NormalizeRoomName(withSuffix(name, fmt.Sprint("-slack-", n), 1+chat.MaxRoomName))
 		}
 	}
 }

@@ -230,4 +230,4 @@ func (p *people) userSourceKey(who *person) string {
 
 func (p *person) isBotOrLabel() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }
 
-func (p *person) isDeactivated() bool { return !p.exportRole.Lives() || p.suspended }
+func (p *person) isDeactivated() bool { return !p.exportRole.IsRealAccount() || p.suspended }

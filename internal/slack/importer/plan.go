@@ -117,7 +117,7 @@ func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	p.planNames()
 	p.names = p.mentionNames()
 	for _, t := range p.targets {
-		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.Lives() })
+		living := slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool { return !who.role.IsRealAccount() })
 		if !t.imported.Done && site.MaxMembers > 0 && int64(len(living)) > site.MaxMembers {
 			return nil, newImportError(fmt.Sprintf("to raise the limit, run parleyd set max-members %d", len(living)),
 				"%s has %d members, and the limit is max-members=%d",
@@ -213,7 +213,7 @@ func (p *plan) assignFreeNames() takenNames {
 		case who.name != "": // from an earlier import or a match
 		case who.role == chat.AsDeleted && p.userGroupByName(accountName(who)) != 0:
 			// Leave this to the second round, or mentions of the user would resolve to the group.
-		case !who.role.Lives(): // deleted accounts don't need unique names
+		case !who.role.IsRealAccount(): // deleted accounts don't need unique names
 			who.name = accountName(who)
 		case chat.ValidName(who.slackName) && !chat.IsMentionWord(who.slackName):
 			wasFree := taken.take(who.slackName)
@@ -343,7 +343,7 @@ func (p *plan) planKinds() {
 		key := fmt.Sprint(slices.Sorted(slices.Values(uidsOf(t.members))))
 		t.roomFallbackReason = p.whyNotDM(t, hasLabel)
 		isUnique := t.kind == direct ||
-			(!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.Lives() }))
+			(!t.archived && !slices.ContainsFunc(t.members, func(who *person) bool { return !who.role.IsRealAccount() }))
 		becameRoom := t.kind == direct && t.id != 0 && t.current.Pair[0] == 0
 		switch {
 		case t.imported.Done && !chat.IsRoom(t.imported.Name):
@@ -409,8 +409,8 @@ func (p *plan) whyNotDM(t *target, hasLabel bool) string {
 		return fmt.Sprintf("it has %d members", n)
 	case t.kind == direct && slices.ContainsFunc(t.entries, outside):
 		return "it has messages from a third author"
-	case t.kind == group && (n < chat.MinGroup || n > chat.MaxGroup):
-		return fmt.Sprintf("a group DM needs %d to %d members, but it has %d", chat.MinGroup, chat.MaxGroup, n)
+	case t.kind == group && (n < chat.MinGroupDMMembers || n > chat.MaxGroupDMMembers):
+		return fmt.Sprintf("a group DM needs %d to %d members, but it has %d", chat.MinGroupDMMembers, chat.MaxGroupDMMembers, n)
 	case t.kind == group && slices.ContainsFunc(t.members, func(who *person) bool { return !keys.take(who.name) }):
 		return "two of its members have the same name"
 	}

@@ -77,7 +77,7 @@ type entry struct {
 	reactionsSum uint32 // checksum of the reactions and pin; 0 if there are none
 	textSum      uint32 // checksum of the converted text; 0 if that needs the record
 	flags        entryFlags
-	presence     presence
+	presence     entryState
 }
 
 const undatedEdit = 1
@@ -110,12 +110,12 @@ func (e *entry) setEdited(ns int64) {
 	}
 }
 
-func (e *entry) place() archive.Place { return archive.Place{Offset: e.offset, Size: e.size} }
+func (e *entry) place() archive.RecordSpan { return archive.RecordSpan{Offset: e.offset, Size: e.size} }
 
 func compareTS(e entry, ts int64) int { return cmp.Compare(e.ts, ts) }
 
 // skippedSubtypes maps the record subtypes that aren't messages to the reason reported for skipping them.
-var skippedSubtypes = map[archive.String]Reason{
+var skippedSubtypes = map[archive.String]SkipReason{
 	"channel_join": joinNotice, "group_join": joinNotice, "channel_leave": leaveNotice, "group_leave": leaveNotice,
 	"channel_topic": topicNotice, "group_topic": topicNotice, "channel_purpose": topicNotice, "group_purpose": topicNotice,
 	"channel_archive": archiveNotice, "group_archive": archiveNotice, "channel_unarchive": archiveNotice,
@@ -178,16 +178,16 @@ func Read(ctx context.Context, files *archive.Archive) (*Export, error) {
 }
 
 // decodeAll calls each for every non-blank record of a list file.
-func decodeAll[T archive.User | archive.UserGroup | archive.Conversation | archive.Shared](
+func decodeAll[T archive.User | archive.UserGroup | archive.Conversation | archive.Attachment](
 	list *archive.File, each func(*T),
 ) error {
 	if list == nil {
 		return nil
 	}
-	return list.Records(func(raw []byte, at archive.Place) error {
+	return list.Records(func(raw []byte, at archive.RecordSpan) error {
 		record, err := archive.Decode[T](raw)
 		if err != nil {
-			return list.Refuse(at, err)
+			return list.ErrorAt(at, err)
 		}
 		if !archive.IsBlank(raw) {
 			each(record)
@@ -200,8 +200,8 @@ func decodeAll[T archive.User | archive.UserGroup | archive.Conversation | archi
 func (x *Export) readLists() error {
 	// Read the private lists first, so that a conversation that appears in two lists doesn't become public.
 	lists := []string{
-		direct:  archive.Directs,
-		group:   archive.Multiple,
+		direct:  archive.DMs,
+		group:   archive.GroupDMs,
 		private: archive.Groups,
 		public:  archive.Channels,
 	}
@@ -216,7 +216,7 @@ func (x *Export) readLists() error {
 	// Exact names come first, so that no conversation takes the folder of another with a similar name.
 	x.takeFolders(true)
 	x.takeFolders(false)
-	for _, folder := range x.archive.Untaken() {
+	for _, folder := range x.archive.RemainingFolders() {
 		x.report.addAdaptation("folder", "the folder %q is skipped, because it is not in any list of conversations", folder)
 	}
 	return nil
@@ -366,7 +366,7 @@ func (c *exportedConversation) summarize(e *entry, m *archive.Message) {
 	}
 }
 
-func skipReason(m *archive.Message) Reason {
+func skipReason(m *archive.Message) SkipReason {
 	switch {
 	case skippedSubtypes[m.Subtype] != "":
 		return skippedSubtypes[m.Subtype]

@@ -17,11 +17,11 @@ import (
 type Report struct {
 	// These fields count the records in the day files. Read = Imported + Skipped, and the values of Reasons add up to
 	// Skipped.
-	Read     int            `json:"read"`
-	Imported int            `json:"imported"`
-	Skipped  int            `json:"skipped"`
-	Reasons  map[Reason]int `json:"reasons"`
-	Already  int            `json:"already"` // the part of Imported that earlier runs imported
+	Read     int                `json:"read"`
+	Imported int                `json:"imported"`
+	Skipped  int                `json:"skipped"`
+	Reasons  map[SkipReason]int `json:"reasons"`
+	Already  int                `json:"already"` // the part of Imported that earlier runs imported
 
 	Accounts      []Account      `json:"accounts"`
 	Conversations []Conversation `json:"conversations"`
@@ -104,27 +104,27 @@ func appendCount(list []string, n int, noun, rest string) []string {
 	return append(list, english.Plural(n, noun, "")+rest)
 }
 
-// Reason is the reason for skipping a record.
-type Reason string
+// SkipReason is the reason for skipping a record.
+type SkipReason string
 
 const (
-	joinNotice         Reason = "join"
-	leaveNotice        Reason = "leave"
-	topicNotice        Reason = "topic"
-	archiveNotice      Reason = "archive"
-	pinNotice          Reason = "pin"
-	changeNotice       Reason = "change"
-	deleted            Reason = "deleted"
-	duplicate          Reason = "duplicate"
-	empty              Reason = "empty"
-	noTS               Reason = "no_ts"
-	erasedInParley     Reason = "erased"
-	missingFromCluster Reason = "missing"
+	joinNotice         SkipReason = "join"
+	leaveNotice        SkipReason = "leave"
+	topicNotice        SkipReason = "topic"
+	archiveNotice      SkipReason = "archive"
+	pinNotice          SkipReason = "pin"
+	changeNotice       SkipReason = "change"
+	deleted            SkipReason = "deleted"
+	duplicate          SkipReason = "duplicate"
+	empty              SkipReason = "empty"
+	noTS               SkipReason = "no_ts"
+	erasedInParley     SkipReason = "erased"
+	missingFromCluster SkipReason = "missing"
 )
 
-// Words describes the reason, as a phrase to print after the number of skipped records.
-func (r Reason) Words() string {
-	return map[Reason]string{
+// Description describes the reason, as a phrase to print after the number of skipped records.
+func (r SkipReason) Description() string {
+	return map[SkipReason]string{
 		joinNotice: "join notices", leaveNotice: "leave notices",
 		topicNotice:   "topic and purpose changes",
 		archiveNotice: "archive notices",
@@ -180,11 +180,11 @@ type Adaptation struct {
 }
 
 func newReport() Report {
-	return Report{Reasons: map[Reason]int{}, Accounts: []Account{}, Conversations: []Conversation{},
+	return Report{Reasons: map[SkipReason]int{}, Accounts: []Account{}, Conversations: []Conversation{},
 		Adaptations: []Adaptation{}}
 }
 
-func (r *Report) skip(why Reason) {
+func (r *Report) skip(why SkipReason) {
 	r.Skipped++
 	r.Reasons[why]++
 }

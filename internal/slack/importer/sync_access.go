@@ -123,7 +123,7 @@ func (r *importRun) syncAccount(who *person) {
 		Suspended: was.Suspended}
 	ours := !who.matchedExisting && !account.Admin
 	switch {
-	case !who.role.Lives():
+	case !who.role.IsRealAccount():
 		if who.mayRematch && !now.Deactivated {
 			r.report.addAdaptation("access",
 				"%s is active in Slack now, but was imported as a deleted user. Invite them, and import again with --match", who.name)
@@ -174,7 +174,7 @@ func (p *plan) roomNoteFromExport(t *target) roomNote {
 	note.Topic = checksum(topic)
 	note.Archived = bool(t.exported.record.Archived)
 	note.Members = uidsOf(slices.DeleteFunc(slices.Clone(t.members), func(who *person) bool {
-		return !who.role.Lives() && t.kind > group
+		return !who.role.IsRealAccount() && t.kind > group
 	}))
 	return note
 }
@@ -218,7 +218,7 @@ func (r *importRun) syncRoom(t *target) {
 		r.syncSettings(t, &now)
 	} else if t.imported.Name != "" {
 		for _, who := range t.members {
-			if _, is := r.memberOf(t, who.uid); !is && who.role.Lives() {
+			if _, is := r.memberOf(t, who.uid); !is && who.role.IsRealAccount() {
 				r.report.addAdaptation("access", "%s is in %s in Slack, but cannot be added to the group %s",
 					who.name, t.exported.title(), t.imported.Name)
 			}
@@ -260,7 +260,7 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		joinsOnCreation := t.name == chat.General && !who.alreadyImported && who.role == chat.AsMember &&
 			!who.matchedExisting
 		switch _, is := r.memberOf(t, who.uid); {
-		case is || !who.role.Lives() || who.isDeactivated() || joinsOnCreation:
+		case is || !who.role.IsRealAccount() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
 			r.report.addAdaptation("access", "%s: %s is a member in Slack, but is not added here", t.name, who.name)
 		case slices.Contains(t.note.Removed, who.uid) && !r.isNewerExport:

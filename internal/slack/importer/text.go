@@ -64,7 +64,7 @@ func convertMrkdwn[T ~string](text T, names slack.Names) string {
 
 // filesOf returns the attachments that a message shares or forwards. It excludes a file that the message only comments
 // on or mentions.
-func filesOf(m *archive.Message) (files []*archive.Shared) {
+func filesOf(m *archive.Message) (files []*archive.Attachment) {
 	for i := range m.Files {
 		if m.Files[i].Present {
 			files = append(files, &m.Files[i].Is)

@@ -23,12 +23,12 @@ func (x *Export) reportUnsupported(known map[string]bool) error {
 			n++
 			known[string(id)] = id != ""
 			advice := "save it from Slack"
-			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &archive.Shared{}) {
+			if upload := x.archive.Upload(string(id)); upload != nil && !isSavedPage(upload, &archive.Attachment{}) {
 				advice += fmt.Sprintf(", or see %q in the export", upload.Name)
 			}
 			x.report.addAdaptation("unread", "the %s %s is not imported: %s", list.one, title, advice)
 		}
-		err := decodeAll(x.archive.List(list.file), func(f *archive.Shared) {
+		err := decodeAll(x.archive.List(list.file), func(f *archive.Attachment) {
 			name(f.ID, fmt.Sprintf("%q", cmp.Or(f.Title, f.Name, f.ID)))
 		})
 		if err != nil && !x.archive.List(list.file).IsBlank() {
@@ -50,19 +50,19 @@ func (x *Export) reportUnsupported(known map[string]bool) error {
 			x.report.addAdaptation("unread", "the bookmarks %s are not in the export: save them from Slack", title)
 		})
 	}
-	others := x.archive.Others(known)
+	others := x.archive.OtherFiles(known)
 	for _, name := range others {
 		x.report.addAdaptation("unread", "%q is not imported because no message refers to it", name)
 	}
 	x.notImported = appendCount(x.notImported, len(others), "file", " of no message")
-	x.notImported = appendCount(x.notImported, len(x.archive.Untaken()), "folder", " of unlisted conversations")
+	x.notImported = appendCount(x.notImported, len(x.archive.RemainingFolders()), "folder", " of unlisted conversations")
 	var withoutFolder []string
 	for _, c := range x.conversations {
 		if c.days == nil {
 			withoutFolder = append(withoutFolder, string(c.record.Name))
 		}
 	}
-	return x.archive.RefuseGarbled(withoutFolder)
+	return x.archive.CheckGarbledFolders(withoutFolder)
 }
 
 // eachTab calls visit for each tab of the given type. Slack shows tabs above a conversation's messages. A canvas that

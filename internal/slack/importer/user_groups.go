@@ -87,7 +87,7 @@ func (r *importRun) importUserGroup(g *archive.UserGroup) (whyNot string, err er
 	case id != 0 && !wasBegun:
 		return "", r.writeNote(key, id)
 
-	case !chat.ValidName(name) || chat.ReachOf("@"+name) != chat.ReachesNamed:
+	case !chat.ValidName(name) || chat.MentionScopeOf("@"+name) != chat.ScopeNamed:
 		return "its name is not valid in Parley", nil
 	case r.isAccount(name):
 		return "an account has the same name", nil
@@ -136,7 +136,7 @@ func (r *importRun) setManagers(id chat.UserGroupID, g *archive.UserGroup) error
 
 func (p *plan) livingNames(ids []archive.String) (names []string) {
 	for _, id := range ids {
-		if who := p.people.find(id); who != nil && who.role.Lives() {
+		if who := p.people.find(id); who != nil && who.role.IsRealAccount() {
 			names = append(names, who.name)
 		}
 	}
@@ -148,6 +148,6 @@ func (p *plan) isAccount(name string) bool {
 	key := chat.Key(name)
 	return slices.ContainsFunc(p.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == key }) ||
 		slices.ContainsFunc(p.people.all, func(who *person) bool {
-			return who.role.Lives() && chat.Key(who.name) == key
+			return who.role.IsRealAccount() && chat.Key(who.name) == key
 		})
 }

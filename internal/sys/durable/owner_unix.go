@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// GiveToOwnerOf changes the owner of a file created by root to the owner of dir, who could not read it otherwise.
-func GiveToOwnerOf(dir string, f *os.File) error {
+// ChownToDirOwner changes the owner of a file created by root to the owner of dir, who could not read it otherwise.
+func ChownToDirOwner(dir string, f *os.File) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return err

@@ -44,18 +44,18 @@ type App struct {
 	Commands []string
 	// Started is set when the command begins to run. Later errors are not treated as usage errors.
 	Started bool
-	// Decided is set once the cluster has committed a command. From then on, a failure to write the recorded operation
+	// Committed is set once the cluster has committed a command. From then on, a failure to write the recorded operation
 	// history is only a warning, because the command has taken effect.
-	Decided atomic.Bool
+	Committed atomic.Bool
 	// noFeed holds the error with which a server rejected this client's subscription to its event feed because a limit
 	// was reached. It is nil if that has not happened.
 	noFeed   atomic.Pointer[client.LimitError]
 	recorder *recording.Recorder
 	input    *textinput.Reader // wraps Stdin; created on first use
 
-	// OtherKey is set by the session while a server presents an untrusted key, as it does after a restore. Its hint
+	// UntrustedKey is set by the session while a server presents an untrusted key, as it does after a restore. Its hint
 	// and exit code replace the generic ones if the command times out.
-	OtherKey atomic.Pointer[problem.Error]
+	UntrustedKey atomic.Pointer[problem.Error]
 
 	// PasswordFlaw describes a possible mistake in the password that was read. It becomes the hint if the cluster
 	// rejects the password.
@@ -79,7 +79,7 @@ func (a *App) Run(ctx context.Context, command func(context.Context) error) int 
 		}
 	}()
 	err := command(ctx)
-	if recorded := a.stopRecording(); a.Decided.Load() {
+	if recorded := a.stopRecording(); a.Committed.Load() {
 		a.Warn("the recorded history is incomplete", recorded)
 	} else {
 		err = errors.Join(err, recorded)
@@ -112,11 +112,11 @@ func (a *App) reportError(ctx context.Context, err error) int {
 	}
 	if strings.HasPrefix(p.Hint, "run parley status") {
 		p.Hint += a.serverSourceHint()
-		if cause := a.OtherKey.Load(); cause != nil {
+		if cause := a.UntrustedKey.Load(); cause != nil {
 			p.Hint = cause.Hint
 		}
 	}
-	if a.OtherKey.Load() != nil && p.Exit == exit.NotApplied { // a retry would meet the same key
+	if a.UntrustedKey.Load() != nil && p.Exit == exit.NotApplied { // a retry would meet the same key
 		p.Exit = exit.Protocol
 	}
 	p.Hint = a.Complete(p.Hint)
@@ -165,7 +165,7 @@ func (a *App) Painter() render.Painter {
 	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
 	p.Flags = a.Settings.connectionFlags(true)
 	if terminal && !a.Settings.Plain && !a.Settings.JSON {
-		return p.ForPeople()
+		return p.ForHumans()
 	}
 	return p
 }

@@ -60,9 +60,9 @@ func (a *App) recallServers() error {
 	return nil
 }
 
-// KeepServers stores the server addresses in the profile after a sign-in (login is true), and updates them when the
+// SaveServers stores the server addresses in the profile after a sign-in (login is true), and updates them when the
 // membership changes. members is the membership reported by the servers.
-func (a *App) KeepServers(login bool, members []string) error {
+func (a *App) SaveServers(login bool, members []string) error {
 	was, err := a.readServers()
 	now := was
 	knowsNone := err != nil || len(was.Servers) == 0

@@ -34,7 +34,7 @@ func errorForSignal(by signalError, err error) *problem.Error {
 	if n, ok := by.Signal.(syscall.Signal); ok {
 		p.Exit = 128 + int(n)
 	}
-	var kept *Unsettled
+	var kept *UnconfirmedError
 	if errors.As(err, &kept) {
 		p.Quiet = false
 		p.Class = "unknown"
@@ -47,15 +47,15 @@ func errorForSignal(by signalError, err error) *problem.Error {
 	return p
 }
 
-// Unsettled is the error returned when parley is stopped while commands in the outbox still await a response.
-type Unsettled struct {
+// UnconfirmedError is the error returned when parley is stopped while commands in the outbox still await a response.
+type UnconfirmedError struct {
 	Lines []client.PendingLine
 	Cause error
 }
 
-func (u *Unsettled) Unwrap() error { return u.Cause }
+func (u *UnconfirmedError) Unwrap() error { return u.Cause }
 
-func (u *Unsettled) Error() string {
+func (u *UnconfirmedError) Error() string {
 	last := u.Lines[len(u.Lines)-1]
 	what := render.Describe(last.Command)
 	if send, ok := last.Command.(chat.Send); ok {
@@ -74,7 +74,7 @@ func (u *Unsettled) Error() string {
 	)
 }
 
-func (u *Unsettled) hint() string {
+func (u *UnconfirmedError) hint() string {
 	switch c := u.Lines[0].Command.(type) {
 	case chat.Signup:
 		return "run parley signup " + c.Name + " again to find out"

@@ -9,10 +9,10 @@ import (
 	"parley/internal/terminal/event"
 )
 
-// Facts holds the data that is needed, in addition to a conversation's summary, to compute its unread indicator (Sign).
+// UnreadState holds the data that is needed, in addition to a conversation's summary, to compute its unread indicator (Badge).
 // With the zero value, the servers' counts are used as they are, although they include deleted messages.
-type Facts struct {
-	Choices Choices
+type UnreadState struct {
+	Preferences Preferences
 
 	// threads holds each conversation's followed threads, sorted by the sequence number of their root message. It
 	// includes at least the threads with unread replies.
@@ -62,13 +62,13 @@ func conversationMark(c *chat.Summary) readMark {
 const maxExactUnread = 50
 
 // canCountExactly reports whether there are unread messages and few enough to inspect individually. In a thread (root
-// != 0), the servers stop counting at chat.KeptNumbers.
+// != 0), the servers stop counting at chat.MaxRememberedSeqs.
 func (m readMark) canCountExactly(root uint64) bool {
-	return m.unread > 0 && m.unread <= maxExactUnread && (root == 0 || m.unread < chat.KeptNumbers)
+	return m.unread > 0 && m.unread <= maxExactUnread && (root == 0 || m.unread < chat.MaxRememberedSeqs)
 }
 
 // SetThreads replaces the known followed threads, given their roots. Threads without unread replies may be omitted.
-func (f *Facts) SetThreads(roots []event.Event) {
+func (f *UnreadState) SetThreads(roots []event.Event) {
 	f.threads = map[chat.ConversationID][]followedThread{}
 	for _, e := range roots {
 		if e.Activity != nil {
@@ -81,7 +81,7 @@ func (f *Facts) SetThreads(roots []event.Event) {
 }
 
 // Thread returns the activity of a thread, or nil if SetThreads did not include it.
-func (f *Facts) Thread(at Place) *chat.Activity {
+func (f *UnreadState) Thread(at Place) *chat.Activity {
 	list := f.threads[at.Conversation]
 	if i, found := slices.BinarySearchFunc(list, at.Root, func(t followedThread, root uint64) int {
 		return cmp.Compare(t.root, root)
@@ -92,10 +92,10 @@ func (f *Facts) Thread(at Place) *chat.Activity {
 }
 
 // follows reports whether the account follows a thread that contains an unread mention.
-func (f *Facts) follows(at Place) bool { return f.followed[at] || f.Thread(at) != nil }
+func (f *UnreadState) follows(at Place) bool { return f.followed[at] || f.Thread(at) != nil }
 
 // SetFollowing applies a pushed change in whether the account follows a thread.
-func (f *Facts) SetFollowing(at Place, following bool) {
+func (f *UnreadState) SetFollowing(at Place, following bool) {
 	if _, matters := f.followed[at]; matters {
 		f.followed[at] = following
 	}
@@ -110,7 +110,7 @@ type Mentions struct {
 }
 
 // SetMentions replaces the known mentions.
-func (f *Facts) SetMentions(m Mentions) {
+func (f *UnreadState) SetMentions(m Mentions) {
 	f.followed = map[Place]bool{}
 	for _, e := range m.Roots {
 		f.followed[Place{e.Conversation, e.Seq}] = e.Activity != nil && e.Activity.Following
@@ -139,7 +139,7 @@ type MentionCheck struct {
 func MayCountReplies(c *chat.Summary) bool { return c.Mentions > 0 && c.UnreadReplies > 0 }
 
 // MentionCheckFor returns the MentionCheck for a conversation, and whether the mention list is needed for it.
-func (f *Facts) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
+func (f *UnreadState) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
 	check := MentionCheck{Conversation: c.ID}
 	if MayCountReplies(c) {
 		check.Read = c.Read
@@ -172,10 +172,10 @@ func (check MentionCheck) IsSettledBy(list []event.Event) bool {
 		}
 		n++
 	}
-	return n >= check.Mentions && check.Mentions < chat.KeptNumbers
+	return n >= check.Mentions && check.Mentions < chat.MaxRememberedSeqs
 }
 
-// Gap is a range of history that must be fetched to compute a Sign: the messages of a conversation or thread with
+// Gap is a range of history that must be fetched to compute a Badge: the messages of a conversation or thread with
 // sequence numbers above After.
 type Gap struct {
 	Place
@@ -183,7 +183,7 @@ type Gap struct {
 }
 
 // GapsIn returns the gaps that must be passed to Fill before a conversation's unread counts are exact.
-func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
+func (f *UnreadState) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 	add := func(root uint64, m readMark) {
 		at := Place{c.ID, root}
 		s := f.unread[at]
@@ -201,7 +201,7 @@ func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 	return gaps
 }
 
-func (f *Facts) findOrAddUnread(at Place) *unreadMessages {
+func (f *UnreadState) findOrAddUnread(at Place) *unreadMessages {
 	if f.unread == nil {
 		f.unread = map[Place]*unreadMessages{}
 	}
@@ -221,7 +221,7 @@ func (s *unreadMessages) add(e *event.Event) {
 }
 
 // Fill records the messages that were fetched for a gap.
-func (f *Facts) Fill(g Gap, page []event.Event) {
+func (f *UnreadState) Fill(g Gap, page []event.Event) {
 	s := f.findOrAddUnread(g.Place)
 	s.fetched = true
 	s.after = g.After
@@ -238,8 +238,8 @@ func (f *Facts) Fill(g Gap, page []event.Event) {
 // thread and its conversation.
 func mayBeOvercounted(e *event.Event) bool { return e.Unsent() || e.Placement == chat.InBoth }
 
-// Follow updates the known unread messages with an event from the feed.
-func (f *Facts) Follow(e *event.Event) {
+// ApplyEvent updates the known unread messages with an event from the feed.
+func (f *UnreadState) ApplyEvent(e *event.Event) {
 	if !e.HasText() || e.Own() || !mayBeOvercounted(e) {
 		return
 	}
@@ -251,9 +251,9 @@ func (f *Facts) Follow(e *event.Event) {
 	}
 }
 
-// Forget marks a conversation's unread messages as needing to be fetched again, because events may have been missed. An
+// Invalidate marks a conversation's unread messages as needing to be fetched again, because events may have been missed. An
 // id of 0 means all conversations.
-func (f *Facts) Forget(id chat.ConversationID) {
+func (f *UnreadState) Invalidate(id chat.ConversationID) {
 	for at, s := range f.unread {
 		if id == 0 || at.Conversation == id {
 			s.fetched = false

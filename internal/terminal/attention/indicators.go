@@ -8,12 +8,12 @@ import (
 	"parley/internal/terminal/event"
 )
 
-// Everything unread must have an indicator (Sign), and every indicator must lead to something that the user has not
+// Everything unread must have an indicator (Badge), and every indicator must lead to something that the user has not
 // seen.
 
-// Sign is the unread indicator of one conversation. Each message is counted once, even a reply that is also a mention
+// Badge is the unread indicator of one conversation. Each message is counted once, even a reply that is also a mention
 // and also appears in the conversation.
-type Sign struct {
+type Badge struct {
 	// Unread is the count shown next to the conversation's name. For a room it excludes replies, which the thread list
 	// shows.
 	Unread   int
@@ -30,12 +30,12 @@ type Sign struct {
 
 	// Here is true if something is unread in the conversation itself, as opposed to its threads.
 	Here bool
-	// Leads points to the threads with unread messages: those with mentions first, and oldest first within each kind.
-	Leads []Lead
+	// UnreadThreads points to the threads with unread messages: those with mentions first, and oldest first within each kind.
+	UnreadThreads []UnreadThread
 }
 
-// Lead points to a thread that has unread messages.
-type Lead struct {
+// UnreadThread points to a thread that has unread messages.
+type UnreadThread struct {
 	Root uint64
 	// Seq is the mention to open in a thread that the account does not follow. If it is 0, the thread's read mark
 	// determines where to resume.
@@ -43,8 +43,8 @@ type Lead struct {
 	Mentioned bool
 }
 
-// Waits reports whether the conversation should be highlighted as unread.
-func (s Sign) Waits() bool { return s.Unread+s.Mentions > 0 || s.Added }
+// IsUnread reports whether the conversation should be highlighted as unread.
+func (s Badge) IsUnread() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
 // countsEveryMessage reports whether every message counts as unread at a notification level. At other levels, only
 // mentions count.
@@ -52,21 +52,21 @@ func countsEveryMessage(level chat.NotifyLevel) bool {
 	return level == chat.NotifyDefault || level == chat.NotifyEverything
 }
 
-// SignOf computes a conversation's unread indicator, given the account's notification level for it.
-func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Sign {
+// BadgeOf computes a conversation's unread indicator, given the account's notification level for it.
+func (f *UnreadState) BadgeOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Badge {
 	if !c.Member {
-		return Sign{}
+		return Badge{}
 	}
 	isRoom := chat.IsRoom(c.Name)
-	s := Sign{Muted: level == chat.NotifyNothing, Starred: f.Choices.Starred(c.ID)}
-	s.HiddenIfRead = f.Choices.OnlyUnread || f.Choices.Closed(c)
-	s.Added = c.Added && !s.Muted && !c.Archived && !f.Choices.wasOpened(c)
+	s := Badge{Muted: level == chat.NotifyNothing, Starred: f.Preferences.Starred(c.ID)}
+	s.HiddenIfRead = f.Preferences.OnlyUnread || f.Preferences.Closed(c)
+	s.Added = c.Added && !s.Muted && !c.Archived && !f.Preferences.wasOpened(c)
 
 	outside, inThreads := f.newMentions(c, seen)
 	s.Mentions = outside + len(inThreads)
 	for _, m := range inThreads {
 		if !f.follows(Place{c.ID, m.root}) {
-			s.Leads = append(s.Leads, Lead{m.root, m.seq, true})
+			s.UnreadThreads = append(s.UnreadThreads, UnreadThread{m.root, m.seq, true})
 		}
 	}
 	messages := 0
@@ -85,21 +85,21 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 			replies -= inBoth
 		}
 		mentioned := slices.ContainsFunc(inThreads, func(m unreadMessage) bool { return m.root == t.root })
-		s.Leads = append(s.Leads, Lead{Root: t.root, Mentioned: mentioned})
+		s.UnreadThreads = append(s.UnreadThreads, UnreadThread{Root: t.root, Mentioned: mentioned})
 	}
-	slices.SortStableFunc(s.Leads, func(a, b Lead) int { return cmp.Compare(a.rank(), b.rank()) })
+	slices.SortStableFunc(s.UnreadThreads, func(a, b UnreadThread) int { return cmp.Compare(a.rank(), b.rank()) })
 
 	s.Unread = messages
 	if !isRoom && !s.Muted {
 		s.Unread += replies
 	}
 	s.Here = messages+outside > 0 || s.Added
-	everyMessageNotifies := level.Notifies(chat.Reasons{InRoom: isRoom})
+	everyMessageNotifies := level.Notifies(chat.NotifyReasons{InRoom: isRoom})
 	s.Personal = !s.Muted && (s.Mentions+s.Threads > 0 || (everyMessageNotifies && messages > 0))
 	return s
 }
 
-func (l Lead) rank() int {
+func (l UnreadThread) rank() int {
 	if l.Mentioned {
 		return 0
 	}
@@ -108,7 +108,7 @@ func (l Lead) rank() int {
 
 // newMentions returns the number of unread mentions in the conversation itself, and the unread mentions in its threads.
 // It corrects the servers' count, which ignores the read marks of threads.
-func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []unreadMessage) {
+func (f *UnreadState) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []unreadMessage) {
 	outside = int(c.Mentions)
 	// The mention list is not refreshed for this conversation, so the cached mentions may be stale.
 	if _, needed := f.MentionCheckFor(c); !needed {
@@ -125,7 +125,7 @@ func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThrea
 	return max(outside, 0), inThreads
 }
 
-func (f *Facts) isNewInThread(c *chat.Summary, m unreadMessage, seen Replies) bool {
+func (f *UnreadState) isNewInThread(c *chat.Summary, m unreadMessage, seen Replies) bool {
 	if a := f.Thread(Place{c.ID, m.root}); a != nil {
 		return a.Unread > 0 && m.seq > a.Read
 	}
@@ -133,7 +133,7 @@ func (f *Facts) isNewInThread(c *chat.Summary, m unreadMessage, seen Replies) bo
 }
 
 // IsNewMention reports whether e, a message from the mention list, is unread.
-func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool {
+func (f *UnreadState) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool {
 	if e.Placement != chat.InThread {
 		return c.Member && e.Seq > c.Read
 	}
@@ -142,19 +142,19 @@ func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool
 
 // HiddenMention returns the first mention that has not been shown and appears only in a thread that the account does
 // not follow. Only the conversation's read mark keeps such a mention unread, so the mark must stop before it.
-func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool) {
+func (f *UnreadState) HiddenMention(c *chat.Summary, seen Replies) (_ UnreadThread, found bool) {
 	_, inThreads := f.newMentions(c, seen)
 	for _, m := range inThreads {
 		if !f.follows(Place{c.ID, m.root}) {
-			return Lead{m.root, m.seq, true}, true
+			return UnreadThread{m.root, m.seq, true}, true
 		}
 	}
-	return Lead{}, false
+	return UnreadThread{}, false
 }
 
 // countUnread returns the number of unread messages after a read mark, and how many of them appear in both a thread and
 // its conversation.
-func (f *Facts) countUnread(c *chat.Summary, root uint64, at readMark) (n, inBoth int) {
+func (f *UnreadState) countUnread(c *chat.Summary, root uint64, at readMark) (n, inBoth int) {
 	s := f.unread[Place{c.ID, root}]
 	if s == nil || !at.canCountExactly(root) {
 		return int(at.unread), 0

@@ -19,26 +19,26 @@ import (
 //	saved:ID:SEQ  a saved message
 //	only-unread   the sidebar hides conversations that are read
 
-// Choices holds an account's sidebar preferences and saved messages. The zero value is empty.
-type Choices struct {
+// Preferences holds an account's sidebar preferences and saved messages. The zero value is empty.
+type Preferences struct {
 	OnlyUnread bool
 	Saved      []event.MessageID // most recently saved first
 
-	byConversation map[choiceKey]string
+	byConversation map[preferenceKey]string
 	sections       []chat.Section
 }
 
-// choiceKey is the key of a per-conversation preference.
-type choiceKey struct {
+// preferenceKey is the key of a per-conversation preference.
+type preferenceKey struct {
 	kind string
 	id   chat.ConversationID
 }
 
-func (k choiceKey) String() string { return fmt.Sprintf("%s:%d", k.kind, k.id) }
+func (k preferenceKey) String() string { return fmt.Sprintf("%s:%d", k.kind, k.id) }
 
-// ChoicesOf parses the preferences returned by a server. It ignores unknown keys.
-func ChoicesOf(list []chat.Choice) Choices {
-	c := Choices{byConversation: map[choiceKey]string{}}
+// PreferencesOf parses the preferences returned by a server. It ignores unknown keys.
+func PreferencesOf(list []chat.Choice) Preferences {
+	c := Preferences{byConversation: map[preferenceKey]string{}}
 	for _, choice := range slices.Backward(list) {
 		kind, rest, _ := strings.Cut(choice.Key, ":")
 		first, second, _ := strings.Cut(rest, ":")
@@ -50,7 +50,7 @@ func ChoicesOf(list []chat.Choice) Choices {
 		case kind == "saved" && parseNumber(second) != 0:
 			c.Saved = append(c.Saved, event.MessageID{Conversation: id, Seq: parseNumber(second)})
 		case rest == first:
-			c.byConversation[choiceKey{kind, id}] = choice.Value
+			c.byConversation[preferenceKey{kind, id}] = choice.Value
 		}
 	}
 	return c
@@ -66,25 +66,25 @@ func parseNumber(text string) uint64 {
 }
 
 // Starred reports whether a conversation is starred.
-func (c Choices) Starred(id chat.ConversationID) bool {
-	return c.byConversation[choiceKey{"star", id}] != ""
+func (c Preferences) Starred(id chat.ConversationID) bool {
+	return c.byConversation[preferenceKey{"star", id}] != ""
 }
 
 // Closed reports whether a conversation was closed, and has had no message since.
-func (c Choices) Closed(s *chat.Summary) bool {
-	value := c.byConversation[choiceKey{"closed", s.ID}]
+func (c Preferences) Closed(s *chat.Summary) bool {
+	value := c.byConversation[preferenceKey{"closed", s.ID}]
 	return value != "" && parseNumber(value) == s.Last
 }
 
 // wasOpened reports whether the user has opened a room since being added to it. The read marker may be one message
 // further than it was then, to allow for the notice that follows a join.
-func (c Choices) wasOpened(s *chat.Summary) bool {
-	value := c.byConversation[choiceKey{"opened", s.ID}]
+func (c Preferences) wasOpened(s *chat.Summary) bool {
+	value := c.byConversation[preferenceKey{"opened", s.ID}]
 	return value != "" && s.Read <= parseNumber(value)+1
 }
 
 // IsSaved reports whether a message is saved.
-func (c Choices) IsSaved(m event.MessageID) bool { return slices.Contains(c.Saved, m) }
+func (c Preferences) IsSaved(m event.MessageID) bool { return slices.Contains(c.Saved, m) }
 
 func setOrClear(key string, on bool, value uint64) chat.SetChoice {
 	if !on {
@@ -95,22 +95,22 @@ func setOrClear(key string, on bool, value uint64) chat.SetChoice {
 
 // Star returns the command that stars or unstars a conversation.
 func Star(s *chat.Summary, on bool) chat.SetChoice {
-	return setOrClear(choiceKey{"star", s.ID}.String(), on, 1)
+	return setOrClear(preferenceKey{"star", s.ID}.String(), on, 1)
 }
 
 // Close returns the command that hides a conversation from the sidebar until its next message, or shows it again.
 func Close(s *chat.Summary, on bool) chat.SetChoice {
-	return setOrClear(choiceKey{"closed", s.ID}.String(), on, s.Last)
+	return setOrClear(preferenceKey{"closed", s.ID}.String(), on, s.Last)
 }
 
 // Accept returns the command that records that the user has opened a room that they were added to, which clears the
 // room's "added" indicator.
 func Accept(s *chat.Summary) chat.SetChoice {
-	return setOrClear(choiceKey{"opened", s.ID}.String(), true, s.Read)
+	return setOrClear(preferenceKey{"opened", s.ID}.String(), true, s.Read)
 }
 
 // AcceptAll returns an Accept command for each room that the user was added to and has not opened.
-func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
+func (c Preferences) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
 	for i := range list {
 		if s := &list[i]; s.Added && !c.wasOpened(s) {
 			accepts = append(accepts, Accept(s))
@@ -127,15 +127,15 @@ func Save(m event.MessageID, on bool) chat.SetChoice {
 // OnlyUnread returns the command that sets whether the sidebar hides conversations that are read.
 func OnlyUnread(on bool) chat.SetChoice { return setOrClear("only-unread", on, 1) }
 
-// Useless returns the commands that delete preferences that no longer have any effect. joined must list all of the
+// PruneCommands returns the commands that delete preferences that no longer have any effect. joined must list all of the
 // account's conversations.
-func (c Choices) Useless(joined []chat.Summary) (list []chat.SetChoice) {
-	useful := map[choiceKey]bool{}
+func (c Preferences) PruneCommands(joined []chat.Summary) (list []chat.SetChoice) {
+	useful := map[preferenceKey]bool{}
 	for i := range joined {
 		s := &joined[i]
-		useful[choiceKey{"star", s.ID}] = true
-		useful[choiceKey{"closed", s.ID}] = c.Closed(s)
-		useful[choiceKey{"opened", s.ID}] = s.Added
+		useful[preferenceKey{"star", s.ID}] = true
+		useful[preferenceKey{"closed", s.ID}] = c.Closed(s)
+		useful[preferenceKey{"opened", s.ID}] = s.Added
 	}
 	for key := range c.byConversation {
 		if slices.Contains([]string{"star", "closed", "opened"}, key.kind) && !useful[key] {

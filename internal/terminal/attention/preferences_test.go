@@ -16,14 +16,14 @@ func TestChoices(t *testing.T) {
 		"saved:1:5", "saved:1", "saved:1:0", "saved:x:1", "saved:2:7", "later:1", "later"} {
 		list = append(list, chat.Choice{Key: key, Value: "4"})
 	}
-	c := ChoicesOf(list)
+	c := PreferencesOf(list)
 	if !c.Starred(1) || c.Starred(2) || c.Starred(3) || c.OnlyUnread {
 		t.Errorf("the choices are %+v", c)
 	}
 	if want := []event.MessageID{{Conversation: 2, Seq: 7}, {Conversation: 1, Seq: 5}}; !slices.Equal(c.Saved, want) {
 		t.Errorf("saved are %v, want %v", c.Saved, want)
 	}
-	got := c.Useless([]chat.Summary{{ID: 1, Last: 4}, {ID: 2, Last: 5, Added: true}})
+	got := c.PruneCommands([]chat.Summary{{ID: 1, Last: 4}, {ID: 2, Last: 5, Added: true}})
 	if want := []chat.SetChoice{{Key: "closed:2"}, {Key: "opened:1"}, {Key: "star:9"}}; !slices.Equal(got, want) {
 		t.Errorf("useless are %v, want %v", got, want)
 	}

@@ -20,8 +20,8 @@ import (
 // number, so it stops before the first message that was not shown. This also preserves "mark as unread", whichever
 // device it was done on.
 
-// PresentFor is how long the user is assumed to be present after a key press or click.
-const PresentFor = time.Minute
+// PresenceTimeout is how long the user is assumed to be present after a key press or click.
+const PresenceTimeout = time.Minute
 
 // Presence tracks whether the user is at the terminal. Line mode doesn't need it, because it advances read marks only
 // on a key press.
@@ -35,7 +35,7 @@ func (p *Presence) NoteInput(now time.Time) { p.lastInput = now }
 
 // IsPresent reports whether the terminal has focus and the user was recently active.
 func (p Presence) IsPresent(now time.Time) bool {
-	return !p.Blurred && now.Sub(p.lastInput).Abs() <= PresentFor
+	return !p.Blurred && now.Sub(p.lastInput).Abs() <= PresenceTimeout
 }
 
 // Place identifies a conversation or, if Root is not 0, one of its threads. Each has its own read mark.
@@ -46,11 +46,11 @@ type Place struct {
 
 // Reader accumulates the messages shown to the user until the read marks are advanced. The zero value is ready to use.
 type Reader struct {
-	visits       map[Place]*Visit
+	visits       map[Place]*ShownMessages
 	shownReplies Replies
 	// stoppedMarks holds, for each conversation, a read marker that could not advance past an unseen mention in a
 	// thread.
-	stoppedMarks map[chat.ConversationID]Stop
+	stoppedMarks map[chat.ConversationID]ReadStop
 	// markedUnreadFrom holds the first message that the user has marked as unread since the last Take.
 	markedUnreadFrom map[chat.ConversationID]uint64
 }
@@ -62,12 +62,12 @@ type Replies map[event.MessageID]bool
 // maxReplies limits how many shown replies a Reader remembers. The set is cleared when it reaches this size.
 const maxReplies = 10000
 
-// Visit records which messages of one conversation or thread were shown.
-type Visit struct {
+// ShownMessages records which messages of one conversation or thread were shown.
+type ShownMessages struct {
 	shown map[uint64]bool
 	// skipTo is the sequence number up to which the user chose to skip messages.
 	skipTo       uint64
-	previousStop Stop
+	previousStop ReadStop
 
 	// Last is the highest sequence number that was shown or skipped. The read marker never advances beyond it.
 	Last uint64
@@ -78,12 +78,12 @@ type Visit struct {
 
 // Batch is the result of Reader.Take: everything needed to advance the read marks.
 type Batch struct {
-	Visits  map[Place]*Visit
+	Visits  map[Place]*ShownMessages
 	Replies Replies
 }
 
-// Stop describes a read mark that stopped before a message that was not shown.
-type Stop struct {
+// ReadStop describes a read mark that stopped before a message that was not shown.
+type ReadStop struct {
 	Place
 	Name string // the conversation's name
 	Seq  uint64
@@ -97,12 +97,12 @@ type Stop struct {
 	Clear uint64
 }
 
-func (r *Reader) findOrAddVisit(at Place) *Visit {
+func (r *Reader) findOrAddVisit(at Place) *ShownMessages {
 	if r.visits == nil {
-		r.visits = map[Place]*Visit{}
+		r.visits = map[Place]*ShownMessages{}
 	}
 	if r.visits[at] == nil {
-		r.visits[at] = &Visit{shown: map[uint64]bool{}}
+		r.visits[at] = &ShownMessages{shown: map[uint64]bool{}}
 	}
 	return r.visits[at]
 }
@@ -171,12 +171,12 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 
 // recordStop remembers a read marker that stopped before a mention. The user may have marked messages as unread since
 // the stop was computed, so its target position is clamped to keep them unread.
-func (r *Reader) recordStop(stop Stop) {
+func (r *Reader) recordStop(stop ReadStop) {
 	if seq, found := r.markedUnreadFrom[stop.Conversation]; found {
 		stop.Clear = min(stop.Clear, seq-1)
 	}
 	if r.stoppedMarks == nil {
-		r.stoppedMarks = map[chat.ConversationID]Stop{}
+		r.stoppedMarks = map[chat.ConversationID]ReadStop{}
 	}
 	r.stoppedMarks[stop.Conversation] = stop
 }
@@ -217,7 +217,7 @@ func (r *Reader) Take() Batch {
 }
 
 // Done records the outcome of a batch: the places where read marks stopped early.
-func (r *Reader) Done(b Batch, stops []Stop) {
+func (r *Reader) Done(b Batch, stops []ReadStop) {
 	for at := range b.Visits {
 		if at.Root == 0 {
 			delete(r.stoppedMarks, at.Conversation)
@@ -257,9 +257,9 @@ func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 	return marks, inThreads
 }
 
-// Passes returns how far a read mark at position read can advance without fetching history. Beyond that point, use
+// AdvanceLimit returns how far a read mark at position read can advance without fetching history. Beyond that point, use
 // FirstUnseen.
-func (v *Visit) Passes(read uint64) uint64 {
+func (v *ShownMessages) AdvanceLimit(read uint64) uint64 {
 	at := max(read, v.skipTo)
 	// Resume from an earlier stop only if the read marker has not moved since.
 	if v.previousStop.Seq == read+1 {
@@ -272,7 +272,7 @@ func (v *Visit) Passes(read uint64) uint64 {
 }
 
 // FirstUnseen returns the first message in a page of history that the read mark must not pass, or 0 if there is none.
-func (v *Visit) FirstUnseen(page []event.Event) uint64 {
+func (v *ShownMessages) FirstUnseen(page []event.Event) uint64 {
 	for _, e := range page {
 		mattersToReader := canBeUnread(&e) && !e.Unsent() && !e.Notice
 		if mattersToReader && e.Seq <= v.Last && !v.shown[e.Seq] {

@@ -7,7 +7,7 @@ import (
 )
 
 // WithSections returns a copy of the preferences that uses the sidebar sections from a server's response.
-func (c Choices) WithSections(list []chat.Section) Choices {
+func (c Preferences) WithSections(list []chat.Section) Preferences {
 	c.sections = list
 	return c
 }
@@ -15,7 +15,7 @@ func (c Choices) WithSections(list []chat.Section) Choices {
 var defaultSections = chat.DefaultSections()
 
 // Sections returns the sidebar's sections from top to bottom. The caller must not change them.
-func (c Choices) Sections() []chat.Section {
+func (c Preferences) Sections() []chat.Section {
 	if len(c.sections) == 0 {
 		return defaultSections
 	}
@@ -23,7 +23,7 @@ func (c Choices) Sections() []chat.Section {
 }
 
 // SectionOf returns the index in Sections of the section that lists a conversation. A star takes precedence.
-func (c Choices) SectionOf(s *chat.Summary) int {
+func (c Preferences) SectionOf(s *chat.Summary) int {
 	sections := c.Sections()
 	builtIn := chat.DirectSection
 	if chat.IsRoom(s.Name) {

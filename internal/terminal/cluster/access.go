@@ -21,7 +21,7 @@ func (s *Session) Access(ctx context.Context) (departure.Cluster, error) {
 			return s.withOwnAddress(ctx, s.Belongings(ctx, name), level)
 		},
 		Submit: func(ctx context.Context, cmd chat.Command) (chat.Result, error) {
-			reply, err := s.Decide(ctx, cmd, problem.Details{})
+			reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{})
 			return reply.Result, err
 		},
 	}, err
@@ -46,7 +46,7 @@ func (s *Session) levelInForce(ctx context.Context) (level uint8, hasSSO bool, _
 
 // Belongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow.
 func (s *Session) Belongings(ctx context.Context, name string) *chat.Belongings {
-	ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(departure.AskWithin)))
+	ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(departure.QueryTimeout)))
 	defer cancel()
 	reply, _ := s.Link.Ask(ctx, replica.ListBelongings{Name: name}, false)
 	return reply.Belongings
@@ -54,7 +54,7 @@ func (s *Session) Belongings(ctx context.Context, name string) *chat.Belongings 
 
 // withOwnAddress adds the user's email address to their belongings, which a 0.8 server leaves out.
 func (s *Session) withOwnAddress(ctx context.Context, b *chat.Belongings, level uint8) *chat.Belongings {
-	mayBeMissing := level < chat.SafeDefaults
+	mayBeMissing := level < chat.Level13
 	if b == nil || b.Address != "" || !mayBeMissing || !format.SameName(b.Name, s.Profile.Device.Account) {
 		return b
 	}
@@ -65,11 +65,11 @@ func (s *Session) withOwnAddress(ctx context.Context, b *chat.Belongings, level 
 }
 
 // EndPasswordOnlyDevices signs out the account's other devices after it has enrolled its first second factor. From
-// feature level chat.SafeDefaults on, the cluster has already done that.
+// feature level chat.Level13 on, the cluster has already done that.
 func (s *Session) EndPasswordOnlyDevices(ctx context.Context) {
 	level, _, err := s.levelInForce(ctx)
-	if err == nil && level < chat.SafeDefaults {
-		_, err = s.Decide(ctx, chat.EndDevices{All: true}, problem.Details{})
+	if err == nil && level < chat.Level13 {
+		_, err = s.SubmitAndWait(ctx, chat.EndDevices{All: true}, problem.Details{})
 	}
 	s.Warn("your other devices may still be signed in without 2FA; run parley device end others", err)
 }

@@ -38,7 +38,7 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 func (s *Session) listMessagesUntil(
 	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
-	for q.Limit = HistoryPage; ; {
+	for q.Limit = HistoryPageSize; ; {
 		reply, err := s.askOptional(ctx, q)
 		if err != nil || reply.Found == nil {
 			return list, err
@@ -54,7 +54,7 @@ func (s *Session) listMessagesUntil(
 }
 
 // UnreadThreads fetches the root messages of the followed threads that have unread replies, for
-// attention.Facts.SetThreads.
+// attention.UnreadState.SetThreads.
 func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
 	return s.listMessagesUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
 }
@@ -89,10 +89,10 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 }
 
 // PagesOf fetches one page of history for each range of unread messages in gaps. The caller passes the pages to
-// attention.Facts.Fill to get exact unread counts.
+// attention.UnreadState.Fill to get exact unread counts.
 func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.Event, error) {
 	pages := make([][]event.Event, len(gaps))
-	return pages, Together(len(gaps), func(i int) (err error) {
+	return pages, RunConcurrently(len(gaps), func(i int) (err error) {
 		pages[i], err = s.fetchGap(ctx, gaps[i])
 		return err
 	})
@@ -100,7 +100,7 @@ func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.
 
 func (s *Session) fetchGap(ctx context.Context, g attention.Gap) ([]event.Event, error) {
 	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0,
-		Limit: HistoryPage}
+		Limit: HistoryPageSize}
 	reply, err := s.askOptional(ctx, q)
 	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }),
 		ignoreNotFound(err)
@@ -112,14 +112,14 @@ func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
 	return NotifyRulesOf(reply.Notify), err
 }
 
-// maxGapFetches limits the history pages that Signs fetches to correct unread counts. The remaining conversations and
+// maxGapFetches limits the history pages that Badges fetches to correct unread counts. The remaining conversations and
 // threads use the servers' counts.
 const maxGapFetches = 48
 
-// Signs returns the unread indicator of each conversation in list. Only a limited number of history pages is fetched,
+// Badges returns the unread indicator of each conversation in list. Only a limited number of history pages is fetched,
 // so the counts are most accurate for the first conversations. seen holds the replies that were already shown, and may
 // be nil.
-func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Sign, error) {
+func (s *Session) Badges(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Badge, error) {
 	rules, err := s.NotifyRules(ctx)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	if err != nil {
 		return nil, err
 	}
-	if facts.Choices, err = s.ChoicesInBackground(ctx); err != nil {
+	if facts.Preferences, err = s.PreferencesInBackground(ctx); err != nil {
 		return nil, err
 	}
 	var gaps []attention.Gap
@@ -140,15 +140,15 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])
 	}
-	signs := make([]attention.Sign, len(list))
+	signs := make([]attention.Badge, len(list))
 	for i := range list {
-		signs[i] = facts.SignOf(&list[i], rules.Level(list[i].ID), seen)
+		signs[i] = facts.BadgeOf(&list[i], rules.Level(list[i].ID), seen)
 	}
 	return signs, nil
 }
 
 // threadFacts fetches the unread threads, and the replies in the given conversations that mention the account.
-func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts attention.Facts, _ error) {
+func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts attention.UnreadState, _ error) {
 	roots, err := s.UnreadThreads(ctx)
 	if err != nil {
 		return facts, err
@@ -167,10 +167,10 @@ func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts a
 
 // MarkShown advances the read marks past the messages shown to the user, and returns the places where a mark stopped
 // early. It first fetches each mark's current position, because another device may have moved it back.
-func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []attention.Stop, _ error) {
+func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []attention.ReadStop, _ error) {
 	places := slices.Collect(maps.Keys(b.Visits))
 	var mu sync.Mutex
-	err := Together(len(places), func(i int) error {
+	err := RunConcurrently(len(places), func(i int) error {
 		move := s.markConversation
 		if places[i].Root != 0 {
 			move = s.markThread
@@ -186,24 +186,24 @@ func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []att
 	return stops, err
 }
 
-func (s *Session) markConversation(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
+func (s *Session) markConversation(ctx context.Context, at attention.Place, b attention.Batch) (attention.ReadStop, error) {
 	v := b.Visits[at]
 	c, err := s.SummaryOf(ctx, at.Conversation)
 	if err != nil || !c.Member || v.Last <= c.Read {
-		return attention.Stop{}, err
+		return attention.ReadStop{}, err
 	}
-	stop := attention.Stop{Place: at, Name: c.FullName()}
+	stop := attention.ReadStop{Place: at, Name: c.FullName()}
 	if stop.Seq, err = s.firstUnseen(ctx, at, v, c.Read); err != nil {
-		return attention.Stop{}, err
+		return attention.ReadStop{}, err
 	}
 	to := markBeforeStop(stop.Seq, v.Last)
 	if attention.MayCountReplies(&c) {
 		facts, err := s.threadFacts(ctx, []chat.Summary{c})
 		if err != nil {
-			return attention.Stop{}, err
+			return attention.ReadStop{}, err
 		}
 		if m, found := facts.HiddenMention(&c, b.Replies); found && m.Seq <= to {
-			stop = attention.Stop{Place: at, Name: stop.Name, Seq: m.Seq, Mention: m.Root, Clear: to}
+			stop = attention.ReadStop{Place: at, Name: stop.Name, Seq: m.Seq, Mention: m.Root, Clear: to}
 			to = m.Seq - 1
 		}
 	}
@@ -216,18 +216,18 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 
 // markThread advances a thread's read mark. It sends the command even if the account does not follow the thread,
 // because that cancels a push notification for a mention there.
-func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
+func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.ReadStop, error) {
 	v := b.Visits[at]
 	reply, err := s.askOptional(ctx,
 		replica.History{Conversation: at.Conversation, Root: at.Root, Latest: true, Limit: 1})
 	page := s.PageEvents(reply)
-	stop := attention.Stop{Place: at}
-	if len(page) > 0 && page[0].Seq == at.Root && HasNews(&page[0]) {
+	stop := attention.ReadStop{Place: at}
+	if len(page) > 0 && page[0].Seq == at.Root && HasUnreadReplies(&page[0]) {
 		stop.Name = page[0].Peer()
 		stop.Seq, err = s.firstUnseen(ctx, at, v, page[0].Activity.Read)
 	}
 	if err != nil || len(page) == 0 {
-		return attention.Stop{}, ignoreNotFound(err)
+		return attention.ReadStop{}, ignoreNotFound(err)
 	}
 	root := event.MessageID{Conversation: at.Conversation, Seq: at.Root}
 	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: markBeforeStop(stop.Seq, v.Last)})
@@ -244,9 +244,9 @@ func markBeforeStop(stop, last uint64) uint64 {
 
 // firstUnseen returns the message before which a read mark at position read must stop, or 0 if there is none.
 func (s *Session) firstUnseen(
-	ctx context.Context, at attention.Place, v *attention.Visit, read uint64,
+	ctx context.Context, at attention.Place, v *attention.ShownMessages, read uint64,
 ) (uint64, error) {
-	for after := v.Passes(read); after < v.Last; {
+	for after := v.AdvanceLimit(read); after < v.Last; {
 		page, err := s.fetchGap(ctx, attention.Gap{Place: at, After: after})
 		if seq := v.FirstUnseen(page); seq != 0 || len(page) == 0 {
 			return seq, err

@@ -108,15 +108,15 @@ func (s *Session) AllPages(ctx context.Context, after func(chat.Summary) replica
 	}
 }
 
-// NamesPage is the number of names requested per query.
-const NamesPage = 100
+// NamesPageSize is the number of names requested per query.
+const NamesPageSize = 100
 
 // Names pages through the names that match q and calls show for each. A limit of 0 means all.
 func (s *Session) Names(ctx context.Context, q replica.List, limit int, show func(string) error) error {
 	for shown := 0; limit == 0 || shown < limit; {
-		q.Limit = NamesPage
+		q.Limit = NamesPageSize
 		if limit > 0 {
-			q.Limit = min(NamesPage, limit-shown)
+			q.Limit = min(NamesPageSize, limit-shown)
 		}
 		reply, err := s.Ask(ctx, q)
 		if err != nil || reply.Page == nil {
@@ -136,9 +136,9 @@ func (s *Session) Names(ctx context.Context, q replica.List, limit int, show fun
 	return nil
 }
 
-// RoomsOnTab returns the room names that begin with prefix, for tab completion. prefix includes the #.
-func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
-	q := replica.ListRooms{Limit: NamesPage}
+// CompleteRooms returns the room names that begin with prefix, for tab completion. prefix includes the #.
+func CompleteRooms(ctx context.Context, link app.Link, prefix string) (names []string) {
+	q := replica.ListRooms{Limit: NamesPageSize}
 	prefix = format.NormalRoom(prefix)
 	if before := []rune(strings.ToLower(prefix)); len(before) > 1 {
 		before[len(before)-1]--
@@ -159,7 +159,7 @@ func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []stri
 // MoveMarks advances read marks. A rejection is ignored, because it only means that the user has left the room.
 func MoveMarks(ctx context.Context, link app.Link, marks event.ReadMarks) error {
 	ids := slices.Collect(maps.Keys(marks))
-	return Together(len(ids), func(i int) error {
+	return RunConcurrently(len(ids), func(i int) error {
 		_, err := link.Do(ctx, chat.MarkRead{In: chat.Where{ID: ids[i]}, Seq: marks[ids[i]]})
 		return err
 	})

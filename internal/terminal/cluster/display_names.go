@@ -35,7 +35,7 @@ type cachedDisplayName struct {
 // addDisplayNames sets the author's display name on each message, if the output is human-readable and a server responds
 // in time.
 func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
-	if !s.Painter().People {
+	if !s.Painter().HumanReadable {
 		return
 	}
 	c := &s.displayNames
@@ -43,7 +43,7 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 	defer c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesTimeout))
 	defer cancel()
-	for names := range slices.Chunk(c.namesToRefresh(events, time.Now()), NamesPage) {
+	for names := range slices.Chunk(c.namesToRefresh(events, time.Now()), NamesPageSize) {
 		reply, err := s.Link.Ask(ctx, replica.ListPeople{Only: strings.Join(names, ",")}, true)
 		if err != nil || reply.People == nil {
 			break

@@ -27,9 +27,9 @@ func (s *Session) CustomEmoji(ctx context.Context) (all replica.EmojiList, _ err
 	}
 }
 
-// EmojiOnTab returns the custom emoji names that begin with prefix, for tab completion. It returns nil if no server
+// CompleteEmoji returns the custom emoji names that begin with prefix, for tab completion. It returns nil if no server
 // responds in time.
-func EmojiOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
+func CompleteEmoji(ctx context.Context, link app.Link, prefix string) (names []string) {
 	var q replica.ListEmoji
 	if before := []rune(prefix); chat.ValidEmojiName(prefix) {
 		before[len(before)-1]--

@@ -38,12 +38,12 @@ type erasureList struct {
 // fetchErasures fetches the erasures that the profile has not applied yet, using a stale read from the connected
 // server. If all is true, it fetches every erasure with a linearizable read.
 func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasureList, error) {
-	var mark profile.ErasedMark
+	var mark profile.ErasureCheckpoint
 	if !all {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Settings.Scaled(erasureQueryTimeout))
 		defer cancel()
-		mark = s.Profile.ErasedMark(uid)
+		mark = s.Profile.ErasureCheckpoint(uid)
 	}
 	q := replica.ListErased{After: raft.Index(min(mark.Receipts, mark.Inbox))}
 	reply, err := link.Ask(ctx, q, !all)
@@ -67,10 +67,10 @@ func (s *Session) removeErasedCopies(link app.Link, uid chat.UID, news erasureLi
 	if x.IsEmpty() {
 		return nil
 	}
-	mark := s.Profile.ErasedMark(uid)
+	mark := s.Profile.ErasureCheckpoint(uid)
 	pos := uint64(news.pos.Index)
 	if mark.Epoch != news.pos.Epoch {
-		mark = profile.ErasedMark{UID: uid, Epoch: news.pos.Epoch}
+		mark = profile.ErasureCheckpoint{UID: uid, Epoch: news.pos.Epoch}
 	}
 	sent := s.Profile.DropSent(x)
 	if sent == nil {
@@ -80,7 +80,7 @@ func (s *Session) removeErasedCopies(link app.Link, uid chat.UID, news erasureLi
 	if done {
 		mark.Inbox = pos
 	}
-	return errors.Join(sent, received, s.Profile.SetErasedMark(mark))
+	return errors.Join(sent, received, s.Profile.SetErasureCheckpoint(mark))
 }
 
 func (s *Session) removeErasedFromInbox(x *event.Erased, inbox *profile.Inbox) (done bool, err error) {

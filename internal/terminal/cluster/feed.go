@@ -74,7 +74,7 @@ func (s *Session) OpenReader() (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	mine, err := s.Profile.TakeFeed(lock)
+	mine, err := s.Profile.TryLockFeed(lock)
 	if err != nil || !mine {
 		lock.Close()
 		if err == nil {
@@ -109,8 +109,8 @@ func (r *Reader) Attach(ctx context.Context) error {
 	return r.Begin(ctx, g)
 }
 
-// Grant is a feed subscription that a server has accepted. Open returns it and Begin starts reading it.
-type Grant struct {
+// Subscription is a feed subscription that a server has accepted. Open returns it and Begin starts reading it.
+type Subscription struct {
 	app.Feed
 	from client.WatchFrom
 	// rolledBack is true if the cluster has lost the last events in the inbox. The feed then starts at the cluster's
@@ -121,7 +121,7 @@ type Grant struct {
 }
 
 // Open subscribes to the feed.
-func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
+func (r *Reader) Open(ctx context.Context) (g Subscription, err error) {
 	link := r.session.Link
 	uid := r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
@@ -149,7 +149,7 @@ func isRollback(err error) bool {
 }
 
 // Begin starts reading a feed that Open returned.
-func (r *Reader) Begin(ctx context.Context, g Grant) error {
+func (r *Reader) Begin(ctx context.Context, g Subscription) error {
 	after := g.from.After
 	epoch := g.Attached().Pos.Epoch
 	if g.from.Cursor || epoch != g.from.Epoch {
@@ -189,7 +189,7 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 
 // handleRollback makes the inbox continue after event number after, following a rollback of the whole cluster.
 func (r *Reader) handleRollback(after uint64, anchor session.Anchor) error {
-	r.session.WentBack()
+	r.session.HandleRollback()
 	p := r.session.Profile
 	p.Device.Cursor = 0 // the sign-in that set it may have been rolled back
 	if err := p.Save(); err != nil {
@@ -199,7 +199,7 @@ func (r *Reader) handleRollback(after uint64, anchor session.Anchor) error {
 	r.Crossings++
 	clear(r.conversationNames)
 	r.erased = event.Erased{}
-	return r.Inbox.GoBack(after, anchor)
+	return r.Inbox.Rewind(after, anchor)
 }
 
 // forwardPushes copies pushes from the event feed to a channel until the feed ends, and then sends the error.
@@ -227,8 +227,8 @@ func (r *Reader) Detach() {
 	}
 }
 
-// SettleWithin limits the wait for the final acknowledgement to commit.
-const SettleWithin = 3 * time.Second
+// FinalAckTimeout limits the wait for the final acknowledgement to commit.
+const FinalAckTimeout = 3 * time.Second
 
 // Release stops consuming the feed. The returned function waits for the cluster to commit the last acknowledgement and
 // then closes the feed. Until it is committed, senders may find the queue full and be told that their messages were not
@@ -247,7 +247,7 @@ func (r *Reader) Release() (leave func()) {
 		if n == r.committedCursor {
 			return
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), SettleWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), FinalAckTimeout)
 		defer cancel()
 		if err := f.SettleIn(ctx, epoch, n); errors.Is(err, context.DeadlineExceeded) {
 			r.session.Note(

@@ -23,13 +23,13 @@ const dropFilesTimeout = 2 * time.Second
 // DropFiles removes the uploads of a message that has failed permanently, so that they don't count towards a quota. It
 // keeps them if the message may still be applied or the servers are unreachable. Unused uploads expire in any case.
 func (s *Session) DropFiles(ctx context.Context, files []event.File, failure error) {
-	if failure == nil || problem.From(failure).Exit == exit.Unknown || errors.As(failure, new(*app.Unsettled)) ||
+	if failure == nil || problem.From(failure).Exit == exit.Unknown || errors.As(failure, new(*app.UnconfirmedError)) ||
 		problem.HasCode(failure, string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Settings.Scaled(dropFilesTimeout))
 	defer cancel()
-	_ = Together(len(files), func(i int) error {
+	_ = RunConcurrently(len(files), func(i int) error {
 		_, err := s.Link.Do(ctx, chat.DropFile{File: files[i].ID})
 		return err
 	})

@@ -42,7 +42,7 @@ func (r *JobResult) AddMessages(p render.Painter, list []event.Event) {
 	}
 }
 
-// Decided returns the result for a command that the cluster has applied.
-func Decided(reply replica.Reply, object any, text string) JobResult {
+// CommittedResult returns the result for a command that the cluster has applied.
+func CommittedResult(reply replica.Reply, object any, text string) JobResult {
 	return JobResult{Lines: []JobLine{{object, text}}, Pos: uint64(reply.Pos.Index)}
 }

@@ -130,7 +130,7 @@ func (s *Session) prepareApproval(ctx context.Context, c *Login) error {
 
 // setDisplayName sets the new account's display name. A failure is only a warning, because the signup has succeeded.
 func (s *Session) setDisplayName(ctx context.Context, name string) {
-	_, err := s.Decide(ctx, chat.SetProfile{Parts: chat.ProfileName, DisplayName: name}, problem.Details{})
+	_, err := s.SubmitAndWait(ctx, chat.SetProfile{Parts: chat.ProfileName, DisplayName: name}, problem.Details{})
 	s.Warn("the account has no display name yet; "+s.Complete("parley me --name TEXT")+" sets it", err)
 }
 
@@ -247,7 +247,7 @@ func (s *Session) finishLogin(c Login, reply replica.Reply, err error) (again bo
 		if s.outbox != nil {
 			s.Warn("could not keep the --id keys of earlier messages", s.Profile.InheritKeys(s.outbox))
 		}
-		s.Warn("could not save the server addresses", s.KeepServers(true, nil))
+		s.Warn("could not save the server addresses", s.SaveServers(true, nil))
 		s.Warn("could not save the sign-in; run "+s.Complete("parley login "+c.Name)+" again",
 			s.Profile.Save())
 		return false, nil
@@ -282,7 +282,7 @@ func (s *Session) Forget() error {
 
 // Logout signs the device out and removes it from the profile.
 func (s *Session) Logout(ctx context.Context) error {
-	_, err := s.Decide(ctx, chat.Logout{}, problem.Details{})
+	_, err := s.SubmitAndWait(ctx, chat.Logout{}, problem.Details{})
 	var p *problem.Error
 	if errors.As(err, &p) && p.Code == "E_NO_SESSION" {
 		err = nil // already signed out
@@ -306,7 +306,7 @@ func (s *Session) DeleteAccount(
 	request := client.Request{Command: chat.DeleteAccount{Erase: erase}, Password: password}
 	if browser {
 		request.Way = chat.ByFreshProof
-		err = s.Prove(ctx, "", Proof{Browser: true})
+		err = s.Reauthenticate(ctx, "", Proof{Browser: true})
 		if err != nil {
 			return reply, false, err
 		}

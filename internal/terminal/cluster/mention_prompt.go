@@ -30,7 +30,7 @@ func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups U
 	if !MayMention(body) {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookupTimeout))
 	defer cancel()
 	if groups == nil {
 		groups, _ = LookUpUserGroups(ctx, s.Link)
@@ -73,7 +73,7 @@ func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, gr
 
 // mentionsWholeRoom reports whether a message mentions all members of a room, or all who are online.
 func mentionsWholeRoom(to, body string) bool {
-	return chat.IsRoom(to) && chat.ReachOf(body) != chat.ReachesNamed
+	return chat.IsRoom(to) && chat.MentionScopeOf(body) != chat.ScopeNamed
 }
 
 // userGroupQuestion returns a prompt if a user group's name may have been meant as a user's name, or if the mentioned
@@ -81,7 +81,7 @@ func mentionsWholeRoom(to, body string) bool {
 func userGroupQuestion(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	for _, n := range people.WithUserGroups(groups.Names("")).TypedNames(body, body) {
 		if n.UserGroup() != "" && n.Account == "" {
-			others := OneOf(n.Fits[:len(n.Fits)-1])
+			others := OneOf(n.Candidates[:len(n.Candidates)-1])
 			return safe.Text(fmt.Sprintf("%s mentions the user group @%s, and not %s. Send it?",
 				n.Typed, n.UserGroup(), others))
 		}

@@ -16,8 +16,8 @@ import (
 	"parley/realnet/client"
 )
 
-// HistoryPage is the number of messages requested per query. The cluster may return fewer.
-const HistoryPage = 100
+// HistoryPageSize is the number of messages requested per query. The cluster may return fewer.
+const HistoryPageSize = 100
 
 // Messages fetches up to limit messages (0 means all) in the direction of q, and returns them in ascending order. A
 // thread's root comes first and does not count towards the limit.
@@ -64,9 +64,9 @@ func (s *Session) fetchPages(
 	var pages [][]event.Event
 	var root []event.Event
 	for n := 0; limit == 0 || n < limit; {
-		q.Limit = HistoryPage
+		q.Limit = HistoryPageSize
 		if limit > 0 {
-			q.Limit = min(HistoryPage, limit-n)
+			q.Limit = min(HistoryPageSize, limit-n)
 		}
 		reply, err := s.Ask(ctx, q)
 		id, err := s.findDeletedPartnerDM(ctx, q.With, err)
@@ -147,7 +147,7 @@ func (s *Session) fetchMessages(ctx context.Context, wanted wantedMessages) (map
 	found := map[event.Place]event.Event{}
 	for q, seqs := range wanted {
 		for slices.Sort(seqs); len(seqs) > 0; {
-			near, _ := slices.BinarySearch(seqs, seqs[0]+HistoryPage)
+			near, _ := slices.BinarySearch(seqs, seqs[0]+HistoryPageSize)
 			q.After = seqs[0] - 1
 			q.Limit = int(seqs[near-1]-seqs[0]) + 1
 			reply, err := s.askOptional(ctx, q)

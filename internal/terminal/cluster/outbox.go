@@ -86,15 +86,15 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 	to := sent.To
 	p := s.Painter()
 	s.Warn("the message was sent, but its receipt could not be saved", s.Profile.KeepReceipt(sent, r))
-	if news := p.Recreated(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
+	if news := p.ReusedNameWarning(to, r.Result.Recreated); news != "" && !s.Settings.JSON {
 		s.Note("%s", news)
 	}
 	if r.Result.Label != "" && !s.Settings.JSON {
-		s.Note("%s", render.Suspended(r.Result.Label))
+		s.Note("%s", render.SuspendedNote(r.Result.Label))
 	}
-	s.TellUnreached(render.NameIn(to, &r), r.Result)
+	s.WarnNotNotified(render.NameIn(to, &r), r.Result)
 	line := p.Sent(render.NameIn(to, &r), "")
-	if p.People && sent.Placement != chat.InConversation {
+	if p.HumanReadable && sent.Placement != chat.InConversation {
 		line += p.InReplyTo(sent.ReplyTo, sent.Placement, nil)
 	}
 	line += p.Body(sent.Body, files)
@@ -114,10 +114,10 @@ func (s *Session) Unanswered() []client.PendingLine {
 	})
 }
 
-// Stopped returns the error for a cancelled wait: an *app.Unsettled if commands are still pending, and otherwise
+// Stopped returns the error for a cancelled wait: an *app.UnconfirmedError if commands are still pending, and otherwise
 // ctx.Err().
 func (s *Session) Stopped(ctx context.Context) error {
-	u := &app.Unsettled{Cause: ctx.Err(), Lines: s.Unanswered()}
+	u := &app.UnconfirmedError{Cause: ctx.Err(), Lines: s.Unanswered()}
 	if len(u.Lines) == 0 {
 		return u.Cause
 	}

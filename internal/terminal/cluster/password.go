@@ -28,6 +28,6 @@ func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() [
 		if !known {
 			return nil
 		}
-		return invites.EndedWithPassword(name, before, after)
+		return invites.PasswordRevocationNotes(name, before, after)
 	}
 }

@@ -11,30 +11,30 @@ import (
 	"parley/internal/terminal/problem"
 )
 
-// Choices fetches the account's preferences: stars, closed conversations and saved messages.
-func (s *Session) Choices(ctx context.Context) (attention.Choices, error) {
+// Preferences fetches the account's preferences: stars, closed conversations and saved messages.
+func (s *Session) Preferences(ctx context.Context) (attention.Preferences, error) {
 	return choicesIn(s.Query(ctx, replica.ListChoices{}, problem.Details{}))
 }
 
-// ChoicesInBackground is like Choices, for a query that the user did not request.
-func (s *Session) ChoicesInBackground(ctx context.Context) (attention.Choices, error) {
+// PreferencesInBackground is like Choices, for a query that the user did not request.
+func (s *Session) PreferencesInBackground(ctx context.Context) (attention.Preferences, error) {
 	return choicesIn(s.askOptional(ctx, replica.ListChoices{}))
 }
 
-func choicesIn(reply replica.Reply, err error) (attention.Choices, error) {
+func choicesIn(reply replica.Reply, err error) (attention.Preferences, error) {
 	if reply.Choices == nil {
-		return attention.Choices{}, err
+		return attention.Preferences{}, err
 	}
-	return attention.ChoicesOf(reply.Choices.List).WithSections(reply.Choices.Sections), err
+	return attention.PreferencesOf(reply.Choices.List).WithSections(reply.Choices.Sections), err
 }
 
-// Choose sets a preference. If the account has reached its limit, Choose deletes obsolete preferences and retries.
-func (s *Session) Choose(ctx context.Context, c chat.SetChoice) (replica.Reply, error) {
-	reply, full := s.Decide(ctx, c, problem.Details{})
+// SetPreference sets a preference. If the account has reached its limit, SetPreference deletes obsolete preferences and retries.
+func (s *Session) SetPreference(ctx context.Context, c chat.SetChoice) (replica.Reply, error) {
+	reply, full := s.SubmitAndWait(ctx, c, problem.Details{})
 	if !problem.HasCode(full, string(chat.TooManyChoices)) {
 		return reply, full
 	}
-	choices, err := s.Choices(ctx)
+	choices, err := s.Preferences(ctx)
 	if err != nil {
 		return reply, err
 	}
@@ -42,18 +42,18 @@ func (s *Session) Choose(ctx context.Context, c chat.SetChoice) (replica.Reply, 
 	if err != nil {
 		return reply, err
 	}
-	useless := choices.Useless(joined)
+	useless := choices.PruneCommands(joined)
 	if len(useless) == 0 {
 		return reply, full
 	}
 	if err := s.setChoices(ctx, useless[:min(len(useless), maxConcurrent)]); err != nil {
 		return reply, err
 	}
-	return s.Decide(ctx, c, problem.Details{})
+	return s.SubmitAndWait(ctx, c, problem.Details{})
 }
 
 func (s *Session) setChoices(ctx context.Context, list []chat.SetChoice) error {
-	return Together(len(list), func(i int) error {
+	return RunConcurrently(len(list), func(i int) error {
 		_, err := s.Link.Do(ctx, list[i])
 		return err
 	})
@@ -64,7 +64,7 @@ func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
 	if !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
 		return
 	}
-	if choices, err := s.ChoicesInBackground(ctx); err == nil {
+	if choices, err := s.PreferencesInBackground(ctx); err == nil {
 		_ = s.setChoices(ctx, choices.AcceptAll(list)) // on failure, the indicator just stays
 	}
 }
@@ -81,14 +81,14 @@ func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, 
 // SavedMessages fetches the current text of the saved messages, most recently saved first. A limit of 0 means all. Like
 // the web app, it unsaves messages that no longer exist.
 func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Event, _ error) {
-	choices, err := s.Choices(ctx)
+	choices, err := s.Preferences(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var gone []chat.SetChoice
 	for some := range slices.Chunk(choices.Saved, maxConcurrent) {
 		messages := make([]event.Event, len(some))
-		if err := Together(len(some), func(i int) (err error) {
+		if err := RunConcurrently(len(some), func(i int) (err error) {
 			messages[i], err = s.Message(ctx, some[i])
 			return err
 		}); err != nil {

@@ -54,7 +54,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 		}
 		return q
 	case problem.HasCode(refusal, string(chat.FactorNeeded)):
-		q := s.NewApp(ctx, c.Name)
+		q := s.NewAuthenticator(ctx, c.Name)
 		q.Text[0] = "This team requires 2FA. Add this key to an authenticator app:"
 		return q
 	case problem.HasCode(refusal, string(chat.BadCode), string(chat.CodeUsed), string(chat.CodesLocked)):
@@ -64,8 +64,8 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	return nil
 }
 
-// NewApp generates the key for a new authenticator app and returns the prompt that displays it.
-func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
+// NewAuthenticator generates the key for a new authenticator app and returns the prompt that displays it.
+func (s *Session) NewAuthenticator(ctx context.Context, name string) *CodeQuestion {
 	policy, _ := s.Policy(ctx) // best effort; used only for the label
 	address := s.webAppURL(ctx)
 	if servers := s.ClientConfig().Servers; address == "" && len(servers) > 0 {
@@ -97,7 +97,7 @@ func (s *Session) AwaitWith(
 		r.Way = chat.ByNewFactor
 		r.Proof = p.Enrolment.Proof(p.Code)
 	case p.Code != "":
-		r.Way = totp.WayOf(p.Code)
+		r.Way = totp.MethodOf(p.Code)
 		r.Proof = p.Code
 	}
 	return s.Await(ctx, r, d, nil)
@@ -131,7 +131,7 @@ func (s *Session) showApproval(ctx context.Context) {
 		address = safe.Text(page) + "/approve"
 	}
 	fmt.Fprintf(s.Stderr, "In a browser, open %s\n", address)
-	fmt.Fprintf(s.Stderr, "Sign in there, and type this code: %v\n", chat.ApprovalOf(s.Profile.Device.Token()))
+	fmt.Fprintf(s.Stderr, "Sign in there, and type this code: %v\n", chat.ApprovalCodeOf(s.Profile.Device.Token()))
 	fmt.Fprintln(s.Stderr, "Waiting for up to 10 minutes; press Ctrl+C to cancel.")
 }
 
@@ -153,8 +153,8 @@ func (s *Session) webAppURL(ctx context.Context) (page string) {
 	return page
 }
 
-// Prove reauthenticates this device, which sensitive commands require.
-func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
+// Reauthenticate reauthenticates this device, which sensitive commands require.
+func (s *Session) Reauthenticate(ctx context.Context, password string, p Proof) error {
 	d := s.Profile.Device
 	r := client.Request{Command: chat.Prove{}}
 	// A browser approval reauthenticates a device that is already signed in. Takeover is set because the browser may

@@ -20,7 +20,7 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 	s.addDisplayNames(ctx, events)
 	s.addReminderSubjects(ctx, events)
 	known := map[event.Place]*event.Event{}
-	direct := s.Painter().People
+	direct := s.Painter().HumanReadable
 	var wanted wantedMessages
 	var open []*event.Event
 	for i := range events {
@@ -31,7 +31,7 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 		switch quoted := known[event.Place{Members: e.Members, Seq: e.ReplyTo}]; {
 		case e.Kind != event.KindMessage || e.ReplyTo == 0 || e.Quote != nil:
 		case quoted != nil:
-			e.Answers(quoted)
+			e.SetReplyTo(quoted)
 		default:
 			wanted.add(e, e.ReplyTo)
 			open = append(open, e)
@@ -41,7 +41,7 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 	found, _ := s.fetchMessages(ctx, wanted)
 	for _, e := range open {
 		if quoted, ok := found[event.Place{Members: e.Members, Seq: e.ReplyTo}]; ok && !hidden(&quoted) {
-			e.Answers(&quoted)
+			e.SetReplyTo(&quoted)
 		}
 	}
 }
@@ -51,18 +51,18 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 func (s *Session) addReminderSubjects(ctx context.Context, events []event.Event) {
 	var reminders []*event.Event
 	for i := range events {
-		if _, seq, _ := events[i].Subject(); seq != 0 {
+		if _, seq, _ := events[i].ReminderTarget(); seq != 0 {
 			reminders = append(reminders, &events[i])
 		}
 	}
-	if len(reminders) == 0 || !s.Painter().People {
+	if len(reminders) == 0 || !s.Painter().HumanReadable {
 		return
 	}
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
-	_ = Together(len(reminders), func(i int) error { // on failure, the reminder shows no author
+	_ = RunConcurrently(len(reminders), func(i int) error { // on failure, the reminder shows no author
 		e := reminders[i]
-		name, seq, _ := e.Subject()
+		name, seq, _ := e.ReminderTarget()
 		// If the message is newer than the reminder, it belongs to a different conversation that has since reused the
 		// name.
 		if subject, err := s.MessageToAnswer(ctx, name, seq); err == nil && subject.Date <= e.Date {

@@ -11,12 +11,12 @@ import (
 	"parley/internal/terminal/profile"
 )
 
-// Resent maps the old ID of each lost message that has been resent to its new sequence number.
-type Resent map[event.MessageID]uint64
+// ResentSeqs maps the old ID of each lost message that has been resent to its new sequence number.
+type ResentSeqs map[event.MessageID]uint64
 
-// Again returns the command that resends a lost message to its original account, room or group. A reply goes into its
+// ResendCommand returns the command that resends a lost message to its original account, room or group. A reply goes into its
 // thread. If the thread's root was also lost and is not in resent, the reply goes into the conversation.
-func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (cmd chat.Send, err error) {
+func (s *Session) ResendCommand(ctx context.Context, r profile.Receipt, resent ResentSeqs) (cmd chat.Send, err error) {
 	id := chat.ConversationID(r.Conversation)
 	cmd = chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}
 	if r.InRoom() {

@@ -25,9 +25,9 @@ import (
 // AuditHint tells the user what to do about lost messages.
 const AuditHint = "run parley audit --resend to send them again, or parley audit --dismiss to ignore them"
 
-// Audit is the result of comparing the terminal profile's receipts for sent messages with the cluster's history, to
+// ReceiptAudit is the result of comparing the terminal profile's receipts for sent messages with the cluster's history, to
 // find messages that were lost in a restore or rollback.
-type Audit struct {
+type ReceiptAudit struct {
 	Epoch   uint64
 	present int
 	// unchecked counts the receipts that can't be verified: the room is unreadable, the message was just erased, or the
@@ -36,7 +36,7 @@ type Audit struct {
 	Missing   []profile.Receipt
 }
 
-func (f Audit) String() string {
+func (f ReceiptAudit) String() string {
 	switch {
 	case f.unchecked > 0:
 		return fmt.Sprintf("Messages sent from this profile: %d on the servers, %d missing, %d could not be checked.",
@@ -53,7 +53,7 @@ func (f Audit) String() string {
 
 // CompareReceipts checks that the cluster has a message with each receipt's sequence number and chain hash. It first
 // deletes the receipts of erased messages.
-func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
+func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f ReceiptAudit, err error) {
 	me, err := queryLinearizable(ctx, link, replica.Whoami{})
 	if err != nil {
 		return f, err
@@ -118,7 +118,7 @@ func (pages auditPageCache) pageFor(ctx context.Context, link app.Link, r profil
 	}
 	q := conv
 	q.After = r.Seq - 1
-	q.Limit = HistoryPage
+	q.Limit = HistoryPageSize
 	reply, err := queryLinearizable(ctx, link, q)
 	if err != nil && !strings.HasPrefix(reply.Code, "E_NO_SUCH_") && reply.Code != string(chat.NotMember) {
 		return nil, err
@@ -140,9 +140,9 @@ func queryLinearizable(ctx context.Context, link app.Link, q replica.Query) (rep
 // maxLostShown is how many missing messages are listed automatically after a restore.
 const maxLostShown = 10
 
-// WentBack warns that the cluster was rolled back, and schedules a comparison of the receipts. Calls less than a minute
+// HandleRollback warns that the cluster was rolled back, and schedules a comparison of the receipts. Calls less than a minute
 // apart are ignored, because both the outbox and the feed may detect the same rollback.
-func (s *Session) WentBack() {
+func (s *Session) HandleRollback() {
 	if now := time.Now().Unix(); now-s.lastRollbackWarning.Swap(now) < 60 {
 		return
 	}
@@ -150,7 +150,7 @@ func (s *Session) WentBack() {
 		errors.New("its servers were restored from an older copy, so recent messages may be missing"))
 	s.Note("Run parley audit to check your own messages, and tell the server operator.")
 	s.Warn("could not schedule the check for lost messages", s.Profile.SetAudited(profile.AuditIsDue))
-	s.Warn("could not reset the erasure marker, so local copies of erased messages may remain", s.Profile.SetErasedMark(profile.ErasedMark{})) // log positions will be reused
+	s.Warn("could not reset the erasure marker, so local copies of erased messages may remain", s.Profile.SetErasureCheckpoint(profile.ErasureCheckpoint{})) // log positions will be reused
 }
 
 // SameHistory returns a check that fails once the client has seen a restore or rollback. After that, IDs and sequence
@@ -165,9 +165,9 @@ func (s *Session) SameHistory() (check func() error) {
 	}
 }
 
-// TellOutdated prints a warning if the client's notification says that a restore or rollback invalidated a pending
+// WarnOutdated prints a warning if the client's notification says that a restore or rollback invalidated a pending
 // command. It reports whether it printed one.
-func (s *Session) TellOutdated(n client.Note) (told bool) {
+func (s *Session) WarnOutdated(n client.Note) (told bool) {
 	if n.Kind != client.Settled || n.Reply == nil || n.Reply.Code != string(session.Outdated) {
 		return false
 	}

@@ -40,7 +40,7 @@ func (s *Session) roomReminderPage(ctx context.Context, q replica.ListRoomRemind
 	if err != nil {
 		return nil, err
 	}
-	return page, Together(len(page.List), func(i int) error {
+	return page, RunConcurrently(len(page.List), func(i int) error {
 		item := &page.List[i]
 		if item.SentSeq == 0 {
 			return nil

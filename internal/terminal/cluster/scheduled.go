@@ -58,7 +58,7 @@ func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.
 }
 
 // ScheduledLine returns the output line that describes the state of a scheduled message or reminder after a command.
-func (s *Session) ScheduledLine(item render.Scheduled, state string, reply replica.Reply) JobLine {
+func (s *Session) ScheduledLine(item render.ScheduledItem, state string, reply replica.Reply) JobLine {
 	object := item.Object(state)
 	object.Pos = uint64(reply.Pos.Index)
 	object.Brief = item.Brief(state)
@@ -83,10 +83,10 @@ func (s *Session) ShowLine(line JobLine) {
 	}
 }
 
-// TellScheduled handles the client's notification about a Schedule command that an earlier process left in the outbox.
+// ReportScheduled handles the client's notification about a Schedule command that an earlier process left in the outbox.
 // It prints the outcome, because the due time may have passed in the meantime, and reports whether it handled the
 // notification.
-func (s *Session) TellScheduled(n client.Note) (told bool) {
+func (s *Session) ReportScheduled(n client.Note) (told bool) {
 	c, isSchedule := n.Command.(chat.Schedule)
 	if n.Kind != client.Settled || n.Reply == nil || !isSchedule {
 		return false

@@ -71,13 +71,13 @@ func Open(a *app.App) (*Session, error) {
 	return &Session{App: a, Profile: p, Timeout: a.Settings.Timeout}, nil
 }
 
-// LookUpWithin is the timeout for optional lookups.
-const LookUpWithin = 5 * time.Second
+// LookupTimeout is the timeout for optional lookups.
+const LookupTimeout = 5 * time.Second
 
 // Briefly returns a context for an optional lookup. It has a deadline even in line mode, where commands have no
 // timeout.
 func (s *Session) Briefly(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(LookUpWithin)))
+	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(LookupTimeout)))
 }
 
 // OpenLoggedIn opens a signed-in profile and connects. Commands left in the outbox by earlier processes are sent first,
@@ -130,7 +130,7 @@ func (s *Session) reportLateReply(cmd chat.Command, r *replica.Reply) {
 	case r.Code == "" && isSend:
 		s.Note("An earlier message has now been sent (message %d in %s).",
 			r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
-		s.TellUnreached(render.NameIn(send.To, r), r.Result)
+		s.WarnNotNotified(render.NameIn(send.To, r), r.Result)
 		s.Warn("the message was sent, but its receipt could not be saved", s.Profile.KeepReceipt(send, *r))
 	case r.Code != "" && i >= 0 && !s.initialOutbox[i].Void && !s.initialOutbox[i].Withdrawn:
 		what := "an earlier command failed:"
@@ -159,19 +159,19 @@ func (s *Session) handleNotes(events <-chan client.Note, news func(client.Note))
 				return
 			}
 		}
-		if n.Kind == client.Settled && n.Reply != nil && !s.TellScheduled(n) && !s.TellOutdated(n) {
+		if n.Kind == client.Settled && n.Reply != nil && !s.ReportScheduled(n) && !s.WarnOutdated(n) {
 			s.reportLateReply(n.Command, n.Reply)
 		}
 		if n.Kind == client.WentBack {
-			s.WentBack()
+			s.HandleRollback()
 		}
 		if n.Kind == client.Restored {
 			s.reportRestore()
 		}
 		if errors.As(n.Cause, new(*trust.TLSError)) {
-			s.OtherKey.Store(problem.Obstacle(n.Cause))
+			s.UntrustedKey.Store(problem.Obstacle(n.Cause))
 		} else if n.Kind == client.ServerBack {
-			s.OtherKey.Store(nil)
+			s.UntrustedKey.Store(nil)
 		}
 		switch {
 		case n.Kind == client.FeedRefused:
@@ -180,7 +180,7 @@ func (s *Session) handleNotes(events <-chan client.Note, news func(client.Note))
 			news(n)
 		case len(n.Unreachable) > 0:
 			s.Note("cannot reach any server%s; retrying for up to %v",
-				safe.Text(problem.LastingReasons(n.Unreachable)), s.Settings.Timeout)
+				safe.Text(problem.PersistentReasons(n.Unreachable)), s.Settings.Timeout)
 		case errors.As(n.Cause, new(*trust.TLSError)):
 			s.Note("%s; retrying for up to %v", safe.Text(problem.Obstacle(n.Cause).Text), s.Settings.Timeout)
 		}
@@ -207,7 +207,7 @@ func (s *Session) Connect() error {
 	cfg.Hold = s.HoldOutbox
 	cfg.FollowRestore = true
 	// The error is ignored here, because Session.Close stores the addresses again and warns if that fails.
-	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) }
+	cfg.MembersChanged = func(members []string) { _ = s.SaveServers(false, members) }
 	link, err := s.Dial(cfg)
 	if err != nil {
 		box.Close()
@@ -232,7 +232,7 @@ func (s *Session) Close() {
 		}
 		s.Link.Close()
 		if s.authenticated.Load() {
-			s.Warn("could not save the server addresses", s.KeepServers(false, s.Link.Members()))
+			s.Warn("could not save the server addresses", s.SaveServers(false, s.Link.Members()))
 		}
 		if s.stopNotes != nil {
 			close(s.stopNotes)
@@ -242,7 +242,7 @@ func (s *Session) Close() {
 		for notes := s.Link.Events(); len(notes) > 0; { // some commands don't run handleNotes
 			select {
 			case n := <-notes:
-				s.TellOutdated(n)
+				s.WarnOutdated(n)
 			default:
 			}
 		}
@@ -262,9 +262,9 @@ func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 	return server.Policy, err
 }
 
-// Decide submits a command and waits for its outcome. A rejection is returned as a *problem.Error, whose message uses
+// SubmitAndWait submits a command and waits for its outcome. A rejection is returned as a *problem.Error, whose message uses
 // the details in d.
-func (s *Session) Decide(
+func (s *Session) SubmitAndWait(
 	ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string,
 ) (replica.Reply, error) {
 	reply, err := s.Await(ctx, client.Request{Command: cmd}, d, passwords)
@@ -278,7 +278,7 @@ func (s *Session) Decide(
 	return s.Await(ctx, client.Request{Command: withConversationID(cmd, id)}, d, passwords)
 }
 
-// Await is like Decide, but accepts any request, such as a retry or a command with an idempotency key.
+// Await is like SubmitAndWait, but accepts any request, such as a retry or a command with an idempotency key.
 func (s *Session) Await(
 	ctx context.Context, r client.Request, d problem.Details, passwords []string,
 ) (replica.Reply, error) {
@@ -295,7 +295,7 @@ func (s *Session) Await(
 	select {
 	case o := <-done:
 		if o.Err == nil {
-			s.Decided.Store(true)
+			s.Committed.Store(true)
 		}
 		if o.Err == nil && o.Reply.Code == "" {
 			s.authenticated.Store(true)

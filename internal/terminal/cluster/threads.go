@@ -61,9 +61,9 @@ func InThread(root uint64, decide func(root uint64) (replica.Reply, error)) (uin
 func (s *Session) ListMessages(
 	ctx context.Context, q replica.ListMessages, limit int, fits func(*event.Event) bool,
 ) (list []event.Event, _ error) {
-	for q.Limit = HistoryPage; ; {
+	for q.Limit = HistoryPageSize; ; {
 		if limit > 0 && fits == nil {
-			q.Limit = min(HistoryPage, limit-len(list))
+			q.Limit = min(HistoryPageSize, limit-len(list))
 		}
 		reply, err := s.Query(ctx, q, problem.Details{Name: q.In.Name})
 		if err != nil || reply.Found == nil {
@@ -93,13 +93,15 @@ func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
 // unreadThreads is the query for threads with unread replies.
 var unreadThreads = replica.ListMessages{Kind: replica.FollowedThreads, Unread: true}
 
-// HasNews reports whether root starts a followed thread that has unread replies.
-func HasNews(root *event.Event) bool { return root.Activity != nil && root.Activity.Unread > 0 }
+// HasUnreadReplies reports whether root starts a followed thread that has unread replies.
+func HasUnreadReplies(root *event.Event) bool {
+	return root.Activity != nil && root.Activity.Unread > 0
+}
 
-// ThreadsWithNews returns the roots of followed threads with unread replies in one conversation, or in all if id is 0.
-func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) ([]event.Event, error) {
+// UnreadThreadRoots returns the roots of followed threads with unread replies in one conversation, or in all if id is 0.
+func (s *Session) UnreadThreadRoots(ctx context.Context, id chat.ConversationID) ([]event.Event, error) {
 	return s.ListMessages(ctx, unreadThreads, 0, func(root *event.Event) bool {
-		return HasNews(root) && (id == 0 || root.Conversation == id)
+		return HasUnreadReplies(root) && (id == 0 || root.Conversation == id)
 	})
 
 }
@@ -108,7 +110,7 @@ func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) (
 // advance.
 func MoveThreadMarks(ctx context.Context, link app.Link, marks event.ThreadMarks) error {
 	roots := slices.Collect(maps.Keys(marks))
-	return Together(len(roots), func(i int) error {
+	return RunConcurrently(len(roots), func(i int) error {
 		_, err := link.Do(ctx,
 			chat.MarkThread{In: chat.Where{ID: roots[i].Conversation}, Root: roots[i].Seq, Seq: marks[roots[i]]})
 		return err

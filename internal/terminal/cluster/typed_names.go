@@ -26,7 +26,7 @@ func MayMention(text string) bool { return strings.ContainsAny(text, "@＠") }
 // Directory fetches the names of all users. If the whole list can't be fetched in time, it returns an empty directory
 // and false, because an ambiguous name could look unique in a partial list.
 func (s *Session) Directory(ctx context.Context) (d markup.Directory, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookupTimeout))
 	defer cancel()
 	var people []markup.Person
 	for q := (replica.ListPeople{}); ; {
@@ -67,7 +67,7 @@ func (s *Session) MentionNotes(ctx context.Context, to, body string) []string {
 // mentionDirectory is like Directory, but includes user groups. Without them, a group's name could be mistaken for a
 // display name.
 func (s *Session) mentionDirectory(ctx context.Context) (d markup.Directory, groups UserGroups, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookupTimeout))
 	defer cancel()
 	if groups, ok = LookUpUserGroups(ctx, s.Link); ok {
 		d, ok = s.Directory(ctx)
@@ -80,7 +80,7 @@ func (s *Session) mentionWarnings(
 ) (notes []string) {
 	var members []string
 	if hasDirectory && len(names) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
+		ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookupTimeout))
 		defer cancel()
 		members = MemberNames(ctx, s.Link, to)
 	}
@@ -96,12 +96,12 @@ func (s *Session) mentionWarnings(
 			note = n.Typed + " notifies nobody because the user group is empty."
 		case isAccountName && isGroup: // the cluster reports the members that it did not notify
 		case n.Account == "" && n.UserGroup() != "":
-			note = fmt.Sprintf("%s counts as the user group @%s: write %s", n.Typed, n.UserGroup(), OneOf(n.Fits))
-		case isAccountName && (!hasDirectory || chat.ReachOf(n.Typed) != chat.ReachesNamed):
-		case len(n.Fits) == 0:
+			note = fmt.Sprintf("%s counts as the user group @%s: write %s", n.Typed, n.UserGroup(), OneOf(n.Candidates))
+		case isAccountName && (!hasDirectory || chat.MentionScopeOf(n.Typed) != chat.ScopeNamed):
+		case len(n.Candidates) == 0:
 			note = n.Typed + " does not notify anyone. To mention someone, use their account name."
 		case !isAccountName:
-			note = fmt.Sprintf("%s %s: to mention somebody, write %s", n.Typed, describeMentionEffect(n), OneOf(n.Fits))
+			note = fmt.Sprintf("%s %s: to mention somebody, write %s", n.Typed, describeMentionEffect(n), OneOf(n.Candidates))
 		case !isMember(n.Account):
 			note = n.Typed + " is not in this conversation and won't be notified."
 		}

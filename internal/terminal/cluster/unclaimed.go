@@ -15,8 +15,8 @@ import (
 func (s *Session) Unclaimed(ctx context.Context, names []string) (found []string) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesTimeout))
 	defer cancel()
-	for some := range slices.Chunk(names, NamesPage) {
-		reply, err := s.Link.Ask(ctx, replica.ListPeople{Only: strings.Join(some, ","), Limit: NamesPage}, true)
+	for some := range slices.Chunk(names, NamesPageSize) {
+		reply, err := s.Link.Ask(ctx, replica.ListPeople{Only: strings.Join(some, ","), Limit: NamesPageSize}, true)
 		if err != nil || reply.People == nil {
 			break
 		}

@@ -33,7 +33,7 @@ func (s *Session) ForgetEnded() error {
 }
 
 // UnsentLine returns the output line for an unsent message from an earlier session.
-func UnsentLine(u profile.Unsent, state string) JobLine {
+func UnsentLine(u profile.UnsentMessage, state string) JobLine {
 	c := u.Message()
 	text := state + ": " + render.Describe(c) + "  " + render.BodyOf(c)
 	return JobLine{render.PendingObject(client.PendingLine{Command: c}, state), safe.Text(text)}

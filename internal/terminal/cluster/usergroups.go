@@ -81,9 +81,9 @@ func (list UserGroups) AtEnd(word string) (_ chat.UserGroup, found bool) {
 	return list.Find(word[at+1:])
 }
 
-// About returns a terminal-safe, one-line description of the group mentioned at the end of word, or "" if there is
+// DescribeMention returns a terminal-safe, one-line description of the group mentioned at the end of word, or "" if there is
 // none.
-func (list UserGroups) About(word string) string {
+func (list UserGroups) DescribeMention(word string) string {
 	g, found := list.AtEnd(word)
 	if !found {
 		return ""
@@ -98,10 +98,10 @@ func (list UserGroups) About(word string) string {
 	return about
 }
 
-// TellUnreached tells the user which members of the mentioned user groups were not notified by a message or
+// WarnNotNotified tells the user which members of the mentioned user groups were not notified by a message or
 // edit. With --json, the receipt has this information.
-func (s *Session) TellUnreached(conversation string, r chat.Result) {
+func (s *Session) WarnNotNotified(conversation string, r chat.Result) {
 	if r.UnreachedCount > 0 && !s.Settings.JSON {
-		s.Note("%s", render.Unreached(conversation, r))
+		s.Note("%s", render.NotNotifiedNote(conversation, r))
 	}
 }

@@ -37,7 +37,7 @@ func FindBotHooks(
 }
 
 // Notes returns lines that list the webhooks and how to replace them. name is the account being offboarded.
-func (h BotHooks) Notes(name string, command Speller) (lines []string) {
+func (h BotHooks) Notes(name string, command CommandFormatter) (lines []string) {
 	if len(h.hooks) > 0 {
 		names := each(h.hooks, func(hook chat.Hook) string { return hookName(hook) + " (of " + hook.Maker + ")" })
 		lines = append(lines,

@@ -9,29 +9,29 @@ import (
 	"parley/internal/terminal/overview"
 )
 
-// Change is a way for an account to lose access, other than offboarding.
-type Change int
+// AccessChange is a way for an account to lose access, other than offboarding.
+type AccessChange int
 
 // The changes, from mildest to most severe.
 const (
-	Demotion Change = iota // to the member or guest role
+	Demotion AccessChange = iota // to the member or guest role
 	Suspension
 	Deletion
 	Erasure
 )
 
-// AskWithin is how long a command waits for the list of what an account owns. The list is needed only for informational
+// QueryTimeout is how long a command waits for the list of what an account owns. The list is needed only for informational
 // notes.
-const AskWithin = 5 * time.Second
+const QueryTimeout = 5 * time.Second
 
-// Speller turns a subcommand that parley and parleyd share, such as "bot token NAME", into a full command line for the
+// CommandFormatter turns a subcommand that parley and parleyd share, such as "bot token NAME", into a full command line for the
 // running program.
-type Speller func(words string) string
+type CommandFormatter func(words string) string
 
 // Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
 // account owned before the change, and may be nil. Webhooks and bots are mentioned only for a deletion, which can't be
 // undone. A Watch reports them after any change.
-func (c Cluster) Consequences(b *chat.Belongings, change Change) (lines []string) {
+func (c Cluster) Consequences(b *chat.Belongings, change AccessChange) (lines []string) {
 	if b == nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (c Cluster) Consequences(b *chat.Belongings, change Change) (lines []string
 }
 
 // adminNotes returns the additional warnings for when an administrator loses access.
-func adminNotes(b *chat.Belongings, command Speller) (lines []string) {
+func adminNotes(b *chat.Belongings, command CommandFormatter) (lines []string) {
 	if b.Admin && len(b.OtherBots) > 0 {
 		lines = append(lines, fmt.Sprintf("There is no record of who has the tokens of these bots: %s. To replace a token: %s",
 			list(b.OtherBots), command("bot token NAME")))

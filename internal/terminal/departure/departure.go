@@ -186,9 +186,9 @@ func roomOutcome(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) strin
 	return fmt.Sprintf("will be transferred to %s if they are a member, and otherwise %s", c.To, otherwise)
 }
 
-// ToDo returns the manual steps that remain after offboarding. after is nil if the cluster didn't respond to the second
+// ManualSteps returns the manual steps that remain after offboarding. after is nil if the cluster didn't respond to the second
 // lookup.
-func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lines []string) {
+func ManualSteps(before, after *chat.Belongings, c chat.Offboard, command CommandFormatter) (lines []string) {
 	if after != nil && ownerlessRooms(after) != "" {
 		lines = append(lines, fmt.Sprintf("These rooms no longer have an owner: %s. To transfer them to one of their members: %s",
 			ownerlessRooms(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
@@ -247,50 +247,50 @@ func mayBeAlreadyOffboarded(b *chat.Belongings) bool {
 	return (b.Suspended || b.Deleted) && !b.Admin && len(b.Hooks) == 0
 }
 
-// Listed is the JSON form of chat.Belongings. Empty lists are never encoded as null.
-type Listed struct {
-	Name       string              `json:"name"`
-	UID        chat.UID            `json:"uid"`
-	State      string              `json:"state"` // active, suspended, deleted
-	Admin      bool                `json:"admin"`
-	LastAdmin  bool                `json:"last_admin"`
-	Rooms      []chat.RoomOverview `json:"rooms"`
-	Hooks      []listedHook        `json:"hooks"`
-	Bots       []string            `json:"bots"`
-	OtherBots  []string            `json:"other_bots"`
-	Invites    []invites.Listed    `json:"invites"`
-	ResetLinks int                 `json:"reset_links"`
-	Devices    []overview.Device   `json:"devices"`
-	More       bool                `json:"more"`
+// BelongingsJSON is the JSON form of chat.Belongings. Empty lists are never encoded as null.
+type BelongingsJSON struct {
+	Name       string               `json:"name"`
+	UID        chat.UID             `json:"uid"`
+	State      string               `json:"state"` // active, suspended, deleted
+	Admin      bool                 `json:"admin"`
+	LastAdmin  bool                 `json:"last_admin"`
+	Rooms      []chat.RoomOverview  `json:"rooms"`
+	Hooks      []hookJSON           `json:"hooks"`
+	Bots       []string             `json:"bots"`
+	OtherBots  []string             `json:"other_bots"`
+	Invites    []invites.InviteJSON `json:"invites"`
+	ResetLinks int                  `json:"reset_links"`
+	Devices    []overview.Device    `json:"devices"`
+	More       bool                 `json:"more"`
 
-	BotHooks      []listedHook `json:"bot_hooks"`
-	UncheckedBots []string     `json:"unchecked_bots"`
+	BotHooks      []hookJSON `json:"bot_hooks"`
+	UncheckedBots []string   `json:"unchecked_bots"`
 
-	SharedInvites  []invites.Listed `json:"shared_invites"` // the part of OtherInvites that is always revoked
-	Successor      string           `json:"successor,omitempty"`
-	OtherInvites   []invites.Listed `json:"other_invites"`
-	RoomsWithTo    []string         `json:"rooms_with_to"`
-	RoomsWithoutTo []string         `json:"rooms_without_to"`
+	SharedInvites  []invites.InviteJSON `json:"shared_invites"` // the part of OtherInvites that is always revoked
+	Successor      string               `json:"successor,omitempty"`
+	OtherInvites   []invites.InviteJSON `json:"other_invites"`
+	RoomsWithTo    []string             `json:"rooms_with_to"`
+	RoomsWithoutTo []string             `json:"rooms_without_to"`
 
-	Reminders     []listedReminder `json:"reminders"`
-	EmptiedGroups []string         `json:"emptied_groups"`
+	Reminders     []reminderJSON `json:"reminders"`
+	EmptiedGroups []string       `json:"emptied_groups"`
 
-	Held     uint64       `json:"held"` // the scheduled items that the command will hold for review
-	HeldBots []listedHold `json:"held_bots"`
+	Held     uint64         `json:"held"` // the scheduled items that the command will hold for review
+	HeldBots []heldItemJSON `json:"held_bots"`
 }
 
-type listedHook struct {
+type hookJSON struct {
 	ID   chat.UID `json:"id"`
 	Name string   `json:"name"`
 	Conv string   `json:"conv"`
 }
 
-func describeHook(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
+func describeHook(h chat.Hook) hookJSON { return hookJSON{h.ID, h.Name, h.RoomName} }
 
 // Describe converts what an account owns, its bots' webhooks and its ways to rejoin to their JSON form.
-func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back WaysBack) Listed {
+func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back RejoinOptions) BelongingsJSON {
 	held, heldBots := describeHolds(b, c)
-	return Listed{
+	return BelongingsJSON{
 		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")),
 		Admin: b.Admin, LastAdmin: b.LastAdmin,
 		Rooms: each(b.Rooms, func(r chat.RoomOverview) chat.RoomOverview {

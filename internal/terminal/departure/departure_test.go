@@ -24,7 +24,7 @@ func TestToDoAfterOffboarding(t *testing.T) {
 		{chat.Belongings{Rooms: rooms, Bots: []string{"digest"}}, "owned only by those bots: #ops.", true},
 		{chat.Belongings{Rooms: rooms}, "by those bots", false},
 	} {
-		lines := ToDo(&tt.before, nil, chat.Offboard{Name: "lea"}, func(words string) string { return words })
+		lines := ManualSteps(&tt.before, nil, chat.Offboard{Name: "lea"}, func(words string) string { return words })
 		if got := strings.Contains(strings.Join(lines, "\n"), tt.text); got != tt.want {
 			t.Errorf("%+v: %q has %q: %t", tt.before, lines, tt.text, got)
 		}
@@ -60,7 +60,7 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 // Whoever suspends, offboards or deletes somebody learns which user groups lose them.
 func TestUserGroupsAreNamed(t *testing.T) {
 	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
-	c := Cluster{Level: chat.SafeDefaults, Command: strings.Clone}
+	c := Cluster{Level: chat.Level13, Command: strings.Clone}
 	for want, lines := range map[string][]string{
 		"will no longer include lea":                    Plan(b, chat.Offboard{}),
 		"who is not notified of their mentions: oncall": c.Consequences(b, Suspension),

@@ -33,7 +33,7 @@ func GuestPlan(b *chat.Belongings) []string {
 // RoomList parses room names, which are separated by commas or spaces and may omit the #.
 func RoomList(words []string) []string {
 	names := strings.Fields(strings.ReplaceAll(strings.Join(words, " "), ",", " "))
-	return each(names, func(name string) string { return wire.NormalRoomName("#" + strings.TrimPrefix(name, "#")) })
+	return each(names, func(name string) string { return wire.NormalizeRoomName("#" + strings.TrimPrefix(name, "#")) })
 }
 
 // Rooms returns the value for chat.SetRole.Rooms, which older feature levels don't accept.
@@ -51,7 +51,7 @@ func UnwantedRooms(b *chat.Belongings, kept []string) []string {
 	})
 }
 
-// StillInRooms returns the note for a new guest below feature level chat.SafeDefaults, where a change of role doesn't
+// StillInRooms returns the note for a new guest below feature level chat.Level13, where a change of role doesn't
 // remove anyone from a room.
 func (c Cluster) StillInRooms(name string) []string {
 	if c.pauses() {

@@ -28,16 +28,16 @@ func toHold(b *chat.Belongings, c chat.Offboard) []chat.BotItems {
 	return b.BotItems
 }
 
-type listedHold struct {
+type heldItemJSON struct {
 	Name string `json:"name"`
 	Held uint64 `json:"held"`
 }
 
-func describeHolds(b *chat.Belongings, c chat.Offboard) (total uint64, bots []listedHold) {
-	bots = []listedHold{}
+func describeHolds(b *chat.Belongings, c chat.Offboard) (total uint64, bots []heldItemJSON) {
+	bots = []heldItemJSON{}
 	for _, bot := range toHold(b, c) {
 		total += bot.Items
-		bots = append(bots, listedHold{bot.Bot, bot.Items})
+		bots = append(bots, heldItemJSON{bot.Bot, bot.Items})
 	}
 	return total, bots
 }

@@ -50,8 +50,8 @@ func (k KeepFlags) Keep() (keep chat.Keep) {
 	return keep
 }
 
-// Created lists what a revocation would stop, one line each.
-func Created(b *chat.Belongings) (lines []string) {
+// RevocableLines lists what a revocation would stop, one line each.
+func RevocableLines(b *chat.Belongings) (lines []string) {
 	if b == nil {
 		return nil
 	}

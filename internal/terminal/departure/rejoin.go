@@ -9,16 +9,16 @@ import (
 	"parley/internal/terminal/overview"
 )
 
-// WaysBack lists the ways in which an offboarded user could create a new account.
-type WaysBack struct {
+// RejoinOptions lists the ways in which an offboarded user could create a new account.
+type RejoinOptions struct {
 	Invites []chat.OpenInvite // created by others, and not revoked automatically as shared invites
 	Open    bool              // registration is open to anyone
 	Unknown bool              // the cluster didn't respond
 }
 
-// FindWaysBack computes WaysBack from the cluster's open invites and settings.
-func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) WaysBack {
-	return WaysBack{
+// FindRejoinOptions computes RejoinOptions from the cluster's open invites and settings.
+func FindRejoinOptions(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) RejoinOptions {
+	return RejoinOptions{
 		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool {
 			isSame := func(shared chat.OpenInvite) bool { return shared.Hash == v.Hash }
 			return v.By == b.Name || slices.ContainsFunc(b.SharedInvites, isSame)
@@ -30,7 +30,7 @@ func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Se
 }
 
 // Notes describes each way to rejoin and how to close it. ending is true if the command revokes the invites.
-func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []string) {
+func (w RejoinOptions) Notes(name string, ending bool, command CommandFormatter) (lines []string) {
 	count := overview.Count(len(w.Invites), "open invite")
 	switch {
 	case w.Unknown:

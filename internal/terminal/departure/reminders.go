@@ -45,9 +45,9 @@ func emptiedGroupNotes(b *chat.Belongings) []string {
 		"To add a member: parley usergroup add GROUP NAME", b.Name, list(b.EmptiedGroups))}
 }
 
-type listedReminder struct {
+type reminderJSON struct {
 	ID   chat.ScheduledID `json:"id,omitempty"`
 	Conv string           `json:"conv,omitempty"`
 }
 
-func describeReminder(r chat.LeftReminder) listedReminder { return listedReminder{r.ID, r.Room} }
+func describeReminder(r chat.LeftReminder) reminderJSON { return reminderJSON{r.ID, r.Room} }

@@ -10,38 +10,38 @@ import (
 	"parley/internal/terminal/shell"
 )
 
-// Stopped lists what has been paused, held or revoked together with an account's access. It includes anything that was
+// RevocationEffects lists what has been paused, held or revoked together with an account's access. It includes anything that was
 // already paused or held, so that a repeated command names it again.
-type Stopped struct {
-	Held            uint64           `json:"held,omitempty"` // scheduled messages and reminders held for review
-	PausedHooks     []listedHook     `json:"paused_hooks,omitempty"`
-	RevokedHooks    []listedHook     `json:"revoked_hooks,omitempty"`
-	PausedBots      []string         `json:"paused_bots,omitempty"`
-	RevokedBots     []string         `json:"revoked_bots,omitempty"`
-	RevokedInvites  []invites.Listed `json:"revoked_invites,omitempty"`
-	RemovedEmail    string           `json:"removed_email,omitempty"`
-	RemovedPasskeys int              `json:"removed_passkeys,omitempty"`
-	LeftRooms       []string         `json:"left_rooms,omitempty"`
-	LeftOtherRooms  int              `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
+type RevocationEffects struct {
+	Held            uint64               `json:"held,omitempty"` // scheduled messages and reminders held for review
+	PausedHooks     []hookJSON           `json:"paused_hooks,omitempty"`
+	RevokedHooks    []hookJSON           `json:"revoked_hooks,omitempty"`
+	PausedBots      []string             `json:"paused_bots,omitempty"`
+	RevokedBots     []string             `json:"revoked_bots,omitempty"`
+	RevokedInvites  []invites.InviteJSON `json:"revoked_invites,omitempty"`
+	RemovedEmail    string               `json:"removed_email,omitempty"`
+	RemovedPasskeys int                  `json:"removed_passkeys,omitempty"`
+	LeftRooms       []string             `json:"left_rooms,omitempty"`
+	LeftOtherRooms  int                  `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
 
-	// The next three fields are set only below feature level chat.SafeDefaults, which can't pause anything.
-	SuspendedHooks []listedHook `json:"suspended_hooks,omitempty"` // refused while their holder is suspended
-	WorkingHooks   []listedHook `json:"working_hooks,omitempty"`
-	WorkingBots    []string     `json:"working_bots,omitempty"`
+	// The next three fields are set only below feature level chat.Level13, which can't pause anything.
+	SuspendedHooks []hookJSON `json:"suspended_hooks,omitempty"` // refused while their holder is suspended
+	WorkingHooks   []hookJSON `json:"working_hooks,omitempty"`
+	WorkingBots    []string   `json:"working_bots,omitempty"`
 
 	Unchecked bool `json:"unchecked,omitempty"` // the cluster didn't say what has stopped
 
 	name    string
-	command Speller
+	command CommandFormatter
 }
 
 // addLosses records what the account had before a change and no longer has.
-func (s *Stopped) addLosses(before, after *chat.Belongings) {
+func (s *RevocationEffects) addLosses(before, after *chat.Belongings) {
 	s.RevokedHooks = missing(each(before.Hooks, describeHook), each(after.Hooks, describeHook),
-		func(h listedHook) chat.UID { return h.ID })
+		func(h hookJSON) chat.UID { return h.ID })
 	s.RevokedBots = missing(before.Bots, after.Bots, identity)
 	s.RevokedInvites = missing(describeInvites(before.Invites, before.SharedInvites),
-		describeInvites(after.Invites, after.SharedInvites), func(v invites.Listed) string { return v.ID })
+		describeInvites(after.Invites, after.SharedInvites), func(v invites.InviteJSON) string { return v.ID })
 	if after.Deleted {
 		return
 	}
@@ -63,22 +63,22 @@ func missing[T any, K comparable](before, after []T, key func(T) K) []T {
 	return slices.DeleteFunc(slices.Clone(before), func(item T) bool { return slices.Contains(remaining, key(item)) })
 }
 
-func describeInvites(own, shared []chat.OpenInvite) []invites.Listed {
+func describeInvites(own, shared []chat.OpenInvite) []invites.InviteJSON {
 	return each(slices.Concat(own, shared), invites.Describe)
 }
 
 // IsZero reports whether there is nothing to tell.
-func (s Stopped) IsZero() bool { return len(s.Notes()) == 0 }
+func (s RevocationEffects) IsZero() bool { return len(s.Notes()) == 0 }
 
 // Notes names each thing that has stopped, with the command that restores it.
-func (s Stopped) Notes() (lines []string) {
+func (s RevocationEffects) Notes() (lines []string) {
 	if s.Unchecked {
 		lines = append(lines, fmt.Sprintf(
 			"cannot list what was paused or held for %s. To see it: parley hook list, %s, and as that user parley later",
 			s.name, s.command("bot list")))
 	}
 	if s.Held > 0 {
-		lines = append(lines, overview.Held(s.name, s.Held)+". To release one: parley later resume ID")
+		lines = append(lines, overview.HeldMessage(s.name, s.Held)+". To release one: parley later resume ID")
 	}
 	lines = slices.Concat(lines, s.hookNotes(), s.botNotes())
 	for _, v := range s.RevokedInvites {
@@ -101,8 +101,8 @@ func (s Stopped) Notes() (lines []string) {
 	return lines
 }
 
-func (s Stopped) hookNotes() (lines []string) {
-	add := func(hooks []listedHook, format string) {
+func (s RevocationEffects) hookNotes() (lines []string) {
+	add := func(hooks []hookJSON, format string) {
 		for _, h := range hooks {
 			lines = append(lines, fmt.Sprintf(format, h.Name+" in "+h.Conv, shell.Word(h.Conv)+" "+shell.Word(h.Name)))
 		}
@@ -114,7 +114,7 @@ func (s Stopped) hookNotes() (lines []string) {
 	return lines
 }
 
-func (s Stopped) botNotes() (lines []string) {
+func (s RevocationEffects) botNotes() (lines []string) {
 	for _, bot := range s.PausedBots {
 		lines = append(lines, fmt.Sprintf("paused the bot %s. To give it a new token: %s. To keep the old token: %s",
 			bot, s.command("bot token "+bot), s.command("bot resume "+bot)))

@@ -9,9 +9,9 @@ import (
 	"parley/core/chat"
 )
 
-// Revoking access also ends what that access created. From feature level chat.SafeDefaults on, the cluster does this in
-// the same command, and a Watch finds out what has stopped by comparing the account's belongings before and after.
-// Below that level, the Watch submits the follow-up commands that the cluster supports, and reports what still works.
+// Revoking access also ends what that access created. From feature level chat.Level13 on, the cluster does this in
+// the same command, and a TrackChange finds out what has stopped by comparing the account's belongings before and after.
+// Below that level, the TrackChange submits the follow-up commands that the cluster supports, and reports what still works.
 
 // Cluster is a program's connection to the cluster.
 type Cluster struct {
@@ -20,10 +20,10 @@ type Cluster struct {
 	// Belongings returns what an account owns, or nil if the query fails.
 	Belongings func(ctx context.Context, name string) *chat.Belongings
 	Submit     func(context.Context, chat.Command) (chat.Result, error)
-	Command    Speller
+	Command    CommandFormatter
 }
 
-func (c Cluster) pauses() bool { return c.Level >= chat.SafeDefaults }
+func (c Cluster) pauses() bool { return c.Level >= chat.Level13 }
 
 // Keep returns the value for a command's Keep field, which older feature levels don't accept.
 func (c Cluster) Keep(keep chat.Keep) chat.Keep {
@@ -59,36 +59,36 @@ func (c Cluster) Offboarding(planned chat.Offboard) chat.Offboard {
 }
 
 // LeavingRoom returns what happens to a member's webhooks in a private room when the member leaves it.
-func (c Cluster) LeavingRoom(hooks []chat.Hook) Stopped {
+func (c Cluster) LeavingRoom(hooks []chat.Hook) RevocationEffects {
 	if !c.pauses() {
-		return Stopped{WorkingHooks: each(hooks, describeHook)}
+		return RevocationEffects{WorkingHooks: each(hooks, describeHook)}
 	}
-	return Stopped{PausedHooks: each(hooks, describeHook)}
+	return RevocationEffects{PausedHooks: each(hooks, describeHook)}
 }
 
-// Watch observes one change to an account's access. Call one of its methods after the change has been applied. They
+// ChangeTracker observes one change to an account's access. Call one of its methods after the change has been applied. They
 // return what has stopped even if a follow-up command fails.
-type Watch struct {
+type ChangeTracker struct {
 	Before *chat.Belongings // nil if the query failed
 
 	cluster Cluster
 	name    string
 }
 
-// Watch records what an account owns before a change.
-func (c Cluster) Watch(ctx context.Context, name string) *Watch {
-	return &Watch{c.Belongings(ctx, name), c, name}
+// TrackChange records what an account owns before a change.
+func (c Cluster) TrackChange(ctx context.Context, name string) *ChangeTracker {
+	return &ChangeTracker{c.Belongings(ctx, name), c, name}
 }
 
-// Revoked completes a password change, a forced sign-out or the replacement of a token.
-func (w *Watch) Revoked(ctx context.Context, keep chat.Keep) (Stopped, error) {
+// FinishRevocation completes a password change, a forced sign-out or the replacement of a token.
+func (w *ChangeTracker) FinishRevocation(ctx context.Context, keep chat.Keep) (RevocationEffects, error) {
 	held, err := w.revokeBelowLevel(ctx, keep)
 	s := w.compare(ctx, keep&chat.KeepCreated == 0)
 	s.Held = max(s.Held, held)
 	return s, err
 }
 
-func (w *Watch) revokeBelowLevel(ctx context.Context, keep chat.Keep) (held uint64, _ error) {
+func (w *ChangeTracker) revokeBelowLevel(ctx context.Context, keep chat.Keep) (held uint64, _ error) {
 	c := w.cluster
 	if c.pauses() {
 		return 0, nil
@@ -114,8 +114,8 @@ func (w *Watch) revokeBelowLevel(ctx context.Context, keep chat.Keep) (held uint
 	return held, nil
 }
 
-// Departed completes a suspension, a deletion, or a member's change to the guest role.
-func (w *Watch) Departed(ctx context.Context) (Stopped, error) {
+// FinishDeparture completes a suspension, a deletion, or a member's change to the guest role.
+func (w *ChangeTracker) FinishDeparture(ctx context.Context) (RevocationEffects, error) {
 	err := w.revokeSharedInvites(ctx)
 	s := w.compare(ctx, true)
 	s.Held = 0 // a departure holds none of the account's own items
@@ -125,14 +125,14 @@ func (w *Watch) Departed(ctx context.Context) (Stopped, error) {
 	return s, err
 }
 
-func (w *Watch) revokeSharedInvites(ctx context.Context) error {
+func (w *ChangeTracker) revokeSharedInvites(ctx context.Context) error {
 	if w.cluster.pauses() || w.Before == nil {
 		return nil
 	}
 	return w.revokeInvites(ctx, w.Before.SharedInvites)
 }
 
-func (w *Watch) revokeInvites(ctx context.Context, invites []chat.OpenInvite) error {
+func (w *ChangeTracker) revokeInvites(ctx context.Context, invites []chat.OpenInvite) error {
 	for _, v := range invites {
 		if _, err := w.cluster.Submit(ctx, chat.RevokeInvite{Hash: v.Hash}); err != nil {
 			return fmt.Errorf("the account is changed, but the invite %s may still be open: %w", v.Hash.ID(), err)
@@ -141,16 +141,16 @@ func (w *Watch) revokeInvites(ctx context.Context, invites []chat.OpenInvite) er
 	return nil
 }
 
-// Changed reports what any other change has stopped.
-func (w *Watch) Changed(ctx context.Context) Stopped {
+// FinishChange reports what any other change has stopped.
+func (w *ChangeTracker) FinishChange(ctx context.Context) RevocationEffects {
 	s := w.compare(ctx, false)
 	s.Held = 0
 	return s
 }
 
-// Offboarded completes an offboarding. The webhooks may have a new holder, so their fate follows from the plan.
-func (w *Watch) Offboarded(ctx context.Context, planned chat.Offboard) (Stopped, error) {
-	s, err := w.Departed(ctx)
+// FinishOffboarding completes an offboarding. The webhooks may have a new holder, so their fate follows from the plan.
+func (w *ChangeTracker) FinishOffboarding(ctx context.Context, planned chat.Offboard) (RevocationEffects, error) {
+	s, err := w.FinishDeparture(ctx)
 	if w.Before == nil {
 		return s, err
 	}
@@ -158,7 +158,7 @@ func (w *Watch) Offboarded(ctx context.Context, planned chat.Offboard) (Stopped,
 	s.LeftRooms = nil
 	s.LeftOtherRooms = 0
 	own := each(w.Before.Hooks, describeHook)
-	isOwn := func(h listedHook) bool { return slices.Contains(own, h) }
+	isOwn := func(h hookJSON) bool { return slices.Contains(own, h) }
 	s.PausedHooks = slices.DeleteFunc(s.PausedHooks, isOwn)
 	s.RevokedHooks = nil
 	switch {
@@ -171,9 +171,9 @@ func (w *Watch) Offboarded(ctx context.Context, planned chat.Offboard) (Stopped,
 }
 
 // compare looks up what has stopped. shouldStop is true if the change is meant to stop webhooks and bots.
-func (w *Watch) compare(ctx context.Context, shouldStop bool) Stopped {
+func (w *ChangeTracker) compare(ctx context.Context, shouldStop bool) RevocationEffects {
 	c := w.cluster
-	s := Stopped{name: w.name, command: c.Command}
+	s := RevocationEffects{name: w.name, command: c.Command}
 	after := c.Belongings(ctx, w.name)
 	if after == nil || (w.Before != nil && after.UID != w.Before.UID) {
 		s.Unchecked = c.pauses() && (w.Before == nil || hasAnythingToStop(w.Before))

@@ -37,12 +37,12 @@ func (f *fakeCluster) at(level uint8) Cluster {
 	}
 }
 
-func lea(paused chat.Pause) *chat.Belongings {
+func lea(paused chat.PauseReason) *chat.Belongings {
 	return &chat.Belongings{Name: "lea", Bots: []string{"digest"},
 		Hooks: []chat.Hook{{ID: 7, Name: "alerts", RoomName: "#ops", Paused: paused}}}
 }
 
-func wantNotes(t *testing.T, s Stopped, wanted ...string) {
+func wantNotes(t *testing.T, s RevocationEffects, wanted ...string) {
 	t.Helper()
 	notes := s.Notes()
 	if len(notes) != len(wanted) {
@@ -64,7 +64,7 @@ func TestRevocationNamesWhatStopped(t *testing.T) {
 	after.HeldItems = 3
 	after.PausedBots = after.Bots
 	f := &fakeCluster{states: []*chat.Belongings{before, after}}
-	s, err := f.at(chat.SafeDefaults).Watch(t.Context(), "lea").Revoked(t.Context(), 0)
+	s, err := f.at(chat.Level13).TrackChange(t.Context(), "lea").FinishRevocation(t.Context(), 0)
 	if err != nil || f.submitted != nil {
 		t.Fatalf("%v, after %+v", err, f.submitted)
 	}
@@ -83,8 +83,8 @@ func TestRevocationBelowTheLevel(t *testing.T) {
 		b.Address = "lea@example.net"
 		b.Invites = []chat.OpenInvite{{Uses: 1}}
 		f := &fakeCluster{states: []*chat.Belongings{b, b}}
-		c := f.at(chat.Oversight)
-		s, err := c.Watch(t.Context(), "lea").Revoked(t.Context(), keep)
+		c := f.at(chat.Level12)
+		s, err := c.TrackChange(t.Context(), "lea").FinishRevocation(t.Context(), keep)
 		if err != nil || !reflect.DeepEqual(f.submitted, want) || c.Keep(keep) != 0 {
 			t.Fatalf("keeping %d: %v, after %+v", keep, err, f.submitted)
 		}
@@ -103,15 +103,15 @@ func TestOffboardingBelowTheLevel(t *testing.T) {
 		before.Bots = nil
 		before.SharedInvites = []chat.OpenInvite{{Uses: 9, LeftNs: int64(time.Hour)}}
 		f := &fakeCluster{states: []*chat.Belongings{before, {Name: "lea"}}, err: failure}
-		c := f.at(chat.Oversight)
+		c := f.at(chat.Level12)
 		planned := c.PlanOffboarding(before, chat.Offboard{Name: "lea", To: "ada"})
-		s, err := c.Watch(t.Context(), "lea").Offboarded(t.Context(), planned)
+		s, err := c.TrackChange(t.Context(), "lea").FinishOffboarding(t.Context(), planned)
 		if !errors.Is(err, failure) || !reflect.DeepEqual(f.submitted, []chat.Command{chat.RevokeInvite{}}) {
 			t.Fatalf("%v, after %+v", err, f.submitted)
 		}
 		wantNotes(t, s, "parley hook create '#ops' alerts", "parleyd invite --uses 9 --expires 1h")
 	}
-	c := Cluster{Level: chat.Oversight}
+	c := Cluster{Level: chat.Level12}
 	if got := c.Offboarding(c.PlanOffboarding(lea(0), chat.Offboard{KeepHooks: true})); got != (chat.Offboard{}) {
 		t.Errorf("keeping the URLs submits %+v", got)
 	}
@@ -123,12 +123,12 @@ func TestOffboardingRefusesTheAddress(t *testing.T) {
 	for typed, want := range map[string]string{
 		"": "lea@example.net", "l@example.net": "l@example.net,lea@example.net", "Lea@example.net": "Lea@example.net",
 	} {
-		c := Cluster{Level: chat.SafeDefaults, HasSSO: true}
+		c := Cluster{Level: chat.Level13, HasSSO: true}
 		if got := c.PlanOffboarding(b, chat.Offboard{Refuse: typed}).Refuse; got != want {
 			t.Errorf("--refuse-address %q refuses %q, want %q", typed, got, want)
 		}
 	}
-	if got := (Cluster{Level: chat.SafeDefaults}).PlanOffboarding(b, chat.Offboard{}).Refuse; got != "" {
+	if got := (Cluster{Level: chat.Level13}).PlanOffboarding(b, chat.Offboard{}).Refuse; got != "" {
 		t.Errorf("without SSO, %q is refused", got)
 	}
 }
@@ -136,13 +136,13 @@ func TestOffboardingRefusesTheAddress(t *testing.T) {
 // If the second lookup fails, the user is told where to look.
 func TestUncheckedRevocation(t *testing.T) {
 	f := &fakeCluster{states: []*chat.Belongings{lea(0), nil}}
-	s, _ := f.at(chat.SafeDefaults).Watch(t.Context(), "lea").Revoked(t.Context(), 0)
+	s, _ := f.at(chat.Level13).TrackChange(t.Context(), "lea").FinishRevocation(t.Context(), 0)
 	wantNotes(t, s, "cannot list what was paused")
 }
 
 // The warning before a deletion says what the cluster's feature level will really do.
 func TestDeletionWarningFollowsTheLevel(t *testing.T) {
-	for level, want := range map[uint8]int{chat.Oversight: 2, chat.SafeDefaults: 0} {
+	for level, want := range map[uint8]int{chat.Level12: 2, chat.Level13: 0} {
 		got := strings.Join(new(fakeCluster).at(level).Consequences(lea(0), Deletion), "\n")
 		if strings.Count(got, "will keep working") != want {
 			t.Errorf("at level %d:\n%s", level, got)

@@ -11,7 +11,7 @@ import (
 func TestTerminalReadsMentions(t *testing.T) {
 	const ada = 1
 	const bob = 2
-	for _, r := range mentiontest.Readings {
+	for _, r := range mentiontest.ReceiveCases {
 		e := Event{Kind: KindMessage, Me: ada, From: bob, Names: [2]string{"#ops", "bob"}, Body: r.Body,
 			Edited:      r.Body == "",
 			Notice:      r.Notice,
@@ -24,7 +24,7 @@ func TestTerminalReadsMentions(t *testing.T) {
 		}
 		e.GuessMention("ada")
 		if r.QuotesMe {
-			e.Answers(&Event{Kind: KindMessage, Me: ada, From: ada, Names: e.Names, Body: "earlier"})
+			e.SetReplyTo(&Event{Kind: KindMessage, Me: ada, From: ada, Names: e.Names, Body: "earlier"})
 		}
 		if e.MentionsMe() != r.Mentions || e.IsMention() != (r.Mentions && !r.Direct) {
 			t.Errorf("%+v: it mentions her: %t, and is marked: %t", r, e.MentionsMe(), e.IsMention())

@@ -7,9 +7,9 @@ import (
 
 var subjectPattern = regexp.MustCompile(`(?s)^Reminder about message (\d+)( (?:in|with) ([^:]+).*)`)
 
-// Subject returns the conversation and number of the message that a reminder is about, and the reminder's text after
+// ReminderTarget returns the conversation and number of the message that a reminder is about, and the reminder's text after
 // that number. The number is 0 for any other message.
-func (e *Event) Subject() (conversation string, seq uint64, rest string) {
+func (e *Event) ReminderTarget() (conversation string, seq uint64, rest string) {
 	if !e.FromServers() {
 		return "", 0, ""
 	}

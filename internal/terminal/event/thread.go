@@ -10,8 +10,8 @@ func (e *Event) Root() uint64 {
 	return e.ReplyTo
 }
 
-// Answers records that this message replies to quoted, which is either the quoted message or the root of its thread.
-func (e *Event) Answers(quoted *Event) {
+// SetReplyTo records that this message replies to quoted, which is either the quoted message or the root of its thread.
+func (e *Event) SetReplyTo(quoted *Event) {
 	e.Quote = quoted.AsQuote()
 	e.QuotedUID = quoted.From
 	switch {

@@ -3,22 +3,22 @@ package exit
 
 // These exit codes are documented in the manual, and scripts rely on them.
 const (
-	OK          = 0
-	No          = 1   // negative result, or an error with no specific code
-	Usage       = 64  // incorrect usage
-	Data        = 65  // invalid name or text, or a file that is not a history
-	NoInput     = 66  // a file cannot be read
-	NoSuch      = 67  // no such user, room or other object
-	NotApplied  = 69  // definitely not applied: safe to run again
-	Bug         = 70  // an internal consistency check failed
-	Taken       = 73  // the name is taken
-	IO          = 74  // a local file cannot be written, or a transfer was corrupted
-	Unknown     = 75  // the outcome is not known yet
-	Protocol    = 76  // protocol version or cluster mismatch
-	Refused     = 77  // not allowed
-	Config      = 78  // invalid configuration
-	Elsewhere   = 79  // signed in on another device
-	Interrupted = 130 // Ctrl+C
+	OK                = 0
+	No                = 1   // negative result, or an error with no specific code
+	Usage             = 64  // incorrect usage
+	Data              = 65  // invalid name or text, or a file that is not a history
+	NoInput           = 66  // a file cannot be read
+	NoSuch            = 67  // no such user, room or other object
+	NotApplied        = 69  // definitely not applied: safe to run again
+	Bug               = 70  // an internal consistency check failed
+	NameTaken         = 73  // the name is taken
+	IO                = 74  // a local file cannot be written, or a transfer was corrupted
+	Unknown           = 75  // the outcome is not known yet
+	Protocol          = 76  // protocol version or cluster mismatch
+	Refused           = 77  // not allowed
+	Config            = 78  // invalid configuration
+	SignedInElsewhere = 79  // signed in on another device
+	Interrupted       = 130 // Ctrl+C
 )
 
 // Help is the text of parley help exit-codes.

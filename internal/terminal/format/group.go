@@ -37,7 +37,7 @@ func WholeGroup(name, me string) string {
 	slices.SortStableFunc(names, func(a, b string) int {
 		return strings.Compare(strings.ToLower(a), strings.ToLower(b))
 	})
-	if names = slices.CompactFunc(names, SameName); len(names) < chat.MinGroup {
+	if names = slices.CompactFunc(names, SameName); len(names) < chat.MinGroupDMMembers {
 		return name // so that the error shows the name as typed
 	}
 	return strings.Join(names, ",")
@@ -47,7 +47,7 @@ func WholeGroup(name, me string) string {
 func WithoutMe(name, me string) string {
 	people, _, _ := strings.Cut(name, ":") // an archived group's name ends in :ID
 	names := strings.Split(people, ",")
-	if len(names) < chat.MinGroup {
+	if len(names) < chat.MinGroupDMMembers {
 		return name
 	}
 	return strings.Join(slices.DeleteFunc(names, func(n string) bool { return SameName(n, me) }),

@@ -28,4 +28,4 @@ func ValidRoom(name string) bool {
 
 // NormalRoom returns a room's name as the servers store it: in composed Unicode form, with non-ASCII letters in lower
 // case. Other names are returned unchanged.
-func NormalRoom(name string) string { return wire.NormalRoomName(name) }
+func NormalRoom(name string) string { return wire.NormalizeRoomName(name) }

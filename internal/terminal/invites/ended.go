@@ -10,9 +10,9 @@ import (
 	"parley/internal/terminal/shell"
 )
 
-// EndedWithPassword returns a note for each of an account's invites that a password change revoked. before and after
+// PasswordRevocationNotes returns a note for each of an account's invites that a password change revoked. before and after
 // are the open invites on either side of the change.
-func EndedWithPassword(name string, before, after []chat.OpenInvite) (notes []string) {
+func PasswordRevocationNotes(name string, before, after []chat.OpenInvite) (notes []string) {
 	for _, v := range before {
 		if strings.EqualFold(v.By, name) && !slices.ContainsFunc(after, func(open chat.OpenInvite) bool {
 			return open.Hash == v.Hash
@@ -27,7 +27,7 @@ func EndedWithPassword(name string, before, after []chat.OpenInvite) (notes []st
 
 // Replacement returns the subcommand that creates an invite with the same role, uses and lifetime. An invite whose
 // first use creates an administrator is replaced with one for members.
-func (v Listed) Replacement() string {
+func (v InviteJSON) Replacement() string {
 	words := "invite"
 	switch {
 	case v.Guest:

@@ -17,8 +17,8 @@ import (
 
 const day = 24 * time.Hour
 
-// Listed is an open invite as parley and parleyd print it.
-type Listed struct {
+// InviteJSON is an open invite as parley and parleyd print it.
+type InviteJSON struct {
 	ID        string `json:"id"`
 	By        string `json:"by"` // empty if created by an operator
 	Uses      uint64 `json:"uses"`
@@ -36,12 +36,12 @@ var deliveryNames = map[chat.Delivery]string{
 }
 
 // Describe converts an open invite to its printable form.
-func Describe(v chat.OpenInvite) Listed {
-	return Listed{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds(), v.Guests,
+func Describe(v chat.OpenInvite) InviteJSON {
+	return InviteJSON{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds(), v.Guests,
 		v.Address, deliveryNames[v.Delivery], v.Account}
 }
 
-func (v Listed) role() string {
+func (v InviteJSON) role() string {
 	switch {
 	case v.Guest:
 		return "guest"
@@ -54,7 +54,7 @@ func (v Listed) role() string {
 }
 
 // String formats the invite as one line, with the fixed-width columns that scripts depend on.
-func (v Listed) String() string {
+func (v InviteJSON) String() string {
 	left := (time.Duration(v.ExpiresMs) * time.Millisecond).Round(time.Second)
 	if left > 2*day {
 		left = left.Round(day)

@@ -64,16 +64,16 @@ func roughly(d time.Duration) string {
 	return "under 2 minutes"
 }
 
-// Revoked confirms that an invite was revoked.
-func Revoked(v chat.OpenInvite) string {
+// RevokedMessage confirms that an invite was revoked.
+func RevokedMessage(v chat.OpenInvite) string {
 	if v.Address == "" {
 		return "Revoked invite " + v.Hash.ID() + "."
 	}
 	return "Revoked invite " + v.Hash.ID() + ", which was emailed to " + v.Address + "."
 }
 
-// Resent confirms that an invite is being emailed again.
-func Resent(v chat.OpenInvite) string {
+// ResentMessage confirms that an invite is being emailed again.
+func ResentMessage(v chat.OpenInvite) string {
 	return "Sending a new invite to " + v.Address + ". The earlier link no longer works."
 }
 

@@ -10,41 +10,41 @@ import (
 	"parley/internal/text/safename"
 )
 
-// Draft is a temporary file for a download. It gets its final name only when it is complete, so a partial file is never
+// TempFile is a temporary file for a download. It gets its final name only when it is complete, so a partial file is never
 // visible.
-type Draft struct {
+type TempFile struct {
 	file *os.File
 	dir  string
 	temp string // hidden temporary path; empty for an unnamed file (O_TMPFILE)
 }
 
-// NewDraft creates a Draft in dir.
-func NewDraft(dir string) (*Draft, error) { return newDraft(dir, 0o666) }
+// NewTempFile creates a TempFile in dir.
+func NewTempFile(dir string) (*TempFile, error) { return newDraft(dir, 0o666) }
 
-// NewPrivateDraft creates a Draft that only its owner may read.
-func NewPrivateDraft(dir string) (*Draft, error) { return newDraft(dir, 0o600) }
+// NewPrivateTempFile creates a TempFile that only its owner may read.
+func NewPrivateTempFile(dir string) (*TempFile, error) { return newDraft(dir, 0o600) }
 
-func newDraft(dir string, mode fs.FileMode) (*Draft, error) {
+func newDraft(dir string, mode fs.FileMode) (*TempFile, error) {
 	if f := openUnnamed(dir, mode); f != nil {
-		return &Draft{file: f, dir: dir}, nil
+		return &TempFile{file: f, dir: dir}, nil
 	}
 	return newHiddenDraft(dir, mode)
 }
 
-func newHiddenDraft(dir string, mode fs.FileMode) (*Draft, error) {
+func newHiddenDraft(dir string, mode fs.FileMode) (*TempFile, error) {
 	temp := filepath.Join(dir, ".parley-"+rand.Text()+".part")
 	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return nil, err
 	}
-	return &Draft{f, dir, temp}, nil
+	return &TempFile{f, dir, temp}, nil
 }
 
 // Write appends bytes.
-func (d *Draft) Write(b []byte) (int, error) { return d.file.Write(b) }
+func (d *TempFile) Write(b []byte) (int, error) { return d.file.Write(b) }
 
 // Close discards the temporary file. A file created by Save or SaveAs is kept.
-func (d *Draft) Close() {
+func (d *TempFile) Close() {
 	_ = d.file.Close() // SaveAs has already reported write errors
 	if d.temp != "" {
 		_ = os.Remove(d.temp)
@@ -52,8 +52,8 @@ func (d *Draft) Close() {
 }
 
 // Save saves the file under a sanitised form of name, adding a number if the name is taken, and returns its path.
-func (d *Draft) Save(name string) (path string, err error) {
-	name = safename.Of(name)
+func (d *TempFile) Save(name string) (path string, err error) {
+	name = safename.Sanitize(name)
 	for n := 0; ; n++ {
 		if err = d.SaveAs(safename.Numbered(name, n)); !errors.Is(err, fs.ErrExist) {
 			return filepath.Join(d.dir, safename.Numbered(name, n)), err
@@ -63,7 +63,7 @@ func (d *Draft) Save(name string) (path string, err error) {
 
 // SaveAs saves the file under name in its directory. It returns fs.ErrExist if the name exists, even as a dangling
 // symlink.
-func (d *Draft) SaveAs(name string) error {
+func (d *TempFile) SaveAs(name string) error {
 	if err := d.file.Sync(); err != nil { // some file systems report a full disk only on sync
 		return err
 	}
@@ -79,7 +79,7 @@ func (d *Draft) SaveAs(name string) error {
 
 // rename is the fallback for file systems without hard links. It first creates path exclusively, so that it replaces
 // only its own empty file.
-func (d *Draft) rename(path string) error {
+func (d *TempFile) rename(path string) error {
 	taken, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func namesIn(t *testing.T, dir string) (names []string) {
 
 // A download replaces no file and follows no link, and one that is not saved leaves nothing.
 func TestDraftReplacesNothing(t *testing.T) {
-	for _, begin := range []func(string, fs.FileMode) (*Draft, error){newDraft, newHiddenDraft} {
+	for _, begin := range []func(string, fs.FileMode) (*TempFile, error){newDraft, newHiddenDraft} {
 		dir := t.TempDir()
 		ok(t, os.WriteFile(filepath.Join(dir, "a.tar.gz"), []byte("old"), 0o600))
 		ok(t, os.Symlink("target", filepath.Join(dir, "a (1).tar.gz")))

@@ -34,7 +34,7 @@ var botOptions = []chat.BotOption{
 func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 	for _, option := range botOptions {
 		c := chat.SetBotOption{Name: bot, Option: option}
-		name, zero := c.Words()
+		name, zero := c.NameAndValue()
 		switch {
 		case name != setting:
 			continue
@@ -50,7 +50,7 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 			return c, fmt.Errorf("%s must be on or off, not %.40q", name, value)
 		default:
 			if c.Value = wholeSeconds(value); c.Value == 0 || c.Value > c.Option.Max() {
-				_, most := chat.SetBotOption{Option: c.Option, Value: c.Option.Max()}.Words()
+				_, most := chat.SetBotOption{Option: c.Option, Value: c.Option.Max()}.NameAndValue()
 				return c, fmt.Errorf("%s must be %s or a duration from 1s to %s, not %.40q", name, zero, most, value)
 			}
 		}
@@ -72,9 +72,9 @@ func wholeSeconds(text string) uint64 {
 	return 0
 }
 
-// BotSettingIs returns the confirmation for a changed bot setting.
-func BotSettingIs(c chat.SetBotOption) string {
-	name, value := c.Words()
+// BotSettingMessage returns the confirmation for a changed bot setting.
+func BotSettingMessage(c chat.SetBotOption) string {
+	name, value := c.NameAndValue()
 	return fmt.Sprintf("%s: %s is %s", c.Name, name, value)
 }
 
@@ -83,7 +83,7 @@ func BotSettingIs(c chat.SetBotOption) string {
 func BotDetails(a chat.Account) (lines []string) {
 	var changed []string
 	add := func(option chat.BotOption, value uint64) {
-		if name, text := (chat.SetBotOption{Option: option, Value: value}).Words(); value != 0 {
+		if name, text := (chat.SetBotOption{Option: option, Value: value}).NameAndValue(); value != 0 {
 			changed = append(changed, name+" "+text)
 		}
 	}
@@ -97,7 +97,7 @@ func BotDetails(a chat.Account) (lines []string) {
 		add(chat.BotRetryForever, 1)
 	}
 	if a.Paused != 0 {
-		lines = append(lines, "  paused, because "+a.Paused.Reason()+". bot token replaces its token, and bot resume keeps it")
+		lines = append(lines, "  paused, because "+a.Paused.Explanation()+". bot token replaces its token, and bot resume keeps it")
 	}
 	if changed != nil {
 		lines = append(lines, "  settings: "+strings.Join(changed, ", "))

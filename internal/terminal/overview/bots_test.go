@@ -23,7 +23,7 @@ func FuzzParseBotSetting(f *testing.F) {
 		if err != nil {
 			return
 		}
-		name, shown := c.Words()
+		name, shown := c.NameAndValue()
 		if again, err := ParseBotSetting("echo", name, shown); err != nil || again != c || name != setting ||
 			c.Value > c.Option.Max() {
 			t.Errorf("%s %s is %+v, and then %+v, %v", setting, value, c, again, err)

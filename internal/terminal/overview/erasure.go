@@ -59,9 +59,9 @@ func Retention(seconds int64) string {
 	return Count(seconds, "second")
 }
 
-// RetentionIs describes the retention of a room, or of the cluster if room is "". seconds is encoded as in
+// RetentionMessage describes the retention of a room, or of the cluster if room is "". seconds is encoded as in
 // chat.SetRetention.
-func RetentionIs(room string, seconds int64) string {
+func RetentionMessage(room string, seconds int64) string {
 	what := "Messages and files"
 	if room != "" {
 		what += " in " + room
@@ -92,7 +92,7 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	}
 	now := "No messages are that old yet."
 	if p.Messages > 0 {
-		now = "This erases " + Erased(p) + " now."
+		now = "This erases " + ErasureCounts(p) + " now."
 		if p.Pins > 0 {
 			now += " That includes " + Count(p.Pins, "pinned message") + "."
 		}
@@ -100,12 +100,12 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 		now = "This erases nothing now."
 	}
 	return strings.TrimSpace(fmt.Sprintf("Messages and files %s will be erased after %s.\n%s Erasing cannot be undone.\n%s",
-		where, Retention(after), now, ImportedStay(p.Imported)))
+		where, Retention(after), now, ImportRetentionNote(p.Imported)))
 }
 
-// ImportedStay returns a note about imported messages that are kept although their original dates are older than the
+// ImportRetentionNote returns a note about imported messages that are kept although their original dates are older than the
 // retention period, or "" if there are none.
-func ImportedStay(messages uint64) string {
+func ImportRetentionNote(messages uint64) string {
 	if messages == 0 {
 		return ""
 	}
@@ -116,7 +116,7 @@ func ImportedStay(messages uint64) string {
 
 // RoomWarning returns the confirmation text for deleting a room.
 func RoomWarning(p chat.Preview) string {
-	return fmt.Sprintf("This deletes %s for all its members, and erases %s. It cannot be undone.", p.Name, Erased(p))
+	return fmt.Sprintf("This deletes %s for all its members, and erases %s. It cannot be undone.", p.Name, ErasureCounts(p))
 }
 
 // AccountWarning returns the confirmation text for erasing an account.
@@ -131,9 +131,9 @@ func AccountWarning(p chat.Preview) string {
 	return fmt.Sprintf("This deletes the account %s and erases its profile, %s. It cannot be undone.", p.Name, what)
 }
 
-// Erased formats a preview's counts, as in "1,204 messages and 3 files (2.0 MiB) in 12 conversations". It omits the
+// ErasureCounts formats a preview's counts, as in "1,204 messages and 3 files (2.0 MiB) in 12 conversations". It omits the
 // conversations for a single room.
-func Erased(p chat.Preview) string {
+func ErasureCounts(p chat.Preview) string {
 	text := Count(p.Messages, "message")
 	if p.Files.Files > 0 {
 		text += " and " + formatFileCount(p.Files)

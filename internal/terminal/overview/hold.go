@@ -1,7 +1,7 @@
 package overview
 
-// Held returns the message that says how many of an account's scheduled items were held for review.
-func Held(name string, items uint64) string {
+// HeldMessage returns the message that says how many of an account's scheduled items were held for review.
+func HeldMessage(name string, items uint64) string {
 	if items == 0 {
 		return name + " has no pending scheduled messages or reminders"
 	}

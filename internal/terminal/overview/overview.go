@@ -79,8 +79,8 @@ func (d Device) String() string {
 		d.ID, time.UnixMilli(d.SinceMs).Format("2006-01-02 15:04"), active, d.Label)
 }
 
-// Ended returns the message that says how many devices a command signed out.
-func Ended(n uint64) string { return fmt.Sprintf("Signed out %s.", Count(n, "device")) }
+// SignedOutMessage returns the message that says how many devices a command signed out.
+func SignedOutMessage(n uint64) string { return fmt.Sprintf("Signed out %s.", Count(n, "device")) }
 
 // Role returns "admin", "member" or "guest".
 func Role(a chat.Account) string {
@@ -96,9 +96,9 @@ func Role(a chat.Account) string {
 // IsRole reports whether word is one of the values of Role.
 func IsRole(word string) bool { return word == "admin" || word == "member" || word == "guest" }
 
-// NameReserved returns the note for a deleted account in a cluster whose registration isn't open. command turns a
+// NameReservedNote returns the note for a deleted account in a cluster whose registration isn't open. command turns a
 // subcommand into a command line.
-func NameReserved(name string, command func(words string) string) string {
+func NameReservedNote(name string, command func(words string) string) string {
 	return "the name " + name + " stays reserved, so that no one else receives messages meant for that account. To allow its reuse: " +
 		command("user release "+name)
 }
@@ -114,10 +114,10 @@ func State(a chat.Account) string {
 	return "offline"
 }
 
-// Remark returns the extra column of an account listing, which says that the account is a bot or is unclaimed. Scripts
+// AccountDetails returns the extra column of an account listing, which says that the account is a bot or is unclaimed. Scripts
 // depend on that wording, so the other details appear only at a terminal: who holds a bot's token, how a user signs in,
 // and fileSize, the formatted size of the account's attachments.
-func Remark(a chat.Account, fileSize string, onScreen bool) string {
+func AccountDetails(a chat.Account, fileSize string, onScreen bool) string {
 	switch {
 	case !onScreen:
 		return signInMethod(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed, Paused: a.Paused})
@@ -157,8 +157,8 @@ func TokenNote(name string) string {
 	return "This token is shown only once. Keep it secret: anyone who has it can read and post as " + name + ", including in private rooms and DMs."
 }
 
-// SparedNote returns the note about the n conversations that "room clean" skipped.
-func SparedNote(n uint64) string {
+// SkippedNote returns the note about the n conversations that "room clean" skipped.
+func SkippedNote(n uint64) string {
 	what := fmt.Sprintf("%d group DMs and private rooms", n)
 	if n == 1 {
 		what = "1 group DM or private room"
@@ -180,7 +180,7 @@ func RoomName(r chat.RoomOverview) string {
 
 // FindRoom returns the room with the given name, preferring the active one and otherwise the newest.
 func FindRoom(rooms []chat.RoomOverview, name string) (found chat.RoomOverview, ok bool) {
-	name = wire.NormalRoomName(name)
+	name = wire.NormalizeRoomName(name)
 	for _, r := range rooms {
 		if (strings.EqualFold(r.Name, name) || strings.EqualFold(RoomName(r), name)) && (!ok || found.Archived) {
 			found = r
@@ -222,8 +222,8 @@ func roomLine(r chat.RoomOverview, width int) string {
 	return line
 }
 
-// ResetLife is the default lifetime of a password reset link.
-const ResetLife = trust.Lifetime(24 * time.Hour)
+// DefaultResetLifetime is the default lifetime of a password reset link.
+const DefaultResetLifetime = trust.Lifetime(24 * time.Hour)
 
 // ResetFlag is a flag for the lifetime of a reset link. It wraps Lifetime, whose own error message would state the
 // limit for invites.

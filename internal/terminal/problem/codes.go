@@ -69,7 +69,7 @@ var codesByExit = map[int]string{
 	exit.NoSuch:      notFound,
 	exit.NotApplied:  notApplied,
 	exit.Bug:         internalError,
-	exit.Taken:       exists,
+	exit.NameTaken:   exists,
 	exit.IO:          writeFailed,
 	exit.Unknown:     isUnconfirmed,
 	exit.Protocol:    mismatch,

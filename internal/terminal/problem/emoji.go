@@ -13,29 +13,29 @@ var emojiLimits = fmt.Sprintf("an emoji is a PNG, GIF, JPEG or WebP of at most %
 	chat.MaxEmojiBytes>>10, chat.MaxEmojiSide)
 
 // aboutEmoji adapts s to an error from adding or removing the custom emoji d.Emoji.
-func (s sentence) aboutEmoji(code string, d Details) sentence {
+func (s errorTemplate) aboutEmoji(code string, d Details) errorTemplate {
 	limit, value, _ := strings.Cut(d.Label, "=")
 	switch {
 	case limit == "standard":
-		return sentence{exit.Taken, "the name {emoji} belongs to a standard emoji", "choose another name"}
+		return errorTemplate{exit.NameTaken, "the name {emoji} belongs to a standard emoji", "choose another name"}
 	case limit == "guest":
-		return sentence{exit.Refused, "guests cannot add emoji", "ask a member to add it"}
+		return errorTemplate{exit.Refused, "guests cannot add emoji", "ask a member to add it"}
 	case limit == "add-emoji":
-		return sentence{exit.Refused, "only administrators can add emoji",
+		return errorTemplate{exit.Refused, "only administrators can add emoji",
 			"ask one to add it, or to let members do so: parley settings add-emoji members"}
 	case limit == "emoji-file":
-		return sentence{exit.Data, "{file} is too large: the limit for an emoji is " + value,
+		return errorTemplate{exit.Data, "{file} is too large: the limit for an emoji is " + value,
 			"make the picture smaller: 128×128 pixels are enough"}
 	case limit == "cluster-emoji":
-		return sentence{exit.Refused, "the team has reached its limit of " + value + " custom emoji",
+		return errorTemplate{exit.Refused, "the team has reached its limit of " + value + " custom emoji",
 			"remove one first: parley emoji remove NAME"}
 	case code == string(chat.NotAllowed):
-		return sentence{exit.Refused, "only the member who added {emoji} and administrators can remove it",
+		return errorTemplate{exit.Refused, "only the member who added {emoji} and administrators can remove it",
 			"run parley emoji list to see who added it"}
 	case code == string(chat.BadEmojiName) && d.Why != nil:
-		return sentence{exit.Data, s.text + ": {why}", "choose another name; to add several files, pass their folder"}
+		return errorTemplate{exit.Data, s.text + ": {why}", "choose another name; to add several files, pass their folder"}
 	case code == string(chat.BadFile) && d.Why != nil:
-		return sentence{exit.Data, "cannot use {file} as an emoji: {why}", emojiLimits}
+		return errorTemplate{exit.Data, "cannot use {file} as an emoji: {why}", emojiLimits}
 	}
 	return s
 }

@@ -40,9 +40,9 @@ type Details struct {
 	UserGroup string // the user group in the request
 }
 
-// sentence is a template for an error: its exit code, message and hint. Placeholders such as {name} are filled in from
+// errorTemplate is a template for an error: its exit code, message and hint. Placeholders such as {name} are filled in from
 // Details.
-type sentence struct {
+type errorTemplate struct {
 	exit int
 	text string
 	hint string
@@ -52,7 +52,7 @@ type sentence struct {
 const otherHistoryHint = "run the command again, then run parley audit to see if any of your messages were lost"
 
 // sentences has an entry for every error code. A test scans core for missing codes.
-var sentences = map[string]sentence{
+var sentences = map[string]errorTemplate{
 	"E_BAD_NAME": {exit.Data, "{name} is not a valid name",
 		"use 1 to 32 ASCII letters, digits, '.', '_' or '-', starting with a letter or digit"},
 	"E_BAD_TEXT": {exit.Data, "the message must be valid UTF-8 text with no NUL bytes",
@@ -91,7 +91,7 @@ var sentences = map[string]sentence{
 	"E_WINDOW": {exit.Bug, "this device has too many unconfirmed commands",
 		"this is a bug in parley; please report it"},
 
-	"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken", "run parley login {bare} if this is your account, or choose another name"},
+	"E_NAME_TAKEN": {exit.NameTaken, "the name {name} is taken", "run parley login {bare} if this is your account, or choose another name"},
 
 	"E_OTHER_HISTORY": {exit.Protocol, "the cluster was restored from a backup and is missing recent changes",
 		otherHistoryHint},
@@ -214,7 +214,7 @@ var sentences = map[string]sentence{
 	"E_IS_REPLY": {exit.Data, "you cannot start a thread from a reply",
 		"use the number of the thread's first message"},
 	"E_BAD_GROUP": {exit.Data, fmt.Sprintf("a group DM needs %d to %d people, including you",
-		chat.MinGroup, chat.MaxGroup),
+		chat.MinGroupDMMembers, chat.MaxGroupDMMembers),
 		"use a single name for a DM, or create a room for more people"},
 	"E_TOO_MANY_NAMES": {exit.Refused, "the room has too many old names",
 		"run parley room info {conv} to see them, and parley room free OLD to release one"},
@@ -230,7 +230,7 @@ var sentences = map[string]sentence{
 
 	"E_BAD_EMOJI_NAME": {exit.Data, "{emoji} is not a valid emoji name",
 		"use only lower-case letters, digits and _ - + '"},
-	"E_EMOJI_TAKEN": {exit.Taken, "an emoji named {emoji} already exists",
+	"E_EMOJI_TAKEN": {exit.NameTaken, "an emoji named {emoji} already exists",
 		"choose another, or first run parley emoji remove NAME"},
 	"E_NO_SUCH_EMOJI": {exit.NoSuch, "there is no custom emoji named {emoji}", "run parley emoji list to see all custom emoji"},
 
@@ -296,18 +296,18 @@ var sentences = map[string]sentence{
 	"E_ORDER_ENDED":   {exit.Refused, "that certificate order is no longer active", ""},
 	"E_BAD_CHANGE":    {exit.Refused, "that membership change is not allowed", "run parleyd status to see the servers"},
 
-	"E_LOGGED_IN_ELSEWHERE": {exit.Elsewhere, "you are already signed in on {label} (since {since})",
+	"E_LOGGED_IN_ELSEWHERE": {exit.SignedInElsewhere, "you are already signed in on {label} (since {since})",
 		"run parley login {bare} --takeover to sign in here and sign out that device"},
 }
 
 // These maps override sentences when the request concerns a room, group, bot or message.
 var (
-	roomSentences = map[string]sentence{
-		"E_NAME_TAKEN": {exit.Taken, "the room {room} already exists",
+	roomSentences = map[string]errorTemplate{
+		"E_NAME_TAKEN": {exit.NameTaken, "the room {room} already exists",
 			"run parley room join {conv} to join it if it is public, or choose another name"},
 		"E_NOT_MEMBER": {exit.Refused, "you are not a member of {room}", "run parley room join {conv} to join it"},
 	}
-	groupSentences = map[string]sentence{
+	groupSentences = map[string]errorTemplate{
 		"E_NO_SUCH_USER": {exit.NoSuch, "at least one of the users in {name} does not exist",
 			"run parley list to check the spelling"},
 		"E_NO_SUCH_ROOM": {exit.NoSuch, "the group DM {name} is closed, or you are not part of it",
@@ -316,14 +316,14 @@ var (
 		"E_NOT_ALLOWED": {exit.Refused, "someone in {name} does not accept messages from you",
 			"leave that person out, or create a room"},
 	}
-	botSentences = map[string]sentence{
-		"E_NAME_TAKEN": {exit.Taken, "the name {name} is taken",
+	botSentences = map[string]errorTemplate{
+		"E_NAME_TAKEN": {exit.NameTaken, "the name {name} is taken",
 			"choose another name, or run parley bot token {bare} to give the existing bot a new token"},
 		"E_NO_SUCH_USER": {exit.NoSuch, "no such bot {name}", "run parley bot list to see all bots"},
 		"E_NO_SUCH_HOOK": {exit.NoSuch, "the bot {name} has no token", "run parley bot token {bare} to issue one"},
 		"E_YOURSELF":     {exit.Refused, "a bot cannot change its own token", "ask another administrator"},
 	}
-	messageSentences = map[string]sentence{
+	messageSentences = map[string]errorTemplate{
 		"E_NO_SUCH_MESSAGE": {exit.Data, "there is no message {seq} in this conversation",
 			"run parley history {conv} to see message numbers"},
 		"E_NOT_ALLOWED": {exit.Refused, "you can only edit or delete your own messages",
@@ -385,7 +385,7 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 const singleLineHint = "use a single line that starts with a visible character and has no control or text direction characters"
 
 // withLimit adapts s to the limit named in label, which has the form "name=value".
-func (s sentence) withLimit(code, label string) sentence {
+func (s errorTemplate) withLimit(code, label string) errorTemplate {
 	name, value, _ := strings.Cut(label, "=")
 	if _, err := strconv.ParseUint(value, 10, 63); err != nil {
 		return s
@@ -435,7 +435,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	s, ok := sentences[code]
 	if !ok { // a code from a newer server
-		s = sentence{exit.Refused, "the servers rejected the request with " + code, ""}
+		s = errorTemplate{exit.Refused, "the servers rejected the request with " + code, ""}
 	}
 	if d.Room == "" && chat.IsRoom(d.Name) {
 		d.Room = d.Name

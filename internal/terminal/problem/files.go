@@ -11,7 +11,7 @@ import (
 )
 
 // fileSentences overrides sentences for errors from an upload or download.
-var fileSentences = map[string]sentence{
+var fileSentences = map[string]errorTemplate{
 	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
 	"E_TOO_LARGE": {exit.Data, "{file} is too large", "compress or split it; the max-file setting controls the limit"},
 	"E_NO_SPACE": {exit.NotApplied, "the servers don't have enough disk space for {file}",
@@ -44,7 +44,7 @@ var fileLimits = map[string]struct{ text, hint string }{
 }
 
 // aboutFile adapts s to an error from an upload or download.
-func (s sentence) aboutFile(code, label string) sentence {
+func (s errorTemplate) aboutFile(code, label string) errorTemplate {
 	if words, known := fileSentences[code]; known {
 		s = words
 	}
@@ -77,7 +77,7 @@ func ofTransfer(err error, d Details) error {
 	case errors.Is(err, client.ErrFileChanged):
 		return &Error{Exit: exit.NoInput, Text: fmt.Sprintf("%q changed while it was being read", name),
 			Hint: "send it when it is complete, or send a copy"}
-	case errors.Is(err, client.ErrWrongBytes):
+	case errors.Is(err, client.ErrChecksumMismatch):
 		return &Error{Exit: exit.IO, Text: fmt.Sprintf("%q was corrupted during the download (checksum mismatch)",
 			name), Hint: "run the command again"}
 	}

@@ -3,7 +3,7 @@ package problem
 import "strings"
 
 // aboutTime adapts s to the reason given in the label of an E_BAD_TIME error.
-func (s sentence) aboutTime(label string) sentence {
+func (s errorTemplate) aboutTime(label string) errorTemplate {
 	switch name, value, _ := strings.Cut(label, "="); name {
 	case "past":
 		s.text = "that time is in the past, according to the servers' clock"

@@ -68,8 +68,8 @@ func Reasons(list []client.Unreachable) string {
 	return strings.Join(reasons, "; ")
 }
 
-// LastingReasons is like Reasons, but omits ordinary outages, and starts with a colon unless it is empty.
-func LastingReasons(list []client.Unreachable) string {
+// PersistentReasons is like Reasons, but omits ordinary outages, and starts with a colon unless it is empty.
+func PersistentReasons(list []client.Unreachable) string {
 	lasting := slices.DeleteFunc(slices.Clone(list), func(u client.Unreachable) bool {
 		_, isOutage := classify(u.Err)
 		return isOutage
@@ -120,7 +120,7 @@ func Obstacle(err error) *Error {
 		p.Text = err.Error()
 		p.Hint = "start the restored cluster, or run parley join with an invite to it. For another cluster, use another --profile"
 		return p
-	case errors.Is(err, client.ErrCutOff):
+	case errors.Is(err, client.ErrTooStale):
 		p.Text = err.Error()
 		p.Hint = "run parley status to check the servers"
 		return p
@@ -151,8 +151,8 @@ func Obstacle(err error) *Error {
 	return p
 }
 
-// IsOtherKey reports whether err says that a server presented a key different from its known one.
-func IsOtherKey(err error) bool {
+// IsKeyMismatch reports whether err says that a server presented a key different from its known one.
+func IsKeyMismatch(err error) bool {
 	wrong, ok := errors.AsType[*trust.TLSError](err)
 	return ok && (wrong.Problem == trust.OtherCluster || wrong.Problem == trust.ChangedKey)
 }

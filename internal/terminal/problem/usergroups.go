@@ -10,16 +10,16 @@ import (
 )
 
 // userGroupSentences overrides sentences for commands that change a user group. {group} is the group's name.
-var userGroupSentences = map[string]sentence{
+var userGroupSentences = map[string]errorTemplate{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
-	"E_NAME_TAKEN":         {exit.Taken, "the name {name} is already used by an account or a user group", "choose another one"},
+	"E_NAME_TAKEN":         {exit.NameTaken, "the name {name} is already used by an account or a user group", "choose another one"},
 	"E_NO_SUCH_USER":       {exit.NoSuch, "no such user {label}: nothing was changed", "run parley list to see all users"},
 	"E_NOT_ALLOWED": {exit.Refused, "you don't have permission to change the members of @{group}",
 		"run parley usergroup show {group} to see who can"},
 }
 
 // aboutUserGroup adapts s to an error from a command that changes a user group.
-func (s sentence) aboutUserGroup(code string, d Details) sentence {
+func (s errorTemplate) aboutUserGroup(code string, d Details) errorTemplate {
 	s = cmp.Or(userGroupSentences[code], s)
 	switch {
 	case code == "E_NOT_ALLOWED" && d.Label != "":

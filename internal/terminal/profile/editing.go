@@ -11,9 +11,9 @@ import (
 	"parley/internal/text/textfile"
 )
 
-// Edited is a draft that parley tui has opened in an external editor. It has its own directory, which is kept until the
+// ExternalDraft is a draft that parley tui has opened in an external editor. It has its own directory, which is kept until the
 // text is stored in SavedPlaces, so the text survives a hangup or a kill.
-type Edited struct {
+type ExternalDraft struct {
 	Place SavedPlace // Place.Draft is the text that precedes Text
 	Text  string     // the file's content when it was last read
 
@@ -29,12 +29,12 @@ const (
 func (p *Profile) editedPattern() string { return fmt.Sprintf("editor-*.of-%d", p.Device.UID) }
 
 // BeginEditing writes text to a file for the external editor.
-func (p *Profile) BeginEditing(at SavedPlace, text string) (Edited, error) {
+func (p *Profile) BeginEditing(at SavedPlace, text string) (ExternalDraft, error) {
 	dir, err := os.MkdirTemp(p.Path(""), p.editedPattern())
 	if err != nil {
-		return Edited{Text: text}, err
+		return ExternalDraft{Text: text}, err
 	}
-	e := Edited{Place: at, Text: text, dir: dir}
+	e := ExternalDraft{Place: at, Text: text, dir: dir}
 	place, _ := json.Marshal(at) // cannot fail for this type
 	if err := ReplaceFile(filepath.Join(dir, draftPlaceFile), place); err != nil {
 		return e, err
@@ -43,10 +43,10 @@ func (p *Profile) BeginEditing(at SavedPlace, text string) (Edited, error) {
 }
 
 // Path returns the path of the file that the editor opens.
-func (e *Edited) Path() string { return filepath.Join(e.dir, draftTextFile) }
+func (e *ExternalDraft) Path() string { return filepath.Join(e.dir, draftTextFile) }
 
 // Read loads the text that the editor saved. If it fails, a later Drop keeps the file.
-func (e *Edited) Read(interrupted bool) error {
+func (e *ExternalDraft) Read(interrupted bool) error {
 	e.interrupted = interrupted
 	data, err := os.ReadFile(e.Path())
 	var text string
@@ -63,7 +63,7 @@ func (e *Edited) Read(interrupted bool) error {
 
 // Drop deletes the draft's directory. If the editor was killed, it keeps the editor's own files, such as a swap file
 // with unsaved text.
-func (e *Edited) Drop() error {
+func (e *ExternalDraft) Drop() error {
 	switch {
 	case e.dir == "":
 		return nil
@@ -75,12 +75,12 @@ func (e *Edited) Drop() error {
 	return err
 }
 
-// LeftInEditors returns the drafts that were open in an editor when an earlier process exited. rescued lists the other
+// AbandonedDrafts returns the drafts that were open in an editor when an earlier process exited. rescued lists the other
 // files that those editors left.
-func (p *Profile) LeftInEditors() (list []Edited, rescued []string, err error) {
+func (p *Profile) AbandonedDrafts() (list []ExternalDraft, rescued []string, err error) {
 	names, _ := fs.Glob(os.DirFS(p.Path("")), p.editedPattern())
 	for _, name := range names {
-		e := Edited{dir: p.Path(name)}
+		e := ExternalDraft{dir: p.Path(name)}
 		files, _ := os.ReadDir(e.dir)
 		for _, f := range files {
 			if f.Name() != draftTextFile && f.Name() != draftPlaceFile {

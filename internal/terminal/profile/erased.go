@@ -16,30 +16,30 @@ import (
 )
 
 // Text that the cluster has replaced or erased must also be removed from the profile's receipts, inbox and input
-// history. Each file is rewritten in its usual format and renamed into place. The ErasedMark is written last, so the
+// history. Each file is rewritten in its usual format and renamed into place. The ErasureCheckpoint is written last, so the
 // work is repeated after a crash. The outbox removes the text of completed commands automatically.
 
-// ErasedMark records the log position up to which erasures have been applied to the profile's files. The inbox has its
+// ErasureCheckpoint records the log position up to which erasures have been applied to the profile's files. The inbox has its
 // own position, because another process may have it open.
-type ErasedMark struct {
+type ErasureCheckpoint struct {
 	UID      chat.UID `json:"uid"`
 	Epoch    uint64   `json:"epoch"`
 	Receipts uint64   `json:"receipts"`
 	Inbox    uint64   `json:"inbox"`
 }
 
-// ErasedMark returns the log positions up to which erasures have been applied to the account's local files. If none are
+// ErasureCheckpoint returns the log positions up to which erasures have been applied to the account's local files. If none are
 // stored, it returns zero positions, so all erasures are applied again.
-func (p *Profile) ErasedMark(uid chat.UID) (m ErasedMark) {
+func (p *Profile) ErasureCheckpoint(uid chat.UID) (m ErasureCheckpoint) {
 	data, _ := os.ReadFile(p.Path("erased"))
 	if json.Unmarshal(data, &m) != nil || m.UID != uid {
-		return ErasedMark{UID: uid}
+		return ErasureCheckpoint{UID: uid}
 	}
 	return m
 }
 
-// SetErasedMark saves the log positions up to which erasures have been applied.
-func (p *Profile) SetErasedMark(m ErasedMark) error {
+// SetErasureCheckpoint saves the log positions up to which erasures have been applied.
+func (p *Profile) SetErasureCheckpoint(m ErasureCheckpoint) error {
 	data, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -88,9 +88,9 @@ func (p *Profile) ChangeInbox(change func(*Inbox) error) (done bool, err error) 
 	return done && err == nil, err
 }
 
-// TakeFeed tries to acquire the lock returned by LockFeed. It waits for any running ChangeInbox, so it fails only if
+// TryLockFeed tries to acquire the lock returned by LockFeed. It waits for any running ChangeInbox, so it fails only if
 // another process is reading the feed.
-func (p *Profile) TakeFeed(lock *client.FileLock) (mine bool, err error) {
+func (p *Profile) TryLockFeed(lock *client.FileLock) (mine bool, err error) {
 	if mine, err = lock.TryLock(); mine || err != nil {
 		return mine, err
 	}

@@ -61,8 +61,8 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 	return in.switchHistory(next, after)
 }
 
-// GoBack makes the inbox continue after event number after, following a rollback of the cluster.
-func (in *Inbox) GoBack(after uint64, anchor session.Anchor) error {
+// Rewind makes the inbox continue after event number after, following a rollback of the cluster.
+func (in *Inbox) Rewind(after uint64, anchor session.Anchor) error {
 	return in.switchHistory(inboxEpoch{Epoch: in.Epoch, Newest: in.Newest, Anchor: anchor}, after)
 }
 

@@ -56,7 +56,7 @@ func TestTextLeftInAnEditor(t *testing.T) {
 	}
 	writeFile(t, e.Path(), "\ufeffbegun\r\nand saved")
 	writeFile(t, e.Path()+".save", "not saved")
-	list, rescued, err := p.LeftInEditors()
+	list, rescued, err := p.AbandonedDrafts()
 	if err != nil || len(list) != 1 || len(rescued) != 1 {
 		t.Fatalf("found %+v and %q: %v", list, rescued, err)
 	}
@@ -66,7 +66,7 @@ func TestTextLeftInAnEditor(t *testing.T) {
 	if err := list[0].Drop(); err != nil {
 		t.Fatal(err)
 	}
-	if list, rescued, err := p.LeftInEditors(); len(list) != 0 || len(rescued) != 1 || err != nil {
+	if list, rescued, err := p.AbandonedDrafts(); len(list) != 0 || len(rescued) != 1 || err != nil {
 		t.Errorf("after the drop, found %+v and %q: %v", list, rescued, err)
 	}
 	err = p.DropKeys(7)
@@ -85,7 +85,7 @@ func TestKeysFileAndDraftEncodings(t *testing.T) {
 		return text, err
 	})
 	encodingtest.Check(t, "a Tür\nb\n", func(file string) (string, error) {
-		e := Edited{dir: t.TempDir()}
+		e := ExternalDraft{dir: t.TempDir()}
 		writeFile(t, e.Path(), file)
 		err := e.Read(false)
 		return e.Text, err

@@ -11,21 +11,21 @@ import (
 	"parley/core/chat"
 )
 
-// Unsent is a message that was unacknowledged when its device was signed out. It is kept until the account signs in
+// UnsentMessage is a message that was unacknowledged when its device was signed out. It is kept until the account signs in
 // again.
-type Unsent struct {
+type UnsentMessage struct {
 	Key     string `json:"key"` // idempotency key for resending
 	Command []byte `json:"command"`
 }
 
 // NewUnsent returns an Unsent whose key is derived from the device and its sequence number for the command.
-func NewUnsent(d *Device, dseq uint64, cmd chat.Command) Unsent {
+func NewUnsent(d *Device, dseq uint64, cmd chat.Command) UnsentMessage {
 	command := chat.EncodeCommand(cmd)
-	return Unsent{fmt.Sprintf("parley-unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
+	return UnsentMessage{fmt.Sprintf("parley-unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
 }
 
 // Message returns the chat.Send or chat.Schedule command. It returns an empty Send if the stored command is corrupt.
-func (u Unsent) Message() chat.Command {
+func (u UnsentMessage) Message() chat.Command {
 	cmd, _ := chat.DecodeCommand(u.Command)
 	if scheduled, ok := cmd.(chat.Schedule); ok {
 		return scheduled
@@ -37,7 +37,7 @@ func (u Unsent) Message() chat.Command {
 func (p *Profile) unsentPath(uid chat.UID) string { return p.Path(fmt.Sprintf("unsent.of-%d", uid)) }
 
 // Unsent returns an account's unsent messages, oldest first.
-func (p *Profile) Unsent(uid chat.UID) (list []Unsent, _ error) {
+func (p *Profile) Unsent(uid chat.UID) (list []UnsentMessage, _ error) {
 	data, err := os.ReadFile(p.unsentPath(uid))
 	if err == nil {
 		err = json.Unmarshal(data, &list)
@@ -49,18 +49,20 @@ func (p *Profile) Unsent(uid chat.UID) (list []Unsent, _ error) {
 }
 
 // KeepUnsent adds a message to an account's unsent messages.
-func (p *Profile) KeepUnsent(uid chat.UID, u Unsent) error { return p.replaceUnsent(uid, u.Key, u) }
+func (p *Profile) KeepUnsent(uid chat.UID, u UnsentMessage) error {
+	return p.replaceUnsent(uid, u.Key, u)
+}
 
 // DropUnsent removes a message from an account's unsent messages.
-func (p *Profile) DropUnsent(uid chat.UID, u Unsent) error { return p.replaceUnsent(uid, u.Key) }
+func (p *Profile) DropUnsent(uid chat.UID, u UnsentMessage) error { return p.replaceUnsent(uid, u.Key) }
 
-func (p *Profile) replaceUnsent(uid chat.UID, key string, by ...Unsent) error {
+func (p *Profile) replaceUnsent(uid chat.UID, key string, by ...UnsentMessage) error {
 	return p.locked("unsent", func() error {
 		list, err := p.Unsent(uid)
 		if err != nil {
 			return err
 		}
-		if list = append(slices.DeleteFunc(list, func(u Unsent) bool { return u.Key == key }), by...); len(list) == 0 {
+		if list = append(slices.DeleteFunc(list, func(u UnsentMessage) bool { return u.Key == key }), by...); len(list) == 0 {
 			return removeFiles(p.Path(""), fmt.Sprintf("unsent.of-%d", uid))
 		}
 		data, _ := json.Marshal(list) // cannot fail for this type

@@ -24,7 +24,7 @@ import (
 // Each record is a file in the profile's uploads directory. It is locked while open, which serialises runs that use the
 // same key.
 type UploadRecord struct {
-	// Files has no IDs until all uploads have finished. On disk, the names are replaced by hashes (see Holds).
+	// Files has no IDs until all uploads have finished. On disk, the names are replaced by hashes (see Matches).
 	Files []event.File `json:"files"`
 	Keys  []uint64     `json:"keys"` // the upload key of each file
 
@@ -81,8 +81,8 @@ func (r *UploadRecord) load(ctx context.Context) error {
 // hashName hashes a file name for storage, so that the name does not outlive its message.
 func hashName(name string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(name))) }
 
-// Holds reports whether a newly opened record matches files. If so, it restores the real file names in the record.
-func (r *UploadRecord) Holds(files []event.File) bool {
+// Matches reports whether a newly opened record matches files. If so, it restores the real file names in the record.
+func (r *UploadRecord) Matches(files []event.File) bool {
 	same := func(kept, f event.File) bool {
 		return kept.SHA256 == f.SHA256 && (kept.Name == hashName(f.Name) || kept.Name == f.Name)
 	}

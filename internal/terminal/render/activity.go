@@ -47,7 +47,7 @@ const activityPrefix = "   + "
 // messages, and in output for scripts.
 func (p Painter) ActivityRow(e *event.Event) string {
 	text := ActivityText(e)
-	if text == "" || !p.People {
+	if text == "" || !p.HumanReadable {
 		return ""
 	}
 	if p.on {
@@ -80,7 +80,7 @@ func repliesSummary(a *chat.Activity) string {
 	if a.Replies == 1 {
 		text = "1 reply"
 	}
-	if a.Unread >= chat.KeptNumbers {
+	if a.Unread >= chat.MaxRememberedSeqs {
 		text += fmt.Sprintf(" (%d or more new)", a.Unread)
 	} else if a.Unread > 0 {
 		text += fmt.Sprintf(" (%d new)", a.Unread)
@@ -97,10 +97,10 @@ func abbreviateNames(names []string, count int) string {
 	return strings.Join(names, ", ")
 }
 
-// ActivityNews returns a line for each reaction or pin change that other users have made to a message since its
+// ActivityChanges returns a line for each reaction or pin change that other users have made to a message since its
 // previous state. For another user's message, it reports only the first use of each emoji, so that a large room does
 // not flood the screen.
-func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []string) {
+func (p Painter) ActivityChanges(e *event.Event, before chat.Activity) (lines []string) {
 	tell := func(words string) {
 		lines = append(lines, fmt.Sprintf("%s: %s message %d (%s)",
 			p.Address(e.Peer()), safe.Text(words), e.Seq, p.quote(e.AsQuote())))

@@ -16,11 +16,11 @@ type Painter struct {
 	on           bool
 	richTerminal bool // the terminal supports text attributes and Unicode
 	formats      bool // render message markup instead of showing it as typed
-	// People selects human-readable output, which adds quotes in DM replies, threads, reactions and display names.
-	People bool
-	Flags  string // flags to add to suggested commands, each with a leading space
-	Me     string // the account's name, omitted from group names if People is set
-	Thread uint64 // root of the thread on screen, whose replies need no thread prefix
+	// HumanReadable selects human-readable output, which adds quotes in DM replies, threads, reactions and display names.
+	HumanReadable bool
+	Flags         string // flags to add to suggested commands, each with a leading space
+	Me            string // the account's name, omitted from group names if HumanReadable is set
+	Thread        uint64 // root of the thread on screen, whose replies need no thread prefix
 }
 
 // Conversation returns a conversation's name in its colour.
@@ -30,7 +30,7 @@ func (p Painter) Conversation(name string) string { return p.Name(p.shortName(na
 func (p Painter) Address(name string) string { return safe.Text(format.Address(p.shortName(name))) }
 
 func (p Painter) shortName(name string) string {
-	if p.People {
+	if p.HumanReadable {
 		return format.WithoutMe(name, p.Me)
 	}
 	return name
@@ -44,10 +44,10 @@ const maxDisplayNameRunes = 40
 // output also marks bots and webhooks.
 func (p Painter) Author(e *event.Event) string {
 	mark := ""
-	if e.Program && p.People && !strings.HasSuffix(e.Author(), botSuffix) { // a webhook's name already has the suffix
+	if e.Program && p.HumanReadable && !strings.HasSuffix(e.Author(), botSuffix) { // a webhook's name already has the suffix
 		mark = botSuffix
 	}
-	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.People {
+	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.HumanReadable {
 		return p.Name(e.Author()) + mark
 	}
 	shown := safe.Line(strings.NewReplacer("[", "(", "]", ")").Replace(e.DisplayName), maxDisplayNameRunes)
@@ -92,9 +92,9 @@ func NewPainter(mode string, terminal bool, getenv func(string) string) Painter 
 	return Painter{on: on, richTerminal: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
 }
 
-// ForPeople returns a Painter for human-readable output, with quotes and, if the terminal supports it, rendered markup.
-func (p Painter) ForPeople() Painter {
-	p.People = true
+// ForHumans returns a Painter for human-readable output, with quotes and, if the terminal supports it, rendered markup.
+func (p Painter) ForHumans() Painter {
+	p.HumanReadable = true
 	p.formats = p.richTerminal
 	return p
 }

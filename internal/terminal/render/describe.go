@@ -194,7 +194,7 @@ var NotifyLevels = []string{chat.NotifyDefault: "default", chat.NotifyEverything
 
 // NotifyLevel returns a level's name, or "unknown" for a level from a newer version.
 func NotifyLevel(level chat.NotifyLevel) string {
-	if !level.Known() {
+	if !level.IsValid() {
 		return "unknown"
 	}
 	return NotifyLevels[level]

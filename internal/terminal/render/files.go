@@ -14,7 +14,7 @@ import (
 func (p Painter) Body(body string, files []event.File) string { return p.withFiles(body, files, false) }
 
 func (p Painter) withFiles(body string, files []event.File, stressed bool) string {
-	if len(files) == 0 || !p.People {
+	if len(files) == 0 || !p.HumanReadable {
 		return p.text(body, stressed)
 	}
 	var rows []string

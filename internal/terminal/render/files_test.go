@@ -11,7 +11,7 @@ import (
 func TestFilesInBody(t *testing.T) {
 	files := []event.File{{Name: "*a*@b.png", Size: 1536}, {Name: "c\x1b", Size: 9, Lost: true}}
 	shown := "[file: *a*@b.png, 1.5 KiB]\n    [file: c\\x1b, lost]"
-	people := Painter{richTerminal: true}.ForPeople()
+	people := Painter{richTerminal: true}.ForHumans()
 	for body, want := range map[string]string{
 		event.WithFiles("", files): shown, event.WithFiles("look", files): "look\n    " + shown,
 		"edited": "edited\n    " + shown,

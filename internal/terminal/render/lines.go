@@ -61,14 +61,14 @@ func (p Painter) Line(e *event.Event) string {
 // body formats a message's text, with its reply prefix and any marker for an edit or deletion.
 func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
-		return "(" + Fate(e.AsQuote()) + ")"
+		return "(" + RemovalReason(e.AsQuote()) + ")"
 	}
 	body := CurrentWording(e)
-	if p.People && e.FromServers() {
-		body = InPlainWords(e, format.Now().Location())
+	if p.HumanReadable && e.FromServers() {
+		body = ReadableBody(e, format.Now().Location())
 	}
 	text := p.withFiles(body, e.Files, e.IsMention())
-	if p.People || e.InRoom() {
+	if p.HumanReadable || e.InRoom() {
 		text = p.InReplyTo(e.ReplyTo, e.Placement, e.Quote) + text
 	}
 	if e.Edited && e.Body != chat.ReplacedBody {
@@ -77,8 +77,8 @@ func (p Painter) body(e *event.Event) string {
 	return text
 }
 
-// Fate describes why a message has no text: it was erased, removed by a moderator or deleted by its author.
-func Fate(q *event.Quote) string {
+// RemovalReason describes why a message has no text: it was erased, removed by a moderator or deleted by its author.
+func RemovalReason(q *event.Quote) string {
 	switch {
 	case q.AuthorErased:
 		return "erased"
@@ -99,12 +99,12 @@ func (p Painter) Sent(to, body string) string { return "S[" + p.Conversation(to)
 
 // Warning returns the warning to show with an event, which is usually empty.
 func (p Painter) Warning(e *event.Event) string {
-	return p.Recreated(e.Peer(), e.Recreated)
+	return p.ReusedNameWarning(e.Peer(), e.Recreated)
 }
 
-// Recreated returns the warning for the first message to or from a name that belonged to another account until date. It
+// ReusedNameWarning returns the warning for the first message to or from a name that belonged to another account until date. It
 // returns "" if date is 0.
-func (p Painter) Recreated(name string, date int64) string {
+func (p Painter) ReusedNameWarning(name string, date int64) string {
 	if date == 0 {
 		return ""
 	}
@@ -131,7 +131,7 @@ func ConnectionLine(n client.Note) string {
 // OutageLine returns a sentence with the cause of a client.NoMajority note.
 func OutageLine(n client.Note) string {
 	if len(n.Unreachable) > 0 {
-		return "Cannot reach any server" + safe.Text(problem.LastingReasons(n.Unreachable)) + "."
+		return "Cannot reach any server" + safe.Text(problem.PersistentReasons(n.Unreachable)) + "."
 	}
 	if p := problem.Obstacle(n.Cause); p != nil {
 		return "Cannot use the cluster: " + safe.Text(p.Text) + "."
@@ -168,7 +168,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 	switch {
 	case seq == 0:
 		return ""
-	case placement != chat.InConversation && p.People:
+	case placement != chat.InConversation && p.HumanReadable:
 		return p.threadPrefix(seq, q)
 	case q == nil:
 		return fmt.Sprintf("(re message %d) ", seq)
@@ -178,7 +178,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 
 func (p Painter) quote(q *event.Quote) string {
 	if q.Body == "" {
-		return safe.Text(q.From) + ", " + Fate(q)
+		return safe.Text(q.From) + ", " + RemovalReason(q)
 	}
 	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), maxQuoteRunes))
 }
@@ -274,9 +274,9 @@ var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
 	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
 }
 
-// Suspended returns the note that some recipients are suspended and cannot read a message. names is the Label of the
+// SuspendedNote returns the note that some recipients are suspended and cannot read a message. names is the Label of the
 // send's result.
-func Suspended(names string) string {
+func SuspendedNote(names string) string {
 	if strings.Contains(names, ",") {
 		return safe.Text(strings.ReplaceAll(names, ",", ", ")) + " are suspended and cannot read this."
 	}

@@ -46,8 +46,8 @@ func TestActivityIsSafe(t *testing.T) {
 	e := inOps(2, 2, "yes")
 	e.DisplayName = hostile
 	e.Activity = &chat.Activity{Reactions: []chat.Reaction{{Emoji: hostile, Count: 1, Names: []string{"bob"}}}}
-	p := Painter{}.ForPeople()
-	for _, text := range []string{p.Line(&e), p.ActivityRow(&e), p.ActivityNews(&e, chat.Activity{})[0]} {
+	p := Painter{}.ForHumans()
+	for _, text := range []string{p.Line(&e), p.ActivityRow(&e), p.ActivityChanges(&e, chat.Activity{})[0]} {
 		if !strings.Contains(text, `\x1b`) || strings.Contains(text, "\x1b") || strings.Contains(text, "\nR[") {
 			t.Errorf("shown as %q", text)
 		}
@@ -65,7 +65,7 @@ func TestActivityNews(t *testing.T) {
 	} {
 		e := inOps(author, 2, "yes")
 		e.Activity = &now
-		if got := strings.Join(Painter{Me: "ada"}.ActivityNews(&e, before), "\n"); got != want {
+		if got := strings.Join(Painter{Me: "ada"}.ActivityChanges(&e, before), "\n"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

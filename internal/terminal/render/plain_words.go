@@ -15,13 +15,13 @@ var (
 	errorCodePattern  = regexp.MustCompile(` \(E_[A-Z_]+[^)]*\)`)
 )
 
-// InPlainWords returns a message's body for human-readable output. The servers write the same text for all clients and
+// ReadableBody returns a message's body for human-readable output. The servers write the same text for all clients and
 // scripts, so it rewrites their reminders and notices to omit IDs and error codes and to use local time.
-func InPlainWords(e *event.Event, zone *time.Location) string {
+func ReadableBody(e *event.Event, zone *time.Location) string {
 	if !e.FromServers() {
 		return CurrentWording(e)
 	}
-	if _, seq, rest := e.Subject(); seq != 0 {
+	if _, seq, rest := e.ReminderTarget(); seq != 0 {
 		subject := "a message"
 		if e.SubjectAuthor != "" {
 			subject = e.SubjectAuthor + "'s message of " + time.UnixMilli(e.SubjectDate).In(zone).Format("2 Jan 15:04")
@@ -45,7 +45,7 @@ func InPlainWords(e *event.Event, zone *time.Location) string {
 // current one.
 func CurrentWording(e *event.Event) string {
 	if e.Notice || (e.From == 0 && e.InRoom()) {
-		return chat.Reworded(e.Body)
+		return chat.CurrentWording(e.Body)
 	}
 	return e.Body
 }

@@ -18,17 +18,17 @@ func TestInPlainWords(t *testing.T) {
 	} {
 		e := event.Event{Kind: event.KindMessage, Members: [2]uint64{1, 1}, Body: c.body, SubjectAuthor: c.author}
 		zone := time.FixedZone("", 2*3600)
-		if got := InPlainWords(&e, zone); got != c.want {
+		if got := ReadableBody(&e, zone); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 		hit := e
 		hit.Members = [2]uint64{0, 7}
 		hit.Names = [2]string{"ada", event.ServersName}
-		if got := InPlainWords(&hit, zone); got != c.want {
+		if got := ReadableBody(&hit, zone); got != c.want {
 			t.Errorf("a search result is %q, want %q", got, c.want)
 		}
 		e.From = 1
-		if got := InPlainWords(&e, zone); got != c.body {
+		if got := ReadableBody(&e, zone); got != c.body {
 			t.Errorf("a note to oneself became %q", got)
 		}
 	}

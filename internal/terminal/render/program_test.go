@@ -15,7 +15,7 @@ func TestProgramsAreMarked(t *testing.T) {
 	} {
 		e := &event.Event{Kind: event.KindMessage, Me: 1, From: 2, Names: [2]string{"#ops", c.name},
 			DisplayName: c.displayName, Body: "hi", Program: true}
-		if got := (Painter{}).ForPeople().Line(e); got != "R[#ops "+c.people+"] hi" {
+		if got := (Painter{}).ForHumans().Line(e); got != "R[#ops "+c.people+"] hi" {
 			t.Errorf("people see %q", got)
 		}
 		if got := (Painter{}).Line(e); got != "R[#ops "+c.name+"] hi" {
@@ -27,7 +27,7 @@ func TestProgramsAreMarked(t *testing.T) {
 // The account that is called "bot" cannot pass for a webhook by its display name.
 func TestPersonIsNotMarked(t *testing.T) {
 	e := &event.Event{Kind: event.KindMessage, Me: 1, From: 2, Names: [2]string{"#ops", "bot"}, DisplayName: "alerts"}
-	if got := (Painter{People: true}).Author(e); got != "alerts (@bot)" {
+	if got := (Painter{HumanReadable: true}).Author(e); got != "alerts (@bot)" {
 		t.Errorf("the author is %q", got)
 	}
 }

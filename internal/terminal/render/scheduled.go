@@ -15,9 +15,9 @@ import (
 	"parley/internal/text/when"
 )
 
-// Scheduled formats a scheduled message, a reminder or a status expiry. Unless noted, its methods return text that is
+// ScheduledItem formats a scheduled message, a reminder or a status expiry. Unless noted, its methods return text that is
 // safe for a terminal.
-type Scheduled struct {
+type ScheduledItem struct {
 	chat.Scheduled
 	Zone  *time.Location // the zone in which times are shown
 	Quote *event.Quote   // the message that a reminder refers to; nil if not fetched
@@ -28,17 +28,17 @@ type Scheduled struct {
 }
 
 // ScheduledOf returns the scheduled message or reminder that a Schedule command creates. files lists its attachments.
-func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
+func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) ScheduledItem {
 	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat,
 		To: c.To, Body: c.Body,
 		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq}
-	s := Scheduled{Scheduled: item, Zone: zone}
+	s := ScheduledItem{Scheduled: item, Zone: zone}
 	s.SetFiles(files)
 	return s
 }
 
 // SetFiles replaces the scheduled message's attachments.
-func (s *Scheduled) SetFiles(files []event.File) {
+func (s *ScheduledItem) SetFiles(files []event.File) {
 	s.Files = nil
 	if len(files) > 0 {
 		s.Files = &chat.Attachments{}
@@ -51,7 +51,7 @@ func (s *Scheduled) SetFiles(files []event.File) {
 }
 
 // FileList returns the scheduled message's attachments.
-func (s Scheduled) FileList() []event.File {
+func (s ScheduledItem) FileList() []event.File {
 	if s.Files == nil {
 		return nil
 	}
@@ -59,29 +59,29 @@ func (s Scheduled) FileList() []event.File {
 }
 
 // Text returns the body without its attachment lines. The result is not escaped for a terminal.
-func (s Scheduled) Text() string {
+func (s ScheduledItem) Text() string {
 	text, _ := event.CutFiles(s.Body, s.FileList())
 	return text
 }
 
 // Repeats reports whether this is a recurring reminder.
-func (s Scheduled) Repeats() bool { return s.Repeat != chat.Repeat{} }
+func (s ScheduledItem) Repeats() bool { return s.Repeat != chat.Repeat{} }
 
 // IsOwnReminder reports whether this is a reminder for its own author.
-func (s Scheduled) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
+func (s ScheduledItem) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
 
 // IsOver reports whether this is a reminder that has fired and won't fire again unless it is snoozed.
-func (s Scheduled) IsOver() bool { return s.State == chat.Reminded && s.Due == 0 }
+func (s ScheduledItem) IsOver() bool { return s.State == chat.Reminded && s.Due == 0 }
 
 // IsStuck reports whether the scheduled message or reminder failed or was held back, and needs its author's action.
-func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
+func (s ScheduledItem) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
 
 // IsInReview reports whether the scheduled message or reminder was held for review after access to the account was
 // revoked.
-func (s Scheduled) IsInReview() bool { return s.State == chat.Held && s.Label == chat.ReviewLabel }
+func (s ScheduledItem) IsInReview() bool { return s.State == chat.Held && s.Label == chat.ReviewLabel }
 
 // When formats the next due time or, if there is none, the last one.
-func (s Scheduled) When() string {
+func (s ScheduledItem) When() string {
 	t := when.Time{At: time.UnixMilli(cmp.Or(s.Due, s.LastDue)).In(s.Zone)}
 	if s.Due != 0 {
 		t.Every = s.Repeat
@@ -90,10 +90,10 @@ func (s Scheduled) When() string {
 }
 
 // What describes what was scheduled and for whom, such as "message to bob".
-func (s Scheduled) What(me string) string {
+func (s ScheduledItem) What(me string) string {
 	to := safe.Text(format.WithoutMe(s.To, me))
 	switch {
-	case s.Kind == chat.StatusEnd:
+	case s.Kind == chat.StatusExpiry:
 		return "end of your status"
 	case s.AboutSeq != 0 && s.About.Name == "":
 		return "reminder about a message that you cannot read any more"
@@ -115,7 +115,7 @@ func (s Scheduled) What(me string) string {
 }
 
 // Why explains why a scheduled message or reminder was not sent. It returns "" unless it failed or was held back.
-func (s Scheduled) Why() string {
+func (s ScheduledItem) Why() string {
 	switch {
 	case s.IsInReview():
 		return "someone else may have had access to the account, so resume or cancel it"
@@ -136,7 +136,7 @@ func (s Scheduled) Why() string {
 
 var (
 	scheduledKinds = map[chat.ScheduledKind]string{chat.ScheduledMessage: "message", chat.Reminder: "reminder",
-		chat.StatusEnd: "status"}
+		chat.StatusExpiry: "status"}
 	scheduledStates = map[chat.ScheduledState]string{
 		chat.Pending: "scheduled", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded",
 		chat.SentLate: "sent late",
@@ -144,10 +144,10 @@ var (
 )
 
 // StateWord returns the name of the scheduling state, such as "held", as used in text and JSON.
-func (s Scheduled) StateWord() string { return cmp.Or(scheduledStates[s.State], "unknown") }
+func (s ScheduledItem) StateWord() string { return cmp.Or(scheduledStates[s.State], "unknown") }
 
 // ScheduledLine formats all details of a scheduled message or reminder, including its full text.
-func (p Painter) ScheduledLine(s Scheduled, state string) string {
+func (p Painter) ScheduledLine(s ScheduledItem, state string) string {
 	line := fmt.Sprintf("%d  %s  %s  %s", s.ID, state, s.When(), s.What(p.Me))
 	if s.Quote != nil {
 		line += " (" + p.quote(s.Quote) + ")"
@@ -163,7 +163,7 @@ func (p Painter) ScheduledLine(s Scheduled, state string) string {
 
 // Brief returns a short confirmation of a change to a scheduled message or reminder, for a UI that shows the details
 // elsewhere.
-func (s Scheduled) Brief(state string) string {
+func (s ScheduledItem) Brief(state string) string {
 	switch {
 	case state != s.StateWord():
 		return strings.ToUpper(state[:1]) + state[1:] + "."
@@ -217,7 +217,7 @@ type repeatJSON struct {
 }
 
 // Object returns the JSON object for the scheduled message or reminder, with the given state.
-func (s Scheduled) Object(state string) ScheduledJSON {
+func (s ScheduledItem) Object(state string) ScheduledJSON {
 	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"),
 		State: state, Reply: s.ReplyTo, Author: s.Author,
 		Also: s.Placement == chat.InBoth, Body: s.Body, Files: s.FileList(), AboutSeq: s.AboutSeq, Quote: s.Quote}
@@ -232,7 +232,7 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 		o.LastDue = TimeJSON(s.LastDue)
 	}
 	if r := s.Repeat; s.Repeats() {
-		o.Repeat = &repeatJSON{Time: format.TimeOfDay(r.Minute), Zone: r.Zone, Days: when.Days(r.Days),
+		o.Repeat = &repeatJSON{Time: format.TimeOfDay(r.Minute), Zone: r.Zone, Days: when.FormatDays(r.Days),
 			MonthDay: r.MonthDay, Month: when.MonthOf(r)}
 		if r.MonthDay == 0 {
 			o.Repeat.EveryWeeks = r.Interval
@@ -257,13 +257,13 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 func describeSchedule(c chat.Schedule) (string, problem.Details) {
 	at := time.UnixMilli(c.Due).In(format.Now().Location()).Format(time.RFC3339)
 	switch {
-	case c.Kind == chat.StatusEnd:
+	case c.Kind == chat.StatusExpiry:
 		return "me --until " + at, problem.Details{}
 	case c.AboutSeq != 0:
 		text := fmt.Sprintf("remind --about %s --message %d %s", c.About.Name, c.AboutSeq, at)
 		return text, problem.Details{Name: c.About.Name, Seq: c.AboutSeq}
 	case c.Repeat != chat.Repeat{}:
-		return strings.TrimSpace("remind "+c.To) + " " + when.Every(c.Repeat), problem.Details{Name: c.To}
+		return strings.TrimSpace("remind "+c.To) + " " + when.FormatRecurrence(c.Repeat), problem.Details{Name: c.To}
 	case c.Kind == chat.Reminder:
 		return strings.TrimSpace("remind "+c.To) + " " + at, problem.Details{Name: c.To}
 	}

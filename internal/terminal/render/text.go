@@ -94,7 +94,7 @@ func paintSpans(spans []markup.Span, stressed bool, link Linker) string {
 		if span.Style&markup.Italic != 0 {
 			style += italicText
 		}
-		if span.Style&markup.Struck != 0 {
+		if span.Style&markup.Strikethrough != 0 {
 			style += struckText
 		}
 		switch span.Kind {

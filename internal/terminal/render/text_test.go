@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	formatting = NewPainter("auto", true, func(string) string { return "" }).ForPeople()
+	formatting = NewPainter("auto", true, func(string) string { return "" }).ForHumans()
 	painted    = regexp.MustCompile("\x1b\\[([0-9;]+)m([^\x1b]*)\x1b\\[0m")
 )
 
@@ -75,7 +75,7 @@ func TestOnlyTerminalsFormat(t *testing.T) {
 		if got := p.Text("*a*"); got != "*a*" {
 			t.Errorf("%+v: a program gets %q", c, got)
 		}
-		if got := p.ForPeople().Text("*a*"); (got != "*a*") != c.formats {
+		if got := p.ForHumans().Text("*a*"); (got != "*a*") != c.formats {
 			t.Errorf("%+v: people get %q", c, got)
 		}
 	}
@@ -126,7 +126,7 @@ func FuzzTextIsSafe(f *testing.F) {
 // The time for each byte is the same for both sizes.
 func BenchmarkHardTexts(b *testing.B) {
 	for _, size := range []int{16 << 10, 64 << 10} {
-		for name, text := range texttest.Hard(size) {
+		for name, text := range texttest.PathologicalTexts(size) {
 			b.Run(fmt.Sprint(name, "/", size>>10, "KiB"), func(b *testing.B) {
 				b.SetBytes(int64(len(text)))
 				for b.Loop() {

@@ -44,9 +44,9 @@ func UnreachedOf(r chat.Result) UnreachedFields {
 	return UnreachedFields{commaList(r.Unreached), r.UnreachedCount}
 }
 
-// Unreached returns a note that lists the members of a mentioned user group who were not notified. It names the
+// NotNotifiedNote returns a note that lists the members of a mentioned user group who were not notified. It names the
 // conversation, because the response may arrive long after the message was written.
-func Unreached(conversation string, r chat.Result) string {
+func NotNotifiedNote(conversation string, r chat.Result) string {
 	place := safe.Text(conversation)
 	if !chat.IsRoom(conversation) {
 		place = "the conversation with " + place

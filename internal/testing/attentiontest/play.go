@@ -23,7 +23,7 @@ type Client interface {
 	MarkUnread(seq uint64)
 	PressKey()
 	WalkAway()
-	Sign() Sign
+	Sign() Badge
 }
 
 // Password is the password of all test accounts.
@@ -75,9 +75,9 @@ func (d *Device) Do(ctx context.Context, cmd chat.Command, _ ...string) (replica
 	return d.person.Command(ctx, cmd)
 }
 
-// Play runs each case as a subtest. The cluster at servers must be at the newest feature level and allow MultiLogin.
+// Run runs each case as a subtest. The cluster at servers must be at the newest feature level and allow MultiLogin.
 // newPerson is realnettest.NewPerson, and start starts Ada's client.
-func Play[P Person](
+func Run[P Person](
 	t *testing.T, servers []string, newPerson func(name, password string, servers []string) P,
 	start func(*testing.T, *World) Client,
 ) {

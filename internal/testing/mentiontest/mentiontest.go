@@ -13,16 +13,16 @@ var Team = [][2]string{
 // UserGroups lists the names of the Team's user groups.
 var UserGroups = []string{"dev", "ibanez", "oncall"}
 
-// Mention is a test case: a message that a user types to the Team. Its lists are space-separated.
-type Mention struct {
+// SendCase is a test case: a message that a user types to the Team. Its lists are space-separated.
+type SendCase struct {
 	Typed   string
 	Sent    string // what a client sends without prompting; empty means the same as Typed
 	Reaches string // the accounts that the sent text mentions, in the order of Team
 	Told    string // names that the author is asked or warned about, each followed by ? and its candidates
 }
 
-// Mentions lists the test cases for how clients resolve typed names to accounts, and how servers count the mentions.
-var Mentions = []Mention{
+// SendCases lists the test cases for how clients resolve typed names to accounts, and how servers count the mentions.
+var SendCases = []SendCase{
 	{"@João please sign", "@joao please sign", "joao", ""},
 	{"@Joa\u0303o Silva, @Jo!", "@joao, @Jo!", "jo joao", ""},
 	{"@Joël @jo-Éric @Joãozinho", "", "", "@Joël? @jo-Éric? @Joãozinho?"},

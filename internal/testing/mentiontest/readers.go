@@ -1,7 +1,7 @@
 package mentiontest
 
-// Reading is a test case: a message as ada receives it. By default, bob wrote it in a room.
-type Reading struct {
+// ReceiveCase is a test case: a message as ada receives it. By default, bob wrote it in a room.
+type ReceiveCase struct {
 	Body     string
 	Told     string // whether the server reports a mention: "yes", "no", or "" if it doesn't say
 	Direct   bool
@@ -11,9 +11,9 @@ type Reading struct {
 	Mentions bool // expected result: the message mentions ada
 }
 
-// Readings lists the test cases for how the web app and the terminal client decide whether a message mentions its
+// ReceiveCases lists the test cases for how the web app and the terminal client decide whether a message mentions its
 // reader.
-var Readings = []Reading{
+var ReceiveCases = []ReceiveCase{
 	{Body: "@oncall look", Told: "yes", Mentions: true},
 	{Body: "@oncall look", Told: "yes", Direct: true, Mentions: true},
 	{Body: "@oncall look", Told: "no"},

@@ -58,7 +58,7 @@ func (c Claims) with(changes Claims) Claims {
 type Behavior struct {
 	Discovery, IDToken, UserInfo, Tokens Claims // changes to these responses; Tokens applies to TokenPath
 
-	Instead map[string]http.HandlerFunc // handlers that replace the default, by path; "" matches all paths
+	Handlers map[string]http.HandlerFunc // handlers that replace the default, by path; "" matches all paths
 }
 
 // Provider is a running identity provider. It is safe for concurrent use.
@@ -132,8 +132,8 @@ func (p *Provider) SignInAs(name string) {
 	p.signedIn = name
 }
 
-// Behave replaces the provider's Behavior.
-func (p *Provider) Behave(b Behavior) {
+// SetBehavior replaces the provider's Behavior.
+func (p *Provider) SetBehavior(b Behavior) {
 	defer p.lock()()
 	p.behavior = b
 }
@@ -151,16 +151,16 @@ func (p *Provider) Requests(path string) int {
 	return p.requests[path]
 }
 
-// Return emulates a browser that opens the authorization URL address and signs in as name. It returns the URL that the
+// Authorize emulates a browser that opens the authorization URL address and signs in as name. It returns the URL that the
 // browser is redirected to.
-func (p *Provider) Return(address, name string) *url.URL {
+func (p *Provider) Authorize(address, name string) *url.URL {
 	defer p.lock()()
 	return p.redirectURL(must(url.Parse(address)).Query(), name)
 }
 
-// Code is like Return, but returns only the authorization code.
+// Code is like Authorize, but returns only the authorization code.
 func (p *Provider) Code(address, name string) string {
-	return p.Return(address, name).Query().Get("code")
+	return p.Authorize(address, name).Query().Get("code")
 }
 
 // LogoutToken returns a back-channel logout token that ends all sessions of a user. ID tokens identify the session as
@@ -202,10 +202,10 @@ func reply(w http.ResponseWriter, status int, body Claims) {
 func (p *Provider) overrideFor(path string) http.HandlerFunc {
 	defer p.lock()()
 	p.requests[path]++
-	if handler := p.behavior.Instead[path]; handler != nil {
+	if handler := p.behavior.Handlers[path]; handler != nil {
 		return handler
 	}
-	return p.behavior.Instead[""]
+	return p.behavior.Handlers[""]
 }
 
 func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
@@ -213,11 +213,11 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 		handler(w, r)
 		return
 	}
-	p.Answer(w, r)
+	p.ServeDefault(w, r)
 }
 
-// Answer writes the default response to a request. A handler in Behavior.Instead may call it.
-func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
+// ServeDefault writes the default response to a request. A handler in Behavior.Handlers may call it.
+func (p *Provider) ServeDefault(w http.ResponseWriter, r *http.Request) {
 	_ = r.ParseForm()
 	defer p.lock()()
 	switch r.URL.Path {

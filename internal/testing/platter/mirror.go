@@ -19,7 +19,7 @@ const mirrorName = "mirror"
 // it, and each of their changes goes to both the directory and the platter. The platter tracks what is synced, and a
 // power loss writes its effects back to the directory. Other programs can therefore use the directory at any time.
 //
-// The platter starts tracking a file when a process first changes it, or when Adopt is called. The file's contents at
+// The platter starts tracking a file when a process first changes it, or when ImportChanges is called. The file's contents at
 // that moment count as synced. Names are relative to the directory.
 type Mirror struct {
 	p      *Platter
@@ -48,8 +48,8 @@ func (p *Platter) Mirror(dir string, hook func(kind Kind, name string) error, re
 	return p.mirror
 }
 
-// Adopt updates the platter with the changes that other programs made to the named files or directory trees.
-func (m *Mirror) Adopt(names ...string) {
+// ImportChanges updates the platter with the changes that other programs made to the named files or directory trees.
+func (m *Mirror) ImportChanges(names ...string) {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
 	for _, name := range names {
@@ -141,8 +141,8 @@ func (m *Mirror) forget(dir int, name string) {
 	})
 }
 
-// Keeps reports whether the file would have this content after a power loss that discards all unsynced changes.
-func (m *Mirror) Keeps(name string, content []byte) bool {
+// IsDurable reports whether the file would have this content after a power loss that discards all unsynced changes.
+func (m *Mirror) IsDurable(name string, content []byte) bool {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
 	at := rootNode
@@ -154,8 +154,8 @@ func (m *Mirror) Keeps(name string, content []byte) bool {
 	return bytes.Equal(m.p.state.nodes[at].durable, content)
 }
 
-// Unsynced is a change that a power loss could undo.
-type Unsynced struct {
+// UnsyncedChange is a change that a power loss could undo.
+type UnsyncedChange struct {
 	Name        string
 	Change      Change
 	Interrupted bool // a sync has failed or the process was killed since the change
@@ -174,14 +174,14 @@ const (
 
 // Unsynced returns the unsynced changes in no particular order. For a file's contents, it returns only the oldest
 // change.
-func (m *Mirror) Unsynced() (list []Unsynced) {
+func (m *Mirror) Unsynced() (list []UnsyncedChange) {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
 	for at, name := range m.dirty {
 		n := m.p.state.nodes[at]
 		failedAt, hasFailed := m.failedAt[at]
 		add := func(name string, c Change, clock int) {
-			list = append(list, Unsynced{name, c, clock <= max(failedAt, m.killedAt), clock})
+			list = append(list, UnsyncedChange{name, c, clock <= max(failedAt, m.killedAt), clock})
 		}
 		switch {
 		case n.unlinked:

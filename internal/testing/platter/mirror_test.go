@@ -81,7 +81,7 @@ func TestMirrorLosesUnsyncedChanges(t *testing.T) {
 			if c.syncsDir {
 				must(t, m.Sync(m.dir))
 			}
-			if m.Keeps("a", []byte("new")) != (len(c.want) == 1) || (m.reported == nil) != c.syncsFile {
+			if m.IsDurable("a", []byte("new")) != (len(c.want) == 1) || (m.reported == nil) != c.syncsFile {
 				t.Fatalf("%+v: Keeps is wrong, or the reports are: %v", c, m.reported)
 			}
 			m.p.CutPower(rand.New(rand.NewPCG(seed, 1)))
@@ -125,7 +125,7 @@ func TestMirrorListsUnsyncedChanges(t *testing.T) {
 	}
 }
 
-// Matches notices a write that bypasses the mirror, and Adopt takes it for synced.
+// Matches notices a write that bypasses the mirror, and ImportChanges takes it for synced.
 func TestMirrorAdopts(t *testing.T) {
 	m := newMirrorTest(t)
 	for _, content := range []string{"first", "second"} {
@@ -133,8 +133,8 @@ func TestMirrorAdopts(t *testing.T) {
 		if m.Matches("a") {
 			t.Errorf("the write of %q went unnoticed", content)
 		}
-		m.Adopt("a", "missing/b")
-		if !m.Matches("a") || !m.Keeps("a", []byte(content)) {
+		m.ImportChanges("a", "missing/b")
+		if !m.Matches("a") || !m.IsDurable("a", []byte(content)) {
 			t.Errorf("%q was not adopted", content)
 		}
 	}

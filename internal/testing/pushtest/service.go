@@ -30,19 +30,19 @@ type Service struct {
 
 	mu              sync.Mutex // also guards the devices
 	devices         map[string]*Device
-	defaultResponse Answer
+	defaultResponse Response
 }
 
-// Answer describes how the service responds to a valid request. The zero Answer accepts the request.
-type Answer struct {
+// Response describes how the service responds to a valid request. The zero QueueResponses accepts the request.
+type Response struct {
 	Status int // 0 means 201
 	Header http.Header
 	Body   string
 	Hold   <-chan struct{} // if set, the response is delayed until this is closed
 }
 
-// Never is an Answer that makes a request hang until the sender gives up.
-var Never = Answer{Hold: make(chan struct{})}
+// NoResponse is an QueueResponses that makes a request hang until the sender gives up.
+var NoResponse = Response{Hold: make(chan struct{})}
 
 // Start runs a service until the test ends.
 func Start(t testing.TB) *Service { return StartAt(t, "127.0.0.1:0") }
@@ -69,8 +69,8 @@ func StartAt(t testing.TB, address string) *Service {
 	return s
 }
 
-// AnswerAll sets the default response, which is used when a device has no queued response.
-func (s *Service) AnswerAll(a Answer) {
+// SetDefaultResponse sets the default response, which is used when a device has no queued response.
+func (s *Service) SetDefaultResponse(a Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.defaultResponse = a
@@ -89,7 +89,7 @@ type Device struct {
 	private   *ecdh.PrivateKey
 	relay     func(body []byte)
 
-	responses []Answer
+	responses []Response
 	pushes    []Push
 	consumed  int           // number of pushes that Next has returned
 	arrived   chan struct{} // closed and replaced when pushes grows
@@ -147,8 +147,8 @@ func (s *Service) addAt(path string, d *Device) *Device {
 	return d
 }
 
-// Answer queues responses for the device's next requests, one per request.
-func (d *Device) Answer(answers ...Answer) {
+// QueueResponses queues responses for the device's next requests, one per request.
+func (d *Device) QueueResponses(answers ...Response) {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
 	d.responses = append(d.responses, answers...)
@@ -221,7 +221,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 }
 
 // record stores a request and returns the response to send.
-func (d *Device) record(push Push) Answer {
+func (d *Device) record(push Push) Response {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
 	answer := d.service.defaultResponse

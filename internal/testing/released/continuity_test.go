@@ -73,7 +73,7 @@ func storedBot(t *testing.T, page, dir string, inAlerts, inBoard person) {
 // everybody stays signed in.
 func TestReleasedRefreshTokensAreRenewed(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promisedData(t)
@@ -119,7 +119,7 @@ var withoutPages = []string{"--web", "off", "--metrics", "off"}
 // Founders that were killed when the first had saved their cluster go on, and found that very cluster.
 func TestReleasedFoundersGoOn(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promisedData(t)
@@ -146,7 +146,7 @@ func TestReleasedFoundersGoOn(t *testing.T) {
 // The token that a release has printed for the other founders of a restored cluster makes its servers today.
 func TestReleasedFoundersTokenRestores(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promisedData(t)
@@ -168,18 +168,18 @@ func TestReleasedFoundersTokenRestores(t *testing.T) {
 // The plans that a release's simulator has saved still pass, and the one that was played sends its text.
 func TestReleasedPlans(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.promisedData(t)
 		plan := func(name string) string { return "--plan=" + filepath.Join(dir, "plans", name+".json") }
 		names := []string{"played", "seed", "load"}
-		if r.Level >= chat.Everyday {
+		if r.Level >= chat.Level10 {
 			names = append(names, "upgrade", "outages")
 		}
-		if r.Level >= chat.Safeguards {
+		if r.Level >= chat.Level11 {
 			names = append(names, "email", "follower-dies", "full-disks", "leader-dies", "thin-link")
 		}
-		if r.Level >= chat.Oversight {
+		if r.Level >= chat.Level12 {
 			names = append(names, "daily-limit", "held-changes", "random-seed")
 		}
 		for _, name := range names {

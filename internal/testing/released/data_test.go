@@ -60,7 +60,7 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 		s.company = r.startStoredProvider(t, dir)
 		s.page = fmt.Sprint("http://localhost:", r.port+11)
 	}
-	if r.Level >= chat.Safeguards {
+	if r.Level >= chat.Level11 {
 		s.relay = r.startStoredRelay(t, dir, &s.defersEmail)
 	}
 	return s
@@ -292,7 +292,7 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		// Scheduled items follow the real date. The cluster holds those that are due, and sends their authors a notice.
 		today.operate(t, "backup", "create", backup+".again", "--unencrypted", "--data", s.Dirs[0])
-		whole("the new cluster's backup", backup+".again", r.Level >= chat.Everyday)
+		whole("the new cluster's backup", backup+".again", r.Level >= chat.Level10)
 	})
 }
 

@@ -21,7 +21,7 @@ func TestFirstStartRaisesToTheFloor(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		if r.Level != chat.Safeguards { // the newest data that needs the raise is tested with every change
+		if r.Level != chat.Level11 { // the newest data that needs the raise is tested with every change
 			r.NightlyUnlessLatest(t)
 		}
 		dir := r.unpack(t)

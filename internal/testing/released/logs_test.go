@@ -64,7 +64,7 @@ func TestRecordedLogs(t *testing.T) {
 			check(t, log.replay(t))
 		})
 	}
-	for level := chat.FirstLevel; level <= chat.Oversight; level++ {
+	for level := chat.FirstLevel; level <= chat.Level12; level++ {
 		if !recorded[level] {
 			t.Errorf("no log has a checkpoint at feature level %d", level)
 		}

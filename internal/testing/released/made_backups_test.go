@@ -21,7 +21,7 @@ import (
 // else tells today's server that the later backup with the earlier date is no sign of a rollback.
 func TestReleasedBackupDatedAhead(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		s := r.made(t, "backup-dated-ahead", 26300, createBackupDatedAhead)
 		ahead := s.remembered("backups-ahead")
 		later := s.remembered("last-backup")

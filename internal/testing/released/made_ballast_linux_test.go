@@ -24,7 +24,7 @@ const wholeBallast = 8 << 20
 // decodes.
 func TestReleasedServerWithAReleasedBallast(t *testing.T) {
 	tier.Nightly(t, "disks")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		s := r.made(t, "ballast", 26310, createReleasedBallast)
 		disk := s.useSmallDisk()
 		r.ExtractMade(t, "ballast", disk)

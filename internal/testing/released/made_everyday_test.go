@@ -16,7 +16,7 @@ import (
 // an item from the backup, and can delete the old store that the release kept.
 func TestReleasedConfirmedRestore(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r release) {
 		s := r.made(t, "confirmed-restore", 26320, createConfirmedRestore)
 		s.serve(today)
 		kept := awaitFile(t, s.Dirs[0], "before-*")
@@ -50,7 +50,7 @@ const lateItems = 35
 // repeats no message.
 func TestReleasedLateItemsWithoutNotice(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r release) {
 		s := r.made(t, "late-items", 26330, createLateItems)
 		want := ""
 		for i := range lateItems {
@@ -87,7 +87,7 @@ const botPort = 26340
 // A bot from 0.4 got the row of legacy-api when a release upgraded its cluster. That data still opens.
 func TestReleasedLegacyAPIFromAnUpgrade(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r release) {
 		s := r.made(t, "upgraded-bot", botPort, func(t *testing.T, s site, old binaries) {
 			named("0.4").ExtractMade(t, "bot", s.dir)
 			s.serve(old)

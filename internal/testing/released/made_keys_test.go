@@ -25,7 +25,7 @@ import (
 // posts, before and after the feature level rises, so a retry within the bot's repeat window is recognised.
 func TestReleasedKeysInARepeatWindow(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		s := r.made(t, "derived-keys", 26350, createDerivedKeys)
 		stored := s.derivedKeySums()
 		if len(stored) != 5 { // conversations.join has a key too
@@ -92,7 +92,7 @@ func (s site) derivedKeySums() (sums []string) {
 // level. Today's server renews it, moves it to provider_token, and continues to ask the provider about its user.
 func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		s := r.made(t, "old-refresh-tokens", 26360, createOldRefreshTokens)
 		provider := s.startTokenRecorder()
 		stored := provider.unspent()
@@ -155,7 +155,7 @@ func (s site) startTokenRecorder() *tokenRecorder {
 		if r.URL.Path == oidctest.TokenPath {
 			p.answerAndRecord(w, r)
 		} else {
-			p.Answer(w, r)
+			p.ServeDefault(w, r)
 		}
 	}))
 	return p
@@ -163,7 +163,7 @@ func (s site) startTokenRecorder() *tokenRecorder {
 
 func (p *tokenRecorder) answerAndRecord(w http.ResponseWriter, r *http.Request) {
 	answer := httptest.NewRecorder()
-	p.Answer(answer, r)
+	p.ServeDefault(answer, r)
 	var issued struct {
 		Token string `json:"refresh_token"`
 	}

@@ -22,7 +22,7 @@ import (
 // entries.
 func TestReleasedPlanWithMoves(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		s := r.made(t, "plan-with-moves", 26370, func(t *testing.T, s site, _ binaries) {
 			const crowd = `{"seed":1,"voters":1,"clients":1,"chaos":"1s","ops":[{"id":1,"client":0,"op":"crowd"}]}`
 			s.save("plan", proctest.Output(t, exec.Command(r.program(t, "shrink"), crowd)))
@@ -42,7 +42,7 @@ func TestReleasedPlanWithMoves(t *testing.T) {
 			p.Moves = moves
 			return entriesOfPlan(t, p.Encode())
 		}
-		onlyTurns := slices.DeleteFunc(slices.Clone(released.Moves), func(m plan.Move) bool { return !m.IsTurn() })
+		onlyTurns := slices.DeleteFunc(slices.Clone(released.Moves), func(m plan.Move) bool { return !m.IsSegment() })
 		if none, all := entriesWith(onlyTurns), entriesWith(nil); listed <= none || listed >= all {
 			t.Errorf("the plan commits %d entries, its bare turns %d, and a free crowd %d; want it between them:\n%s",
 				listed, none, all, text)
@@ -69,7 +69,7 @@ func entriesOfPlan(t *testing.T, text []byte, flags ...string) int {
 // several, because such a fault misses while there is no leader.
 func TestReleasedPlansWithFollowerTarget(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "plans-with-follower", 26380, func(t *testing.T, s site, _ binaries) {
 			s.save("plans", proctest.Output(t, exec.Command(r.program(t, "follower"))))
 		})

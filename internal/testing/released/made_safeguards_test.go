@@ -32,7 +32,7 @@ func (r release) serveAhead(s site, lead time.Duration) {
 // this state, because notices wait while the author has more items that are due.
 func TestReleasedUndeliveredNotice(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "undelivered-notice", 26390, func(t *testing.T, s site, old binaries) {
 			ada := s.serveWithAda(old)
 			ada.parley("send", "bob", "--at", "1h", "@ada check this")
@@ -68,7 +68,7 @@ func TestReleasedReminderAfterClockJump(t *testing.T) {
 		check(ada.t, err)
 		return due
 	}
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "clock-jump", 26400, func(t *testing.T, s site, old binaries) {
 			ada := s.serveWithAda(old)
 			ada.parley("remind", "#general", "every day "+time.Now().UTC().Add(6*time.Hour).Format("15:04"), "stand-up")
@@ -91,7 +91,7 @@ func TestReleasedReminderAfterClockJump(t *testing.T) {
 // Today's server finishes the index, and finds the root as part of a thread.
 func TestReleasedThreadRootInIndexGap(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "index-gap", 26410, createIndexGap)
 		s.serve(today)
 		found := s.user(today, "ada").awaitText(`"seq":1,`, "search", "--forgiving", "question is:thread", "--json")
@@ -139,7 +139,7 @@ func isTrueOfIndex(t *testing.T, dir, condition string) (isTrue bool) {
 // more, with that count.
 func TestReleasedEnvelopeWithLegacyRetries(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "retried-envelope", 26420, createRetriedEnvelope)
 		ws := dialSocketMode(t, newBot(t, s.servePage(today), saved[string](s, "token")))
 		if got := nextAttempt(t, ws); got != 4 {
@@ -203,7 +203,7 @@ func nextAttempt(t *testing.T, ws *websocket.Conn) int {
 // program's outbox, and sends only the other message.
 func TestReleasedWithdrawalByGoProgram(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		s := r.made(t, "withdrawal", 26430, func(t *testing.T, s site, old binaries) {
 			s.serveWithAda(old)
 			contains(t, proctest.Output(t, exec.Command(r.program(t, "withdraw"), s.path("outbox"), s.Addresses[0])),
@@ -228,7 +228,7 @@ func TestReleasedWithdrawalByGoProgram(t *testing.T) {
 // Today's server counts the crashes that a release has recorded in starts.json, and reports a crash loop.
 func TestReleasedCrashesCount(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		const crashes = 3
 		s := r.made(t, "crashes", 26440, func(_ *testing.T, s site, old binaries) {
 			s.create(old)

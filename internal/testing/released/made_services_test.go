@@ -172,7 +172,7 @@ func (s site) createPendingPushes(old binaries, to, text string, subscribers ...
 	ada := s.serveWithAda(old)
 	s.operate(old, "set", "push-hosts", service.Origin)
 	s.operate(old, "set", "push-delay", "1s")
-	service.AnswerAll(pushtest.Never)
+	service.SetDefaultResponse(pushtest.NoResponse)
 	var devices []*pushtest.Device
 	for _, name := range subscribers {
 		devices = append(devices, s.subscribe(service, name))
@@ -218,7 +218,7 @@ func (s site) subscribe(service *pushtest.Service, name string) *pushtest.Device
 // Today's server sends email with that configuration.
 func TestReleasedImplicitTLSRelay(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		password := newFile(t, "relay-password", "secret\n")
 		startRelay := func(s site) *mailtest.Relay {

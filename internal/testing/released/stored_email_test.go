@@ -52,7 +52,7 @@ func awaitEmail(t *testing.T, relay *mailtest.Relay, to string) (email mailtest.
 func TestReleasedEmail(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		r.NightlyUnlessLatest(t)
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
@@ -107,7 +107,7 @@ func storedEmailLinks(t *testing.T, s *servers, dir string) {
 // A cluster restored from a release's backup has the email queue, and reports it as unconfirmed.
 func TestReleasedEmailQueueAfterRestore(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t) // the backup names the stored relay's address
 		r.promisedData(t)

@@ -126,7 +126,7 @@ func storedEnvelopes(t *testing.T, bot *visitor, sender person) {
 // Scheduled items that a release held after a restore stay held.
 func TestReleasedHeldItems(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promisedData(t)

@@ -63,7 +63,7 @@ func (b continuousBackups) restore(location, user string, flags ...string) perso
 func TestReleasedContinuousBackups(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
-	eachRelease(t, chat.Oversight, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level12, func(t *testing.T, r release) {
 		r.NightlyUnlessLatest(t)
 		b := continuousBackups{t, r.unpack(t)}
 		r.takePorts(t) // the backups name the stored provider's and relay's addresses
@@ -98,7 +98,7 @@ func TestReleasedContinuousBackups(t *testing.T) {
 // The backup location of a server that was rolled back has two branches, and each restores.
 func TestReleasedBackupBranches(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Oversight, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level12, func(t *testing.T, r release) {
 		b := continuousBackups{t, r.unpack(t)}
 		r.promisedData(t)
 		expected := textOf(t, b.dir, "expected", "branches.json")
@@ -123,7 +123,7 @@ func TestReleasedBackupBranches(t *testing.T) {
 // release's segments.
 func TestReleasedBackupSpool(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Oversight, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level12, func(t *testing.T, r release) {
 		b := continuousBackups{t, r.unpack(t)}
 		s := r.storedServers(t, b.dir)
 		r.promisedData(t)
@@ -150,7 +150,7 @@ func TestReleasedBackupSpool(t *testing.T) {
 func TestReleasedEmailedInvites(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
-	eachRelease(t, chat.Oversight, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level12, func(t *testing.T, r release) {
 		r.NightlyUnlessLatest(t)
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)

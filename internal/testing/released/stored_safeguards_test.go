@@ -109,7 +109,7 @@ func storedReviewHolds(t *testing.T, page, dir string, tom, ray person) {
 // An older copy of a server's directory refuses to run next to a peer that has seen a later start of that server.
 func TestReleasedPeerRemembersLaterStart(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promisedData(t)
@@ -127,7 +127,7 @@ func TestReleasedPeerRemembersLaterStart(t *testing.T) {
 // finishes both indexes.
 func TestReleasedUnfinishedIndexes(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promisedData(t)
@@ -146,7 +146,7 @@ func TestReleasedDNSCache(t *testing.T) {
 	if own, err := os.Readlink("/proc/self/ns/net"); err != nil || own != os.Getenv("PARLEY_ISOLATED") {
 		tier.Lacks(t, "a network without DNS: run .ci/nightly dns")
 	}
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		r.takePorts(t)
 		r.promisedData(t)

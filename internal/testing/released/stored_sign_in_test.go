@@ -118,7 +118,7 @@ func (r release) startStoredProvider(t *testing.T, dir string) *storedProvider {
 	listener, err := net.Listen("tcp", r.address(12))
 	check(t, err)
 	p := &storedProvider{Provider: oidctest.Start(), clientSecret: lineOf(t, dir, "client-secret.txt")}
-	p.renews = r.Level >= chat.Continuity
+	p.renews = r.Level >= chat.Level9
 	t.Cleanup(p.Close)
 	p.Issuer = "http://" + r.address(12)
 	p.Add("sam", nil)
@@ -137,7 +137,7 @@ func (p *storedProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, secret, _ := r.BasicAuth(); cmp.Or(secret, r.FormValue("client_secret")) != p.clientSecret {
-		p.Answer(w, r)
+		p.ServeDefault(w, r)
 		return
 	}
 	r.SetBasicAuth(oidctest.ClientID, oidctest.ClientSecret)
@@ -149,12 +149,12 @@ func (p *storedProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.Adopt(token, name, session)
 		p.renewed.Store(token, true)
 	}
-	p.Answer(w, r)
+	p.ServeDefault(w, r)
 }
 
 // awaitEndOfDoubts waits until the provider has renewed the sign-ins that were stored as in doubt.
 func (s *servers) awaitEndOfDoubts(version binaries) {
-	if s.storedLevel < chat.Continuity {
+	if s.storedLevel < chat.Level9 {
 		return
 	}
 	realnettest.Until(s.t, "the end of all doubts", func() bool {

@@ -87,7 +87,7 @@ func TestReleasedHistory(t *testing.T) {
 		r.promisedData(t)
 		dir := r.unpack(t)
 		names := []string{"history.jsonl"}
-		if r.Level >= chat.Everyday {
+		if r.Level >= chat.Level10 {
 			names = append(names, "history-later.jsonl")
 		}
 		for _, name := range names {

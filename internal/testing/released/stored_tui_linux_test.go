@@ -16,7 +16,7 @@ import (
 // parley tui opens where a release's has left off, and has its drafts: Enter sends each to its conversation or thread.
 func TestReleasedTUIDrafts(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Continuity, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promisedData(t)
@@ -47,7 +47,7 @@ func TestReleasedTUIDrafts(t *testing.T) {
 // the message that was withdrawn there.
 func TestReleasedTUIEditorAndKeys(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r release) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promisedData(t)

@@ -46,7 +46,7 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	// Ada is administrator on two devices. Her last message has arrived once, and her profile knows what
 	// she has sent under an id.
 	fromAda := `{"from":"ada","body":"unsettled"}`
-	if s.storedLevel >= chat.Continuity {
+	if s.storedLevel >= chat.Level9 {
 		fromAda = `{"from":"ada","body":"one moment"}` + fromAda
 	}
 	sameObjects(t, bob.parley("history", "ada", "--json"), fromAda)

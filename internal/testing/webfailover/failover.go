@@ -24,8 +24,8 @@ const (
 	rushReturns  = 4
 )
 
-// VisibleBeat is the heartbeat interval that a visible tab requests.
-const VisibleBeat = 700 * time.Millisecond
+// VisibleHeartbeat is the heartbeat interval that a visible tab requests.
+const VisibleHeartbeat = 700 * time.Millisecond
 
 type phase uint8
 
@@ -36,8 +36,8 @@ const (
 	suspected
 )
 
-// watch is the failure detector for one socket.
-type watch struct {
+// failureDetector is the failure detector for one socket.
+type failureDetector struct {
 	phase   phase
 	since   time.Duration // when the phase began
 	heard   time.Duration // when the last frame arrived
@@ -47,7 +47,7 @@ type watch struct {
 
 	wanted   time.Duration // the heartbeat interval that the tab requested
 	beat     time.Duration // equal to wanted once the first heartbeat has arrived
-	lag      int           // a hidden tab's random delay, as a fraction of Chances
+	lag      int           // a hidden tab's random delay, as a fraction of RandomRange
 	inquired bool          // a standby server has been asked about the current silence
 	spread   time.Duration // the period over which hidden tabs spread their reconnections
 
@@ -57,8 +57,8 @@ type watch struct {
 	lost      int           // number of lost servers that heartbeats have reported
 }
 
-func newWatch(now, trip time.Duration, last watch) watch {
-	w := watch{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes,
+func newWatch(now, trip time.Duration, last failureDetector) failureDetector {
+	w := failureDetector{since: now, heard: now, asked: now, trip: min(trip, maxTrip), strikes: last.strikes,
 		spread: hiddenReturn}
 	w.crowd = last.crowd
 	w.rushUntil = now + rushFor
@@ -69,17 +69,17 @@ func newWatch(now, trip time.Duration, last watch) watch {
 	return w
 }
 
-func (w *watch) enter(next phase, now time.Duration) {
+func (w *failureDetector) enter(next phase, now time.Duration) {
 	w.phase = next
 	w.since = now
 }
 
-func (w *watch) opened(now time.Duration) {
+func (w *failureDetector) opened(now time.Duration) {
 	w.heard = now
 	w.enter(well, now)
 }
 
-func (w *watch) hear(now time.Duration) {
+func (w *failureDetector) hear(now time.Duration) {
 	w.heard = now
 	w.inquired = false
 	if w.phase == suspected {
@@ -88,20 +88,20 @@ func (w *watch) hear(now time.Duration) {
 }
 
 // wantBeats returns the heartbeat interval to request, or 0 if the tab has already requested one.
-func (w *watch) wantBeats(visible bool, chance int) time.Duration {
+func (w *failureDetector) wantBeats(visible bool, chance int) time.Duration {
 	if w.wanted != 0 {
 		return 0
 	}
 	w.wanted = hiddenBeat
 	w.lag = chance
 	if visible {
-		w.wanted = VisibleBeat
+		w.wanted = VisibleHeartbeat
 		w.lag = 0
 	}
 	return w.wanted
 }
 
-func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
+func (w *failureDetector) beatHeard(now time.Duration, b Heartbeat, busy bool) {
 	w.beat = w.wanted
 	w.spread = b.Return
 	calm := b.Current && b.Lost == 0
@@ -127,30 +127,32 @@ func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
 	w.refusedAt = Never
 }
 
-func (w *watch) expectRush(now time.Duration) { w.rushUntil = now + rushFor }
+func (w *failureDetector) expectRush(now time.Duration) { w.rushUntil = now + rushFor }
 
 // rush returns the extra time that is added to every timeout during a surge of reconnections.
-func (w *watch) rush() time.Duration { return max(0, min(w.rushUntil-w.heard, rushReturns*w.crowd)) }
+func (w *failureDetector) rush() time.Duration {
+	return max(0, min(w.rushUntil-w.heard, rushReturns*w.crowd))
+}
 
 // lateAt returns when a heartbeat is late enough to ask a standby server about it.
-func (w *watch) lateAt() time.Duration {
+func (w *failureDetector) lateAt() time.Duration {
 	if w.beat == 0 || w.inquired {
 		return Never
 	}
-	lag := min(2*w.spread, maxLag) * time.Duration(w.lag) / Chances
+	lag := min(2*w.spread, maxLag) * time.Duration(w.lag) / RandomRange
 	return w.heard + w.beat + lag + (lateAfter+w.trip)<<w.strikes + w.rush()
 }
 
 // suspectAt returns when an unanswered probe times out.
-func (w *watch) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }
+func (w *failureDetector) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }
 
-func (w *watch) probe(now time.Duration) {
+func (w *failureDetector) probe(now time.Duration) {
 	w.asked = now
 	w.enter(probed, now)
 }
 
 // probeAnswered handles the response to a probe, and reports whether the tab should stay with the server.
-func (w *watch) probeAnswered(now time.Duration, v Verdict, busy bool) bool {
+func (w *failureDetector) probeAnswered(now time.Duration, v Readiness, busy bool) bool {
 	w.trip = (w.trip + min(now-w.asked, maxTrip)) / 2
 	if !busy {
 		w.strikes = 0
@@ -164,11 +166,11 @@ func (w *watch) probeAnswered(now time.Duration, v Verdict, busy bool) bool {
 	return w.rush() > 0 || now < w.refusedAt+w.crowd
 }
 
-func (w *watch) patience(trips time.Duration) time.Duration {
+func (w *failureDetector) patience(trips time.Duration) time.Duration {
 	return (basePatience+trips*w.trip)<<w.strikes + w.rush()
 }
 
-func (w *watch) due(busySince time.Duration, visible bool) time.Duration {
+func (w *failureDetector) due(busySince time.Duration, visible bool) time.Duration {
 	switch w.phase {
 	case opening:
 		return w.since + w.patience(openingTrips)
@@ -196,13 +198,13 @@ const (
 type search struct {
 	began time.Duration
 	rush  time.Duration
-	best  found
+	best  searchResult
 	all   []candidate // by server
 }
 
-type found struct {
+type searchResult struct {
 	server  int
-	verdict Verdict
+	verdict Readiness
 	trip    time.Duration
 }
 
@@ -234,9 +236,9 @@ func (s *search) toAsk(now time.Duration) (servers []int) {
 	return servers
 }
 
-func (s *search) answered(a Answered, now time.Duration) {
+func (s *search) answered(a SearchResponse, now time.Duration) {
 	pause := refusedPause
-	if a.Verdict == NoAnswer {
+	if a.Readiness == NoResponse {
 		pause += s.rush / rushReturns
 	}
 	s.all[a.Request.Server] = candidate{due: now + pause, answered: true}
@@ -246,8 +248,8 @@ func (s *search) answered(a Answered, now time.Duration) {
 			s.all[i].due = now
 		}
 	}
-	if a.Verdict > s.best.verdict {
-		s.best = found{a.Request.Server, a.Verdict, now - a.Request.asked}
+	if a.Readiness > s.best.verdict {
+		s.best = searchResult{a.Request.Server, a.Readiness, now - a.Request.asked}
 	}
 }
 

@@ -5,7 +5,7 @@ import "time"
 // Never is a time that is never reached. Any timeout can be added to it without overflow.
 const Never time.Duration = 1 << 62
 
-// Input is an event for a Page. The caller must not deliver inputs for a socket after it is closed.
+// Input is an event for a Tab. The caller must not deliver inputs for a socket after it is closed.
 type Input interface{ isInput() }
 
 type (
@@ -24,49 +24,49 @@ type (
 
 	// Frame reports any frame that arrives on the socket.
 	Frame struct {
-		Attached bool    // the frame starts the feed
-		Ended    bool    // the frame has an error, closes the feed, or rejects the first whoami
-		Probe    Verdict // the frame's response to a probe, if any
+		Attached bool      // the frame starts the feed
+		Ended    bool      // the frame has an error, closes the feed, or rejects the first whoami
+		Probe    Readiness // the frame's response to a probe, if any
 	}
 
-	// Beat is the heartbeat in a frame. It is delivered before that frame's Busy and Frame.
-	Beat struct {
+	// Heartbeat is the heartbeat in a frame. It is delivered before that frame's PendingCalls and Frame.
+	Heartbeat struct {
 		Current bool
 		Return  time.Duration
 		Lost    int // number of servers that the heartbeat reports as lost
 	}
 
-	// Lost reports that a heartbeat on the inquiry socket (see Output.Inquire) lists the tab's server as lost.
-	Lost struct{}
+	// ServerLost reports that a heartbeat on the inquiry socket (see Output.Inquire) lists the tab's server as lost.
+	ServerLost struct{}
 
-	// Busy reports when the oldest pending call was made, or Never. It is delivered before the Frame that contains a
+	// PendingCalls reports when the oldest pending call was made, or Never. It is delivered before the Frame that contains a
 	// call's response. A probe does not count as a call.
-	Busy struct{ Since time.Duration }
+	PendingCalls struct{ Since time.Duration }
 
-	// Answered completes one of the requests of a search for a server.
-	Answered struct {
-		Request Request
-		Verdict Verdict
+	// SearchResponse completes one of the requests of a search for a server.
+	SearchResponse struct {
+		Request   Request
+		Readiness Readiness
 	}
 )
 
-func (Connect) isInput()  {}
-func (Tick) isInput()     {}
-func (Opened) isInput()   {}
-func (Closed) isInput()   {}
-func (Frame) isInput()    {}
-func (Beat) isInput()     {}
-func (Lost) isInput()     {}
-func (Busy) isInput()     {}
-func (Answered) isInput() {}
+func (Connect) isInput()        {}
+func (Tick) isInput()           {}
+func (Opened) isInput()         {}
+func (Closed) isInput()         {}
+func (Frame) isInput()          {}
+func (Heartbeat) isInput()      {}
+func (ServerLost) isInput()     {}
+func (PendingCalls) isInput()   {}
+func (SearchResponse) isInput() {}
 
-// Verdict is a server's readiness, as reported by the server itself.
-type Verdict uint8
+// Readiness is a server's readiness, as reported by the server itself.
+type Readiness uint8
 
-// Values of Verdict, from worst to best.
+// Values of Readiness, from worst to best.
 const (
-	NoAnswer Verdict = iota
-	NotReady         // the server can't reach a majority
+	NoResponse Readiness = iota
+	NotReady             // the server can't reach a majority
 	Ready
 )
 
@@ -82,12 +82,12 @@ type Output struct {
 	EndSearch  bool // cancel all pending requests
 	EndInquiry bool // close the inquiry socket
 	Close      bool // close the socket and drop its pending calls
-	Dial       bool // open a socket to Page.Server
+	Dial       bool // open a socket to Tab.Server
 	Adopt      bool // make the inquiry socket the main socket, and continue as after Opened
-	// Inquire tells the caller to open a second socket, the inquiry socket, to Page.Standby, and to request a heartbeat
-	// there every VisibleBeat.
-	Inquire bool
-	Beats   time.Duration // request heartbeats at this interval, unless it is 0
-	Probe   bool
-	Ask     []Request
+	// Inquire tells the caller to open a second socket, the inquiry socket, to Tab.Standby, and to request a heartbeat
+	// there every VisibleHeartbeat.
+	Inquire           bool
+	HeartbeatInterval time.Duration // request heartbeats at this interval, unless it is 0
+	Probe             bool
+	Ask               []Request
 }

@@ -13,7 +13,7 @@ const (
 	slowFor     = time.Minute // how long the timeout stays doubled after a call has timed out
 )
 
-// Config is the configuration of a Page, which never changes. Servers are identified by their index, starting at 0.
+// Config is the configuration of a Tab, which never changes. Servers are identified by their index, starting at 0.
 type Config struct {
 	Servers int
 	Home    int // the server that the tab was loaded from
@@ -21,8 +21,8 @@ type Config struct {
 	Seed    uint64
 }
 
-// Page is the connection state machine of one browser tab. It models connection.js.
-type Page struct {
+// Tab is the connection state machine of one browser tab. It models connection.js.
+type Tab struct {
 	cfg Config
 	now time.Duration
 
@@ -32,9 +32,9 @@ type Page struct {
 	online    bool // the socket has a feed
 	busySince time.Duration
 	slowUntil time.Duration
-	watch     watch   // failure detector of the current or last socket
-	search    *search // nil unless a search is in progress
-	searches  int     // number of searches started so far
+	watch     failureDetector // failure detector of the current or last socket
+	search    *search         // nil unless a search is in progress
+	searches  int             // number of searches started so far
 	inquiring bool
 	standby   int // the server of the inquiry socket
 
@@ -44,23 +44,23 @@ type Page struct {
 	toStandby bool // at retryAt, connect to a standby server without a search
 }
 
-// New returns a Page that waits for Connect.
-func New(cfg Config) *Page {
-	return &Page{cfg: cfg, server: cfg.Home, busySince: Never, retryAt: Never}
+// New returns a Tab that waits for Connect.
+func New(cfg Config) *Tab {
+	return &Tab{cfg: cfg, server: cfg.Home, busySince: Never, retryAt: Never}
 }
 
 // Server returns the server that the tab chose last.
-func (p *Page) Server() int { return p.server }
+func (p *Tab) Server() int { return p.server }
 
 // Standby returns the server of the last inquiry socket.
-func (p *Page) Standby() int { return p.standby }
+func (p *Tab) Standby() int { return p.standby }
 
 // Online reports whether the tab has a feed, as far as it knows.
-func (p *Page) Online() bool { return p.online }
+func (p *Tab) Online() bool { return p.online }
 
-// Yield returns roughly how long a hidden tab holds back so that visible tabs are served first. After reconnecting, the
+// HiddenDelay returns roughly how long a hidden tab holds back so that visible tabs are served first. After reconnecting, the
 // tab reloads its open conversation after 0.5 to 1.5 times that delay.
-func (p *Page) Yield() time.Duration {
+func (p *Tab) HiddenDelay() time.Duration {
 	if p.cfg.Visible {
 		return 0
 	}
@@ -68,7 +68,7 @@ func (p *Page) Yield() time.Duration {
 }
 
 // Step processes one input. It never blocks and never fails.
-func (p *Page) Step(now time.Duration, in Input, out *Output) {
+func (p *Tab) Step(now time.Duration, in Input, out *Output) {
 	p.now = now
 	*out = Output{Ask: out.Ask[:0]}
 	switch in := in.(type) {
@@ -83,14 +83,14 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 		p.closed(out)
 	case Frame:
 		p.receive(in, out)
-	case Beat:
+	case Heartbeat:
 		p.watch.hear(now)
 		p.watch.beatHeard(now, in, p.busySince != Never)
-	case Lost:
+	case ServerLost:
 		p.adoptInquiry(out)
-	case Busy:
+	case PendingCalls:
 		p.busySince = in.Since
-	case Answered:
+	case SearchResponse:
 		if p.search != nil && in.Request.search == p.searches {
 			p.search.answered(in, now)
 			p.runSearch(out)
@@ -98,8 +98,8 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 	}
 }
 
-// Deadline returns the time at which the Page next needs a Tick, or Never.
-func (p *Page) Deadline() time.Duration {
+// Deadline returns the time at which the Tab next needs a Tick, or Never.
+func (p *Tab) Deadline() time.Duration {
 	at := p.retryAt
 	if p.hasSocket {
 		at = min(p.watch.due(p.busySince, p.cfg.Visible), p.callDeadline())
@@ -111,14 +111,14 @@ func (p *Page) Deadline() time.Duration {
 }
 
 // callDeadline returns when the oldest pending call times out.
-func (p *Page) callDeadline() time.Duration {
+func (p *Tab) callDeadline() time.Duration {
 	if p.busySince < p.slowUntil {
 		return p.busySince + 2*callTimeout
 	}
 	return p.busySince + callTimeout
 }
 
-func (p *Page) tick(out *Output) {
+func (p *Tab) tick(out *Output) {
 	switch {
 	case p.search != nil && p.now >= p.search.due():
 		p.runSearch(out)
@@ -133,14 +133,14 @@ func (p *Page) tick(out *Output) {
 	}
 }
 
-func (p *Page) connect(out *Output) {
+func (p *Tab) connect(out *Output) {
 	p.watch = newWatch(p.now, p.trip, p.watch)
 	p.hasSocket = true
 	p.leaving = true
 	out.Dial = true
 }
 
-func (p *Page) checkSocket(out *Output) {
+func (p *Tab) checkSocket(out *Output) {
 	switch w := &p.watch; {
 	case w.phase == probed && w.lateAt() <= w.suspectAt():
 		w.inquired = true
@@ -160,7 +160,7 @@ func (p *Page) checkSocket(out *Output) {
 	}
 }
 
-func (p *Page) adoptInquiry(out *Output) {
+func (p *Tab) adoptInquiry(out *Output) {
 	if !p.inquiring {
 		return
 	}
@@ -174,12 +174,12 @@ func (p *Page) adoptInquiry(out *Output) {
 	p.endSearch(out)
 }
 
-func (p *Page) endInquiry(out *Output) {
+func (p *Tab) endInquiry(out *Output) {
 	out.EndInquiry = out.EndInquiry || p.inquiring
 	p.inquiring = false
 }
 
-func (p *Page) receive(f Frame, out *Output) {
+func (p *Tab) receive(f Frame, out *Output) {
 	p.watch.hear(p.now)
 	p.endSearch(out)
 	p.endInquiry(out)
@@ -187,9 +187,9 @@ func (p *Page) receive(f Frame, out *Output) {
 		p.failures = 0
 		p.leaving = false
 		p.online = true
-		out.Beats = p.watch.wantBeats(p.cfg.Visible, Chance(p.cfg.Seed, p.now))
+		out.HeartbeatInterval = p.watch.wantBeats(p.cfg.Visible, Random(p.cfg.Seed, p.now))
 	}
-	if f.Probe != NoAnswer {
+	if f.Probe != NoResponse {
 		if useful := p.watch.probeAnswered(p.now, f.Probe, p.busySince != Never); !useful {
 			p.abandon(out)
 		}
@@ -199,7 +199,7 @@ func (p *Page) receive(f Frame, out *Output) {
 	}
 }
 
-func (p *Page) closed(out *Output) {
+func (p *Tab) closed(out *Output) {
 	worked := p.online
 	p.drop(out)
 	if worked {
@@ -208,7 +208,7 @@ func (p *Page) closed(out *Output) {
 	}
 }
 
-func (p *Page) returnDelay() time.Duration {
+func (p *Tab) returnDelay() time.Duration {
 	const least = 50 * time.Millisecond
 	if p.cfg.Visible {
 		return least + p.jitter(100*time.Millisecond)
@@ -216,9 +216,9 @@ func (p *Page) returnDelay() time.Duration {
 	return least + p.watch.spread/5 + p.jitter(p.watch.spread*4/5)
 }
 
-func (p *Page) drop(out *Output) { p.dropAndYield(p.Yield()/rushReturns, out) }
+func (p *Tab) drop(out *Output) { p.dropAndYield(p.HiddenDelay()/rushReturns, out) }
 
-func (p *Page) dropAndYield(yield time.Duration, out *Output) {
+func (p *Tab) dropAndYield(yield time.Duration, out *Output) {
 	p.endInquiry(out)
 	out.Close = out.Close || p.hasSocket
 	p.hasSocket = false
@@ -231,12 +231,12 @@ func (p *Page) dropAndYield(yield time.Duration, out *Output) {
 }
 
 // abandon is like drop, for a server that would probably fail again.
-func (p *Page) abandon(out *Output) {
+func (p *Tab) abandon(out *Output) {
 	p.leaving = true
-	p.dropAndYield(p.Yield(), out)
+	p.dropAndYield(p.HiddenDelay(), out)
 }
 
-func (p *Page) retry(out *Output) {
+func (p *Tab) retry(out *Output) {
 	p.retryAt = Never
 	standby, ok := p.pickStandby()
 	if !ok || !p.toStandby || p.search != nil {
@@ -247,8 +247,8 @@ func (p *Page) retry(out *Output) {
 	p.connect(out)
 }
 
-func (p *Page) pickStandby() (server int, ok bool) {
-	server = Chance(p.cfg.Seed, p.now) * (p.cfg.Servers - 1) / Chances
+func (p *Tab) pickStandby() (server int, ok bool) {
+	server = Random(p.cfg.Seed, p.now) * (p.cfg.Servers - 1) / RandomRange
 	if server >= p.server {
 		server++
 	}
@@ -256,7 +256,7 @@ func (p *Page) pickStandby() (server int, ok bool) {
 }
 
 // reconnect starts a search for a server. A suspected socket stays open during the search.
-func (p *Page) reconnect(out *Output) {
+func (p *Tab) reconnect(out *Output) {
 	if p.search == nil {
 		p.searches++
 		p.watch.expectRush(p.now)
@@ -265,7 +265,7 @@ func (p *Page) reconnect(out *Output) {
 	}
 }
 
-func (p *Page) runSearch(out *Output) {
+func (p *Tab) runSearch(out *Output) {
 	if p.now < p.search.end() {
 		for _, server := range p.search.toAsk(p.now) {
 			out.Ask = append(out.Ask, Request{Server: server, search: p.searches, asked: p.now})
@@ -274,7 +274,7 @@ func (p *Page) runSearch(out *Output) {
 	}
 	best := p.search.best
 	p.endSearch(out)
-	if best.verdict == NoAnswer {
+	if best.verdict == NoResponse {
 		if !p.hasSocket {
 			p.drop(out)
 		}
@@ -290,24 +290,24 @@ func (p *Page) runSearch(out *Output) {
 	}
 }
 
-func (p *Page) endSearch(out *Output) {
+func (p *Tab) endSearch(out *Output) {
 	out.EndSearch = out.EndSearch || p.search != nil
 	p.search = nil
 }
 
 // jitter returns a random duration below d.
-func (p *Page) jitter(d time.Duration) time.Duration {
-	return d * time.Duration(Chance(p.cfg.Seed, p.now)) / Chances
+func (p *Tab) jitter(d time.Duration) time.Duration {
+	return d * time.Duration(Random(p.cfg.Seed, p.now)) / RandomRange
 }
 
-// Chances is the number of values that Chance can return.
-const Chances = 1 << 16
+// RandomRange is the number of values that Random can return.
+const RandomRange = 1 << 16
 
-// Chance is the tab's Math.random, scaled by Chances. It depends only on the seed and the time, not on earlier draws,
+// Random is the tab's Math.random, scaled by RandomRange. It depends only on the seed and the time, not on earlier draws,
 // so a test can give the real web app the same values. It uses the SplitMix64 mixing function.
-func Chance(seed uint64, now time.Duration) int {
+func Random(seed uint64, now time.Duration) int {
 	x := (seed+1)*0x9e3779b97f4a7c15 + uint64(now)
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return int((x ^ x>>31) % Chances)
+	return int((x ^ x>>31) % RandomRange)
 }

@@ -96,14 +96,14 @@ var everydayPhrases = []Case{
 	{"every 2 years", Unknown, ""},
 }
 
-// Line is a test case for splitting a reminder into its time and its text, evaluated at the first of Moments.
-type Line struct {
+// SplitCase is a test case for splitting a reminder into its time and its text, evaluated at the first of CaseGroups.
+type SplitCase struct {
 	Typed    string
 	At, Text string // both are empty if the line must be rejected
 }
 
-// Lines lists the test cases for splitting reminders.
-var Lines = []Line{
+// SplitCases lists the test cases for splitting reminders.
+var SplitCases = []SplitCase{
 	// If the line starts with a complete time, everything after it is text.
 	{"tomorrow to call Bob at 5pm", "tomorrow", "to call Bob at 5pm"},
 	{"at 5pm to do list", "at 5pm", "to do list"},

@@ -9,8 +9,8 @@ const (
 	Unknown    = "unknown"
 )
 
-// Moment is a current time and zone, and the test cases to evaluate there.
-type Moment struct {
+// CaseGroup is a current time and zone, and the test cases to evaluate there.
+type CaseGroup struct {
 	Now   string // RFC 3339
 	Zone  string
 	Cases []Case
@@ -22,7 +22,7 @@ type Case struct {
 	// Want is the instant in RFC 3339 (the first occurrence of a recurrence), or the reason for rejection.
 	Want string
 	// Every describes a recurrence: its weekdays in the order sun,mon,…,sat or its day of the month, then its time of
-	// day, then "every N" if it skips weeks or months, and finally its zone if that differs from the Moment's.
+	// day, then "every N" if it skips weeks or months, and finally its zone if that differs from the CaseGroup's.
 	Every string
 }
 
@@ -31,8 +31,8 @@ const (
 	weekdays = "mon,tue,wed,thu,fri "
 )
 
-// Moments lists the test cases for parsing times.
-var Moments = []Moment{
+// CaseGroups lists the test cases for parsing times.
+var CaseGroups = []CaseGroup{
 	{"2027-01-06T10:15:30+01:00", "Europe/Berlin", []Case{ // a Wednesday
 		{"2027-03-01T09:00:00Z", "2027-03-01T10:00:00+01:00", ""},
 		{"2027-03-01t09:00:07.25-03:30", "2027-03-01T13:30:07.25+01:00", ""},

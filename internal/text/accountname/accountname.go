@@ -34,7 +34,7 @@ func Choose(spell func(string) string, wanted string, others ...string) string {
 // would lose letters, such as "иван.k", is used only if no other text yields a name.
 func ForPerson(texts ...string) string {
 	isLost := func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) && !unicode.Is(unicode.Lm, r) }
-	losesLetters := func(text string) bool { return text == "" || strings.ContainsFunc(Plain(text), isLost) }
+	losesLetters := func(text string) bool { return text == "" || strings.ContainsFunc(Fold(text), isLost) }
 	ordered := append(slices.DeleteFunc(slices.Clone(texts), losesLetters), texts...)
 	return Choose(Propose, ordered[0], ordered[1:]...)
 }
@@ -50,9 +50,9 @@ func Mailbox(address string) string {
 var latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d", "þ", "th",
 	"ł", "l", "ı", "i", "ħ", "h", "ə", "e", "ŋ", "ng")
 
-// Plain converts text to lower case and removes accents, so that typed input can be matched against it. It keeps marks
+// Fold converts text to lower case and removes accents, so that typed input can be matched against it. It keeps marks
 // that change the word, such as Hindi vowel signs. The web app has the same function in fold.js.
-func Plain(text string) string {
+func Fold(text string) string {
 	return latinLetters.Replace(strings.Map(func(r rune) rune {
 		switch {
 		case unicode.Is(unicode.Mn, r) && (r < 0x700 || r >= 0xfe00):
@@ -72,7 +72,7 @@ func Plain(text string) string {
 func Propose(displayName string) string {
 	var words []string
 	separates := func(r rune) bool { return unicode.IsSpace(r) || r == '.' || r == ',' || r == '@' }
-	for word := range strings.FieldsFuncSeq(Plain(displayName), separates) {
+	for word := range strings.FieldsFuncSeq(Fold(displayName), separates) {
 		word = strings.Map(func(r rune) rune {
 			if !chat.ValidName("a" + string(r)) {
 				return -1

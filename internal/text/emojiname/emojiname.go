@@ -1,5 +1,5 @@
 // Package emojiname validates and normalises the names of custom emoji. These rules need Unicode tables, which core
-// must not use. The web app reimplements Typed and OfFile in parts/picker/emoji_names.js.
+// must not use. The web app reimplements Normalize and FromFileName in parts/picker/emoji_names.js.
 package emojiname
 
 import (
@@ -40,15 +40,15 @@ func Check(name string) error {
 	return nil
 }
 
-// Typed normalises a name that a user typed, such as :Party: or party.
-func Typed(word string) string {
+// Normalize normalises a name that a user typed, such as :Party: or party.
+func Normalize(word string) string {
 	return norm.NFC.String(strings.ToLower(strings.Trim(word, ":")))
 }
 
-// OfFile derives an emoji name from a file name: "Party Parrot.v2.GIF" becomes party_parrot_v2. The result may still
+// FromFileName derives an emoji name from a file name: "Party Parrot.v2.GIF" becomes party_parrot_v2. The result may still
 // fail Check.
-func OfFile(file string) string {
-	file = Typed(file)
+func FromFileName(file string) string {
+	file = Normalize(file)
 	stem := extensions.ReplaceAllString(file, "")
 	if stem == file {
 		stem = strings.TrimSuffix(file, path.Ext(file))

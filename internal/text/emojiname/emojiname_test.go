@@ -18,7 +18,7 @@ var namesOfFiles = map[string]string{
 
 func TestOfFile(t *testing.T) {
 	for file, want := range namesOfFiles {
-		if got := OfFile(file); got != want {
+		if got := FromFileName(file); got != want {
 			t.Errorf("%q gives %q, want %q", file, got, want)
 		}
 	}

@@ -53,7 +53,7 @@ type Style int
 const (
 	Bold Style = 1 << iota
 	Italic
-	Struck
+	Strikethrough
 )
 
 type parser struct {

@@ -8,7 +8,7 @@ func (l Line) Plain(emoji func(string) string) string {
 	var b strings.Builder
 	struck := false
 	for _, span := range l.Spans {
-		if struck != (span.Style&Struck != 0) {
+		if struck != (span.Style&Strikethrough != 0) {
 			struck = !struck
 			b.WriteByte('~')
 		}

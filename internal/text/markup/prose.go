@@ -88,7 +88,7 @@ func (p *parser) newLine(start string) {
 }
 
 // styles maps delimiters to styles. It omits "__", so that __init__ is left unchanged.
-var styles = map[string]Style{"*": Bold, "**": Bold, "***": Bold | Italic, "_": Italic, "~": Struck, "~~": Struck}
+var styles = map[string]Style{"*": Bold, "**": Bold, "***": Bold | Italic, "_": Italic, "~": Strikethrough, "~~": Strikethrough}
 
 // style handles a run of *, _ or ~. It closes the style that the same delimiter last opened in this line, or else may
 // open a new one.

@@ -26,9 +26,9 @@ type TypedName struct {
 	Start   int    // byte offset in the text
 	Typed   string // the text as typed, including its @ or ＠
 	Account string // the account name to send in its place, or empty if that is uncertain
-	// Fits lists the users that the name may refer to. If Account is set, Fits is empty for @here and for a name that
+	// Candidates lists the users that the name may refer to. If Account is set, Candidates is empty for @here and for a name that
 	// no one has.
-	Fits []Person
+	Candidates []Person
 }
 
 // Directory looks up users by account name or display name.
@@ -64,7 +64,7 @@ func NewDirectory(people []Person) Directory {
 			}
 		}
 		account := strings.ToLower(p.Name)
-		shown := accountname.Plain(p.DisplayName)
+		shown := accountname.Fold(p.DisplayName)
 		whole := []string{account, shown, strings.ReplaceAll(shown, " ", "")}
 		d.accounts[account] = p
 		add(d.byFullName, whole)
@@ -92,18 +92,18 @@ func (d Directory) lookUp(name string) (_ Person, exists bool) {
 }
 
 // UserGroup returns the user group that the name mentions if it is sent as typed, or "". Such a group is always the
-// last element of Fits.
+// last element of Candidates.
 func (n TypedName) UserGroup() string {
-	if len(n.Fits) == 0 || !n.Fits[len(n.Fits)-1].UserGroup || n.Typed[0] != '@' {
+	if len(n.Candidates) == 0 || !n.Candidates[len(n.Candidates)-1].UserGroup || n.Typed[0] != '@' {
 		return ""
 	}
-	return n.Fits[len(n.Fits)-1].Name
+	return n.Candidates[len(n.Candidates)-1].Name
 }
 
 func hasNoLetter(s string) bool { return !strings.ContainsFunc(s, unicode.IsLetter) }
 
-// Called returns the users who have name as their account name, their display name, or a word of their display name.
-func (d Directory) Called(name string) []Person { return d.byAnyName[accountname.Plain(name)] }
+// Lookup returns the users who have name as their account name, their display name, or a word of their display name.
+func (d Directory) Lookup(name string) []Person { return d.byAnyName[accountname.Fold(name)] }
 
 // WithAccountNames replaces each unambiguous typed name in text with its account name. earlier is as for TypedNames.
 func (d Directory) WithAccountNames(text, earlier string) string {
@@ -156,23 +156,23 @@ func (d Directory) nameIn(rest string) TypedName {
 	account, exists := d.lookUp(word)
 	mayMeanPerson := account.UserGroup && typed == word && word != account.Name
 	switch {
-	case chat.ReachOf("@"+word) != chat.ReachesNamed, typed == "" && !hasNoLetter(word) && !exists:
+	case chat.MentionScopeOf("@"+word) != chat.ScopeNamed, typed == "" && !hasNoLetter(word) && !exists:
 		return TypedName{Typed: word, Account: word}
 	case exists && len(typed) <= len(word) && !mayMeanPerson:
-		return TypedName{Typed: word, Account: word, Fits: []Person{account}}
+		return TypedName{Typed: word, Account: word, Candidates: []Person{account}}
 	case typed == "":
 		return TypedName{Typed: beginsWord.FindString(rest)}
 	}
-	n := TypedName{Typed: typed, Fits: d.Called(typed)}
-	staysUserGroup := account.UserGroup && (typed == word || len(n.Fits) > 1) // so the author must be told about it
+	n := TypedName{Typed: typed, Candidates: d.Lookup(typed)}
+	staysUserGroup := account.UserGroup && (typed == word || len(n.Candidates) > 1) // so the author must be told about it
 	isRival := word == account.Name || likeSentence.MatchString(typed) || staysUserGroup
-	if exists && !slices.Contains(n.Fits, account) && isRival {
-		n.Fits = append(slices.Clip(n.Fits), account)
+	if exists && !slices.Contains(n.Candidates, account) && isRival {
+		n.Candidates = append(slices.Clip(n.Candidates), account)
 	}
 	// @Test may be source code, even if a user is called Test User.
-	mayBeCode := typed == word && d.byFullName[accountname.Plain(typed)] == nil
-	if len(n.Fits) == 1 && !mayBeCode && endsName(typed, rest[len(typed):]) {
-		n.Account = n.Fits[0].Name
+	mayBeCode := typed == word && d.byFullName[accountname.Fold(typed)] == nil
+	if len(n.Candidates) == 1 && !mayBeCode && endsName(typed, rest[len(typed):]) {
+		n.Account = n.Candidates[0].Name
 	}
 	return n
 }
@@ -199,7 +199,7 @@ func (d Directory) longestName(rest string) (longest string) {
 			break
 		}
 		end += size
-		if (scriptOf(r) > otherScript || endsName(rest[:end], rest[end:])) && d.Called(rest[:end]) != nil {
+		if (scriptOf(r) > otherScript || endsName(rest[:end], rest[end:])) && d.Lookup(rest[:end]) != nil {
 			longest = rest[:end]
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"parley/internal/testing/mentiontest"
 )
 
-// client gives Sent and Told of a mentiontest.Mention.
+// client gives Sent and Told of a mentiontest.SendCase.
 type client func(text, earlier string) []string
 
 func atTerminal(text, earlier string) []string {
@@ -21,7 +21,7 @@ func atTerminal(text, earlier string) []string {
 	var told []string
 	for _, n := range d.TypedNames(text, earlier) {
 		var fits []string
-		for _, p := range n.Fits {
+		for _, p := range n.Candidates {
 			fits = append(fits, p.Name)
 		}
 		if n.Account == "" || fits == nil {
@@ -35,7 +35,7 @@ func atTerminal(text, earlier string) []string {
 func TestTypedNames(t *testing.T) { checkTypedNames(t, atTerminal) }
 
 func checkTypedNames(t *testing.T, read client) {
-	for _, e := range mentiontest.Mentions {
+	for _, e := range mentiontest.SendCases {
 		if got, want := read(e.Typed, ""), []string{cmp.Or(e.Sent, e.Typed), e.Told}; !slices.Equal(got, want) {
 			t.Errorf("%q\n got %q\nwant %q", e.Typed, got, want)
 		}

@@ -14,9 +14,9 @@ const maxNameBytes = 255
 // windowsDeviceName matches the names that Windows reserves for devices, with any extension.
 var windowsDeviceName = regexp.MustCompile(`(?i)^(con|prn|aux|nul|conin\$|conout\$|(com|lpt)[0-9¹²³]) *(\.|$)`)
 
-// Of sanitises an untrusted file name. The result can't be interpreted as a path, a hidden file, a command-line flag or
+// Sanitize sanitises an untrusted file name. The result can't be interpreted as a path, a hidden file, a command-line flag or
 // a device. The rules of all operating systems apply, because a local folder may be on another system's disk.
-func Of(name string) string {
+func Sanitize(name string) string {
 	name = strings.Map(func(r rune) rune {
 		if strings.ContainsRune(`/\:*?"<>|`, r) ||
 			unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {

@@ -22,7 +22,7 @@ var safeNames = map[string]string{
 // A name that somebody else chose becomes a plain name on every system.
 func TestSafeName(t *testing.T) {
 	for name, want := range safeNames {
-		if got := Of(name); got != want {
+		if got := Sanitize(name); got != want {
 			t.Errorf("%q becomes %q, want %q", name, got, want)
 		}
 	}
@@ -34,7 +34,7 @@ func FuzzSafeName(f *testing.F) {
 		f.Add(name)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
-		for _, got := range []string{Of(name), Numbered(Of(name), 1000)} {
+		for _, got := range []string{Sanitize(name), Numbered(Sanitize(name), 1000)} {
 			isPathOrDevice := !filepath.IsLocal(got) || strings.ContainsAny(got, `/\:`) || windowsDeviceName.MatchString(got)
 			hasSafeEnds := got != "" && !strings.ContainsAny(got[:1], ".-") &&
 				!strings.ContainsAny(got[len(got)-1:], ". ")

@@ -49,8 +49,8 @@ var rewordedMeanings = map[string]string{
 	"max-scheduled":       "scheduled messages and reminders per account",
 }
 
-// Meaning returns the description of the named setting, given its chat.Setting.Meaning.
-func Meaning(name, released string) string {
+// Description returns the description of the named setting, given its chat.Setting.Meaning.
+func Description(name, released string) string {
 	meaning, needsRate := strings.CutSuffix(released, "; off where send-rate is 0")
 	if reworded, ok := rewordedMeanings[name]; ok {
 		meaning = reworded

@@ -42,8 +42,8 @@ func fromWallClock(shown time.Time, zone *time.Location) time.Time {
 	return change
 }
 
-// Instant formats a time with its weekday, date and zone.
-func Instant(t time.Time) string {
+// FormatInstant formats a time with its weekday, date and zone.
+func FormatInstant(t time.Time) string {
 	zone := t.Location().String()
 	if zone == "Local" || zone == "" {
 		zone = t.Format("UTC-07:00")
@@ -51,8 +51,8 @@ func Instant(t time.Time) string {
 	return t.Format("Mon 2 Jan 2006 15:04 (") + zone + ")"
 }
 
-// Days returns the abbreviated names of the given weekdays, starting from Monday: mon, thu.
-func Days(days chat.Weekdays) (names []string) {
+// FormatDays returns the abbreviated names of the given weekdays, starting from Monday: mon, thu.
+func FormatDays(days chat.Weekdays) (names []string) {
 	for i := 1; i <= len(weekdays); i++ {
 		if day := i % len(weekdays); days>>day&1 != 0 {
 			names = append(names, weekdays[day][:3])
@@ -61,9 +61,9 @@ func Days(days chat.Weekdays) (names []string) {
 	return names
 }
 
-// Every formats a recurrence, without its zone, in a form that Parse accepts.
-func Every(r chat.Repeat) string {
-	days := strings.Join(Days(r.Days), ", ")
+// FormatRecurrence formats a recurrence, without its zone, in a form that Parse accepts.
+func FormatRecurrence(r chat.Repeat) string {
+	days := strings.Join(FormatDays(r.Days), ", ")
 	switch month := MonthOf(r); {
 	case month != 0:
 		days = fmt.Sprintf("year on %d %s", r.MonthDay, month)
@@ -114,9 +114,9 @@ func (t Time) Repeats() bool { return t.Every != chat.Repeat{} }
 func (t Time) String() string {
 	switch zone := t.Every.Zone; {
 	case !t.Repeats():
-		return Instant(t.At)
+		return FormatInstant(t.At)
 	case zone != t.At.Location().String():
-		return fmt.Sprintf("%s (%s), next on %s", Every(t.Every), zone, Instant(t.At))
+		return fmt.Sprintf("%s (%s), next on %s", FormatRecurrence(t.Every), zone, FormatInstant(t.At))
 	}
-	return Every(t.Every) + ", next on " + Instant(t.At)
+	return FormatRecurrence(t.Every) + ", next on " + FormatInstant(t.At)
 }

@@ -141,10 +141,10 @@ func (p *parser) read(text string) (Time, error) {
 	return t, err
 }
 
-// Readings returns the am and pm variants of a text such as "friday at 4:30", whose early hour could be either. It
+// Interpretations returns the am and pm variants of a text such as "friday at 4:30", whose early hour could be either. It
 // returns nil for any other text. Parse interprets "4:30" on the 24-hour clock, which scripts rely on, so interactive
 // clients ask first.
-func Readings(text string, now time.Time) (readings []string) {
+func Interpretations(text string, now time.Time) (readings []string) {
 	bounds := earlyHourPattern.FindStringIndex(text)
 	if bounds == nil {
 		return nil
@@ -428,6 +428,6 @@ func (p *parser) ambiguousError(why, example string) error {
 }
 
 func (p *parser) pastError(at time.Time) error {
-	msg := fmt.Sprintf("%q is in the past: it means %s", p.typed, Instant(at))
+	msg := fmt.Sprintf("%q is in the past: it means %s", p.typed, FormatInstant(at))
 	return &Error{Past, msg, fmt.Sprintf(`"tomorrow %s" or "in 20 minutes"`, at.Format("15:04"))}
 }

@@ -39,14 +39,14 @@ func (p *parser) parseRepeat(text string) (Time, error) {
 	keepsCycle := every.Interval == p.oldRepeat.Interval && (every.MonthDay == 0) == (p.oldRepeat.MonthDay == 0)
 	switch {
 	case !anchor.IsZero():
-		every = every.Including(anchor)
+		every = every.AlignedTo(anchor)
 	case keepsCycle && !hasStart:
 		every.Phase = p.oldRepeat.Phase
 	default:
 		// The first matching day determines in which weeks or months the item recurs.
 		always := every
 		always.Interval = 0
-		every = every.Including(p.nextOccurrence(always, after))
+		every = every.AlignedTo(p.nextOccurrence(always, after))
 	}
 	return Time{At: p.nextOccurrence(every, after), Every: every}, nil
 }

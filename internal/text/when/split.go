@@ -87,7 +87,7 @@ func cutTrailingTime(line string, now time.Time) (at, text string, doubt error) 
 		if causeOf(err) == Unknown || startsInText(last) {
 			continue
 		}
-		isWhole := err == nil || causeOf(err) == Past || Readings(last, now) != nil
+		isWhole := err == nil || causeOf(err) == Past || Interpretations(last, now) != nil
 		if isWhole && !p.isUncertainAfter(before, t) {
 			return last, textEndPattern.ReplaceAllString(before, ""), nil
 		}

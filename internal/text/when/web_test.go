@@ -30,7 +30,7 @@ type outcome struct {
 func outcomeOf(typed string, now time.Time, was chat.Repeat) outcome {
 	parsed, err := ParseChange(typed, now, was)
 	at, text, doubt := Split(typed, now)
-	o := outcome{Repeat: parsed.Every, Cause: causeOf(err), Readings: strings.Join(Readings(typed, now), "|"),
+	o := outcome{Repeat: parsed.Every, Cause: causeOf(err), Readings: strings.Join(Interpretations(typed, now), "|"),
 		At: at, Text: text, HasDoubt: doubt != nil}
 	if err == nil {
 		o.Due = parsed.At.UnixMilli()
@@ -87,37 +87,37 @@ func webOutcomeOf(t testing.TB) func(testing.TB, string, time.Time, chat.Repeat)
 // The web app reads the shared tables and random phrases exactly as the terminal does.
 func TestWebAppAgrees(t *testing.T) {
 	web := webOutcomeOf(t)
-	compare := func(typed string, m whentest.Moment, was chat.Repeat) {
+	compare := func(typed string, m whentest.CaseGroup, was chat.Repeat) {
 		now := nowOf(t, m)
 		if got, want := web(t, typed, now, was), outcomeOf(typed, now, was); got != want {
 			t.Errorf("%q at %s:\n     web %+v\nterminal %+v", typed, m.Now, got, want)
 		}
 	}
-	for _, m := range whentest.Moments {
+	for _, m := range whentest.CaseGroups {
 		for _, c := range m.Cases {
 			compare(c.Typed, m, chat.Repeat{})
 		}
 	}
-	for _, line := range whentest.Lines {
-		compare(line.Typed, whentest.Moments[0], chat.Repeat{})
+	for _, line := range whentest.SplitCases {
+		compare(line.Typed, whentest.CaseGroups[0], chat.Repeat{})
 	}
 	for phase := range uint8(2) {
-		compare("every other tue", whentest.Moments[0], chat.Repeat{Days: 1, Interval: 2, Phase: phase})
+		compare("every other tue", whentest.CaseGroups[0], chat.Repeat{Days: 1, Interval: 2, Phase: phase})
 	}
 	random := rand.New(rand.NewPCG(3, 4))
 	for i := range *phraseCount {
-		compare(randomPhrase(random), whentest.Moments[i%len(whentest.Moments)], chat.Repeat{})
+		compare(randomPhrase(random), whentest.CaseGroups[i%len(whentest.CaseGroups)], chat.Repeat{})
 	}
 }
 
 // In the web app, any text means a time that lies ahead, or is refused with a cause.
 func FuzzPageReadsTimes(f *testing.F) {
-	for i, m := range whentest.Moments {
+	for i, m := range whentest.CaseGroups {
 		f.Add(m.Cases[0].Typed, uint8(i))
 	}
 	web := webOutcomeOf(f)
 	f.Fuzz(func(t *testing.T, typed string, moment uint8) {
-		now := nowOf(t, whentest.Moments[int(moment)%len(whentest.Moments)])
+		now := nowOf(t, whentest.CaseGroups[int(moment)%len(whentest.CaseGroups)])
 		if got := web(t, typed, now, chat.Repeat{}); got.Cause == "" && got.Due <= now.UnixMilli() {
 			t.Errorf("%q at %s: %+v", typed, now, got)
 		}

@@ -15,7 +15,7 @@ import (
 	"parley/internal/testing/whentest"
 )
 
-func nowOf(t testing.TB, m whentest.Moment) time.Time {
+func nowOf(t testing.TB, m whentest.CaseGroup) time.Time {
 	now, err := time.Parse(time.RFC3339, m.Now)
 	zone, unknown := time.LoadLocation(m.Zone)
 	if err := errors.Join(err, unknown); err != nil {
@@ -50,7 +50,7 @@ func inTable(r chat.Repeat, zone string) string {
 
 // The terminal reads times as the table says. TestWebAppAgrees runs the same table.
 func TestTypedTimes(t *testing.T) {
-	for _, m := range whentest.Moments {
+	for _, m := range whentest.CaseGroups {
 		now := nowOf(t, m)
 		for _, c := range m.Cases {
 			parsed, err := Parse(c.Typed, now)
@@ -67,7 +67,7 @@ func TestTypedTimes(t *testing.T) {
 
 // What was understood has its weekday, date, time and zone. A refusal has its cause, and an example.
 func TestWordsForTimes(t *testing.T) {
-	now := nowOf(t, whentest.Moments[0])
+	now := nowOf(t, whentest.CaseGroups[0])
 	for typed, want := range map[string]string{
 		"mon 2pm":             "Mon 11 Jan 2027 14:00 (Europe/Berlin)",
 		"every sun and mon":   "every mon, sun at 09:00, next on Sun 10 Jan 2027 09:00 (Europe/Berlin)",
@@ -148,8 +148,8 @@ func splitOrRefuse(line string, now time.Time) (at, text string) {
 
 // A reminder's time is found before or after its text, or the reminder is refused.
 func TestSplit(t *testing.T) {
-	now := nowOf(t, whentest.Moments[0])
-	for _, line := range whentest.Lines {
+	now := nowOf(t, whentest.CaseGroups[0])
+	for _, line := range whentest.SplitCases {
 		if at, text := splitOrRefuse(line.Typed, now); at != line.At || text != line.Text {
 			t.Errorf("%q: got %q and %q, want %q and %q", line.Typed, at, text, line.At, line.Text)
 		}
@@ -158,13 +158,13 @@ func TestSplit(t *testing.T) {
 
 // An early hour has two readings, unless the text says which it means.
 func TestReadings(t *testing.T) {
-	now := nowOf(t, whentest.Moments[0])
+	now := nowOf(t, whentest.CaseGroups[0])
 	for text, want := range map[string]string{
 		"Friday at 4:30": "Friday at 4:30am|Friday at 4:30pm", "at five tomorrow": "at five am tomorrow|at five pm tomorrow",
 		"4:30": "4:30am|4:30pm", "friday 04:30": "", "friday 4:30 pm": "", "friday 4:30 in the morning": "",
 		"friday 9:30": "", "friday noon UTC+5:30": "",
 	} {
-		if got := strings.Join(Readings(text, now), "|"); got != want {
+		if got := strings.Join(Interpretations(text, now), "|"); got != want {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
@@ -172,7 +172,7 @@ func TestReadings(t *testing.T) {
 
 // A new time of day keeps a reminder in its weeks, and a start date moves it.
 func TestChangeKeepsItsWeeks(t *testing.T) {
-	now := nowOf(t, whentest.Moments[0])
+	now := nowOf(t, whentest.CaseGroups[0])
 	was, _ := Parse("every other tue starting 19 jan", now)
 	for text, want := range map[string]string{
 		"every other tue 10:00": "19 Jan", "every other tue starting 12 jan": "12 Jan", "every 3 weeks on tue": "12 Jan",
@@ -216,7 +216,7 @@ var phraseCount = flag.Int("phrases", 400, "how many random phrases a test reads
 
 // No part of a random time becomes text.
 func TestTimesAreNeverHalfRead(t *testing.T) {
-	now := nowOf(t, whentest.Moments[0])
+	now := nowOf(t, whentest.CaseGroups[0])
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 5 * *phraseCount {
 		text := randomPhrase(random)
@@ -239,7 +239,7 @@ func TestDueIsRoundedUp(t *testing.T) {
 // A repeat can be typed again as it is shown.
 func FuzzParse(f *testing.F) {
 	var moments []time.Time
-	for i, m := range whentest.Moments {
+	for i, m := range whentest.CaseGroups {
 		moments = append(moments, nowOf(f, m))
 		for _, c := range m.Cases {
 			f.Add(c.Typed, uint8(i))
@@ -264,7 +264,7 @@ func FuzzParse(f *testing.F) {
 		if parsed.Every == (chat.Repeat{}) {
 			return
 		}
-		again, err := ParseChange(Every(parsed.Every), parsed.At.Add(-time.Minute), parsed.Every)
+		again, err := ParseChange(FormatRecurrence(parsed.Every), parsed.At.Add(-time.Minute), parsed.Every)
 		isValid := parsed.Every.Next(0, func(int64) int { return 0 }) != 0
 		if !isValid || again.Every != parsed.Every || !again.At.Equal(parsed.At) {
 			t.Fatalf("%v is read again as %v, %v", parsed, again, err)

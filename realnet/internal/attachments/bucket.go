@@ -78,7 +78,7 @@ type bucketMonitor struct {
 type versionedBucket interface{ KeepsDeleted() bool }
 
 func (w *bucketMonitor) keepsDeleted(b chat.Bucket) bool {
-	v, ok := w.versioned.Load(b.Place())
+	v, ok := w.versioned.Load(b.FolderURL())
 	return ok && v.(versionedBucket).KeepsDeleted()
 }
 
@@ -101,8 +101,8 @@ func (w *bucketMonitor) init() {
 	w.latest.Store(&probeResult{})
 }
 
-// NoteBucket passes the current bucket configuration to WatchBucket if it has changed. Only the server loop calls it.
-func (s *Service) NoteBucket(b chat.Bucket) {
+// UpdateBucket passes the current bucket configuration to WatchBucket if it has changed. Only the server loop calls it.
+func (s *Service) UpdateBucket(b chat.Bucket) {
 	w := &s.bucket
 	if b.Since == w.since {
 		return
@@ -154,7 +154,7 @@ func (s *Service) WatchBucket(ctx context.Context) {
 		if b.URL == "" {
 			continue
 		}
-		problem := worker.ErrorText(s.TryBucket(ctx, b.Place(), write && b.Epoch == s.host.Epoch()))
+		problem := worker.ErrorText(s.TryBucket(ctx, b.FolderURL(), write && b.Epoch == s.host.Epoch()))
 		switch {
 		case ctx.Err() != nil:
 			return

@@ -14,7 +14,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// CheckFiles serves realnet.CheckFiles and realnet.FindFiles. It lists the copies on the disk and reports them to the
+// CheckFiles serves realnet.CheckFiles and realnet.RescanFiles. It lists the copies on the disk and reports them to the
 // replica. Unless the request is ListOnly, it then verifies each copy and streams the results.
 func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
 	ctx := stream.Context()
@@ -25,7 +25,7 @@ func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStream
 	}
 	found, err := s.store.Recover(ctx)
 	if err == nil && s.disk.unmounted.Load() { // only scan may report that the disk is mounted again
-		err = blob.ErrAway
+		err = blob.ErrNotMounted
 	}
 	if err != nil {
 		return status.Errorf(codes.Internal, "list the files: %v", err)
@@ -38,7 +38,7 @@ func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStream
 	for _, c := range append(missing, found...) {
 		if !c.Damaged {
 			switch err := s.store.Verify(ctx, c.Key, c.Size); {
-			case errors.Is(err, blob.ErrDamaged):
+			case errors.Is(err, blob.ErrCorrupt):
 				c.Damaged = true
 				s.reportBadCopy(c.Key)
 			case errors.Is(err, fs.ErrNotExist): // the copy was deleted after the listing

@@ -53,7 +53,7 @@ func (s *Service) folder() string { return datadir.FilesPath(s.cfg.Dir) }
 // checkUnmounted reports whether the disk is unmounted. If it is, that input is queued for the replica before
 // checkUnmounted returns.
 func (s *Service) checkUnmounted() bool {
-	err := s.store.Mounted()
+	err := s.store.CheckMounted()
 	if err == nil {
 		return false
 	}
@@ -103,7 +103,7 @@ func (s *Service) scan(ctx context.Context) {
 		s.disk.separate.Store(true)
 		s.disk.probeDue.Store(true)
 	} else {
-		s.store.Unmark()
+		s.store.UnmarkSeparateDisk()
 	}
 	s.pollDisk(ctx)
 	s.disk.reportMu.Lock()
@@ -169,7 +169,7 @@ func (s *Service) scheduleDiskProbe(err error) {
 	}
 }
 
-// probeWrite writes and discards a one-byte draft. It also marks a separate disk, so that blob.Store.Mounted can detect
+// probeWrite writes and discards a one-byte draft. It also marks a separate disk, so that blob.Store.CheckMounted can detect
 // its absence.
 func (s *Service) probeWrite(ctx context.Context) error {
 	draft, err := s.store.Receive(ctx, 1, strings.NewReader("?"))
@@ -178,14 +178,14 @@ func (s *Service) probeWrite(ctx context.Context) error {
 	}
 	draft.Discard()
 	if s.disk.separate.Load() {
-		return s.store.Mark()
+		return s.store.MarkSeparateDisk()
 	}
 	return nil
 }
 
 func writeRemedy(err error) string {
 	switch {
-	case blob.NoSpace(err):
+	case blob.IsNoSpace(err):
 		return "Free some space on that disk. If it has space, check its inodes (df -i) and the user's quota"
 	case errors.Is(err, fs.ErrPermission):
 		return "Make the user who runs the server the owner of that folder"

@@ -18,12 +18,12 @@ import (
 func validateEmojiUpload(u *transfer.Upload) error {
 	switch err := emojiname.Check(u.Name); {
 	case err != nil:
-		return &transfer.Refusal{Code: string(chat.BadEmojiName), Why: err.Error()}
+		return &transfer.Rejection{Code: string(chat.BadEmojiName), Why: err.Error()}
 	case emoji.IsStandard(u.Name):
-		return &transfer.Refusal{Code: string(chat.EmojiTaken), Label: "standard",
+		return &transfer.Rejection{Code: string(chat.EmojiTaken), Label: "standard",
 			Why: "a standard emoji already has that name"}
 	case u.Size > chat.MaxEmojiBytes:
-		return &transfer.Refusal{Code: string(chat.TooLarge),
+		return &transfer.Rejection{Code: string(chat.TooLarge),
 			Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}
 	}
 	return nil
@@ -35,8 +35,8 @@ func (s *Service) validateEmojiImage(draft io.ReaderAt, size int64) error {
 	if err != nil {
 		return s.diskError(err)
 	}
-	if err := media.CheckWhole(picture, chat.MaxEmojiSide); err != nil {
-		return &transfer.Refusal{Code: string(chat.BadFile), Why: err.Error()}
+	if err := media.ValidateImage(picture, chat.MaxEmojiSide); err != nil {
+		return &transfer.Rejection{Code: string(chat.BadFile), Why: err.Error()}
 	}
 	return nil
 }

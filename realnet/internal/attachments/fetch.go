@@ -36,7 +36,7 @@ func (s *Service) ServeFetch(r *wire.FetchFileRequest, stream grpc.ServerStream)
 	}
 	err := s.sendCopy(stream, key, r.GetSize())
 	switch {
-	case errors.Is(err, blob.ErrDamaged), errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, blob.ErrCorrupt), errors.Is(err, fs.ErrNotExist):
 		s.reportBadCopy(key)
 		return status.Errorf(codes.NotFound, "%s has no valid copy of the file", s.host.ID().String())
 	case err != nil:
@@ -108,7 +108,7 @@ var (
 	// ErrUnreachable means that a fetch failed because there is no working connection to the peer.
 	ErrUnreachable  = errors.New("the server cannot be reached")
 	errFetchStalled = fmt.Errorf("the server sent nothing for %v, or less than %d KiB a second",
-		fetchStallTimeout, transfer.SlowestRate>>10)
+		fetchStallTimeout, transfer.MinRate>>10)
 )
 
 // Fetch requests a file from a member and waits for the first data. Fetch and the returned reader fail with
@@ -127,9 +127,9 @@ const maxDoublings = 4
 func FetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.FileKey, size int64,
 	stalls *atomic.Int32) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &fetchReader{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: fetchStallTimeout}, stalls: stalls,
+	r := &fetchReader{ctx: ctx, cancel: cancel, pace: transfer.TimeBudget{MaxStall: fetchStallTimeout}, stalls: stalls,
 		doublings: stalls.Load()}
-	r.part = wire.Part{Frame: &r.frame, Most: wire.MaxFrame}
+	r.part = wire.Part{Frame: &r.frame, MaxBytes: wire.MaxFrame}
 	r.stallTimer = time.AfterFunc(fetchStallTimeout<<r.doublings, func() {
 		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxDoublings))
 		cancel(errFetchStalled)
@@ -154,7 +154,7 @@ type fetchReader struct {
 	cancel     context.CancelCauseFunc
 	stream     grpc.ClientStream
 	stallTimer *time.Timer
-	pace       transfer.Pace
+	pace       transfer.TimeBudget
 	part       wire.Part
 	frame      wire.FilePart // frame.Data is the unread data
 
@@ -168,11 +168,11 @@ type fetchReader struct {
 // next receives the next part, and cancels the fetch if that takes too long.
 func (r *fetchReader) next() error {
 	begin := time.Now()
-	r.stallTimer.Reset(r.pace.Left() << r.doublings)
+	r.stallTimer.Reset(r.pace.Remaining() << r.doublings)
 	err := r.stream.RecvMsg(&r.part)
 	r.stallTimer.Stop()
 	waited := time.Since(begin)
-	r.pace.Moved(len(r.frame.Data), waited>>r.doublings)
+	r.pace.Record(len(r.frame.Data), waited>>r.doublings)
 	r.longestWait = max(r.longestWait, waited)
 	if err == io.EOF && r.longestWait < fetchStallTimeout/4 {
 		r.stalls.Store(0)

@@ -74,12 +74,12 @@ func (s *Service) requesterOf(ctx context.Context, device, secret []byte) (c req
 // succeed. A full disk or a stalled transfer is not final, because another server may have space and another connection
 // may be faster.
 func encodeError(err error) *wire.Reply {
-	refusal, ok := errors.AsType[*transfer.Refusal](err)
+	refusal, ok := errors.AsType[*transfer.Rejection](err)
 	if !ok {
-		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
+		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Why: err.Error(), Retryable: true}
 	}
 	r := replica.Reply{Class: session.NotApplied, Code: refusal.Code, Why: refusal.Why}
-	if !refusal.Again && r.Code != transfer.Stalled && r.Code != string(replica.NoSpace) {
+	if !refusal.Retryable && r.Code != transfer.Stalled && r.Code != string(replica.NoSpace) {
 		r.Class = session.Rejected
 		r.Result = chat.Result{Code: chat.Code(r.Code), Label: refusal.Label}
 	}
@@ -109,7 +109,7 @@ func newUploadBody(h Host, stream grpc.ServerStream) *uploadBody {
 		free:     make(chan *wire.Part, uploadBuffers),
 		received: make(chan *wire.Part, uploadBuffers),
 		deadline: time.NewTimer(headTimeout)}
-	b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: maxHeadBytes}
+	b.free <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxHeadBytes}
 	h.Go(func() {
 		defer close(b.received)
 		b.recvErr = b.receive()
@@ -153,7 +153,7 @@ func (b *uploadBody) next() (*wire.UploadPart, error) {
 	return b.current.Frame.(*wire.UploadPart), nil
 }
 
-func badUpload(why string) error { return &transfer.Refusal{Code: string(chat.BadFile), Why: why} }
+func badUpload(why string) error { return &transfer.Rejection{Code: string(chat.BadFile), Why: why} }
 
 // head returns the first message. No further message is received before the first Read.
 func (b *uploadBody) head() (*wire.UploadHead, error) {
@@ -194,7 +194,7 @@ func (b *uploadBody) Read(to []byte) (int, error) {
 			b.free <- b.current
 		} else { // this is the first Read, because none follows an error
 			for range uploadBuffers {
-				b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: maxPartBytes + 64}
+				b.free <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxPartBytes + 64}
 			}
 		}
 		part, err := b.next()
@@ -250,7 +250,7 @@ func (s *Service) serveDownload(
 	}
 	d.SetDeadline = setDeadline
 	err = SendParts(d, func(data []byte) error { return send(&wire.DownloadPart{Data: data}) })
-	if errors.As(err, new(*transfer.Refusal)) {
+	if errors.As(err, new(*transfer.Rejection)) {
 		return send(&wire.DownloadPart{Refusal: encodeError(err)})
 	}
 	return err
@@ -265,9 +265,9 @@ func (s *Service) openAtOffset(ctx context.Context, c requester, r *wire.Downloa
 	}
 	switch offset := r.GetOffset(); {
 	case d.File.Key() != key:
-		err = &transfer.Refusal{Code: string(chat.NoSuchFile)}
+		err = &transfer.Rejection{Code: string(chat.NoSuchFile)}
 	case offset < 0 || offset > d.File.Size:
-		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has only %d bytes, so offset %d is out of range",
+		err = &transfer.Rejection{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has only %d bytes, so offset %d is out of range",
 			d.File.Size, offset)}
 	default:
 		_, _ = d.Seek(offset, io.SeekStart) // can't fail: the offset is not negative

@@ -80,7 +80,7 @@ type Config struct {
 	Disk disk.Disk
 
 	Uploads, Downloads int           // the maximum numbers of concurrent transfers
-	Stall              time.Duration // how long a client may pause a transfer
+	StallTimeout       time.Duration // how long a client may pause a transfer
 
 	// Applied returns the last applied log index. It is called on the server loop.
 	Applied func() uint64

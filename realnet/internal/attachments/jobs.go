@@ -28,7 +28,7 @@ func (s *Service) Start(job replica.FileJob) {
 			done.Why = publicErrorText(err)
 			s.scheduleDiskProbe(err)
 			s.logFailure(&job, done.Failure, err)
-		} else if (job.Kind == replica.KeepFile || job.Kind == replica.PullFile) && !s.hasStoredCopy.Swap(true) {
+		} else if (job.Kind == replica.StoreUpload || job.Kind == replica.PullFile) && !s.hasStoredCopy.Swap(true) {
 			s.claim()
 		}
 		if job.Bucket != "" && done.Failure == replica.FileFailed {
@@ -49,7 +49,7 @@ func (s *Service) runJob(ctx context.Context, job *replica.FileJob) (listed []re
 		}
 	}
 	switch job.Kind {
-	case replica.KeepFile:
+	case replica.StoreUpload:
 		return nil, s.keepUpload(ctx, job)
 	case replica.PullFile:
 		return nil, s.pull(ctx, job, bucket)
@@ -95,9 +95,9 @@ func classifyFailure(kind replica.FileJobKind, err error) replica.FileFailure {
 		return replica.FileMissing
 	case kind == replica.CheckFile && errors.Is(err, syscall.EIO): // may be transient, so the check is retried
 		return replica.FileFailed
-	case errors.Is(err, blob.ErrWrong), errors.Is(err, blob.ErrDamaged):
-		return replica.FileWrong
-	case blob.NoSpace(err):
+	case errors.Is(err, blob.ErrMismatch), errors.Is(err, blob.ErrCorrupt):
+		return replica.FileMismatch
+	case blob.IsNoSpace(err):
 		return replica.FileNoSpace
 	}
 	return replica.FileFailed
@@ -108,11 +108,11 @@ func classifyFailure(kind replica.FileJobKind, err error) replica.FileFailure {
 func publicErrorText(err error) string {
 	var errno syscall.Errno
 	switch {
-	case errors.Is(err, blob.ErrDamaged):
-		return blob.ErrDamaged.Error()
-	case errors.Is(err, blob.ErrAway):
-		return blob.ErrAway.Error()
-	case blob.NoSpace(err):
+	case errors.Is(err, blob.ErrCorrupt):
+		return blob.ErrCorrupt.Error()
+	case errors.Is(err, blob.ErrNotMounted):
+		return blob.ErrNotMounted.Error()
+	case blob.IsNoSpace(err):
 		return "this server's disk has no space for the file"
 	case (errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))) && errors.As(err, &errno):
 		return "the server's disk: " + errno.Error()
@@ -121,7 +121,7 @@ func publicErrorText(err error) string {
 }
 
 var jobNames = map[replica.FileJobKind]string{
-	replica.KeepFile: "keep an upload", replica.PullFile: "fetch a file", replica.CheckFile: "check a file",
+	replica.StoreUpload: "keep an upload", replica.PullFile: "fetch a file", replica.CheckFile: "check a file",
 	replica.RemoveFile:  "remove a file",
 	replica.PutInBucket: "upload a file to the bucket", replica.RemoveFromBucket: "remove a file from the bucket",
 	replica.ListBucket: "list the bucket",
@@ -132,7 +132,7 @@ var jobNames = map[replica.FileJobKind]string{
 func (s *Service) logFailure(job *replica.FileJob, failure replica.FileFailure, err error) {
 	switch {
 	case s.ctx.Err() != nil:
-	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrDamaged)):
+	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrCorrupt)):
 		if s.cfg.Logged.IsNews("bad copy "+job.Key.String(), s.host.Now()) {
 			s.host.Log().Warn("an attachment is corrupt or missing, and will be fetched again. Check the disk",
 				"file", job.Key.String(), "err", err)
@@ -151,7 +151,7 @@ func (s *Service) keepUpload(ctx context.Context, job *replica.FileJob) error {
 	if draft == nil { // the client has abandoned the upload
 		return errNoCopy
 	}
-	err := draft.Keep(ctx, job.Key)
+	err := draft.Commit(ctx, job.Key)
 	if errors.Is(err, blob.ErrDiscarded) {
 		return errNoCopy
 	}
@@ -172,7 +172,7 @@ func (s *Service) pull(ctx context.Context, job *replica.FileJob, bucket Bucket)
 	defer from.Close()
 	s.countFetching(job.Key.ID, 1)
 	defer s.countFetching(job.Key.ID, -1)
-	body := &spaceCheckingReader{service: s, from: &transfer.Paced{From: from}, remaining: job.Size}
+	body := &spaceCheckingReader{service: s, from: &transfer.BudgetedReader{From: from}, remaining: job.Size}
 	err = s.store.Put(ctx, job.Key, job.Size, body)
 	if errors.As(err, new(*transfer.SourceError)) {
 		return asNoCopy(err)

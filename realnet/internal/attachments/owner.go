@@ -109,7 +109,7 @@ func sameFile(a, b string) bool {
 // claim records this server as the owner of the folder of files. It only logs a failure, because a full disk must not
 // stop the server.
 func (s *Service) claim() {
-	if s.store.Mounted() != nil {
+	if s.store.CheckMounted() != nil {
 		return
 	}
 	if err := Claim(s.cfg.Disk, s.cfg.Dir); err != nil {
@@ -120,7 +120,7 @@ func (s *Service) claim() {
 // isCopiedDir reports whether a server has run with this data in another directory before.
 func isCopiedDir(d disk.Disk, dir string) bool {
 	last, _ := lastcontact.Read(d, dir) // without the record, assume that dir is not a copy
-	return last.Copied(dir)
+	return last.IsCopy(dir)
 }
 
 // copiedDirWarning explains why a server whose directory may be a copy deletes nothing from the bucket. The original

@@ -40,7 +40,7 @@ type Service struct {
 	FetchTimeout       socket.Timeout    // shared by the connections on which peers fetch files
 
 	mu          sync.Mutex
-	drafts      map[uint64]*blob.Draft // received uploads that await the replica, by replica.Upload.Temp
+	drafts      map[uint64]*blob.TempFile // received uploads that await the replica, by replica.Upload.Temp
 	lastDraftID uint64
 	fetching    map[chat.FileID]int // number of fetches that are receiving each file
 	sending     map[[32]byte]int    // number of peers' fetches of each copy, by SHA-256
@@ -53,12 +53,12 @@ func Open(h Host, cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("open the attachments folder: %w", err)
 	}
 	// If the disk is unmounted, scan checks the owner when it is mounted again.
-	if err := MayUseFiles(cfg.Dir); err != nil && store.Mounted() == nil {
+	if err := MayUseFiles(cfg.Dir); err != nil && store.CheckMounted() == nil {
 		return nil, err
 	}
 	s := &Service{
 		host: h, cfg: cfg, store: store, dirIsCopy: isCopiedDir(cfg.Disk, cfg.Dir), firstScanDone: make(chan struct{}),
-		drafts: map[uint64]*blob.Draft{}, fetching: map[chat.FileID]int{}, sending: map[[32]byte]int{},
+		drafts: map[uint64]*blob.TempFile{}, fetching: map[chat.FileID]int{}, sending: map[[32]byte]int{},
 		uploads:   transfer.NewSlots(cfg.Uploads, max(1, cfg.Uploads/4)),
 		downloads: transfer.NewSlots(cfg.Downloads, max(1, cfg.Downloads/8)),
 	}
@@ -79,7 +79,7 @@ func (s *Service) Close() {
 func (s *Service) Context() context.Context { return s.ctx }
 
 // HeldBack returns the number of deletions that a backup has deferred or that have failed.
-func (s *Service) HeldBack() int { return s.store.HeldBack() }
+func (s *Service) HeldBack() int { return s.store.DeferredRemovals() }
 
 // Run reports the copies on the disk to the replica. Until ctx is done, it then monitors the disk and performs the
 // deletions that a backup deferred.
@@ -98,7 +98,7 @@ func (s *Service) Run(ctx context.Context) {
 		} else if !s.checkUnmounted() {
 			s.rescan(ctx)
 			s.pollDisk(ctx)
-			for ctx.Err() == nil && s.store.RemoveHeldBack() {
+			for ctx.Err() == nil && s.store.RemoveDeferred() {
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Service) Run(ctx context.Context) {
 // yield keeps file I/O from delaying chat messages. It waits for the throttle, and then for up to maxYield while a save
 // of the store is running late.
 func (s *Service) yield(ctx context.Context) {
-	if pause := s.Throttle.Turn(s.host.Now()); pause > 0 {
+	if pause := s.Throttle.Reserve(s.host.Now()); pause > 0 {
 		worker.Sleep(ctx, pause)
 	}
 	deadline := s.host.Now() + maxYield

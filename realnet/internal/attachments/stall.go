@@ -45,11 +45,11 @@ func (s *Service) monitorFor(c requester, m *blob.Monitor) *blob.Monitor {
 // write continues in the background, but never reads body after this function has returned.
 func (s *Service) receiveUnlessStalled(
 	ctx context.Context, c requester, size int64, body io.Reader,
-) (*blob.Draft, error) {
+) (*blob.TempFile, error) {
 	r := &detachableReader{from: body}
 	defer r.detach()
-	receive := func() (*blob.Draft, error) { return s.store.Receive(ctx, size, r) }
-	return blob.Await(s.monitorFor(c, &s.store.IO), receive, (*blob.Draft).Discard)
+	receive := func() (*blob.TempFile, error) { return s.store.Receive(ctx, size, r) }
+	return blob.Await(s.monitorFor(c, &s.store.IO), receive, (*blob.TempFile).Discard)
 }
 
 // detachableReader forwards reads until detach is called. detach waits for a read that is in progress.

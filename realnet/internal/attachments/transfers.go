@@ -25,7 +25,7 @@ import (
 // slot, and its transfer.Download fetches or repairs the local copy when necessary. Waits are bounded, so that a client
 // can retry on another server.
 
-// MayUpload checks whether a file would be accepted now. Like Upload and OpenFile, it fails with a *transfer.Refusal.
+// MayUpload checks whether a file would be accepted now. Like Upload and OpenFile, it fails with a *transfer.Rejection.
 func (s *Service) MayUpload(ctx context.Context, conn Conn, who transfer.Caller, key uint64, size int64) error {
 	_, err := s.mayUpload(ctx, requester{Caller: who, conn: conn}, key, size, s.pendingUploadBytes.Load())
 	return err
@@ -105,7 +105,7 @@ func (s *Service) upload(ctx context.Context, c requester, u transfer.Upload, se
 	}
 	defer s.store.IO.Run(draft.Discard)
 	if u.Sum != nil && !bytes.Equal(u.Sum(), draft.Sum[:]) {
-		return chat.File{}, &transfer.Refusal{Code: string(chat.BadFile),
+		return chat.File{}, &transfer.Rejection{Code: string(chat.BadFile),
 			Why: "the uploaded data doesn't match the SHA-256 that the client sent"}
 	}
 	return s.awaitStored(ctx, c, &u, draft)
@@ -143,25 +143,25 @@ func (s *Service) takeSlot(
 ) (release func(), err error) {
 	ctx, stop := context.WithTimeout(ctx, timeout)
 	defer stop()
-	if release, err = slots.Take(ctx, uid); err == nil {
+	if release, err = slots.Acquire(ctx, uid); err == nil {
 		return release, nil
 	}
-	most, ofOne := slots.Most()
-	if errors.Is(err, transfer.ErrPersonBusy) {
+	most, ofOne := slots.Limits()
+	if errors.Is(err, transfer.ErrUserBusy) {
 		most = ofOne
 		what += " of one person"
 	}
-	return nil, &transfer.Refusal{Code: string(replica.Busy), Again: true,
+	return nil, &transfer.Rejection{Code: string(replica.Busy), Retryable: true,
 		Why: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}
 }
 
 // receive writes an upload's data to a draft and syncs it. others is the value that was passed to mayUpload.
 func (s *Service) receive(
 	ctx context.Context, c requester, u *transfer.Upload, others int64, sendReady func() error,
-) (*blob.Draft, error) {
-	pause := s.cfg.Stall
+) (*blob.TempFile, error) {
+	pause := s.cfg.StallTimeout
 	body := &spaceCheckingReader{service: s, remaining: u.Size, pending: &s.pendingUploadBytes,
-		from: &transfer.Paced{From: u.Body, SetDeadline: u.SetDeadline, Pace: transfer.Pace{Pause: pause}}}
+		from: &transfer.BudgetedReader{From: u.Body, SetDeadline: u.SetDeadline, Budget: transfer.TimeBudget{MaxStall: pause}}}
 	now := s.pendingUploadBytes.Add(u.Size) - u.Size
 	defer func() { s.pendingUploadBytes.Add(-body.remaining) }()
 	if now > others { // another upload has started since the check
@@ -179,19 +179,19 @@ func (s *Service) receive(
 			_ = u.SetDeadline(time.Time{}) // ctx reports a disconnected client
 		}
 		return draft, nil
-	case transfer.TooSlow(err):
-		return nil, &transfer.Refusal{Code: transfer.Stalled,
+	case transfer.IsTooSlow(err):
+		return nil, &transfer.Rejection{Code: transfer.Stalled,
 			Why: fmt.Sprintf("the upload stalled after %d of %d bytes: it may pause for %v, and must average %d KiB a second",
-				u.Size-body.remaining, u.Size, pause, transfer.SlowestRate>>10)}
-	case errors.Is(err, blob.ErrWrong):
-		return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: err.Error()}
+				u.Size-body.remaining, u.Size, pause, transfer.MinRate>>10)}
+	case errors.Is(err, blob.ErrMismatch):
+		return nil, &transfer.Rejection{Code: string(chat.BadFile), Why: err.Error()}
 	case s.ctx.Err() != nil:
 		return nil, s.Interrupted()
 	case errors.As(err, new(*transfer.SourceError)), ctx.Err() != nil:
-		if refusal, ok := errors.AsType[*transfer.Refusal](err); ok {
+		if refusal, ok := errors.AsType[*transfer.Rejection](err); ok {
 			return nil, refusal
 		}
-		return nil, &transfer.Refusal{Code: transfer.Stalled,
+		return nil, &transfer.Rejection{Code: transfer.Stalled,
 			Why: fmt.Sprintf("the upload was interrupted after %d of %d bytes", u.Size-body.remaining, u.Size)}
 	}
 	return nil, s.diskError(err)
@@ -199,7 +199,7 @@ func (s *Service) receive(
 
 // awaitStored offers a draft to the replica, and waits until the file is stored.
 func (s *Service) awaitStored(
-	ctx context.Context, c requester, u *transfer.Upload, draft *blob.Draft,
+	ctx context.Context, c requester, u *transfer.Upload, draft *blob.TempFile,
 ) (chat.File, error) {
 	s.mu.Lock()
 	s.lastDraftID++
@@ -218,7 +218,7 @@ func (s *Service) awaitStored(
 		}
 		info.Type = chat.EmojiType(info.Type)
 	}
-	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.FileName(u.Name),
+	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.SanitizeFileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
 	timeout := storeTimeout(u.Size, s.store.IO.Slowest())
 	r, err := s.ask(ctx, c, q, c.uploadTimeout(timeout))
@@ -253,7 +253,7 @@ func (s *Service) openWithQuery(ctx context.Context, c requester, q replica.Open
 		return fetch()
 	}
 	return transfer.NewDownload(*r.File, transfer.Source{
-		Store: s.store, Pause: s.cfg.Stall, Fetch: fetch, Repair: repair, Refuse: s.diskError,
+		Store: s.store, MaxStall: s.cfg.StallTimeout, Fetch: fetch, Repair: repair, ToRejection: s.diskError,
 		HasRoom: s.hasSpace, Release: release,
 		Reads: s.monitorFor(c, &s.store.Reads),
 	}), nil
@@ -278,9 +278,9 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 			deadline = s.host.Now() + timeout
 		}
 		if s.disk.unmounted.Load() && r.Code == string(replica.Unavailable) { // retrying here would not help
-			return r, s.diskError(blob.ErrAway)
+			return r, s.diskError(blob.ErrNotMounted)
 		}
-		refusal := &transfer.Refusal{Code: r.Code, Label: r.Result.Label, Why: r.Why, Again: true}
+		refusal := &transfer.Rejection{Code: r.Code, Label: r.Result.Label, Why: r.Why, Retryable: true}
 		switch replica.Code(r.Code) {
 		case replica.Busy:
 			if s.monitorFor(c, &s.store.IO).Stalled() {
@@ -292,7 +292,7 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 			refusal.Code = string(replica.Unavailable)
 			refusal.Why = cmp.Or(r.Why, s.host.ID().String()+" cannot reach a majority of the servers")
 		default:
-			refusal.Again = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
+			refusal.Retryable = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal
 		}
 		if s.host.Now() >= deadline || (s.host.Now() >= lastBusy+leaderTimeout && !c.byOperator) {
@@ -307,8 +307,8 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 // Interrupted returns the error for a transfer that ends because the server is stopping. A client that has disconnected
 // gets the same error, but never reads it.
 func (s *Service) Interrupted() error {
-	return &transfer.Refusal{Code: string(replica.Unavailable),
-		Why: s.host.ID().String() + " is stopping", Again: true}
+	return &transfer.Rejection{Code: string(replica.Unavailable),
+		Why: s.host.ID().String() + " is stopping", Retryable: true}
 }
 
 // diskError logs a disk failure during a transfer, schedules a test write, and returns the error for the client.
@@ -318,8 +318,8 @@ func (s *Service) diskError(err error) error {
 	if s.cfg.Logged.IsNews("transfer: "+publicErrorText(err), s.host.Now()) {
 		s.host.Log().Warn("cannot write or read a file", "err", err)
 	}
-	if blob.NoSpace(err) {
-		return &transfer.Refusal{Code: string(replica.NoSpace), Why: publicErrorText(err)}
+	if blob.IsNoSpace(err) {
+		return &transfer.Rejection{Code: string(replica.NoSpace), Why: publicErrorText(err)}
 	}
-	return &transfer.Refusal{Code: transfer.Disk, Why: publicErrorText(err), Again: true}
+	return &transfer.Rejection{Code: transfer.Disk, Why: publicErrorText(err), Retryable: true}
 }

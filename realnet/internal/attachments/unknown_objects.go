@@ -35,8 +35,8 @@ type bucketUse struct {
 	KeepUntilDate int64  `json:"keep_unknown_until_ms"`
 }
 
-// bucketSighting is what a server sees when it uses the bucket.
-type bucketSighting struct {
+// bucketObservation is what a server sees when it uses the bucket.
+type bucketObservation struct {
 	machine string
 	epoch   uint64 // 0 unless it has listed the bucket
 	date    int64
@@ -44,7 +44,7 @@ type bucketSighting struct {
 	hasFutureObject bool
 }
 
-func (u bucketUse) after(seen bucketSighting) bucketUse {
+func (u bucketUse) after(seen bucketObservation) bucketUse {
 	hasMoved := u.Machine != "" && u.Machine != seen.machine
 	wasRestored := seen.epoch > 1 && seen.epoch != u.Epoch
 	isKeeping := seen.date < u.KeepUntilDate
@@ -71,7 +71,7 @@ func machineID() string {
 }
 
 // recordBucketUse updates the file, and reports whether unknown objects must be kept.
-func (s *Service) recordBucketUse(seen bucketSighting) (keepsUnknown bool, err error) {
+func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, err error) {
 	s.bucketUseMu.Lock()
 	defer s.bucketUseMu.Unlock()
 	seen.machine = machineID()
@@ -101,13 +101,13 @@ func (s *Service) recordBucketUse(seen bucketSighting) (keepsUnknown bool, err e
 // noteMachine records the machine at the first upload after a start, so that a follower's clone is recognised too.
 func (s *Service) noteMachine() {
 	if !s.hasNotedMachine.Swap(true) {
-		_, _ = s.recordBucketUse(bucketSighting{}) // the next listing reports the error
+		_, _ = s.recordBucketUse(bucketObservation{}) // the next listing reports the error
 	}
 }
 
 // withoutKeptObjects removes the unknown objects from a listing of the bucket, for as long as they must be kept.
 func (s *Service) withoutKeptObjects(ctx context.Context, listed []replica.FoundFile) ([]replica.FoundFile, error) {
-	seen := bucketSighting{epoch: s.host.Epoch()}
+	seen := bucketObservation{epoch: s.host.Epoch()}
 	var known []replica.FoundFile
 	err := s.host.ReadChat(ctx, func(state *chat.State) {
 		applied := s.cfg.Applied()

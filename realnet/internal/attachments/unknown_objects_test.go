@@ -10,17 +10,17 @@ func TestUnknownObjectsAreKeptAfterARestoreOrAMove(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		before bucketUse
-		seen   bucketSighting
+		seen   bucketObservation
 		want   int64
 	}{
-		{"first listing", bucketUse{}, bucketSighting{machine: "a", epoch: 1}, 0},
-		{"same machine", usual, bucketSighting{machine: "a", epoch: 1}, 0},
-		{"another machine", usual, bucketSighting{machine: "b"}, until},
-		{"recovered in place", usual, bucketSighting{machine: "a", epoch: 7}, until},
-		{"restored", bucketUse{}, bucketSighting{machine: "a", epoch: 7}, until},
-		{"long after a restore", bucketUse{"a", 7, 500}, bucketSighting{machine: "a", epoch: 7}, 500},
-		{"identical clone", usual, bucketSighting{machine: "a", epoch: 1, hasFutureObject: true}, until},
-		{"the same object again", bucketUse{"a", 1, 2000}, bucketSighting{"a", 1, now, true}, 2000},
+		{"first listing", bucketUse{}, bucketObservation{machine: "a", epoch: 1}, 0},
+		{"same machine", usual, bucketObservation{machine: "a", epoch: 1}, 0},
+		{"another machine", usual, bucketObservation{machine: "b"}, until},
+		{"recovered in place", usual, bucketObservation{machine: "a", epoch: 7}, until},
+		{"restored", bucketUse{}, bucketObservation{machine: "a", epoch: 7}, until},
+		{"long after a restore", bucketUse{"a", 7, 500}, bucketObservation{machine: "a", epoch: 7}, 500},
+		{"identical clone", usual, bucketObservation{machine: "a", epoch: 1, hasFutureObject: true}, until},
+		{"the same object again", bucketUse{"a", 1, 2000}, bucketObservation{"a", 1, now, true}, 2000},
 	} {
 		c.seen.date = now
 		if got := c.before.after(c.seen).KeepUntilDate; got != c.want {

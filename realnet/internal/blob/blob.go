@@ -29,11 +29,11 @@ import (
 )
 
 var (
-	// ErrDamaged means that a stored copy differs from the original file, or that the disk can't read it.
-	ErrDamaged = errors.New("the copy is corrupt")
-	// ErrWrong means that the data received for a file has the wrong size or hash.
-	ErrWrong = errors.New("the data doesn't match the file")
-	// ErrDiscarded means that Keep was called on a draft that has already been discarded.
+	// ErrCorrupt means that a stored copy differs from the original file, or that the disk can't read it.
+	ErrCorrupt = errors.New("the copy is corrupt")
+	// ErrMismatch means that the data received for a file has the wrong size or hash.
+	ErrMismatch = errors.New("the data doesn't match the file")
+	// ErrDiscarded means that Commit was called on a draft that has already been discarded.
 	ErrDiscarded = errors.New("the draft was discarded before")
 )
 
@@ -72,7 +72,7 @@ type Store struct {
 	pendingRemovals map[chat.FileKey]struct{}
 	// pendingRemovalCount is len(pendingRemovals). It can be read without mu, which is held during disk I/O.
 	pendingRemovalCount atomic.Int64
-	retrying            atomic.Int64 // number of RemoveHeldBack calls in progress
+	retrying            atomic.Int64 // number of RemoveDeferred calls in progress
 }
 
 // Open returns a Store for dir without changing anything there. The directory is created when the first copy is stored,
@@ -97,7 +97,7 @@ func shardName(id uint64) string { return fmt.Sprintf("%02x", id%shards) }
 
 // makeDir creates a directory in the store, including missing parents, and syncs their directory entries.
 func (s *Store) makeDir(dir string) error {
-	if err := s.Mounted(); err != nil {
+	if err := s.CheckMounted(); err != nil {
 		return err
 	}
 	if _, ok := s.durableDirs.Load(dir); ok && s.exists(dir) {
@@ -108,7 +108,7 @@ func (s *Store) makeDir(dir string) error {
 			return err
 		}
 	} else if !s.exists(dir) { // an operator has removed the symbolic link to the other disk
-		s.Unmark()
+		s.UnmarkSeparateDisk()
 	}
 	if err := s.timed(func() error { return s.disk.Mkdir(dir) }); err == nil {
 		datadir.InheritOwner(dir)
@@ -153,7 +153,7 @@ func (s *Store) list(ctx context.Context, withSync bool) (all []Copy, failed err
 	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	if err := s.Mounted(); err != nil {
+	if err := s.CheckMounted(); err != nil {
 		return nil, err
 	}
 	for shard := range uint64(shards) {
@@ -195,7 +195,7 @@ func (s *Store) listShard(dir string, shard uint64) (found []Copy, err error) {
 	return found, err
 }
 
-// NoSpace reports whether err indicates a full disk or an exceeded disk quota.
-func NoSpace(err error) bool {
+// IsNoSpace reports whether err indicates a full disk or an exceeded disk quota.
+func IsNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

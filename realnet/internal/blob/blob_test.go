@@ -94,9 +94,9 @@ func TestWrongBytesLeaveNothing(t *testing.T) {
 		from io.Reader
 		want error
 	}{
-		"short":   {bytes.NewReader(data[:999]), ErrWrong},
-		"long":    {bytes.NewReader(append(slices.Clone(data), 0)), ErrWrong},
-		"changed": {bytes.NewReader(make([]byte, 1000)), ErrWrong},
+		"short":   {bytes.NewReader(data[:999]), ErrMismatch},
+		"long":    {bytes.NewReader(append(slices.Clone(data), 0)), ErrMismatch},
+		"changed": {bytes.NewReader(make([]byte, 1000)), ErrMismatch},
 		"cut": {io.MultiReader(bytes.NewReader(data[:10]), iotest.ErrReader(io.ErrUnexpectedEOF)),
 			io.ErrUnexpectedEOF},
 	} {
@@ -122,17 +122,17 @@ func TestDamagedCopyGivesNoWrongByte(t *testing.T) {
 	if err := os.WriteFile(s.Path(key), bad, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := io.ReadAll(r); !errors.Is(err, ErrDamaged) || !bytes.HasPrefix(data, got) {
+	if got, err := io.ReadAll(r); !errors.Is(err, ErrCorrupt) || !bytes.HasPrefix(data, got) {
 		t.Fatalf("read %d bytes, then %v", len(got), err)
 	}
-	if n, err := r.ReadAt(make([]byte, size), 0); !errors.Is(err, ErrDamaged) || n > blockSize {
+	if n, err := r.ReadAt(make([]byte, size), 0); !errors.Is(err, ErrCorrupt) || n > blockSize {
 		t.Fatalf("read %d bytes at once, then %v", n, err)
 	}
-	if _, err := openStore(t, dir).Open(key, size); !errors.Is(err, ErrDamaged) {
+	if _, err := openStore(t, dir).Open(key, size); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("the next process opens it with %v", err)
 	}
 	for range 2 {
-		if err := s.Check(t.Context(), key, size); !errors.Is(err, ErrDamaged) {
+		if err := s.Check(t.Context(), key, size); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("Check gives %v", err)
 		}
 	}
@@ -162,18 +162,18 @@ func TestRemovalWaitsForHolds(t *testing.T) {
 	checked, _ := put(t, s, 3, 10)
 	first, err := openStore(t, dir).Hold()
 	second, failed := openStore(t, dir).Hold()
-	if err := errors.Join(err, failed, s.KeepPreview(goes, "small", []byte("x")), s.Remove(goes), s.Remove(returns),
+	if err := errors.Join(err, failed, s.PutPreview(goes, "small", []byte("x")), s.Remove(goes), s.Remove(returns),
 		s.Remove(checked), s.Check(t.Context(), checked, 10)); err != nil {
 		t.Fatal(err)
 	}
 	put(t, s, 2, 10)
 	first()
-	s.RemoveHeldBack()
+	s.RemoveDeferred()
 	wantList(t, s, Copy{goes, 10, false}, Copy{returns, 10, false}, Copy{checked, 10, false})
 	second()
-	for s.RemoveHeldBack() {
+	for s.RemoveDeferred() {
 	}
-	if err := s.KeepPreview(goes, "small", []byte("x")); err == nil ||
+	if err := s.PutPreview(goes, "small", []byte("x")); err == nil ||
 		!slices.Equal(filesIn(dir), []string{returns.String(), checked.String()}) {
 		t.Fatalf("a late preview: %v; left are %v", err, filesIn(dir))
 	}
@@ -183,7 +183,7 @@ func TestRemovalWaitsForHolds(t *testing.T) {
 func TestDamagedPreviewIsMissing(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	key, _ := put(t, s, 1, 10)
-	err := s.KeepPreview(key, "small", []byte("picture"))
+	err := s.PutPreview(key, "small", []byte("picture"))
 	if got, failed := s.Preview(key, "small"); errors.Join(err, failed) != nil || string(got) != "picture" {
 		t.Fatalf("got %q, %v, %v", got, err, failed)
 	}
@@ -200,7 +200,7 @@ func TestRecoverRemovesOldDrafts(t *testing.T) {
 	dir := t.TempDir()
 	key, data := someFile(1, 10)
 	s := openStore(t, dir)
-	var last *Draft
+	var last *TempFile
 	for _, s := range []*Store{openStore(t, dir), s} {
 		d, err := s.Receive(t.Context(), 10, bytes.NewReader(data))
 		if err != nil {
@@ -212,7 +212,7 @@ func TestRecoverRemovesOldDrafts(t *testing.T) {
 	if found, err := s.Recover(t.Context()); err != nil || found != nil || len(filesIn(dir)) != 1 {
 		t.Fatalf("found %v, %v; left are %v", found, err, filesIn(dir))
 	}
-	if err := last.Keep(t.Context(), key); err != nil {
+	if err := last.Commit(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -244,7 +244,7 @@ func TestPreviewsGoWithVanishedCopy(t *testing.T) {
 		gone, _ := put(t, s, 1, 10)
 		stays, _ := put(t, s, 1+shards, 10)
 		if err := errors.Join(
-			s.KeepPreview(gone, "small", nil), s.KeepPreview(stays, "small", nil), os.Remove(s.Path(gone)),
+			s.PutPreview(gone, "small", nil), s.PutPreview(stays, "small", nil), os.Remove(s.Path(gone)),
 		); err != nil {
 			t.Fatal(err)
 		}
@@ -265,13 +265,13 @@ func TestFailedRemovalIsTriedAgain(t *testing.T) {
 		if err := os.MkdirAll(inside, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if s.Remove(key) == nil || s.RemoveHeldBack() || s.HeldBack() != 1 {
+		if s.Remove(key) == nil || s.RemoveDeferred() || s.DeferredRemovals() != 1 {
 			t.Errorf("%s counts as removed", stuck)
 		}
 		if err := os.Remove(inside); err != nil {
 			t.Fatal(err)
 		}
-		if !s.RemoveHeldBack() || s.exists(stuck) || s.HeldBack() != 0 {
+		if !s.RemoveDeferred() || s.exists(stuck) || s.DeferredRemovals() != 0 {
 			t.Errorf("%s is not tried again", stuck)
 		}
 	}

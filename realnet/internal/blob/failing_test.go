@@ -43,7 +43,7 @@ func newFailingStore(t *testing.T) *failingStore {
 // heal ends the failures, and does what a server does once a second.
 func (s *failingStore) heal() {
 	s.failing = nil
-	for s.RemoveHeldBack() {
+	for s.RemoveDeferred() {
 	}
 }
 
@@ -62,8 +62,8 @@ func TestFailedPutLeavesNothing(t *testing.T) {
 			}
 		}
 		s.heal()
-		if left := filesIn(s.dir); left != nil || s.HeldBack() != 0 {
-			t.Errorf("%q failed: %q are left, and %d removals", failing, left, s.HeldBack())
+		if left := filesIn(s.dir); left != nil || s.DeferredRemovals() != 0 {
+			t.Errorf("%q failed: %q are left, and %d removals", failing, left, s.DeferredRemovals())
 		}
 	}
 }
@@ -93,11 +93,11 @@ func TestFailedKeepCanBeRetried(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.failing = failing
-		if draft.Keep(t.Context(), key) == nil {
+		if draft.Commit(t.Context(), key) == nil {
 			t.Fatalf("%q fail, and Keep succeeds", failing)
 		}
 		s.failing = nil
-		if err := draft.Keep(t.Context(), key); err != nil {
+		if err := draft.Commit(t.Context(), key); err != nil {
 			t.Errorf("%q failed, and the next Keep returns %v", failing, err)
 		}
 		draft.Discard()
@@ -105,7 +105,7 @@ func TestFailedKeepCanBeRetried(t *testing.T) {
 		if err := s.Verify(t.Context(), key, 10); err != nil {
 			t.Errorf("%q failed: the copy is bad: %v", failing, err)
 		}
-		if err := draft.Keep(t.Context(), key); !errors.Is(err, ErrDiscarded) {
+		if err := draft.Commit(t.Context(), key); !errors.Is(err, ErrDiscarded) {
 			t.Errorf("Keep returns %v after Discard", err)
 		}
 	}
@@ -117,11 +117,11 @@ func TestDelayedRemovalIsSynced(t *testing.T) {
 		s := newFailingStore(t)
 		key, data := put(t, s.Store, 1, 10)
 		s.failing = []platter.Kind{failing}
-		if s.Remove(key) == nil || s.HeldBack() != 1 {
+		if s.Remove(key) == nil || s.DeferredRemovals() != 1 {
 			t.Errorf("%q fails, and the removal counts as done", failing)
 		}
 		s.heal()
-		if s.mirror.Keeps("files/01/"+key.String(), data) || s.HeldBack() != 0 {
+		if s.mirror.IsDurable("files/01/"+key.String(), data) || s.DeferredRemovals() != 0 {
 			t.Errorf("%q failed, and a power cut could bring the file back", failing)
 		}
 	}
@@ -173,14 +173,14 @@ func TestFailedCleanupIsRetried(t *testing.T) {
 		} else if _, err := s.Recover(t.Context()); err != nil {
 			t.Errorf("%s: the copies are readable, but Recover returns %v", c.name, err)
 		}
-		s.RemoveHeldBack() // fails again
-		if s.HeldBack() == 0 {
+		s.RemoveDeferred() // fails again
+		if s.DeferredRemovals() == 0 {
 			t.Errorf("%s: the removal counts as done", c.name)
 		}
 		s.heal()
 		left := filesIn(s.dir)
-		if !slices.Equal(left, []string{stays.String(), stays.String() + ".small"}) || s.HeldBack() != 0 {
-			t.Errorf("%s: %d files and %d removals are left", c.name, len(left), s.HeldBack())
+		if !slices.Equal(left, []string{stays.String(), stays.String() + ".small"}) || s.DeferredRemovals() != 0 {
+			t.Errorf("%s: %d files and %d removals are left", c.name, len(left), s.DeferredRemovals())
 		}
 	}
 }

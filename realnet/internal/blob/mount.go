@@ -15,15 +15,15 @@ import (
 
 const mountMarkerName = "mounted"
 
-// ErrAway means that the disk that holds the store's directory is not mounted.
-var ErrAway = errors.New("the disk for files is not mounted")
+// ErrNotMounted means that the disk that holds the store's directory is not mounted.
+var ErrNotMounted = errors.New("the disk for files is not mounted")
 
 // NotePath returns the path of the note file, which records that the store is on another disk. An operator deletes the
 // file to continue with an empty disk.
 func (s *Store) NotePath() string { return s.dir + "-disk" }
 
-// Mounted returns ErrAway if the store's directory is a dangling symbolic link or its required marker file is missing.
-func (s *Store) Mounted() error {
+// CheckMounted returns ErrNotMounted if the store's directory is a dangling symbolic link or its required marker file is missing.
+func (s *Store) CheckMounted() error {
 	defer s.BeginRead()()
 	// Neither a symbolic link nor a mount point exists.
 	if _, err := s.disk.Lstat(s.dir); errors.Is(err, fs.ErrNotExist) {
@@ -34,13 +34,13 @@ func (s *Store) Mounted() error {
 		_, err = s.disk.Stat(filepath.Join(s.dir, mountMarkerName))
 	}
 	if err != nil {
-		return fmt.Errorf("%w (%v)", ErrAway, err) // not wrapped, or fs.ErrNotExist would suggest a missing copy
+		return fmt.Errorf("%w (%v)", ErrNotMounted, err) // not wrapped, or fs.ErrNotExist would suggest a missing copy
 	}
 	return nil
 }
 
-// Mark records that the directory is on another disk. It makes the marker file durable before it writes the note file.
-func (s *Store) Mark() error {
+// MarkSeparateDisk records that the directory is on another disk. It makes the marker file durable before it writes the note file.
+func (s *Store) MarkSeparateDisk() error {
 	if s.exists(s.NotePath()) {
 		return nil
 	}
@@ -51,8 +51,8 @@ func (s *Store) Mark() error {
 		[]byte("The files are on another disk. The server uses it only while files/"+mountMarkerName+" exists.\n"))
 }
 
-// Unmark reverses Mark, for a directory that is no longer on another disk.
-func (s *Store) Unmark() {
+// UnmarkSeparateDisk reverses MarkSeparateDisk, for a directory that is no longer on another disk.
+func (s *Store) UnmarkSeparateDisk() {
 	if s.exists(s.NotePath()) && s.disk.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
 		_ = s.disk.Remove(filepath.Join(s.dir, mountMarkerName)) // a leftover marker is ignored without the note file
 	}

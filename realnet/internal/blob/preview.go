@@ -23,7 +23,7 @@ func (s *Store) previewPath(key chat.FileKey, kind string) string {
 	return filepath.Join(s.previewDir(uint64(key.ID)), key.String()+"."+kind)
 }
 
-// Preview returns the data that KeepPreview stored. It returns fs.ErrNotExist if the preview is missing or corrupt.
+// Preview returns the data that PutPreview stored. It returns fs.ErrNotExist if the preview is missing or corrupt.
 func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	defer s.BeginRead()()
 	all, err := disk.ReadFile(s.disk, s.previewPath(key, kind))
@@ -37,9 +37,9 @@ func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	return data, nil
 }
 
-// KeepPreview stores a preview, which lasts until the file is removed. kind becomes part of the path, so it must
+// PutPreview stores a preview, which lasts until the file is removed. kind becomes part of the path, so it must
 // contain only letters and digits and must never come from a client.
-func (s *Store) KeepPreview(key chat.FileKey, kind string, data []byte) error {
+func (s *Store) PutPreview(key chat.FileKey, kind string, data []byte) error {
 	path := s.previewPath(key, kind)
 	if err := s.makeDir(filepath.Dir(path)); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (s *Store) removePreviews(key chat.FileKey) error {
 }
 
 // removeStrayPreviews removes a file's previews if the store has no copy of the file. The replica requests the removal
-// only of copies that it knows about, so such previews would otherwise outlive their file. RemoveHeldBack retries after
+// only of copies that it knows about, so such previews would otherwise outlive their file. RemoveDeferred retries after
 // a failure.
 func (s *Store) removeStrayPreviews(key chat.FileKey) {
 	defer s.IO.Begin()()

@@ -24,7 +24,7 @@ const blockSize = 64 << 10
 
 var blockHashSeed = maphash.MakeSeed()
 
-// Reader reads a stored copy and returns ErrDamaged for any part that differs from the original file. ReadAt may be
+// Reader reads a stored copy and returns ErrCorrupt for any part that differs from the original file. ReadAt may be
 // called concurrently.
 type Reader struct {
 	*io.SectionReader
@@ -32,7 +32,7 @@ type Reader struct {
 }
 
 // Open opens the copy of a file. It first hashes the whole copy, unless the block checksums are cached from a recent
-// write or read. It returns fs.ErrNotExist if the copy is missing and ErrDamaged if it is corrupt.
+// write or read. It returns fs.ErrNotExist if the copy is missing and ErrCorrupt if it is corrupt.
 func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 	f, err := s.openFile(s.Path(key))
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		err = checkSize(f, size)
 	}
 	if err == nil && int64(len(blocks)) != (size+blockSize-1)/blockSize {
-		err = fmt.Errorf("%s: %w: its size is not %d bytes", f.Name(), ErrDamaged, size)
+		err = fmt.Errorf("%s: %w: its size is not %d bytes", f.Name(), ErrCorrupt, size)
 	}
 	if err != nil {
 		_ = f.Close()
@@ -80,15 +80,15 @@ func (r *Reader) Close() error { return r.file.Close() }
 func checkSize(f namedFile, size int64) error {
 	info, err := f.Stat()
 	if err == nil && info.Size() != size {
-		return fmt.Errorf("%s: %w: it has %d bytes, not %d", f.Name(), ErrDamaged, info.Size(), size)
+		return fmt.Errorf("%s: %w: it has %d bytes, not %d", f.Name(), ErrCorrupt, info.Size(), size)
 	}
 	return wrapCorruption(err)
 }
 
-// wrapCorruption wraps err in ErrDamaged if it is an error with which a disk or file system reports data loss.
+// wrapCorruption wraps err in ErrCorrupt if it is an error with which a disk or file system reports data loss.
 func wrapCorruption(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return err
 }
@@ -149,13 +149,13 @@ func (c *verifyingReader) readPart(b []byte, at int64) (int, error) {
 func (c *verifyingReader) readBlocks(b []byte, at int64) error {
 	defer c.store.BeginRead()()
 	if _, err := c.file.ReadAt(b, at); err == io.EOF {
-		return fmt.Errorf("%s: %w: it was truncated", c.file.Name(), ErrDamaged)
+		return fmt.Errorf("%s: %w: it was truncated", c.file.Name(), ErrCorrupt)
 	} else if err != nil {
 		return wrapCorruption(err)
 	}
 	for ; len(b) > 0; b, at = b[min(len(b), blockSize):], at+blockSize {
 		if maphash.Bytes(blockHashSeed, b[:min(len(b), blockSize)]) != c.blockSums[at/blockSize] {
-			return fmt.Errorf("%s: %w: the block at byte %d has changed", c.file.Name(), ErrDamaged, at)
+			return fmt.Errorf("%s: %w: the block at byte %d has changed", c.file.Name(), ErrCorrupt, at)
 		}
 	}
 	return nil
@@ -169,13 +169,13 @@ func (s *Store) hashCopy(ctx context.Context, f namedFile, key chat.FileKey, siz
 	}
 	r := timedReader{s, io.NewSectionReader(f, 0, size+1)} // one extra byte, because hashStream must read until EOF
 	sum, blocks, err := hashStream(ctx, size, r, yield, func([]byte) error { return nil })
-	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
-		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
+	if errors.Is(err, ErrMismatch) || (err == nil && sum != key.Sum) {
+		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrCorrupt)
 	}
 	return blocks, wrapCorruption(err)
 }
 
-// Verify rehashes a copy without changing anything. It returns fs.ErrNotExist if the copy is missing and ErrDamaged if
+// Verify rehashes a copy without changing anything. It returns fs.ErrNotExist if the copy is missing and ErrCorrupt if
 // it is corrupt.
 func (s *Store) Verify(ctx context.Context, key chat.FileKey, size int64) error {
 	return s.verify(ctx, s.Path(key), key, size)
@@ -209,7 +209,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	if err == nil {
 		s.removeQuarantined(path)
 	}
-	if !errors.Is(err, ErrDamaged) {
+	if !errors.Is(err, ErrCorrupt) {
 		return err
 	}
 	s.mu.Lock()
@@ -228,7 +228,7 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	return err
 }
 
-// removeQuarantined removes a corrupt copy that Keep has failed to remove, as long as the good one is still at path.
+// removeQuarantined removes a corrupt copy that Commit has failed to remove, as long as the good one is still at path.
 func (s *Store) removeQuarantined(path string) {
 	if !s.exists(path + damagedSuffix) {
 		return
@@ -237,7 +237,7 @@ func (s *Store) removeQuarantined(path string) {
 	removed := s.exists(path) && s.timed(func() error { return s.disk.Remove(path + damagedSuffix) }) == nil
 	s.mu.Unlock()
 	if removed {
-		_ = s.syncRemovals(filepath.Dir(path)) // RemoveHeldBack retries
+		_ = s.syncRemovals(filepath.Dir(path)) // RemoveDeferred retries
 	}
 }
 

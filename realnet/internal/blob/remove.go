@@ -25,7 +25,7 @@ func (s *Store) Hold() (release func(), err error) {
 }
 
 // Remove removes a file's copy, whether intact or quarantined, and its previews. A missing copy is not an error. During
-// a Hold, the removal is deferred to RemoveHeldBack. Deferred removals are not persisted, so the copy stays if the
+// a Hold, the removal is deferred to RemoveDeferred. Deferred removals are not persisted, so the copy stays if the
 // process exits first.
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
@@ -56,8 +56,8 @@ func (s *Store) syncRemovals(dir string) error {
 	return err
 }
 
-// HeldBack returns the number of removals that have failed or that a Hold has deferred.
-func (s *Store) HeldBack() int {
+// DeferredRemovals returns the number of removals that have failed or that a Hold has deferred.
+func (s *Store) DeferredRemovals() int {
 	n := int(s.pendingRemovalCount.Load())
 	for range s.undeletedDrafts.Range {
 		n++
@@ -78,10 +78,10 @@ func (s *Store) cancelRemoval(key chat.FileKey) {
 	s.pendingRemovalCount.Store(int64(len(s.pendingRemovals)))
 }
 
-// RemoveHeldBack attempts one deferred or failed removal, and reports whether it succeeded. It also retries failed
+// RemoveDeferred attempts one deferred or failed removal, and reports whether it succeeded. It also retries failed
 // removals of temporary files and orphaned previews, and failed directory syncs.
-func (s *Store) RemoveHeldBack() bool {
-	if s.HeldBack() == 0 {
+func (s *Store) RemoveDeferred() bool {
+	if s.DeferredRemovals() == 0 {
 		return false
 	}
 	s.retrying.Add(1)

@@ -22,7 +22,7 @@ import (
 // which keeps the final sync short and stops database syncs from queueing behind a whole file.
 const writebackChunk = 1 << 20
 
-// Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrWrong and
+// Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrMismatch and
 // leaves nothing on disk.
 func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Reader) error {
 	d, err := s.Receive(ctx, size, r)
@@ -30,12 +30,12 @@ func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Read
 		return err
 	}
 	defer d.Discard()
-	return d.Keep(ctx, key)
+	return d.Commit(ctx, key)
 }
 
-// Draft is a synced temporary file that has not yet become the copy of a file. Its creator must call Discard, even
-// after Keep.
-type Draft struct {
+// TempFile is a synced temporary file that has not yet become the copy of a file. Its creator must call Discard, even
+// after Commit.
+type TempFile struct {
 	Sum [sha256.Size]byte
 
 	store  *Store
@@ -48,9 +48,9 @@ type Draft struct {
 	discarded bool
 }
 
-// Receive writes the data from r to a new Draft and syncs it. It returns ErrWrong unless r contains exactly size bytes.
+// Receive writes the data from r to a new TempFile and syncs it. It returns ErrMismatch unless r contains exactly size bytes.
 // Errors from r are returned unwrapped.
-func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, error) {
+func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*TempFile, error) {
 	d, err := s.newDraft()
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, e
 	return d, nil
 }
 
-func (s *Store) newDraft() (*Draft, error) {
+func (s *Store) newDraft() (*TempFile, error) {
 	dir := filepath.Join(s.dir, tempName)
 	if err := s.makeDir(dir); err != nil {
 		return nil, err
@@ -89,15 +89,15 @@ func (s *Store) newDraft() (*Draft, error) {
 		return nil, err
 	}
 	datadir.InheritOwner(path)
-	return &Draft{store: s, file: f, path: path}, nil
+	return &TempFile{store: s, file: f, path: path}, nil
 }
 
 // ReadAt reads the draft's data. It is valid until Discard is called.
-func (d *Draft) ReadAt(b []byte, at int64) (int, error) { return d.file.ReadAt(b, at) }
+func (d *TempFile) ReadAt(b []byte, at int64) (int, error) { return d.file.ReadAt(b, at) }
 
-// Keep durably renames the draft to become the copy of the file with the given key. It can be retried until Discard is
+// Commit durably renames the draft to become the copy of the file with the given key. It can be retried until Discard is
 // called.
-func (d *Draft) Keep(ctx context.Context, key chat.FileKey) error {
+func (d *TempFile) Commit(ctx context.Context, key chat.FileKey) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s := d.store
@@ -108,7 +108,7 @@ func (d *Draft) Keep(ctx context.Context, key chat.FileKey) error {
 	case d.path == "": // an earlier call has used up the name, but the open file still has the data
 		return s.Put(ctx, key, d.size, io.NewSectionReader(d.file, 0, d.size))
 	case d.Sum != key.Sum:
-		return fmt.Errorf("%w: their SHA-256 is %x", ErrWrong, d.Sum)
+		return fmt.Errorf("%w: their SHA-256 is %x", ErrMismatch, d.Sum)
 	}
 	if err := s.makeDir(filepath.Dir(path)); err != nil {
 		return err
@@ -133,13 +133,13 @@ func (d *Draft) Keep(ctx context.Context, key chat.FileKey) error {
 	err = s.syncDir(filepath.Dir(path))
 	// The caller won't learn that this copy exists, so it would never request its removal.
 	if err != nil && isNew {
-		_ = s.Remove(key) // RemoveHeldBack retries after a failure
+		_ = s.Remove(key) // RemoveDeferred retries after a failure
 	}
 	return err
 }
 
 // Discard removes the draft, unless it was kept.
-func (d *Draft) Discard() {
+func (d *TempFile) Discard() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	defer d.store.IO.Begin()()
@@ -173,7 +173,7 @@ func hashStream(ctx context.Context, size int64, r io.Reader, yield func(context
 		}
 		b := buffer[:min(size-done, int64(len(buffer)))]
 		if n, err := readFull(r, b); err == io.EOF {
-			return sum, nil, fmt.Errorf("%w: they end after %d of %d", ErrWrong, done+int64(n), size)
+			return sum, nil, fmt.Errorf("%w: they end after %d of %d", ErrMismatch, done+int64(n), size)
 		} else if err != nil {
 			return sum, nil, err
 		}
@@ -187,7 +187,7 @@ func hashStream(ctx context.Context, size int64, r io.Reader, yield func(context
 		done += int64(len(b))
 	}
 	if _, err := readFull(r, buffer[:1]); err == nil {
-		return sum, nil, fmt.Errorf("%w: there are more than %d", ErrWrong, size)
+		return sum, nil, fmt.Errorf("%w: there are more than %d", ErrMismatch, size)
 	} else if !errors.Is(err, io.EOF) {
 		return sum, nil, err
 	}

@@ -39,13 +39,13 @@ type Cluster struct {
 	Log  *slog.Logger
 	Warn func(topic, text string) // sets a topic's warning; an empty text clears it
 
-	// Decide proposes an operator command, and returns once this server has applied it.
-	Decide func(context.Context, chat.Command) (chat.Code, error)
+	// Propose proposes an operator command, and returns once this server has applied it.
+	Propose func(context.Context, chat.Command) (chat.Code, error)
 	// CatchUp waits until this server has applied every entry that was acknowledged before the call, or ctx is
 	// cancelled.
 	CatchUp func(context.Context)
-	// Look returns the current state of the cluster. It returns false only if the server is stopping.
-	Look func(context.Context) (Situation, bool)
+	// View returns the current state of the cluster. It returns false only if the server is stopping.
+	View func(context.Context) (ClusterView, bool)
 
 	domain atomic.Pointer[domainVersion]
 	// pendingRequest is the domain change that was requested on the command line and that the cluster hasn't committed
@@ -56,8 +56,8 @@ type Cluster struct {
 	oldNameUses    sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
 
-// Situation is one server's view of the cluster at a point in time.
-type Situation struct {
+// ClusterView is one server's view of the cluster at a point in time.
+type ClusterView struct {
 	Time    int64 // cluster time
 	Members []Member
 }

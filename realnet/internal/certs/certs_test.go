@@ -142,7 +142,7 @@ func TestOneServerWarnsForAll(t *testing.T) {
 	for firstIsUp, want := range map[bool]string{
 		true: "records of chat", false: "cluster certificate of chat, cluster records of chat, records of chat",
 	} {
-		warnings := NewKeeper(&Cluster{Self: 2}, d).warnings(d,
+		warnings := NewRenewer(&Cluster{Self: 2}, d).warnings(d,
 			[]Member{{ID: 1, Up: firstIsUp}, {ID: 2, Up: true}}, dns)
 		maps.DeleteFunc(warnings, func(_, text string) bool { return text == "" })
 		if got := strings.Join(slices.Sorted(maps.Keys(warnings)), ", "); got != want {
@@ -159,12 +159,12 @@ func TestRestoredClusterOrdersNothingUntilConfirmed(t *testing.T) {
 	}{{0, 5, true}, {9, 5, false}, {9, 9, false}, {9, 10, true}} {
 		d := &chat.Domain{Name: "chat", Since: c.since}
 		began := false
-		k := NewKeeper(&Cluster{Self: 1, Fork: c.fork, Decide: func(context.Context, chat.Command) (chat.Code, error) {
+		k := NewRenewer(&Cluster{Self: 1, Fork: c.fork, Propose: func(context.Context, chat.Command) (chat.Code, error) {
 			began = true
 			return chat.OrderNotDue, nil
 		}}, d)
 		k.dns.Store(&dnsCheckResult{wasListening: true})
-		k.orderNext(t.Context(), d, Situation{})
+		k.orderNext(t.Context(), d, ClusterView{})
 		warning := k.warnings(d, nil, &dnsCheckResult{})["cluster restore of chat"]
 		if began != c.orders || strings.Contains(warning, "parleyd confirm-restore") == c.orders {
 			t.Errorf("%+v: began an order: %t, warns %q", c, began, warning)

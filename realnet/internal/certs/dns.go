@@ -55,9 +55,9 @@ func recordAdvice(r *wire.DNSRecord) string {
 	return record + " doesn't point to this server: correct it, or forward port 443 to this server. " + proxyAdvice
 }
 
-// Record returns the DNS record that points name to a server whose peer address is address. If that isn't a usable IP
+// DNSRecord returns the DNS record that points name to a server whose peer address is address. If that isn't a usable IP
 // address, the record's value is a placeholder text.
-func Record(name string, server uint64, address string) *wire.DNSRecord {
+func DNSRecord(name string, server uint64, address string) *wire.DNSRecord {
 	host, _, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
 		return newRecord(name, server, ip.WithZone(""), "")
@@ -123,7 +123,7 @@ func (e dnsObservations) classifyRecords() (records []*wire.DNSRecord) {
 // expectedRecord returns the record that name needs in order to point to this server. It prefers an address that a
 // probe has confirmed to the advertised one.
 func (e dnsObservations) expectedRecord(name string) *wire.DNSRecord {
-	r := Record(name, e.self.ID, e.self.Address)
+	r := DNSRecord(name, e.self.ID, e.self.Address)
 	for _, ip := range slices.Concat(e.lookups[e.sharedName].ips, e.lookups[e.ownName].ips) {
 		if e.probeStates[ip] == recordOK {
 			r = newRecord(name, e.self.ID, ip, "")
@@ -146,10 +146,10 @@ const (
 	probeTimeout       = 2 * time.Second
 )
 
-func (k *Keeper) watchDNS(ctx context.Context) {
+func (k *Renewer) watchDNS(ctx context.Context) {
 	var next time.Time
 	var members int
-	k.poll(ctx, func(d *chat.Domain, now Situation) {
+	k.poll(ctx, func(d *chat.Domain, now ClusterView) {
 		if last := k.dns.Load(); last != nil && last.wasListening == k.listening.Load() && members == len(now.Members) &&
 			time.Now().Before(next) {
 			return
@@ -167,7 +167,7 @@ func (k *Keeper) watchDNS(ctx context.Context) {
 	})
 }
 
-func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member) *dnsCheckResult {
+func (k *Renewer) checkDNS(ctx context.Context, d *chat.Domain, members []Member) *dnsCheckResult {
 	e := dnsObservations{self: Member{ID: k.cluster.Self}, sharedName: k.sharedName, ownName: k.ownName}
 	names := k.names()
 	for _, m := range members {
@@ -184,7 +184,7 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 			f.addresses[name] = fmt.Sprint(ips)
 		}
 	}
-	proven := strings.Fields(strings.Trim(d.Certificate(k.ownName).Proven, "[]"))
+	proven := strings.Fields(strings.Trim(d.Certificate(k.ownName).ValidatedAddresses, "[]"))
 	e.probeStates = inParallel(slices.Concat(e.lookups[k.sharedName].ips, e.lookups[k.ownName].ips), func(ip netip.Addr) string {
 		switch {
 		case !f.wasListening:
@@ -246,7 +246,7 @@ func lookUp(ctx context.Context, name string) lookupResult {
 
 // probe reports whether port 443 at ip reaches this server. It starts a TLS handshake with a random server name and
 // checks whether this server's listener has seen that name.
-func (k *Keeper) probe(ctx context.Context, ip netip.Addr) bool {
+func (k *Renewer) probe(ctx context.Context, ip netip.Addr) bool {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	name := strings.ToLower(rand.Text()) + ".invalid"

@@ -19,8 +19,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Keeper manages one server's certificates for a domain. A change of the domain's name requires a new Keeper.
-type Keeper struct {
+// Renewer manages one server's certificates for a domain. A change of the domain's name requires a new Renewer.
+type Renewer struct {
 	cluster             *Cluster
 	sharedName, ownName string // the cluster-wide name and this server's own name
 
@@ -42,21 +42,21 @@ type parsedCert struct {
 	cert  *tls.Certificate
 }
 
-// NewKeeper returns a Keeper for the current name of d.
-func NewKeeper(c *Cluster, d *chat.Domain) *Keeper {
-	return &Keeper{cluster: c, sharedName: d.Name, ownName: d.ServerName(c.Self), catchUpSlot: make(chan struct{}, 1)}
+// NewRenewer returns a Renewer for the current name of d.
+func NewRenewer(c *Cluster, d *chat.Domain) *Renewer {
+	return &Renewer{cluster: c, sharedName: d.Name, ownName: d.ServerName(c.Self), catchUpSlot: make(chan struct{}, 1)}
 }
 
-// Listens records that the server is listening on its HTTPS port. No certificate is ordered before then, because the CA
+// MarkListening records that the server is listening on its HTTPS port. No certificate is ordered before then, because the CA
 // couldn't validate the name.
-func (k *Keeper) Listens() { k.listening.Store(true) }
+func (k *Renewer) MarkListening() { k.listening.Store(true) }
 
 // Run orders certificates, checks the DNS records and updates the status and warnings until ctx is cancelled.
-func (k *Keeper) Run(ctx context.Context) {
+func (k *Renewer) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
-	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now Situation) { k.orderNext(ctx, d, now) }) })
-	work.Go(func() { k.poll(ctx, func(d *chat.Domain, _ Situation) { k.checkRenewalInfo(ctx, d, time.Now()) }) })
+	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now ClusterView) { k.orderNext(ctx, d, now) }) })
+	work.Go(func() { k.poll(ctx, func(d *chat.Domain, _ ClusterView) { k.checkRenewalInfo(ctx, d, time.Now()) }) })
 	k.poll(ctx, k.updateStatus)
 	work.Wait()
 	k.cluster.report.Store(nil)
@@ -65,10 +65,10 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-func (k *Keeper) names() []string { return []string{k.sharedName, k.ownName} }
+func (k *Renewer) names() []string { return []string{k.sharedName, k.ownName} }
 
 // poll calls f every second and whenever the domain changes, until ctx is cancelled.
-func (k *Keeper) poll(ctx context.Context, f func(*chat.Domain, Situation)) {
+func (k *Renewer) poll(ctx context.Context, f func(*chat.Domain, ClusterView)) {
 	for {
 		d, changed := k.cluster.Domain()
 		if now, ok := k.servingSituation(ctx); ok && d != nil && d.Name == k.sharedName {
@@ -81,14 +81,14 @@ func (k *Keeper) poll(ctx context.Context, f func(*chat.Domain, Situation)) {
 }
 
 // servingSituation returns the cluster's state, omitting the members that don't serve the domain.
-func (k *Keeper) servingSituation(ctx context.Context) (Situation, bool) {
-	now, ok := k.cluster.Look(ctx)
+func (k *Renewer) servingSituation(ctx context.Context) (ClusterView, bool) {
+	now, ok := k.cluster.View(ctx)
 	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.sharedName })
 	return now, ok
 }
 
 // beginCommand returns the command that this server would propose to begin an order for name now.
-func (k *Keeper) beginCommand(d *chat.Domain, name string, now Situation) chat.BeginOrder {
+func (k *Renewer) beginCommand(d *chat.Domain, name string, now ClusterView) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
 	begin.Down = d.Certificate(name).Server
 	for _, m := range now.Members {
@@ -107,7 +107,7 @@ func (k *Keeper) beginCommand(d *chat.Domain, name string, now Situation) chat.B
 }
 
 // orderNext places one certificate order, if one is due.
-func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
+func (k *Renewer) orderNext(ctx context.Context, d *chat.Domain, now ClusterView) {
 	if dns := k.dns.Load(); dns == nil || !dns.wasListening {
 		return
 	}
@@ -118,12 +118,12 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 	for _, name := range k.names() {
 		// Close an order that an interrupted attempt of this server has left open.
 		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self {
-			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
+			_, _ = k.cluster.Propose(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
 				Error: "the certificate request was interrupted. The servers will retry"})
 			return
 		}
-		if begin := k.beginCommand(d, name, now); d.Wait(begin, now.Time) <= 0 {
-			if code, err := k.cluster.Decide(ctx, begin); err == nil && code == chat.OK {
+		if begin := k.beginCommand(d, name, now); d.OrderDelay(begin, now.Time) <= 0 {
+			if code, err := k.cluster.Propose(ctx, begin); err == nil && code == chat.OK {
 				k.runOrder(ctx, begin)
 				return
 			}
@@ -131,16 +131,16 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 	}
 }
 
-func (k *Keeper) runOrder(ctx context.Context, begin chat.BeginOrder) {
+func (k *Renewer) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	// If the order is still open, d still names the CA that was configured when the order began.
 	d, _ := k.cluster.Domain()
 	if d == nil || d.Certificate(begin.Name).Order != begin.Order || !d.Certificate(begin.Name).Open {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, chat.OrderWithin)
+	limited, cancel := context.WithTimeout(ctx, chat.OrderTimeout)
 	defer cancel()
 	end, err := orderCertificate(limited, d, begin.Name, func(token string) error {
-		code, err := k.cluster.Decide(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
+		code, err := k.cluster.Propose(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
 		if err != nil || code != chat.OK {
 			return permanentError("the challenge did not reach the other servers. Check that a majority is running")
 		}
@@ -152,11 +152,11 @@ func (k *Keeper) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	end.Name = begin.Name
 	end.Order = begin.Order
 	// Decide waits for a majority. If it fails, orderNext closes the order later.
-	_, _ = k.cluster.Decide(ctx, end)
+	_, _ = k.cluster.Propose(ctx, end)
 }
 
 // updateStatus publishes the state of the certificates and DNS records, and the related warnings.
-func (k *Keeper) updateStatus(d *chat.Domain, now Situation) {
+func (k *Renewer) updateStatus(d *chat.Domain, now ClusterView) {
 	dns := cmp.Or(k.dns.Load(), &dnsCheckResult{})
 	r := &statusReport{records: dns.records}
 	for _, name := range k.names() {
@@ -165,8 +165,8 @@ func (k *Keeper) updateStatus(d *chat.Domain, now Situation) {
 			RenewAtMs: cert.RenewAtMs(), Ordering: cert.Open, Error: cert.Error}
 		if d.Inherited(k.cluster.Fork) {
 			status.Ordering = false // the open order belongs to the cluster that was backed up
-		} else if !cert.Open && (cert.Error != "" || cert.Wanted) {
-			status.RetryInMs = max(0, d.Wait(k.beginCommand(d, name, now), now.Time).Milliseconds())
+		} else if !cert.Open && (cert.Error != "" || cert.RenewalRequested) {
+			status.RetryInMs = max(0, d.OrderDelay(k.beginCommand(d, name, now), now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
 	}
@@ -176,11 +176,11 @@ func (k *Keeper) updateStatus(d *chat.Domain, now Situation) {
 	k.cluster.report.Store(r)
 }
 
-// warnings returns the text for each of the Keeper's warning topics, which is empty if there is no problem.
+// warnings returns the text for each of the Renewer's warning topics, which is empty if there is no problem.
 // Cluster-wide problems are reported only by the first server that is up, so that they appear in the status once. Their
 // topics begin with "cluster", which stops parleyd from adding a server name, so administrators aren't warned again
 // when another server takes over.
-func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult) map[string]string {
+func (k *Renewer) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult) map[string]string {
 	advice := func(name string, server uint64) string {
 		var list []string
 		for _, record := range dns.badRecords(name) {
@@ -239,7 +239,7 @@ func certificateWarning(cert chat.Certificate, servers []Member, now time.Time) 
 
 // TLSConfig returns a configuration that selects certificates by server name and responds to ACME challenges. It offers
 // only HTTP/1.1, as the web app always does.
-func (k *Keeper) TLSConfig() *tls.Config {
+func (k *Renewer) TLSConfig() *tls.Config {
 	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: k.selectCertificate,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			if k.probes.CompareAndSwap(hello.ServerName, false, true) {
@@ -254,7 +254,7 @@ func (k *Keeper) TLSConfig() *tls.Config {
 
 // selectCertificate selects the certificate for a TLS handshake. It falls back to the shared name's certificate if the
 // requested name has none or belongs to another server.
-func (k *Keeper) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (k *Renewer) selectCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	d, _ := k.cluster.Domain()
 	if d == nil {
 		return nil, errors.New("the domain is off")
@@ -281,7 +281,7 @@ const catchUpTimeout = 3 * time.Second
 
 // challengeCertificate returns the certificate for a TLS-ALPN-01 challenge. Another server may have only
 // just published the token, so this server first catches up with the log.
-func (k *Keeper) challengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (k *Renewer) challengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	ctx, cancel := context.WithTimeout(hello.Context(), catchUpTimeout)
 	defer cancel()
 	select {

@@ -14,19 +14,19 @@ import (
 // After a change of domain, the previous names keep working until their certificates expire. Bots, webhooks and
 // installed web apps continue to use them, so each server records when each old name was last used.
 
-// User is the kind of client that made a request.
-type User uint8
+// ClientKind is the kind of client that made a request.
+type ClientKind uint8
 
-// The kinds of User. Crawlers visit every name that has ever had a certificate, so Other never triggers a warning.
+// The kinds of ClientKind. Crawlers visit every name that has ever had a certificate, so OtherClient never triggers a warning.
 const (
-	Other   User = iota
-	Program      // a webhook, or a bot that uses the Web API
-	Page
+	OtherClient       ClientKind = iota
+	IntegrationClient            // a webhook, or a bot that uses the Web API
+	BrowserClient
 )
 
 type oldNameUse struct {
 	name string
-	by   User
+	by   ClientKind
 }
 
 const (
@@ -41,8 +41,8 @@ func isForOldDomain(d *chat.Domain, cert chat.Certificate) bool {
 	return cert.Chain != "" && cert.Name != d.Name && serverLabel.ReplaceAllString(cert.Name, "") != d.Name
 }
 
-// NoteUse records a request for name, if name belongs to a previous domain.
-func (c *Cluster) NoteUse(name string, by User) {
+// RecordUse records a request for name, if name belongs to a previous domain.
+func (c *Cluster) RecordUse(name string, by ClientKind) {
 	if d, _ := c.Domain(); d != nil && name != d.Name {
 		if cert := d.Certificate(strings.ToLower(name)); isForOldDomain(d, cert) {
 			c.oldNameUses.Store(oldNameUse{cert.Name, by}, time.Now().UnixMilli())
@@ -50,7 +50,7 @@ func (c *Cluster) NoteUse(name string, by User) {
 	}
 }
 
-func (c *Cluster) lastUseMs(name string, by User) int64 {
+func (c *Cluster) lastUseMs(name string, by ClientKind) int64 {
 	stored, _ := c.oldNameUses.Load(oldNameUse{name, by})
 	ms, _ := stored.(int64)
 	return ms
@@ -64,8 +64,8 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 			continue
 		}
 		old := &wire.OldName{Name: cert.Name, NotAfterMs: cert.NotAfterMs,
-			WebhookMs: c.lastUseMs(cert.Name, Program), PageMs: c.lastUseMs(cert.Name, Page),
-			OtherMs: c.lastUseMs(cert.Name, Other)}
+			WebhookMs: c.lastUseMs(cert.Name, IntegrationClient), PageMs: c.lastUseMs(cert.Name, BrowserClient),
+			OtherMs: c.lastUseMs(cert.Name, OtherClient)}
 		used := max(old.WebhookMs, old.PageMs)
 		end := time.UnixMilli(cert.NotAfterMs)
 		isDomain := func(o chat.Certificate) bool {

@@ -44,7 +44,7 @@ type renewalInfo struct {
 
 // checkRenewalInfo polls the CA when a poll is due. If the CA wants any certificate replaced early, it requests the
 // renewal of all certificates.
-func (k *Keeper) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.Time) {
+func (k *Renewer) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.Time) {
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		a := k.renewalInfoFor(name)
@@ -70,21 +70,21 @@ func (k *Keeper) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.
 			a.nextPoll = now.Add(pause)
 			k.renewalInfos.Store(name, a)
 		}
-		if latest, _ := k.cluster.Domain(); latest == d && !cert.Wanted && !cert.Open && k.earlyRenewalWarning(cert, now) != "" {
-			_, _ = k.cluster.Decide(ctx, chat.RenewCertificates{}) // the next call retries after a failure
+		if latest, _ := k.cluster.Domain(); latest == d && !cert.RenewalRequested && !cert.Open && k.earlyRenewalWarning(cert, now) != "" {
+			_, _ = k.cluster.Propose(ctx, chat.RenewCertificates{}) // the next call retries after a failure
 			return
 		}
 	}
 }
 
-func (k *Keeper) renewalInfoFor(name string) renewalInfo {
+func (k *Renewer) renewalInfoFor(name string) renewalInfo {
 	stored, _ := k.renewalInfos.Load(name)
 	a, _ := stored.(renewalInfo)
 	return a
 }
 
 // earlyRenewalWarning returns a warning if the CA wants cert replaced early, and "" otherwise.
-func (k *Keeper) earlyRenewalWarning(cert chat.Certificate, now time.Time) string {
+func (k *Renewer) earlyRenewalWarning(cert chat.Certificate, now time.Time) string {
 	if a := k.renewalInfoFor(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
 	}

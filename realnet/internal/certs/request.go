@@ -20,14 +20,14 @@ import (
 
 func requestFile(dir string) string { return filepath.Join(dir, "domain-request.json") }
 
-// Request saves cmd in dir, so that the server proposes it the next time it starts.
-func Request(dir string, cmd chat.SetDomain) error {
+// SavePendingDomain saves cmd in dir, so that the server proposes it the next time it starts.
+func SavePendingDomain(dir string, cmd chat.SetDomain) error {
 	text, _ := json.MarshalIndent(cmd, "", "  ") // marshalling plain data can't fail
 	return datadir.ReplaceFile(requestFile(dir), append(text, '\n'))
 }
 
-// Requested returns the command that is pending in dir, or nil if there is none.
-func Requested(dir string) (*chat.SetDomain, error) {
+// PendingDomain returns the command that is pending in dir, or nil if there is none.
+func PendingDomain(dir string) (*chat.SetDomain, error) {
 	text, err := os.ReadFile(requestFile(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -48,7 +48,7 @@ func Requested(dir string) (*chat.SetDomain, error) {
 // is cancelled.
 func (c *Cluster) TakeRequest(ctx context.Context) {
 	const topic = "domain request"
-	cmd, err := Requested(c.Dir)
+	cmd, err := PendingDomain(c.Dir)
 	if err != nil {
 		c.Warn(topic, fmt.Sprintf(
 			"ignoring the requested domain: %v. Start the server once with --domain NAME, or --domain off",
@@ -64,7 +64,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if _, err := c.Decide(ctx, *cmd); err == nil {
+		if _, err := c.Propose(ctx, *cmd); err == nil {
 			break
 		}
 		sleepOrWake(ctx, 250*time.Millisecond, nil)

@@ -54,14 +54,14 @@ func TestRenewalInformation(t *testing.T) {
 			NotBeforeMs: now.UnixMilli(), NotAfterMs: now.Add(90 * day).UnixMilli()}
 		d := &chat.Domain{Name: "chat", Directory: ca.URL, Root: asPEM(ca.Certificate().Raw), AccountKey: keyPEM,
 			Certificates: []chat.Certificate{cert}}
-		c := &Cluster{Log: slog.New(slog.DiscardHandler), Decide: func(
+		c := &Cluster{Log: slog.New(slog.DiscardHandler), Propose: func(
 			context.Context, chat.Command,
 		) (chat.Code, error) {
 			renewed = true
 			return chat.OK, nil
 		}}
 		c.Publish(d)
-		k := NewKeeper(c, d)
+		k := NewRenewer(c, d)
 		for _, later := range []time.Duration{0, time.Minute, 7 * time.Hour} {
 			k.checkRenewalInfo(t.Context(), d, now.Add(later))
 		}
@@ -76,11 +76,11 @@ func TestRenewalInformation(t *testing.T) {
 // The old name is always shown. It is a problem only near its end, while webhooks or pages use it.
 func TestOldNames(t *testing.T) {
 	for _, c := range []struct {
-		by          User
+		by          ClientKind
 		left, later time.Duration
 		warnings    int
-	}{{Program, 60 * day, 0, 0}, {Program, 13 * day, 0, 1}, {Page, day, 2 * day, 1}, {Other, day, 0, 0},
-		{Program, 13 * day, 9 * day, 0}} {
+	}{{IntegrationClient, 60 * day, 0, 0}, {IntegrationClient, 13 * day, 0, 1}, {BrowserClient, day, 2 * day, 1}, {OtherClient, day, 0, 0},
+		{IntegrationClient, 13 * day, 9 * day, 0}} {
 		d := &chat.Domain{Name: "new.test"}
 		cluster := new(Cluster)
 		status := &wire.StatusReply{Domain: &wire.DomainStatus{}}
@@ -90,7 +90,7 @@ func TestOldNames(t *testing.T) {
 		}
 		cluster.Publish(d)
 		for _, name := range []string{"OLD.test", "n1.new.test", "unknown.test"} {
-			cluster.NoteUse(name, c.by)
+			cluster.RecordUse(name, c.by)
 		}
 		cluster.describeOldNames(status, d, time.Now().Add(c.later))
 		if old := status.Domain.OldNames; len(old) != 1 || old[0].Name != "old.test" ||

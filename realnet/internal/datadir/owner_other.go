@@ -11,5 +11,5 @@ func GiveAllButCopies(dir string) error { return nil }
 // InheritOwner does nothing, because this system has no Unix file ownership.
 func InheritOwner(string) {}
 
-// NotOurs returns empty strings, because this system has no Unix file ownership.
-func NotOurs(string) (path, owner, us string) { return "", "", "" }
+// FindForeignFile returns empty strings, because this system has no Unix file ownership.
+func FindForeignFile(string) (path, owner, us string) { return "", "", "" }

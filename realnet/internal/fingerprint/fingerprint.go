@@ -25,12 +25,12 @@ func OfPublic(public ed25519.PublicKey) Key {
 	return Of(&x509.Certificate{RawSubjectPublicKeyInfo: der})
 }
 
-// Known reports whether k is not the zero Key.
-func Known(k Key) bool { return k != Key{} }
+// IsSet reports whether k is not the zero Key.
+func IsSet(k Key) bool { return k != Key{} }
 
 // Bytes returns the wire format of k, which is empty for the zero Key.
 func Bytes(k Key) []byte {
-	if !Known(k) {
+	if !IsSet(k) {
 		return nil
 	}
 	return k[:]

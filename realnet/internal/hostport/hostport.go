@@ -54,10 +54,10 @@ func IsLoopback(address string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// MeansLoopback reports whether address appears to be intended for this machine only. It accepts more spellings than
+// IsLoopbackAddress reports whether address appears to be intended for this machine only. It accepts more spellings than
 // IsLoopback, such as LOCALHOST and ip6-localhost. A DNS server could resolve those to any address, so the result must
 // not be used for trust decisions.
-func MeansLoopback(address string) bool {
+func IsLoopbackAddress(address string) bool {
 	return IsLoopback(address) || strings.Contains(strings.ToLower(address), "localhost")
 }
 

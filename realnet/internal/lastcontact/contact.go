@@ -51,9 +51,9 @@ func Write(d disk.Disk, dir string, dateMs int64, cutOff time.Duration) error {
 // maxDurationMs is a century. It keeps a wildly wrong clock from overflowing a time.Duration.
 const maxDurationMs = 100 * 365 * 24 * 3600 * 1000
 
-// CutOff returns how long the server has had no contact with a majority as of dateMs: the recorded duration plus the
+// TimeWithoutQuorum returns how long the server has had no contact with a majority as of dateMs: the recorded duration plus the
 // time since the record was written. A clock that was set back doesn't reduce the recorded duration.
-func (r Record) CutOff(dateMs int64) time.Duration {
+func (r Record) TimeWithoutQuorum(dateMs int64) time.Duration {
 	if r == (Record{}) {
 		return 0
 	}
@@ -64,12 +64,12 @@ func (r Record) CutOff(dateMs int64) time.Duration {
 // Inode returns the inode of dir, which distinguishes it from its copies, or 0 if the system has no inodes.
 func Inode(dir string) uint64 { return inode(dir) }
 
-// Copied reports whether dir is a copy of the directory in which the server first ran. It can't detect a clone of a
+// IsCopy reports whether dir is a copy of the directory in which the server first ran. It can't detect a clone of a
 // whole disk.
-func (r Record) Copied(dir string) bool { return r.Inode != 0 && r.Inode != inode(dir) }
+func (r Record) IsCopy(dir string) bool { return r.Inode != 0 && r.Inode != inode(dir) }
 
-// Original reports whether dir is certainly not a copy, unless the whole disk was cloned. It returns false for a mount
+// IsOriginal reports whether dir is certainly not a copy, unless the whole disk was cloned. It returns false for a mount
 // point, because the root directories of all file systems of one type have the same inode.
-func (r Record) Original(dir string) bool {
-	return r.Inode != 0 && !r.Copied(dir) && !isMountPoint(dir)
+func (r Record) IsOriginal(dir string) bool {
+	return r.Inode != 0 && !r.IsCopy(dir) && !isMountPoint(dir)
 }

@@ -54,7 +54,7 @@ var (
 )
 
 const (
-	// quickHandshakeTimeout applies to connecting and to the greeting if Sender.Quick is set.
+	// quickHandshakeTimeout applies to connecting and to the greeting if Sender.ShortTimeouts is set.
 	quickHandshakeTimeout = 10 * time.Second
 	// quitTimeout is short because no email depends on the response to QUIT.
 	quitTimeout = time.Second
@@ -70,7 +70,7 @@ var (
 func (c *connection) enter(step smtpStep) {
 	c.step = step
 	timeout := step.timeout
-	if c.sender.Quick && step == greeting {
+	if c.sender.ShortTimeouts && step == greeting {
 		timeout = quickHandshakeTimeout
 	}
 	if c.socket != nil {
@@ -96,7 +96,7 @@ func (c *connection) open(ctx context.Context) error {
 	}
 	timeout := connecting.timeout
 	dial := socket.DialService
-	if c.sender.Quick {
+	if c.sender.ShortTimeouts {
 		timeout = quickHandshakeTimeout
 		dial = socket.Dial
 	}

@@ -19,9 +19,9 @@ type Relay struct {
 
 // Sender reuses connections between emails. It is safe for concurrent use, and the zero value is ready.
 type Sender struct {
-	// Quick replaces SMTP's timeouts, which are minutes long, with short ones for connecting and for the greeting. It is
+	// ShortTimeouts replaces SMTP's timeouts, which are minutes long, with short ones for connecting and for the greeting. It is
 	// for a test whose context expires soon.
-	Quick bool
+	ShortTimeouts bool
 	// OnStep, if set, is told what the sender starts waiting for.
 	OnStep func(awaits string)
 

@@ -107,7 +107,7 @@ func (w *Worker) runTest(
 	ctx, cancel := context.WithTimeout(w.host.WithNetwork(ctx), waitOf(r))
 	defer cancel()
 	defer context.AfterFunc(w.ctx, cancel)()
-	sender := mail.Sender{Quick: r.GetWaitMs() <= 0, OnStep: func(awaits string) { w.tests.Store(r.GetTestId(), awaits) }}
+	sender := mail.Sender{ShortTimeouts: r.GetWaitMs() <= 0, OnStep: func(awaits string) { w.tests.Store(r.GetTestId(), awaits) }}
 	defer w.tests.Delete(r.GetTestId())
 	defer sender.CloseIdle(0)
 	return test(ctx, &sender)

@@ -57,7 +57,7 @@ const (
 	switchWithin = time.Hour
 )
 
-// New returns a worker with email turned off, until NoteSettings is called.
+// New returns a worker with email turned off, until UpdateSettings is called.
 func New(h Host, cfg Config) *Worker {
 	w := &Worker{host: h, cfg: cfg, scope: secretscope.For(cfg.Dir, mailconfig.PasswordFile)}
 	if cfg.PasswordFile != "" {
@@ -80,8 +80,8 @@ func (w *Worker) Close() {
 // Settings returns the current settings. The pointer changes only when they do.
 func (w *Worker) Settings() *Settings { return w.settings.Load() }
 
-// NoteSettings updates the settings from the replicated state. Only the server loop calls it.
-func (w *Worker) NoteSettings(state *chat.State) {
+// UpdateSettings updates the settings from the replicated state. Only the server loop calls it.
+func (w *Worker) UpdateSettings(state *chat.State) {
 	if now := (Settings{state.Mail().Relay(), state.Mail().OffersResets()}); now != *w.settings.Load() {
 		if now.Relay.Server != w.settings.Load().Relay.Server {
 			w.abandonAttempts()

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// Download is the MIME type of every file that is not an image, audio or video in a format that browsers support.
-const Download = "application/octet-stream"
+// BinaryType is the MIME type of every file that is not an image, audio or video in a format that browsers support.
+const BinaryType = "application/octet-stream"
 
 // MaxPixels is the size of the largest image that is displayed. It allows for a phone's "50 megapixels", which are
 // slightly more, such as 8160×6144.
@@ -26,7 +26,7 @@ const MaxPixels = 52_000_000
 
 // Info describes a file, based only on its content.
 type Info struct {
-	Type string // a MIME type: image/…, audio/…, video/… or Download
+	Type string // a MIME type: image/…, audio/…, video/… or BinaryType
 
 	// Width and Height are the dimensions of an image, or of an MP4 or QuickTime video, after applying its orientation.
 	// They are 0 for other files.
@@ -69,22 +69,22 @@ const (
 )
 
 // Describe determines a file's type and dimensions from its headers, without decoding any pixels. An unreadable or
-// unrecognised file has the type Download.
+// unrecognised file has the type BinaryType.
 func Describe(r io.ReaderAt, size int64) (info Info) {
 	defer func() {
 		if recover() != nil {
-			info = Info{Type: Download}
+			info = Info{Type: BinaryType}
 		}
 	}()
 	head := make([]byte, min(size, sniffBytes))
 	if n, _ := r.ReadAt(head, 0); n < len(head) {
-		return Info{Type: Download}
+		return Info{Type: BinaryType}
 	}
 	kind, known := browserTypes[mimetype.Detect(head).String()]
 	f, isPicture := imageFormats[kind]
 	switch {
 	case !known:
-		return Info{Type: Download}
+		return Info{Type: BinaryType}
 	case strings.HasSuffix(kind, "/mp4") || kind == "video/quicktime":
 		return describeMovie(io.NewSectionReader(r, 0, size), kind)
 	case !isPicture:
@@ -92,7 +92,7 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	}
 	c, err := f.config(io.NewSectionReader(r, 0, min(size, maxHeaderBytes)))
 	if err != nil || c.Width <= 0 || c.Height <= 0 {
-		return Info{Type: Download}
+		return Info{Type: BinaryType}
 	}
 	w, h := readOrientation(io.NewSectionReader(r, 0, size), f).size(c.Width, c.Height)
 	return Info{kind, uint32(w), uint32(h)}

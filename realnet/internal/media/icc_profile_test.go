@@ -22,11 +22,11 @@ func profileOf(data []byte, kind string) []byte {
 func TestPreviewKeepsColourProfile(t *testing.T) {
 	good := someProfile("RGB ", 504)
 	for kind, picture := range map[string][]byte{"image/jpeg": turnedJPEG(6), "image/png": turnedPNG(6)} {
-		plain, _ := previewOf(picture, Fitted)
+		plain, _ := previewOf(picture, ShapeFit)
 		for _, c := range [][2][]byte{
 			{good, good}, {someProfile("CMYK", 504), nil}, {someProfile("RGB ", 505), nil}, {good[:9], nil},
 		} {
-			preview, err := previewOf(withProfile(picture, c[0]), Fitted)
+			preview, err := previewOf(withProfile(picture, c[0]), ShapeFit)
 			if err != nil || !bytes.Equal(profileOf(preview, kind), c[1]) || look(t, preview) != look(t, plain) {
 				t.Errorf("%s with %.20q: %v, and the profile %.20q", kind, c[0], err, profileOf(preview, kind))
 			}

@@ -189,19 +189,19 @@ var samples = []struct {
 		Info{Type: "audio/ogg"}, true},
 	{"WebM", []byte("\x1a\x45\xdf\xa3\x9f\x42\x82\x84webm\x42\x87"), Info{Type: "video/webm"}, true},
 
-	{"empty", nil, Info{Type: Download}, false},
-	{"HTML", []byte("<!doctype html><script>alert(1)</script>"), Info{Type: Download}, false},
+	{"empty", nil, Info{Type: BinaryType}, false},
+	{"HTML", []byte("<!doctype html><script>alert(1)</script>"), Info{Type: BinaryType}, false},
 	{"HTML after PNG's signature", []byte("\x89PNG\r\n\x1a\n<html><script>alert(1)</script>"),
-		Info{Type: Download}, false},
-	{"SVG", []byte(`<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>`), Info{Type: Download}, false},
-	{"PDF", []byte("%PDF-1.7\n"), Info{Type: Download}, false},
-	{"text in UTF-16", []byte("\xff\xfeh\x00i\x00"), Info{Type: Download}, false},
-	{"no pixels", []byte("GIF89a\x00\x00\x00\x00\x00\x00\x00;"), Info{Type: Download}, false},
-	{"HEIC", movie("heic", video), Info{Type: Download}, false},
-	{"AVIF", movie("avif", video), Info{Type: Download}, false},
-	{"a camera's raw photo", movie("crx ", video), Info{Type: Download}, false},
-	{"an unknown brand without tracks", movie("abcd"), Info{Type: Download}, false},
-	{"a video that was cut off", movie("isom", video)[:4000], Info{Type: Download}, false},
+		Info{Type: BinaryType}, false},
+	{"SVG", []byte(`<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>`), Info{Type: BinaryType}, false},
+	{"PDF", []byte("%PDF-1.7\n"), Info{Type: BinaryType}, false},
+	{"text in UTF-16", []byte("\xff\xfeh\x00i\x00"), Info{Type: BinaryType}, false},
+	{"no pixels", []byte("GIF89a\x00\x00\x00\x00\x00\x00\x00;"), Info{Type: BinaryType}, false},
+	{"HEIC", movie("heic", video), Info{Type: BinaryType}, false},
+	{"AVIF", movie("avif", video), Info{Type: BinaryType}, false},
+	{"a camera's raw photo", movie("crx ", video), Info{Type: BinaryType}, false},
+	{"an unknown brand without tracks", movie("abcd"), Info{Type: BinaryType}, false},
+	{"a video that was cut off", movie("isom", video)[:4000], Info{Type: BinaryType}, false},
 }
 
 // The bytes decide the type, and the dimensions are those that people see.
@@ -263,26 +263,26 @@ func TestPreview(t *testing.T) {
 		shape Shape
 		want  string
 	}{
-		{turnedJPEG(1), Fitted, "jpeg 64×32 RGBW"},
-		{turnedJPEG(2), Fitted, "jpeg 64×32 GRWB"},
-		{turnedJPEG(3), Fitted, "jpeg 64×32 WBGR"},
-		{turnedJPEG(4), Fitted, "jpeg 64×32 BWRG"},
-		{turnedJPEG(5), Fitted, "jpeg 32×64 RBGW"},
-		{turnedJPEG(6), Fitted, "jpeg 32×64 BRWG"},
-		{turnedJPEG(7), Fitted, "jpeg 32×64 WGBR"},
-		{turnedJPEG(8), Fitted, "jpeg 32×64 GWRB"},
-		{turnedJPEG(6), Square, "jpeg 192×192 BRWG"},
-		{turnedPNG(6), Fitted, "png 32×64 BR-G"},
-		{asPNG(framed), Square, "png 192×192 RGBW"},
-		{asPNG(quarters(1600, 50, "RGB-")), Fitted, "png 800×25 RGB-"},
-		{asPNG(quarters(2, 4000, "RRBB")), Fitted, "png 1×800 RRBB"},
-		{asPNG(noise), Fitted, "jpeg 400×300 ????"},
-		{asGIF(quarters(64, 32, "RGB-")), Fitted, "png 64×32 RGB-"},
-		{testdata("lossy.webp"), Fitted, "png 64×32 RGBW"},
-		{testdata("lossy-transparent.webp"), Fitted, "png 64×32 RGB-"},
-		{testdata("lossless.webp"), Fitted, "png 64×32 RGB-"},
-		{testdata("animated.webp"), Fitted, "png 64×32 RGB-"},
-		{testdata("turned.webp"), Fitted, "png 32×64 BRWG"},
+		{turnedJPEG(1), ShapeFit, "jpeg 64×32 RGBW"},
+		{turnedJPEG(2), ShapeFit, "jpeg 64×32 GRWB"},
+		{turnedJPEG(3), ShapeFit, "jpeg 64×32 WBGR"},
+		{turnedJPEG(4), ShapeFit, "jpeg 64×32 BWRG"},
+		{turnedJPEG(5), ShapeFit, "jpeg 32×64 RBGW"},
+		{turnedJPEG(6), ShapeFit, "jpeg 32×64 BRWG"},
+		{turnedJPEG(7), ShapeFit, "jpeg 32×64 WGBR"},
+		{turnedJPEG(8), ShapeFit, "jpeg 32×64 GWRB"},
+		{turnedJPEG(6), ShapeSquare, "jpeg 192×192 BRWG"},
+		{turnedPNG(6), ShapeFit, "png 32×64 BR-G"},
+		{asPNG(framed), ShapeSquare, "png 192×192 RGBW"},
+		{asPNG(quarters(1600, 50, "RGB-")), ShapeFit, "png 800×25 RGB-"},
+		{asPNG(quarters(2, 4000, "RRBB")), ShapeFit, "png 1×800 RRBB"},
+		{asPNG(noise), ShapeFit, "jpeg 400×300 ????"},
+		{asGIF(quarters(64, 32, "RGB-")), ShapeFit, "png 64×32 RGB-"},
+		{testdata("lossy.webp"), ShapeFit, "png 64×32 RGBW"},
+		{testdata("lossy-transparent.webp"), ShapeFit, "png 64×32 RGB-"},
+		{testdata("lossless.webp"), ShapeFit, "png 64×32 RGB-"},
+		{testdata("animated.webp"), ShapeFit, "png 64×32 RGB-"},
+		{testdata("turned.webp"), ShapeFit, "png 32×64 BRWG"},
 	} {
 		preview, err := previewOf(c.data, c.shape)
 		if err != nil {
@@ -306,7 +306,7 @@ func TestPreviewRefusals(t *testing.T) {
 		"not a PNG, JPEG, GIF or WebP": movie("isom", video),
 		"unexpected EOF":               claimedPNG(10, 10, 8),
 	} {
-		if _, err := previewOf(data, Fitted); !errors.Is(err, ErrNoPreview) || !strings.Contains(err.Error(), want) {
+		if _, err := previewOf(data, ShapeFit); !errors.Is(err, ErrNoPreview) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -318,7 +318,7 @@ func TestPreviewIsMadeOnce(t *testing.T) {
 		f := &memoryFile{ReaderAt: bytes.NewReader(data)}
 		var asking sync.WaitGroup
 		for range 10 {
-			asking.Go(func() { _, _ = previewer.Preview(t.Context(), f, int64(len(data)), Square) })
+			asking.Go(func() { _, _ = previewer.Preview(t.Context(), f, int64(len(data)), ShapeSquare) })
 		}
 		asking.Wait()
 		if f.keeps.Load() != 1 {
@@ -342,12 +342,12 @@ func TestOneDecodeAtATime(t *testing.T) {
 		return 0, errDisk
 	})}
 	first := make(chan error)
-	go func() { _, err := previewer.Preview(t.Context(), slow, 1000, Fitted); first <- err }()
+	go func() { _, err := previewer.Preview(t.Context(), slow, 1000, ShapeFit); first <- err }()
 	<-reading
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 {
-		_, err := previewer.Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, Fitted)
+		_, err := previewer.Preview(ended, &memoryFile{ReaderAt: bytes.NewReader(turnedJPEG(1))}, 100, ShapeFit)
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("the second did not wait: %v", err)
 		}
@@ -368,7 +368,7 @@ func TestTimeoutIsForgotten(t *testing.T) {
 			return bytes.NewReader(data).ReadAt(p, at)
 		})}
 		for i, want := range []error{ErrNoPreview, ErrNoPreview, nil} {
-			if _, err := previewer.Preview(t.Context(), f, int64(len(data)), Fitted); !errors.Is(err, want) {
+			if _, err := previewer.Preview(t.Context(), f, int64(len(data)), ShapeFit); !errors.Is(err, want) {
 				t.Errorf("request %d: got %v, want %v", i, err, want)
 			}
 			delay = 0
@@ -382,7 +382,7 @@ func TestPhoto(t *testing.T) {
 	for want, data := range map[string][]byte{
 		"jpeg 32×32 BRWG": turnedJPEG(6), "png 512×512 RGBW": asPNG(quarters(520, 600, "RGBW")),
 	} {
-		made, err := Photo(bytes.NewReader(data), int64(len(data)))
+		made, err := SanitizePhoto(bytes.NewReader(data), int64(len(data)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -397,13 +397,13 @@ func TestDecoderIsContained(t *testing.T) {
 	data := turnedJPEG(1)
 	faulty := imageFormat{decode: func(*io.SectionReader) (image.Image, error) { panic("a bug") }}
 	if _, err := renderPreview(
-		io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, Fitted,
+		io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, ShapeFit,
 	); !strings.Contains(fmt.Sprint(err), "a bug") {
 		t.Errorf("a panic gave %v", err)
 	}
 	late := io.NewSectionReader(&deadlineReader{r: bytes.NewReader(data)}, 0, int64(len(data)))
 	if _, err := renderPreview(
-		late, imageFormats["image/jpeg"], Info{}, Fitted,
+		late, imageFormats["image/jpeg"], Info{}, ShapeFit,
 	); !strings.Contains(fmt.Sprint(err), "more than 30s") {
 		t.Errorf("a late decoder gave %v", err)
 	}
@@ -420,13 +420,13 @@ func FuzzDescribeAndPreview(f *testing.F) {
 		describeMovie(file, "video/mp4") // here no panic is recovered
 		jpegBitsPerPixel(file)
 		info := Describe(file, file.Size())
-		if info.Type != Download && browserTypes[info.Type] != info.Type {
+		if info.Type != BinaryType && browserTypes[info.Type] != info.Type {
 			t.Fatalf("the type is %q", info.Type)
 		}
 		if max(info.Width, info.Height) > 100 { // they would only slow the search
 			return
 		}
-		preview, err := previewOf(data, Fitted)
+		preview, err := previewOf(data, ShapeFit)
 		switch {
 		case err == nil && !strings.Contains(look(t, preview), fmt.Sprintf(" %d×%d ", info.Width, info.Height)):
 			t.Fatalf("%+v has the preview %s", info, look(t, preview))
@@ -441,7 +441,7 @@ func BenchmarkPreview(b *testing.B) {
 	data := asJPEG(quarters(4000, 3000, "RGBW"))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := previewOf(data, Fitted); err != nil {
+		if _, err := previewOf(data, ShapeFit); err != nil {
 			b.Fatal(err)
 		}
 	}

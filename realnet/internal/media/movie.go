@@ -16,7 +16,7 @@ const maxBoxes = 64
 // describeMovie classifies a file as video if it has a video track, and otherwise as audio if it has a sound track.
 // kind is the MIME type that the file's brand implies.
 func describeMovie(file *io.SectionReader, kind string) Info {
-	info := Info{Type: Download}
+	info := Info{Type: BinaryType}
 	if brand := bytesAt(file, 4, 8); string(brand) == "ftypcrx " { // Canon's raw photos contain video tracks
 		return info
 	}

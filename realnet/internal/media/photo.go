@@ -10,9 +10,9 @@ const profilePhoto Shape = "photo"
 
 const photoSide = 512
 
-// Photo re-encodes a profile photo as an upright PNG or JPEG, removing all metadata except the colour profile. It runs
+// SanitizePhoto re-encodes a profile photo as an upright PNG or JPEG, removing all metadata except the colour profile. It runs
 // on the owner's own machine, so it limits neither memory nor time.
-func Photo(r io.ReaderAt, size int64) ([]byte, error) {
+func SanitizePhoto(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
 	if !info.IsPicture() {
 		return nil, fmt.Errorf("it must be a PNG, JPEG, GIF or WebP image of at most %d megapixels", MaxPixels/1_000_000)

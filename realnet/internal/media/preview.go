@@ -21,8 +21,8 @@ import (
 type Shape string
 
 const (
-	Fitted Shape = "fitted" // the whole image within 800×800 pixels, never enlarged
-	Square Shape = "square" // the central square at 192×192 pixels, for profile photos
+	ShapeFit    Shape = "fitted" // the whole image within 800×800 pixels, never enlarged
+	ShapeSquare Shape = "square" // the central square at 192×192 pixels, for profile photos
 )
 
 // cacheKey returns the name under which a preview of this shape is cached. Increase the version suffix to invalidate
@@ -161,7 +161,7 @@ func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Shape
 func scaleToShape(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
 	part := image.Pt(w, h)
 	to := image.Pt(w, h)
-	if longer := max(w, h); shape == Square {
+	if longer := max(w, h); shape == ShapeSquare {
 		part = image.Pt(min(w, h), min(w, h))
 		to = image.Pt(squareSide, squareSide)
 	} else if side := min(w, h); shape == profilePhoto {

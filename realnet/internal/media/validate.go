@@ -15,10 +15,10 @@ import (
 // every pixel. Encoders normally write about ten scans.
 const maxScans = 100
 
-// CheckWhole returns an error unless file, which must be small, is a complete PNG, GIF, JPEG or WebP image of at most
+// ValidateImage returns an error unless file, which must be small, is a complete PNG, GIF, JPEG or WebP image of at most
 // side×side pixels. It decodes the first frame, but checks only the lengths of an animation's other frames, because a
 // few bytes can encode millions of pixels.
-func CheckWhole(file []byte, side uint32) error {
+func ValidateImage(file []byte, side uint32) error {
 	const kinds = "PNG, GIF, JPEG or WebP"
 	found := mimetype.Detect(file)
 	kind := browserTypes[found.String()]

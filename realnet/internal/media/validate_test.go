@@ -47,11 +47,11 @@ func emptyScans(side, scans int) []byte {
 // A whole picture passes, and no beginning of it does.
 func TestCutOffPicturesAreRefused(t *testing.T) {
 	for name, file := range wholePictures() {
-		if err := CheckWhole(file, 64); err != nil {
+		if err := ValidateImage(file, 64); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		for n := len(file) - 1; n >= 0; n -= 1 + (len(file)-n)/8 {
-			if CheckWhole(file[:n], 64) == nil {
+			if ValidateImage(file[:n], 64) == nil {
 				t.Errorf("%s passes with %d of %d bytes", name, n, len(file))
 			}
 		}
@@ -76,7 +76,7 @@ func TestCheckWholeNamesTheCause(t *testing.T) {
 		{growing, "GIF is truncated or corrupt"},
 		{emptyScans(64, maxScans+1), "JPEG has more than 100 scans"},
 	} {
-		if got := fmt.Sprint(CheckWhole(c.file, 64)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(ValidateImage(c.file, 64)); !strings.Contains(got, c.want) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
@@ -88,10 +88,10 @@ func FuzzCheckWhole(f *testing.F) {
 		f.Add(file)
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
-		if CheckWhole(file, 64) != nil {
+		if ValidateImage(file, 64) != nil {
 			return
 		}
-		if _, err := previewOf(file, Fitted); err != nil {
+		if _, err := previewOf(file, ShapeFit); err != nil {
 			t.Error(err)
 		}
 	})

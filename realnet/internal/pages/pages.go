@@ -169,8 +169,8 @@ func (v *View) clone() *View {
 // Own returns this server's announcement, or nil if it has never served the web app.
 func (v *View) Own() *wire.PageNote { return v.Notes[v.self] }
 
-// Tell returns the announcement to send to the other servers.
-func (v *View) Tell() *wire.PageNote {
+// Announcement returns the announcement to send to the other servers.
+func (v *View) Announcement() *wire.PageNote {
 	own := v.Own()
 	return &wire.PageNote{Address: own.GetAddress(), Shared: own.GetShared(), TicketKey: own.GetTicketKey(),
 		LoopbackOrigins: v.LoopbackOrigins}
@@ -186,8 +186,8 @@ func FromAfar(note *wire.PageNote) *wire.PageNote {
 	return kept
 }
 
-// OneMachine reports whether both ends of a connection are on this machine.
-func OneMachine(local, remote net.Addr) bool {
+// IsLocalConn reports whether both ends of a connection are on this machine.
+func IsLocalConn(local, remote net.Addr) bool {
 	here, _ := netip.ParseAddrPort(fmt.Sprint(local))
 	there, err := netip.ParseAddrPort(fmt.Sprint(remote))
 	return err == nil && (there.Addr().IsLoopback() || there.Addr().Unmap() == here.Addr().Unmap())

@@ -60,8 +60,8 @@ func TestDamagedFile(t *testing.T) {
 // A server on another machine cannot make this one trust ports of its own loopback.
 func TestLoopbackOfAnotherMachine(t *testing.T) {
 	at := func(address string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)) }
-	if !OneMachine(at("127.0.0.2:1"), at("127.0.0.1:2")) || !OneMachine(at("10.0.0.1:1"), at("10.0.0.1:2")) ||
-		OneMachine(at("10.0.0.1:1"), at("10.0.0.2:2")) {
+	if !IsLocalConn(at("127.0.0.2:1"), at("127.0.0.1:2")) || !IsLocalConn(at("10.0.0.1:1"), at("10.0.0.1:2")) ||
+		IsLocalConn(at("10.0.0.1:1"), at("10.0.0.2:2")) {
 		t.Error("machines are mistaken for each other")
 	}
 	d, _ := Open(disk.System{}, t.TempDir(), 1)

@@ -28,8 +28,8 @@ const challengeLifetime = 10 * time.Minute
 // ErrExpired means that the response to a challenge arrived too late.
 var ErrExpired = errors.New("the challenge has expired, or the servers' clocks differ")
 
-// Party represents a cluster as a WebAuthn relying party.
-type Party struct {
+// RelyingParty represents a cluster as a WebAuthn relying party.
+type RelyingParty struct {
 	Secret []byte // shared by all servers of the cluster
 	// Cluster is the cluster ID. A restored cluster reuses log positions, but has a different ID.
 	Cluster []byte
@@ -43,7 +43,7 @@ type challengeHeader struct {
 }
 
 // Challenge returns a new signed challenge for a web app at origin whose relying party ID is host.
-func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([]byte, error) {
+func (p RelyingParty) Challenge(origin, host string, position uint64, now time.Time) ([]byte, error) {
 	u, err := url.Parse(origin)
 	switch {
 	case net.ParseIP(strings.Trim(host, "[]")) != nil:
@@ -58,7 +58,7 @@ func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([
 	return append(p.sign(origin, body), body...), nil
 }
 
-func (p Party) sign(origin string, body []byte) []byte {
+func (p RelyingParty) sign(origin string, body []byte) []byte {
 	mac := hmac.New(sha256.New, p.Secret)
 	fmt.Fprintf(mac, "parley passkey challenge %x %q %x", p.Cluster, origin, body)
 	return mac.Sum(nil)
@@ -66,7 +66,7 @@ func (p Party) sign(origin string, body []byte) []byte {
 
 // verifyChallenge checks that this cluster issued the challenge in c for the same origin, and that it hasn't expired.
 // It returns the log position and host that the challenge contains.
-func (p Party) verifyChallenge(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
+func (p RelyingParty) verifyChallenge(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
 	b, err := base64.RawURLEncoding.DecodeString(c.Challenge)
 	if err != nil || len(b) < sha256.Size || !hmac.Equal(b[:sha256.Size], p.sign(c.Origin, b[sha256.Size:])) {
 		return 0, "", fmt.Errorf("this cluster has not issued the challenge to a page at %.80q", c.Origin)
@@ -95,7 +95,7 @@ const (
 
 // Register verifies a new passkey, given the result of navigator.credentials.create. It sets Factor.Passkey, Counter
 // and Challenge in the returned proof.
-func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
+func (p RelyingParty) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
 		return proof, withDetails(err)
@@ -134,7 +134,7 @@ func Credential(answer []byte) string {
 // Verify checks a passkey assertion, given the result of navigator.credentials.get. It sets Counter and Challenge in
 // the returned proof. It doesn't compare the backup flags with their earlier values, because password managers change
 // them.
-func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
+func (p RelyingParty) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
 		return proof, withDetails(err)

@@ -16,7 +16,7 @@ const (
 )
 
 var (
-	party = Party{[]byte("secret"), []byte("cluster")}
+	party = RelyingParty{[]byte("secret"), []byte("cluster")}
 	noon  = time.Unix(1_800_000_000, 0)
 )
 
@@ -35,7 +35,7 @@ func TestAnswers(t *testing.T) {
 	type attempt struct {
 		*passkeytest.Browser
 		challenge []byte
-		party     Party
+		party     RelyingParty
 		now       time.Time
 	}
 	for name, c := range map[string]struct {

@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// Long is the shortest pause that is reported.
-	Long = time.Second
-	// Crowd is the number of clients that take roughly one second (Long) to reconnect to a new leader. Losing
+	// Threshold is the shortest pause that is reported.
+	Threshold = time.Second
+	// ManyClients is the number of clients that take roughly one second (Threshold) to reconnect to a new leader. Losing
 	// leadership with that many clients counts as a long pause.
-	Crowd = 500
+	ManyClients = 500
 
-	checkInterval    = Long / 4
+	checkInterval    = Threshold / 4
 	recordAfterPause = time.Hour   // how long the flight recorder runs after a pause
 	minTraceInterval = time.Minute // limits the extra load on a disk that may already be slow
 	traceWindow      = 5 * time.Second
@@ -54,16 +54,16 @@ func NewWatch(dir string, log *slog.Logger, when Tracing) *Watch {
 	return &Watch{dir: dir, log: log, tracing: when, pauses: make(chan pauseEvent, 8)}
 }
 
-// Note reports a pause if the operation named by of, which blocks other work, took at least Long. It never blocks.
+// Note reports a pause if the operation named by of, which blocks other work, took at least Threshold. It never blocks.
 func (w *Watch) Note(of string, took time.Duration) {
-	if took >= Long {
+	if took >= Threshold {
 		w.add(pauseEvent{"a long pause delayed messages", []any{"cause", of, "took", took.Round(time.Millisecond)}})
 	}
 }
 
-// Deposed reports that this server lost leadership while it had at least Crowd clients. A short delay can cause that,
+// LostLeadership reports that this server lost leadership while it had at least ManyClients clients. A short delay can cause that,
 // but all the clients must then reconnect, which they experience as a long pause. It never blocks.
-func (w *Watch) Deposed() {
+func (w *Watch) LostLeadership() {
 	w.add(pauseEvent{"a long pause: this server lost leadership, and its clients are reconnecting to the new leader", nil})
 }
 

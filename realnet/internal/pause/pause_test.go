@@ -31,8 +31,8 @@ func TestSecondPauseLeavesATrace(t *testing.T) {
 		}
 	}
 	w := NewWatch(dir, slog.New(slog.NewTextHandler(log, nil)), Tracing{AfterPause: true})
-	w.Note("a short save", Long-1)
-	w.Note("a save", Long)
+	w.Note("a short save", Threshold-1)
+	w.Note("a save", Threshold)
 	w.Note("a commit", 1500*time.Millisecond)
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -21,7 +21,7 @@ type Filters struct {
 	Since int64  // inclusive start of the date range, in Unix milliseconds
 	Until int64  // exclusive end of the date range
 
-	With, Without  replica.Traits
+	With, Without  replica.MessageTraits
 	NotFrom, NotIn string // exclusions in the format of From and In, one per line
 }
 
@@ -100,7 +100,7 @@ func emptyDateRangeError(given map[string]string) error {
 		given["after"], given["before"])
 }
 
-var traitFilters = map[string]replica.Traits{
+var traitFilters = map[string]replica.MessageTraits{
 	"has:link": replica.HasLink, "has:file": replica.HasFile, "has:attachment": replica.HasFile,
 	"is:thread": replica.IsThread,
 }

@@ -5,10 +5,10 @@ import (
 	"syscall"
 )
 
-// Abandoned reports whether the client of a newly accepted connection started a TLS handshake and has since closed the
+// IsAbandoned reports whether the client of a newly accepted connection started a TLS handshake and has since closed the
 // connection, so that a response would never be read. It returns false for plaintext clients, which may half-close the
 // connection and still read.
-func Abandoned(conn net.Conn) (abandoned bool) {
+func IsAbandoned(conn net.Conn) (abandoned bool) {
 	const handshakeRecord = 22 // RFC 8446, section 5.1
 	const closeWait = 8        // TCP_CLOSE_WAIT
 	tcp, ok := conn.(*net.TCPConn)

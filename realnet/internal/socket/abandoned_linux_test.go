@@ -26,12 +26,12 @@ func TestAbandoned(t *testing.T) {
 		must(err)
 		_, err = io.WriteString(client, sent)
 		must(err)
-		before := Abandoned(conn)
+		before := IsAbandoned(conn)
 		must(client.Close())
-		for begin := time.Now(); want && !Abandoned(conn) && time.Since(begin) < time.Minute; {
+		for begin := time.Now(); want && !IsAbandoned(conn) && time.Since(begin) < time.Minute; {
 			runtime.Gosched()
 		}
-		after := Abandoned(conn)
+		after := IsAbandoned(conn)
 		if got, _ := io.ReadAll(conn); before || after != want || string(got) != sent {
 			t.Errorf("%q: abandoned %t, then %t; read %q", sent, before, after, got)
 		}

@@ -4,5 +4,5 @@ package socket
 
 import "net"
 
-// Abandoned returns false, because this system can't detect a closed connection while unread data is pending.
-func Abandoned(net.Conn) bool { return false }
+// IsAbandoned returns false, because this system can't detect a closed connection while unread data is pending.
+func IsAbandoned(net.Conn) bool { return false }

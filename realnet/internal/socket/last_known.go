@@ -132,7 +132,7 @@ func (k *addressCache) listen(
 	defer stop()
 	if _, err := result(brief, name); err != nil {
 		stored := func(context.Context, string) ([]netip.Addr, error) { return slices.Clone(known.([]netip.Addr)), nil }
-		if l, err := listen(ctx, address, firstThen(stored, find), again); !Missing(err) {
+		if l, err := listen(ctx, address, firstThen(stored, find), again); !IsAddressMissing(err) {
 			return l, err
 		}
 	}

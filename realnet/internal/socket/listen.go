@@ -32,9 +32,9 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return addressCacheFor(n).listen(ctx, address, find, time.Tick(resolveInterval))
 }
 
-// Missing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist. Any of
+// IsAddressMissing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist. Any of
 // these may appear later, so the caller can retry.
-func Missing(err error) bool {
+func IsAddressMissing(err error) bool {
 	var op *net.OpError
 	// The IPv6 zone may name an interface that doesn't exist.
 	if errors.As(err, &op) && op.Addr != nil && strings.Contains(op.Addr.String(), "%") {
@@ -108,7 +108,7 @@ func (l *nameListener) bind(ctx context.Context) error {
 		switch {
 		case failed == nil:
 			l.add(ip, one)
-		case l.addr == nil && !Missing(failed):
+		case l.addr == nil && !IsAddressMissing(failed):
 			return failed
 		}
 		err = cmp.Or(err, failed)

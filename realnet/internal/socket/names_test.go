@@ -83,7 +83,7 @@ func TestListenSaysWhatIsMissing(t *testing.T) {
 		{"127.0.0.1:nosuchport", "", false},
 		{"chat.test", "127.0.0.1", false},
 	} {
-		if _, err := listen(t.Context(), c.address, resolvesTo(c.ips), nil); err == nil || Missing(err) != c.missing {
+		if _, err := listen(t.Context(), c.address, resolvesTo(c.ips), nil); err == nil || IsAddressMissing(err) != c.missing {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

@@ -8,5 +8,5 @@ import "net"
 // and syscall.Write to see that a write happens before the corresponding read.
 func Raw(conn net.Conn) net.Conn { return conn }
 
-// writeNonBlocking writes nothing on this platform, which leaves all writing to the Spiller's goroutine.
+// writeNonBlocking writes nothing on this platform, which leaves all writing to the BufferedConn's goroutine.
 func writeNonBlocking(net.Conn, []byte) int { return 0 }

@@ -96,7 +96,7 @@ func TestClientTimeoutIsFixed(t *testing.T) {
 		w := NewWatchdog(conn, func() { closed <- time.Now() })
 		for range 3 {
 			<-time.After(12 * time.Second)
-			w.Heard()
+			w.RecordActivity()
 		}
 		last := time.Now()
 		if got := (<-closed).Sub(last); got != 13*time.Second {

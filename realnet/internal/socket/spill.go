@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Spiller is a connection whose writes can be made non-blocking, so that one goroutine can write to thousands of
+// BufferedConn is a connection whose writes can be made non-blocking, so that one goroutine can write to thousands of
 // connections. Data that the socket doesn't accept immediately is buffered ("spilled") and written by a background
 // goroutine. That goroutine exits when the buffer is empty, the connection closes or the write deadline passes.
-type Spiller struct {
+type BufferedConn struct {
 	net.Conn
 	trackMemory func(bytes int) // called with each change in the number of buffered bytes
 
@@ -21,22 +21,22 @@ type Spiller struct {
 	err             error  // drain's write error, which all later writes return
 }
 
-// NewSpiller wraps conn. Writes block until Spill enables buffering. hold is called with each change in the number of
+// NewBufferedConn wraps conn. Writes block until SetNonBlocking enables buffering. hold is called with each change in the number of
 // buffered bytes.
-func NewSpiller(conn net.Conn, hold func(bytes int)) *Spiller {
-	s := &Spiller{Conn: conn, trackMemory: hold}
+func NewBufferedConn(conn net.Conn, hold func(bytes int)) *BufferedConn {
+	s := &BufferedConn{Conn: conn, trackMemory: hold}
 	s.drained.L = &s.mu
 	return s
 }
 
-// Spill sets whether subsequent writes buffer their data and return immediately instead of blocking.
-func (s *Spiller) Spill(on bool) {
+// SetNonBlocking sets whether subsequent writes buffer their data and return immediately instead of blocking.
+func (s *BufferedConn) SetNonBlocking(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.spilling = on
 }
 
-func (s *Spiller) Write(b []byte) (int, error) {
+func (s *BufferedConn) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	if !s.spilling && !s.draining && s.err == nil {
 		s.mu.Unlock()
@@ -59,7 +59,7 @@ func (s *Spiller) Write(b []byte) (int, error) {
 
 // writeOrBuffer writes as much of b as possible without blocking, buffers the rest and returns the number of bytes
 // buffered. The caller must hold s.mu.
-func (s *Spiller) writeOrBuffer(b []byte) (kept int, err error) {
+func (s *BufferedConn) writeOrBuffer(b []byte) (kept int, err error) {
 	if s.err != nil {
 		return 0, s.err
 	}
@@ -74,7 +74,7 @@ func (s *Spiller) writeOrBuffer(b []byte) (kept int, err error) {
 	return len(b), nil
 }
 
-func (s *Spiller) drain() {
+func (s *BufferedConn) drain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.spilled) > 0 {
@@ -94,15 +94,15 @@ func (s *Spiller) drain() {
 	s.drained.Broadcast()
 }
 
-// Behind reports whether there is buffered data that the socket hasn't accepted yet.
-func (s *Spiller) Behind() bool {
+// HasBacklog reports whether there is buffered data that the socket hasn't accepted yet.
+func (s *BufferedConn) HasBacklog() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.draining
 }
 
 // Flush waits until all previously written data has been passed to the socket, or a write has failed.
-func (s *Spiller) Flush() error {
+func (s *BufferedConn) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for before := s.completedDrains; s.draining && s.completedDrains == before; {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func spillerPair(t *testing.T) (s *Spiller, reader net.Conn, held *atomic.Int64) {
+func spillerPair(t *testing.T) (s *BufferedConn, reader net.Conn, held *atomic.Int64) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -26,13 +26,13 @@ func spillerPair(t *testing.T) (s *Spiller, reader net.Conn, held *atomic.Int64)
 		_ = reader.Close()
 	})
 	held = new(atomic.Int64)
-	s = NewSpiller(Raw(conn), func(bytes int) { held.Add(int64(bytes)) })
-	s.Spill(true)
+	s = NewBufferedConn(Raw(conn), func(bytes int) { held.Add(int64(bytes)) })
+	s.SetNonBlocking(true)
 	return s, reader, held
 }
 
 // fill writes more than the sockets take, while nobody reads.
-func fill(t *testing.T, s *Spiller) (written []byte) {
+func fill(t *testing.T, s *BufferedConn) (written []byte) {
 	for i := 0; len(written) < 24<<20; i++ {
 		part := bytes.Repeat([]byte{byte(i)}, 100_001)
 		if n, err := s.Write(part); n != len(part) || err != nil {
@@ -48,10 +48,10 @@ func fill(t *testing.T, s *Spiller) (written []byte) {
 func TestSpilledBytesArriveInOrder(t *testing.T) {
 	s, reader, held := spillerPair(t)
 	want := append(fill(t, s), "end"...)
-	if !s.Behind() || held.Load() == 0 {
-		t.Fatalf("behind: %t, with %d bytes", s.Behind(), held.Load())
+	if !s.HasBacklog() || held.Load() == 0 {
+		t.Fatalf("behind: %t, with %d bytes", s.HasBacklog(), held.Load())
 	}
-	s.Spill(false)
+	s.SetNonBlocking(false)
 	go func() {
 		_, _ = s.Write([]byte("end"))
 		_ = s.Close()

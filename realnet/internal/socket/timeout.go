@@ -99,7 +99,7 @@ func watch(conn net.Conn, t *Timeout) net.Conn {
 func (c *watchedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
-		c.watchdog.Heard()
+		c.watchdog.RecordActivity()
 	}
 	return n, c.noteError(err)
 }

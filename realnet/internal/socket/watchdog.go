@@ -45,8 +45,8 @@ func NewWatchdog(conn net.Conn, expire func()) *Watchdog {
 	return w
 }
 
-// Heard records that data has arrived on the connection.
-func (w *Watchdog) Heard() { w.lastReceived.Store(int64(time.Since(w.started))) }
+// RecordActivity records that data has arrived on the connection.
+func (w *Watchdog) RecordActivity() { w.lastReceived.Store(int64(time.Since(w.started))) }
 
 // Adapt makes the timeout follow the speed of the link. Only connections between servers use it.
 func (w *Watchdog) Adapt(t *Timeout) { w.adapt(t, false) }

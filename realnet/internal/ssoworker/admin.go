@@ -38,7 +38,7 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 		err = checkProvider(ctx, r.GetCheck(), r.GetSecret())
 	case r.GetChallenge() != "":
 		if _, err = w.secretFor(client.Provider()); err == nil { // fail before the operator signs in
-			reply.Address, err = client.Address(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
+			reply.Address, err = client.AuthorizationURL(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
 		}
 	case r.GetProof() != "":
 		err = w.trySignIn(ctx, client, r.GetProof(), reply)
@@ -114,12 +114,12 @@ func (w *Worker) tryRefresh(
 // evaluateClaims returns what the admission rules would decide for a user, without changing anything.
 func (w *Worker) evaluateClaims(ctx context.Context, person openid.Person) (*wire.TrialVerdict, error) {
 	claims, _ := json.Marshal(person.All) // can't fail: the claims were decoded from JSON
-	v, err := worker.Read(ctx, w.host, func(s *chat.State) chat.Verdict { return s.Verdict(person.Claims) })
+	v, err := worker.Read(ctx, w.host, func(s *chat.State) chat.SignInPreview { return s.PreviewSignIn(person.Claims) })
 	if err != nil {
 		return nil, worker.ErrNoMajority
 	}
 	return &wire.TrialVerdict{
-		Claims: claims, Doubts: person.Doubts, Code: string(v.Code), Account: v.Account, Linked: v.Linked, New: v.New,
+		Claims: claims, Doubts: person.Warnings, Code: string(v.Code), Account: v.Account, Linked: v.Linked, New: v.New,
 		OldSession: person.OldSession, TokenLifeSec: person.TokenLifeSec,
 	}, nil
 }

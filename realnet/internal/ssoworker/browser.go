@@ -17,16 +17,16 @@ import (
 
 var errNoProvider = errors.New("SSO is off")
 
-// SignInAddress returns the provider's URL at which a browser signs in. challenge is the S256 challenge of the
+// SignInURL returns the provider's URL at which a browser signs in. challenge is the S256 challenge of the
 // browser's PKCE verifier. With fresh, the provider is asked to authenticate the user again. The cause of an error
 // appears only in the server's log.
-func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fresh bool) (string, error) {
+func (w *Worker) SignInURL(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	if w.Provider().Issuer == "" {
 		return "", errNoProvider
 	}
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
 	defer cancel()
-	address, err := w.client.Load().Address(ctx, state, challenge, fresh)
+	address, err := w.client.Load().AuthorizationURL(ctx, state, challenge, fresh)
 	if err != nil {
 		w.logLimited(signInFailed, "reason", err)
 		return "", errors.New("the SSO provider returned an unusable response")

@@ -75,9 +75,9 @@ func (e *claimsCache) reuse(job replica.CheckProof, proof openid.Proof, now time
 	return chat.Proof{Refusal: chat.ProofSpent}
 }
 
-// NoteReplies updates the claims cache from the replica's responses, and evicts expired entries. Only the server loop
+// ObserveReplies updates the claims cache from the replica's responses, and evicts expired entries. Only the server loop
 // calls it.
-func (w *Worker) NoteReplies(replies []replica.Reply) {
+func (w *Worker) ObserveReplies(replies []replica.Reply) {
 	e := &w.claims
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// If the provider's UserInfo endpoint fails, only the claims in the ID token are known (openid.Gap). Some providers
+// If the provider's UserInfo endpoint fails, only the claims in the ID token are known (openid.UserInfoFailure). Some providers
 // never allow that request, so the failure is an error only if the missing claims could change the decision about the
 // user.
 
@@ -21,12 +21,12 @@ func (w *Worker) checkMissingClaims(ctx context.Context, person openid.Person) e
 // checkMissingClaimsAtSignIn is checkMissingClaims for a user who may have an invite or a reset link, in which case no
 // admission rule has to match.
 func (w *Worker) checkMissingClaimsAtSignIn(ctx context.Context, person openid.Person, invited bool) error {
-	gap := person.Gap
+	gap := person.UserInfoFailure
 	if gap == nil {
 		return nil
 	}
 	needed, err := worker.Read(ctx, w.host, func(s *chat.State) bool {
-		refused := !invited && s.Verdict(person.Claims).Code != chat.OK
+		refused := !invited && s.PreviewSignIn(person.Claims).Code != chat.OK
 		return (gap.MayAdmit && refused) || s.NeedsAddress(person.Claims, gap.Unverified, invited)
 	})
 	if needed || err != nil {

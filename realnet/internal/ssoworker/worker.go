@@ -90,10 +90,10 @@ func (w *Worker) Close() {
 func (w *Worker) Provider() chat.Provider { return w.client.Load().Provider() }
 
 // Page returns the web app origin to which the provider redirects browsers, or "" if SSO is off.
-func (w *Worker) Page() string { return w.client.Load().Page() }
+func (w *Worker) Page() string { return w.client.Load().Origin() }
 
-// Use switches to the given provider configuration if its version has changed. Only the server loop calls it.
-func (w *Worker) Use(p chat.Provider) {
+// SetProvider switches to the given provider configuration if its version has changed. Only the server loop calls it.
+func (w *Worker) SetProvider(p chat.Provider) {
 	if p.Version != w.Provider().Version {
 		w.client.Swap(openid.New(p)).Close()
 	}
@@ -171,14 +171,14 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 // worker knows what was wrong with the claims. It runs on the server loop.
 func (w *Worker) logRejection(s *chat.State, person openid.Person) {
 	p := s.Provider()
-	if v := s.Verdict(person.Claims); v.Code == chat.BadProof {
+	if v := s.PreviewSignIn(person.Claims); v.Code == chat.BadProof {
 		w.logLimited(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
 		w.logLimited("rejected an SSO user who has the name or the blocked address of a suspended account",
 			"why", v.Why, "subject", person.Subject, "account", v.Account)
 	} else if v.Code == chat.NotAdmitted && len(p.Domains)+len(p.Groups) > 0 {
 		w.logLimited("rejected an SSO user who is not in an allowed domain or group",
-			"subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Doubts, "; "))
+			"subject", person.Subject, "domain", person.Domain, "reason", strings.Join(person.Warnings, "; "))
 	}
 }
 
@@ -191,9 +191,9 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	if err == nil {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
 	}
-	if person.Gap != nil && person.Gap.MayAdmit && w.checkMissingClaims(ctx, person) != nil {
+	if person.UserInfoFailure != nil && person.UserInfoFailure.MayAdmit && w.checkMissingClaims(ctx, person) != nil {
 		person.Subject = "" // a missing claim must not count as removal from a group
-		err = person.Gap.Cause
+		err = person.UserInfoFailure.Cause
 	}
 	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.host.WallDate()}
 	if err == nil {
@@ -205,7 +205,7 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 		w.lastUncheckedRefresh.Store(&uncheckedRefresh{err, w.host.Now()})
 		w.logLimited("an SSO session was renewed without checking the user's domain and groups",
 			"subject", job.Subject, "reason", err)
-		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
+		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRejection() {
 			return done
 		}
 	case failure >= chat.TokenInvalid:
@@ -242,7 +242,7 @@ func (w *Worker) secretFor(p chat.Provider) (string, error) {
 	}
 	switch {
 	case p.Issuer == "":
-	case openid.MarkOf(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this very secret for the issuer
+	case openid.Fingerprint(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this very secret for the issuer
 		_ = w.scope.Allow(secret, p.Issuer) // the next call tries again
 	default:
 		if err := w.scope.Use(secret, p.Issuer); err != nil {
@@ -277,7 +277,7 @@ func (w *Worker) checkSecret() {
 	warning := ""
 	if p := w.Provider(); p.Issuer != "" {
 		secret, err := w.secretFor(p)
-		if mark := openid.MarkOf(secret); err != nil {
+		if mark := openid.Fingerprint(secret); err != nil {
 			warning = fmt.Sprintf("%v, so SSO fails while that server is the leader%s", err, remedy)
 		} else if mark != cmp.Or(openid.OptionsOf(p).SecretMark, mark) {
 			warning = "this server's SSO client secret is out of date" + remedy

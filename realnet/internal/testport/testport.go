@@ -34,12 +34,12 @@ func Listen(t *testing.T) net.Listener {
 	return l
 }
 
-// Far rewrites a loopback address so that clients treat it as the address of a remote machine.
-func Far(address string) string { return strings.Replace(address, "127.0.0.1", "LOCALHOST", 1) }
+// AsRemote rewrites a loopback address so that clients treat it as the address of a remote machine.
+func AsRemote(address string) string { return strings.Replace(address, "127.0.0.1", "LOCALHOST", 1) }
 
-// Answer accepts connections on port until the test ends, and returns its address. It performs a TLS handshake on each
+// Accept accepts connections on port until the test ends, and returns its address. It performs a TLS handshake on each
 // one or, without certificates, responds in plaintext HTTP/2 like an older server.
-func Answer(t *testing.T, port net.Listener, certs ...tls.Certificate) string {
+func Accept(t *testing.T, port net.Listener, certs ...tls.Certificate) string {
 	var running sync.WaitGroup
 	t.Cleanup(func() { _ = port.Close(); running.Wait() })
 	running.Go(func() {

@@ -23,7 +23,7 @@ type Download struct {
 
 	source        Source
 	section       *io.SectionReader
-	pace          Pace
+	pace          TimeBudget
 	lastReadBytes int       // number of bytes that the last Read returned
 	lastReadAt    time.Time // when the last Read returned
 
@@ -36,14 +36,14 @@ type Download struct {
 type Source struct {
 	Store *blob.Store
 	Reads *blob.Monitor // if nil, reads wait for a stalled disk
-	// Pause is the longest time for which the client may stop reading before it is disconnected.
-	Pause time.Duration
+	// MaxStall is the longest time for which the client may stop reading before it is disconnected.
+	MaxStall time.Duration
 	// Fetch waits for a copy that this server may never have received. It is set to nil after it succeeds.
-	Fetch   func() error
-	Repair  func() error      // reports a corrupt or missing copy and waits for a new one
-	Refuse  func(error) error // converts a storage error to a *Refusal
-	HasRoom func(int64) bool  // reports whether a preview of this size fits on the disk
-	Release func()            // called by Close
+	Fetch       func() error
+	Repair      func() error      // reports a corrupt or missing copy and waits for a new one
+	ToRejection func(error) error // converts a storage error to a *Refusal
+	HasRoom     func(int64) bool  // reports whether a preview of this size fits on the disk
+	Release     func()            // called by Close
 }
 
 // maxRepairs limits the repairs during one download, in case the disk corrupts every new copy.
@@ -52,7 +52,7 @@ const maxRepairs = 3
 // NewDownload returns a Download that opens the file lazily. The data isn't needed if the client has it cached or only
 // wants a preview.
 func NewDownload(file chat.File, from Source) *Download {
-	d := &Download{File: file, source: from, pace: Pace{Pause: from.Pause}}
+	d := &Download{File: file, source: from, pace: TimeBudget{MaxStall: from.MaxStall}}
 	d.section = io.NewSectionReader(readerAt(d.readAt), 0, file.Size)
 	return d
 }
@@ -93,8 +93,8 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 			continue
 		}
 		if d.repairs++; d.repairs > maxRepairs ||
-			(!errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist)) {
-			return 0, d.source.Refuse(err)
+			(!errors.Is(err, blob.ErrCorrupt) && !errors.Is(err, fs.ErrNotExist)) {
+			return 0, d.source.ToRejection(err)
 		}
 		if err := d.source.Repair(); err != nil {
 			return 0, err
@@ -109,13 +109,13 @@ func (d *Download) Read(b []byte) (int, error) {
 		return d.section.Read(b)
 	}
 	if d.lastReadBytes > 0 {
-		d.pace.Moved(d.lastReadBytes, time.Since(d.lastReadAt))
+		d.pace.Record(d.lastReadBytes, time.Since(d.lastReadAt))
 	}
 	_ = d.SetDeadline(time.Time{}) // time spent on a repair doesn't count against the client
 	n, err := d.section.Read(b)
 	d.lastReadBytes = n
 	d.lastReadAt = time.Now()
-	_ = d.SetDeadline(d.lastReadAt.Add(d.pace.Left())) // the next write reports a closed connection
+	_ = d.SetDeadline(d.lastReadAt.Add(d.pace.Remaining())) // the next write reports a closed connection
 	return n, err
 }
 
@@ -138,7 +138,7 @@ func (d *Download) Preview(kind string, draw func() ([]byte, error)) ([]byte, er
 	data, err := draw()
 	if err == nil && !store.IO.Stalled() && d.source.HasRoom(int64(len(data))) {
 		// If caching fails, the preview is generated again next time.
-		store.IO.Run(func() { _ = store.KeepPreview(d.File.Key(), kind, data) })
+		store.IO.Run(func() { _ = store.PutPreview(d.File.Key(), kind, data) })
 	}
 	return data, err
 }

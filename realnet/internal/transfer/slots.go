@@ -24,10 +24,10 @@ type userSlots struct {
 	refs  int // number of callers that hold or are waiting for a slot
 }
 
-// The errors that Take returns when no slot becomes free in time.
+// The errors that Acquire returns when no slot becomes free in time.
 var (
-	ErrAllBusy    = errors.New("all slots are taken")
-	ErrPersonBusy = errors.New("this account has too many transfers in progress")
+	ErrAllBusy  = errors.New("all slots are taken")
+	ErrUserBusy = errors.New("this account has too many transfers in progress")
 )
 
 // NewSlots returns a limiter with all slots in total, of which one user may hold at most ofOne.
@@ -35,15 +35,15 @@ func NewSlots(all, ofOne int) *Slots {
 	return &Slots{maxPerUser: ofOne, global: make(chan struct{}, all), byUser: map[chat.UID]*userSlots{}}
 }
 
-// Most returns the total number of slots and the limit per user.
-func (s *Slots) Most() (all, ofOne int) { return cap(s.global), s.maxPerUser }
+// Limits returns the total number of slots and the limit per user.
+func (s *Slots) Limits() (all, ofOne int) { return cap(s.global), s.maxPerUser }
 
-// Take waits for a slot until ctx is cancelled. release may be called more than once.
-func (s *Slots) Take(ctx context.Context, uid chat.UID) (release func(), err error) {
+// Acquire waits for a slot until ctx is cancelled. release may be called more than once.
+func (s *Slots) Acquire(ctx context.Context, uid chat.UID) (release func(), err error) {
 	p := s.addRef(uid, 1)
 	if !acquire(ctx, p.slots) {
 		s.addRef(uid, -1)
-		return nil, ErrPersonBusy
+		return nil, ErrUserBusy
 	}
 	if !acquire(ctx, s.global) {
 		<-p.slots

@@ -75,8 +75,8 @@ func (t *Throttle) gapAt(now time.Duration) time.Duration {
 	return time.Duration(float64(t.turnGap) * math.Exp2(-float64(now-t.widenedAt)/float64(gapHalfLife)))
 }
 
-// Turn reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.
-func (t *Throttle) Turn(now time.Duration) time.Duration {
+// Reserve reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.
+func (t *Throttle) Reserve(now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lastTurn = max(now, t.lastTurn+t.gapAt(now))

@@ -19,14 +19,14 @@ func (c *throttled) save(took time.Duration) {
 
 // gapNow is how much longer the second of two transfers waits.
 func (c *throttled) gapNow() time.Duration {
-	first := c.Turn(c.now)
-	return c.Turn(c.now) - first
+	first := c.Reserve(c.now)
+	return c.Reserve(c.now) - first
 }
 
 // Files run freely beside fast saves. Slow saves space them out, up to a bound, and that wears off.
 func TestSlowSavesThrottleFiles(t *testing.T) {
 	c := &throttled{now: time.Hour}
-	c.Turn(c.now)
+	c.Reserve(c.now)
 	c.save(time.Millisecond)
 	if c.gapNow() != 0 {
 		t.Error("files wait after a fast save")
@@ -51,7 +51,7 @@ func TestThrottleLearnsTheDisk(t *testing.T) {
 	for range 30 {
 		c.save(20 * time.Millisecond)
 	}
-	c.Turn(c.now)
+	c.Reserve(c.now)
 	c.save(25 * time.Millisecond)
 	if c.gapNow() != 0 || c.SaveIsLate(c.now+time.Second) {
 		t.Error("files wait after a save of the usual time")

@@ -30,15 +30,15 @@ type Upload struct {
 	Sum func() []byte
 }
 
-// Refusal is a transfer error that is reported to the client.
-type Refusal struct {
-	Code  string
-	Label string // the limit that was exceeded, such as max-file=100MiB
-	Why   string
-	Again bool // a retry may succeed, possibly on another server
+// Rejection is a transfer error that is reported to the client.
+type Rejection struct {
+	Code      string
+	Label     string // the limit that was exceeded, such as max-file=100MiB
+	Why       string
+	Retryable bool // a retry may succeed, possibly on another server
 }
 
-func (r *Refusal) Error() string {
+func (r *Rejection) Error() string {
 	if r.Why == "" {
 		return r.Code
 	}

@@ -11,12 +11,12 @@ import (
 // A transfer at the slowest rate goes on for ever. One that trickles ends, and a fast start buys no longer pause.
 func TestPaceEndsSlowTransfers(t *testing.T) {
 	for _, c := range []struct{ first, rate, lasts int }{
-		{0, SlowestRate, 1000}, {0, SlowestRate / 2, 60}, {0, 1, 31}, {1 << 30, 0, 30},
+		{0, MinRate, 1000}, {0, MinRate / 2, 60}, {0, 1, 31}, {1 << 30, 0, 30},
 	} {
-		p := Pace{Pause: 30 * time.Second}
+		p := TimeBudget{MaxStall: 30 * time.Second}
 		seconds := 0
-		for p.Moved(c.first, 0); p.Left() > 0 && seconds < 1000; seconds++ {
-			p.Moved(c.rate, time.Second)
+		for p.Record(c.first, 0); p.Remaining() > 0 && seconds < 1000; seconds++ {
+			p.Record(c.rate, time.Second)
 		}
 		if seconds != c.lasts {
 			t.Errorf("%d bytes and then %d a second last for %d s, want %d", c.first, c.rate, seconds, c.lasts)
@@ -33,8 +33,8 @@ func TestSlots(t *testing.T) {
 	for i, c := range []struct {
 		who  chat.UID
 		want error
-	}{{1, nil}, {1, nil}, {1, ErrPersonBusy}, {2, nil}, {2, ErrAllBusy}} {
-		release, err := s.Take(ended, c.who)
+	}{{1, nil}, {1, nil}, {1, ErrUserBusy}, {2, nil}, {2, ErrAllBusy}} {
+		release, err := s.Acquire(ended, c.who)
 		if err != c.want {
 			t.Fatalf("request %d: got %v, want %v", i, err, c.want)
 		} else if err == nil {

@@ -21,8 +21,8 @@ const (
 	deadlineGrowth  = 4
 	longestDeadline = 12 * time.Second // keepalive closes a silent connection one second later
 
-	// ConnectWithin is the time limit for all steps of a connection attempt together.
-	ConnectWithin = time.Minute
+	// ConnectTimeout is the time limit for all steps of a connection attempt together.
+	ConnectTimeout = time.Minute
 )
 
 // The bounds of the exponential backoff between connection attempts.
@@ -41,16 +41,16 @@ func (d *adaptiveDeadline) get() time.Duration {
 
 const timeoutText = "no answer within"
 
-// recordTimeout extends the deadline for the next attempt, and wraps err in an error that TimedOut recognises.
+// recordTimeout extends the deadline for the next attempt, and wraps err in an error that IsTimeout recognises.
 func (d *adaptiveDeadline) recordTimeout(err error) error {
 	was := d.get()
 	d.extended.Store(int64(min(deadlineGrowth*was, longestDeadline)))
 	return fmt.Errorf("%s %v: %w", timeoutText, was, err)
 }
 
-// TimedOut reports whether err means that the server accepted a connection but missed a deadline. The next attempt then
+// IsTimeout reports whether err means that the server accepted a connection but missed a deadline. The next attempt then
 // has more time.
-func TimedOut(err error) bool {
+func IsTimeout(err error) bool {
 	return err != nil && strings.Contains(err.Error(), timeoutText) // gRPC preserves only the error's text
 }
 
@@ -123,7 +123,7 @@ func newClient(address string, dial dialFunc, options ...grpc.DialOption) (*grpc
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2,
 				MaxDelay: MaxBackoff},
-			MinConnectTimeout: ConnectWithin,
+			MinConnectTimeout: ConnectTimeout,
 		}),
 		// Use static flow-control windows, because gRPC would otherwise send pings to estimate them.
 		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),

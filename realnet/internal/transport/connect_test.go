@@ -94,7 +94,7 @@ func TestHandshakeDeadlineGrows(t *testing.T) {
 			begin := time.Now()
 			_, err := StartTLS(ctx, conn, "chat.test:1", errors.New("no TLS"), nil)
 			waited = append(waited, time.Since(begin)/time.Second)
-			if err == nil || TimedOut(err) == hangsUp {
+			if err == nil || IsTimeout(err) == hangsUp {
 				t.Errorf("the server hangs up: %t, error: %v", hangsUp, err)
 			}
 		}

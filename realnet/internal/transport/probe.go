@@ -28,9 +28,9 @@ func IsProbe(w *wire.Call) bool {
 	return w.GetWhoami() != nil && !w.GetStale() && string(w.GetDevice()) == probeDevice
 }
 
-// Freshness coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The zero
+// ProbeCoalescer coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The zero
 // value is ready to use, and it is safe for concurrent use.
-type Freshness struct {
+type ProbeCoalescer struct {
 	mu           sync.Mutex
 	freshUntil   time.Duration        // probes before this time reuse the last read's result
 	waiting      []func(current bool) // callbacks of the probes waiting for the current read
@@ -46,7 +46,7 @@ const (
 
 // Probe handles one probe by calling answer exactly once, either immediately or from Answered. If ask is true, the
 // caller must perform a linearizable read and then call Answered.
-func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask bool) {
+func (f *ProbeCoalescer) Probe(now time.Duration, answer func(current bool)) (ask bool) {
 	f.mu.Lock()
 	stuck := len(f.runningReads) > 0 && now >= f.runningReads[0]+maxStoreReadTime
 	if stuck || now < f.freshUntil {
@@ -60,7 +60,7 @@ func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask boo
 }
 
 // Answered delivers the result of the read that Probe requested to all waiting probes.
-func (f *Freshness) Answered(now time.Duration, current bool) {
+func (f *ProbeCoalescer) Answered(now time.Duration, current bool) {
 	f.mu.Lock()
 	waiting := f.waiting
 	f.waiting = nil
@@ -74,7 +74,7 @@ func (f *Freshness) Answered(now time.Duration, current bool) {
 }
 
 // Reading records the start of a store read. Call done when the read has finished.
-func (f *Freshness) Reading(now time.Duration) (done func()) {
+func (f *ProbeCoalescer) Reading(now time.Duration) (done func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.runningReads = append(f.runningReads, now)

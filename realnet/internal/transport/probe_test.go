@@ -22,7 +22,7 @@ func TestProbeIsAnOrdinaryRead(t *testing.T) {
 
 // Probes share one read and, for a moment, its success. A store that hangs fails them all.
 func TestFreshness(t *testing.T) {
-	var f Freshness
+	var f ProbeCoalescer
 	var answers []bool
 	probe := func(now time.Duration, ask bool, want ...bool) {
 		t.Helper()

@@ -19,7 +19,7 @@ func (t Target) AskDetails(ctx context.Context, cc *grpc.ClientConn, statusKey [
 	if err != nil || len(statusKey) == 0 || !public.GetDetailsHidden() {
 		return public, err
 	}
-	proof := wire.ProveStatus(statusKey, fingerprint.Bytes(ShownKey(&server)))
+	proof := wire.ProveStatus(statusKey, fingerprint.Bytes(PresentedKey(&server)))
 	if detailed, err := wire.NewChatClient(cc).Status(ctx, &wire.StatusRequest{Proof: proof}); err == nil {
 		return detailed, nil
 	}

@@ -32,8 +32,8 @@ type Target struct {
 // Dial returns a connection for a single call. The call's context sets the time limit.
 func (t Target) Dial() (*grpc.ClientConn, error) { return t.newClient(t.connect) }
 
-// DialLasting returns a long-lived connection, which detects a hung server and retries quickly.
-func (t Target) DialLasting(more ...grpc.DialOption) (*grpc.ClientConn, error) {
+// DialPersistent returns a long-lived connection, which detects a hung server and retries quickly.
+func (t Target) DialPersistent(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return t.newClient(withDeadlines(t.connect), more...)
 }
 
@@ -74,7 +74,7 @@ func (t Target) AskStatus(
 		return nil, t.Explain(err)
 	}
 	if t.Keys != nil {
-		t.Keys.LearnStatus(t.Address, ShownKey(&server), r)
+		t.Keys.LearnStatus(t.Address, PresentedKey(&server), r)
 	}
 	return r, nil
 }
@@ -83,7 +83,7 @@ func (t Target) AskStatus(
 func (t Target) Learn(stream grpc.ClientStream, h *wire.ServerHello) {
 	if t.Keys != nil {
 		server, _ := grpcpeer.FromContext(stream.Context())
-		t.Keys.LearnHello(t.Address, ShownKey(server), h)
+		t.Keys.LearnHello(t.Address, PresentedKey(server), h)
 	}
 }
 

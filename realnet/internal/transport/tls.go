@@ -50,8 +50,8 @@ type Conn struct {
 // AuthType implements credentials.AuthInfo.
 func (*Conn) AuthType() string { return "parley" }
 
-// ShownKey returns the key that a call's server presented in TLS, or the zero Key if there is none.
-func ShownKey(p *grpcpeer.Peer) fingerprint.Key {
+// PresentedKey returns the key that a call's server presented in TLS, or the zero Key if there is none.
+func PresentedKey(p *grpcpeer.Peer) fingerprint.Key {
 	if p != nil {
 		if c, ok := p.AuthInfo.(*Conn); ok {
 			return c.Key
@@ -72,9 +72,9 @@ func (dialerCredentials) ClientHandshake(
 	return withByteCount(conn), conn.(*Conn), nil
 }
 
-// OfOtherCluster reports whether cert names a different cluster from the given one. It returns false if either cluster
+// IsOtherCluster reports whether cert names a different cluster from the given one. It returns false if either cluster
 // ID is empty, which means unknown.
-func OfOtherCluster(cert *x509.Certificate, cluster string) bool {
+func IsOtherCluster(cert *x509.Certificate, cluster string) bool {
 	says := cert.Subject.SerialNumber
 	return cluster != "" && says != "" && says != cluster
 }

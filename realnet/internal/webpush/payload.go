@@ -56,7 +56,7 @@ func buildPayload(n replica.Notification) ([]byte, error) {
 		Title: title, Navigate: targetURL(n), Tag: replacementTag(c), Renotify: true, Timestamp: max(c.Date, 0),
 		Data: messageLocation{uint64(n.Account), uint64(c.Conversation), c.Seq, c.Root},
 	}}
-	if c.Kind != replica.OfTest {
+	if c.Kind != replica.TestContent {
 		d.Badge = &c.Badge
 		d.Notification.Badge = d.Badge
 	}
@@ -74,9 +74,9 @@ func buildPayload(n replica.Notification) ([]byte, error) {
 // replacementTag returns the notification's tag. A notification replaces an earlier one with the same tag.
 func replacementTag(c replica.Content) string {
 	switch c.Kind {
-	case replica.OfSummary:
+	case replica.SummaryContent:
 		return "summary"
-	case replica.OfTest:
+	case replica.TestContent:
 		return "test"
 	}
 	return fmt.Sprintf("c%d", c.Conversation)
@@ -87,7 +87,7 @@ func replacementTag(c replica.Content) string {
 func targetURL(n replica.Notification) string {
 	page := fmt.Sprintf("%s/?account=%d", n.Page, n.Account)
 	switch c := n.Content; {
-	case c.Kind != replica.OfMessage:
+	case c.Kind != replica.MessageContent:
 		return page
 	case c.Root != 0:
 		return fmt.Sprintf("%s#/c/%d/t/%d/%d", page, c.Conversation, c.Root, c.Seq)
@@ -100,9 +100,9 @@ func targetURL(n replica.Notification) string {
 // never empty, because Safari would reject that.
 func titleAndBody(c replica.Content) (title, body string) {
 	switch c.Kind {
-	case replica.OfTest:
+	case replica.TestContent:
 		return "Test notification", "Notifications from Parley reach this device."
-	case replica.OfSummary:
+	case replica.SummaryContent:
 		return "Unread messages", pluralise(c.Messages, "new message") + " in " + pluralise(c.Conversations, "conversation")
 	}
 	title = cmp.Or(formatAuthor(c.Author), "Somebody")

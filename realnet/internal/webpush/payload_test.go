@@ -51,11 +51,11 @@ func TestWording(t *testing.T) {
 			c.Text = " <b>\x1b\r\n\xff"
 		}, "A da in #ops|<b>\n\ufffd|#/c/7/42|c7"},
 		{func(c *content) {
-			c.Kind = replica.OfSummary
+			c.Kind = replica.SummaryContent
 			c.Messages = 9
 			c.Conversations = 4
 		}, "Unread messages|9 new messages in 4 conversations||summary"},
-		{func(c *content) { c.Kind = replica.OfTest },
+		{func(c *content) { c.Kind = replica.TestContent },
 			"Test notification|Notifications from Parley reach this device.||test"},
 	} {
 		n := mentionAt("")
@@ -67,7 +67,7 @@ func TestWording(t *testing.T) {
 		); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
-		if (d.Badge == nil) != (n.Content.Kind == replica.OfTest) {
+		if (d.Badge == nil) != (n.Content.Kind == replica.TestContent) {
 			t.Errorf("%s: only a test leaves the badge alone", c.want)
 		}
 	}
@@ -81,10 +81,10 @@ func TestRemindersAndNoticesHaveNoIDs(t *testing.T) {
 		"Scheduled message 7 to #ops, due 2027-01-06 23:30 UTC, was not sent: you have left (E_NOT_MEMBER).": "" +
 			"The scheduled message to #ops was not sent: you have left.",
 	} {
-		if _, got := titleAndBody(replica.Content{Kind: replica.OfMessage, Author: systemAuthor, Text: text}); got != want {
+		if _, got := titleAndBody(replica.Content{Kind: replica.MessageContent, Author: systemAuthor, Text: text}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if _, got := titleAndBody(replica.Content{Kind: replica.OfMessage, Author: "Ada", Text: text}); got != text {
+		if _, got := titleAndBody(replica.Content{Kind: replica.MessageContent, Author: "Ada", Text: text}); got != text {
 			t.Errorf("a user's text became %q", got)
 		}
 	}

@@ -34,7 +34,7 @@ func mention(d *pushtest.Device) replica.Notification {
 	return replica.Notification{
 		ID: 9, Account: 3, Endpoint: d.Endpoint, PublicKey: d.PublicKey, Auth: d.Auth, Page: "https://chat.example.org",
 		Key: clusterKey, Trusted: true,
-		Content: replica.Content{Kind: replica.OfMessage, Conversation: 7, Seq: 42, Date: 1700000000000, Room: "#ops",
+		Content: replica.Content{Kind: replica.MessageContent, Conversation: 7, Seq: 42, Date: 1700000000000, Room: "#ops",
 			Author: "Ada", Text: "@bob look", Messages: 1, Conversations: 1, Badge: 5},
 	}
 }
@@ -139,29 +139,29 @@ func TestStatuses(t *testing.T) {
 	path := strings.TrimPrefix(d.Endpoint, service.Origin+"/push/")
 	wait := http.Header{"Retry-After": {"120"}}
 	for _, c := range []struct {
-		answer pushtest.Answer
+		answer pushtest.Response
 		want   replica.NotificationDone
 	}{
-		{pushtest.Answer{Status: 200}, replica.NotificationDone{Outcome: replica.Accepted}},
-		{pushtest.Answer{Status: 202}, replica.NotificationDone{Outcome: replica.Accepted}},
-		{pushtest.Answer{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failedOutcome("400 Bad Request")},
-		{pushtest.Answer{Status: 403, Body: `{"reason":"BadJwtToken"}`},
+		{pushtest.Response{Status: 200}, replica.NotificationDone{Outcome: replica.Accepted}},
+		{pushtest.Response{Status: 202}, replica.NotificationDone{Outcome: replica.Accepted}},
+		{pushtest.Response{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failedOutcome("400 Bad Request")},
+		{pushtest.Response{Status: 403, Body: `{"reason":"BadJwtToken"}`},
 			failedOutcome("403 Forbidden (BadJwtToken); check the server's clock")},
-		{pushtest.Answer{Status: 404, Body: d.Endpoint},
+		{pushtest.Response{Status: 404, Body: d.Endpoint},
 			replica.NotificationDone{Outcome: replica.Gone, Why: "404 Not Found"}},
-		{pushtest.Answer{Status: 406, Header: wait},
+		{pushtest.Response{Status: 406, Header: wait},
 			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "406"}},
-		{pushtest.Answer{Status: 410, Body: `{"errno":106}`},
+		{pushtest.Response{Status: 410, Body: `{"errno":106}`},
 			replica.NotificationDone{Outcome: replica.Gone, Why: "410 Gone (errno 106)"}},
-		{pushtest.Answer{Status: 413}, replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}},
-		{pushtest.Answer{Status: 429, Header: wait},
+		{pushtest.Response{Status: 413}, replica.NotificationDone{Outcome: replica.TooLong, Why: "413"}},
+		{pushtest.Response{Status: 429, Header: wait},
 			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "429"}},
-		{pushtest.Answer{Status: 429}, failedOutcome("429")},
-		{pushtest.Answer{Status: 500}, failedOutcome("500")},
-		{pushtest.Answer{Status: 503, Header: wait},
+		{pushtest.Response{Status: 429}, failedOutcome("429")},
+		{pushtest.Response{Status: 500}, failedOutcome("500")},
+		{pushtest.Response{Status: 503, Header: wait},
 			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "503"}},
 	} {
-		d.Answer(c.answer)
+		d.QueueResponses(c.answer)
 		got := s.Send(t.Context(), mention(d))
 		reasonFits := strings.Contains(got.Why, c.want.Why) && !strings.Contains(got.Why, path)
 		if got.ID != 9 || got.Outcome != c.want.Outcome || got.RetryAfter != c.want.RetryAfter || !reasonFits {
@@ -178,7 +178,7 @@ func TestRedirectIsNotFollowed(t *testing.T) {
 	d := pushtest.Start(t).NewDevice(clusterKey.Public)
 	target := pushtest.Start(t)
 	for _, status := range []int{301, 302, 303, 307, 308} {
-		d.Answer(pushtest.Answer{Status: status, Header: http.Header{"Location": {target.Origin + "/secret"}}})
+		d.QueueResponses(pushtest.Response{Status: status, Header: http.Header{"Location": {target.Origin + "/secret"}}})
 		wantFailure(t, newSender(t).Send(t.Context(), mention(d)), "redirects are not followed")
 	}
 	if target.Connections() > 0 {
@@ -312,7 +312,7 @@ func TestUnknownCertificate(t *testing.T) {
 func TestServiceThatNeverAnswers(t *testing.T) {
 	dead := pushtest.Start(t)
 	s := newSender(t)
-	dead.AnswerAll(pushtest.Never)
+	dead.SetDefaultResponse(pushtest.NoResponse)
 	d := dead.NewDevice(clusterKey.Public)
 	ctx, cancel := context.WithCancel(t.Context())
 	var sending sync.WaitGroup
@@ -347,7 +347,7 @@ func TestDeadlines(t *testing.T) {
 	for _, c := range []struct {
 		content replica.Content
 		want    time.Duration
-	}{{n.Content, 10 * time.Second}, {replica.Content{Kind: replica.OfTest}, 3 * time.Second}} {
+	}{{n.Content, 10 * time.Second}, {replica.Content{Kind: replica.TestContent}, 3 * time.Second}} {
 		n.Content = c.content
 		before := time.Now()
 		s.Send(t.Context(), n)

@@ -43,7 +43,7 @@ func TestNewcomerConfirmsTheName(t *testing.T) {
 func TestProviderAsksAfterSignOut(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1)
-	c.provider.Behave(oidctest.Behavior{Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + "/end"}})
+	c.provider.SetBehavior(oidctest.Behavior{Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + "/end"}})
 	p := open(t, c.url).joinAs("ada")
 	const asks = "location.search.includes('prompt=login') && all('#as-ada').length"
 	for _, end := range []func(){p.signOut, func() { open(t, c.url).takeOver("ada") }} {
@@ -65,7 +65,7 @@ func TestProviderAsksAfterSignOut(t *testing.T) {
 func TestSignOutLinkEndsTheSession(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1)
-	c.provider.Behave(
+	c.provider.SetBehavior(
 		oidctest.Behavior{Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + oidctest.SignOutPath}},
 	)
 	p := open(t, c.url).joinAs("ada")
@@ -89,7 +89,7 @@ func (p *tab) takeOver(name string) {
 func TestOldSessionIsExplained(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 1), 1)
-	c.provider.Behave(oidctest.Behavior{IDToken: oidctest.Claims{"auth_time": 1},
+	c.provider.SetBehavior(oidctest.Behavior{IDToken: oidctest.Claims{"auth_time": 1},
 		Discovery: oidctest.Claims{"end_session_endpoint": c.provider.Issuer + "/end"}})
 	p := open(t, c.url).joinAs("ada")
 	p.openWays("Create a single-use password")
@@ -98,7 +98,7 @@ func TestOldSessionIsExplained(t *testing.T) {
 	p.sees("a", "Sign out of Acme")
 	p.look("company-old-session")
 	// LOG
-	c.provider.Behave(oidctest.Behavior{})
+	c.provider.SetBehavior(oidctest.Behavior{})
 	p.continueAs("Try again", "ada")
 	p.sees(".secret", "-")
 }

@@ -136,8 +136,8 @@ func TestSpentCodeIsRepeatedOnce(t *testing.T) {
 	tier.Nightly(t, "signin")
 	c := startCompany(startCluster(t, 3), 1)
 	c.provider.SignInAs("ada")
-	c.provider.Behave(oidctest.Behavior{
-		Instead: map[string]http.HandlerFunc{
+	c.provider.SetBehavior(oidctest.Behavior{
+		Handlers: map[string]http.HandlerFunc{
 			oidctest.TokenPath: oidctest.Refuse(http.StatusBadRequest, "invalid_grant", ""),
 		},
 	})
@@ -149,11 +149,11 @@ func TestSpentCodeIsRepeatedOnce(t *testing.T) {
 	}
 
 	spent := make(chan struct{}, 1)
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: func(
+	c.provider.SetBehavior(oidctest.Behavior{Handlers: map[string]http.HandlerFunc{oidctest.TokenPath: func(
 		w http.ResponseWriter, r *http.Request,
 	) {
-		c.provider.Behave(oidctest.Behavior{})
-		c.provider.Answer(httptest.NewRecorder(), r)
+		c.provider.SetBehavior(oidctest.Behavior{})
+		c.provider.ServeDefault(httptest.NewRecorder(), r)
 		spent <- struct{}{}
 		oidctest.Hang(w, r)
 	}}})
@@ -208,8 +208,8 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	second.sees("#title", "#general")
 	p.sees(".card", "You were signed out because")
 
-	c.provider.Behave(oidctest.Behavior{
-		Instead: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadGateway, "", "")},
+	c.provider.SetBehavior(oidctest.Behavior{
+		Handlers: map[string]http.HandlerFunc{oidctest.TokenPath: oidctest.Refuse(http.StatusBadGateway, "", "")},
 	})
 	p.continueAs("Continue with Acme", "ada")
 	p.sees(".error", "is currently unavailable")

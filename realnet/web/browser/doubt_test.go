@@ -18,7 +18,7 @@ func TestDoubtInThePage(t *testing.T) {
 	lea := open(t, c.url).joinAs("lea")
 	c.makeAdmin("ada")
 	refuse := oidctest.Refuse(http.StatusBadRequest, "invalid_grant", "")
-	c.provider.Behave(oidctest.Behavior{Instead: map[string]http.HandlerFunc{oidctest.TokenPath: refuse}})
+	c.provider.SetBehavior(oidctest.Behavior{Handlers: map[string]http.HandlerFunc{oidctest.TokenPath: refuse}})
 	c.AwaitMatch(`(?s)(refused to renew.*){4}`)
 	lea.say("still here")
 	ada.shows("still here")

@@ -69,8 +69,8 @@ func TestPageShowsExamples(t *testing.T) {
 func BenchmarkHardTexts(b *testing.B) {
 	ada := open(b, startCluster(b, 1).url)
 	ada.sees("h1", "Create")
-	for name, small := range texttest.Hard(16 << 10) {
-		for _, text := range []string{small, texttest.Hard(64 << 10)[name]} {
+	for name, small := range texttest.PathologicalTexts(16 << 10) {
+		for _, text := range []string{small, texttest.PathologicalTexts(64 << 10)[name]} {
 			ms := value[float64](ada, `await import('/chat/text.js').then(({renderText}) => Math.min(...[1, 2, 3].map(() => {
 				const begin = performance.now();
 				renderText($[0]);

@@ -132,7 +132,7 @@ func TestReleasedPendingChoice(t *testing.T) {
 // real date. Once that is near, the test only checks that the text is not lost.
 func TestReleasedPendingScheduledText(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Everyday, func(t *testing.T, r proctest.Release) {
+	eachRelease(t, chat.Level10, func(t *testing.T, r proctest.Release) {
 		c, ada := openMade(t, r, "browser-scheduled", func(c *cluster, ada *tab) {
 			room, _ := ada.roomAndThread()
 			room.sendLater("online", "in 360 days")
@@ -160,7 +160,7 @@ func TestReleasedPendingScheduledText(t *testing.T) {
 // plays the sound for a new message.
 func TestReleasedSoundAndMeetingLink(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Safeguards, func(t *testing.T, r proctest.Release) {
+	eachRelease(t, chat.Level11, func(t *testing.T, r proctest.Release) {
 		c, ada := openMade(t, r, "browser-call", func(c *cluster, ada *tab) {
 			c.give(chat.Set{Name: "call-url", Value: callPattern})
 			ada.reloadAndWait()

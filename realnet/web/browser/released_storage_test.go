@@ -27,9 +27,9 @@ func TestReleasedBrowserStorage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	needBrowser(t)
 	lockPorts := map[string]int{"0.5": 26160, "0.6": 26180, "0.7": 26200, "0.8": 26220}
-	eachRelease(t, chat.Continuity, func(t *testing.T, r proctest.Release) {
+	eachRelease(t, chat.Level9, func(t *testing.T, r proctest.Release) {
 		noa := checkStoredBrowser(t, startStoredServers(t, r, lockPorts[r.Name]))
-		if r.Level >= chat.Oversight { // she has opened the formatting toolbar, and voted in her poll
+		if r.Level >= chat.Level12 { // she has opened the formatting toolbar, and voted in her poll
 			noa.until("all('form:has(#text) [role=toolbar]').length === 1")
 			noa.until("all('article li button[aria-pressed]').map((b) => b.ariaPressed).join() === 'false,true,false'")
 			noa.until("all('article li button[aria-pressed]')[0].closest('li').outerHTML.includes('bob')")

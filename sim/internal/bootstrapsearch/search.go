@@ -112,14 +112,14 @@ func (w *searchState) moves(try tryMove) {
 
 // requestMoves tries each possible outcome of the first founder's request k.
 func (w *searchState) requestMoves(try tryMove, k int, r bootstrap.Request) {
-	var silence bootstrap.Answer
+	var silence bootstrap.Response
 	w.withCrashes(try, r.Place, "is asked", func(w *searchState, c crashPoint) { w.completeRequest(0, k, w.step(r.Place, r, c)) })
 	try(r.Place, "cannot be reached", func(w *searchState) { w.completeRequest(0, k, silence) })
 	try(r.Place, "is asked, and its answer is lost", func(w *searchState) {
 		w.step(r.Place, r, noCrash)
 		w.completeRequest(0, k, silence)
 	})
-	if w.left.Delays > 0 && r.Round != bootstrap.Look {
+	if w.left.Delays > 0 && r.Round != bootstrap.Discover {
 		try(r.Place, "will get its request late", func(w *searchState) {
 			w.left.Delays--
 			w.late = r

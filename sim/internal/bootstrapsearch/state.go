@@ -27,7 +27,7 @@ type founderSlot struct {
 type requestRound struct {
 	size    int
 	open    [maxFounders - 1]bootstrap.Request
-	answers [maxFounders - 1]bootstrap.Answer
+	answers [maxFounders - 1]bootstrap.Response
 }
 
 // crashPoint specifies whether a process crashes at its next write to its volume.
@@ -73,10 +73,10 @@ func (w *searchState) loseVolume(i int) {
 }
 
 // step acts as the shell. It passes an input to a founder's state machine and carries out the output.
-func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Answer {
+func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Response {
 	p := &w.places[i]
 	if p.server != "" {
-		return bootstrap.Answer{Server: true}
+		return bootstrap.Response{Server: true}
 	}
 	var out bootstrap.Output
 	if _, isTick := in.(bootstrap.Tick); isTick {
@@ -100,7 +100,7 @@ func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.An
 		p.disk = *out.Save
 		return w.step(i, bootstrap.Saved{}, noCrash)
 	}
-	return out.Answer
+	return out.Response
 }
 
 func (w *searchState) create(i int, cluster string) {
@@ -117,7 +117,7 @@ func (w *searchState) becomeServer(i int, cluster string) {
 }
 
 // completeRequest records the response to request k of founder i.
-func (w *searchState) completeRequest(i, k int, a bootstrap.Answer) {
+func (w *searchState) completeRequest(i, k int, a bootstrap.Response) {
 	r := &w.places[i].round
 	r.open[k] = bootstrap.Request{}
 	r.answers[k] = a
@@ -130,7 +130,7 @@ func (w *searchState) advance(i int, c crashPoint) {
 		w.step(i, bootstrap.Tick{}, c)
 	case r.open == requestRound{}.open:
 		w.places[i].round = requestRound{}
-		w.step(i, bootstrap.Answers(r.answers[:r.size]), c)
+		w.step(i, bootstrap.Responses(r.answers[:r.size]), c)
 	}
 }
 

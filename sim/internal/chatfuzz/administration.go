@@ -50,7 +50,7 @@ func (c *fuzzer) resetPassword(name string) {
 			c.accountMove(pick(c, whose, c.names[0]))
 		}
 		id := c.newDeviceID()
-		c.order(Order{Device: id,
+		c.order(Request{Device: id,
 			Command: chat.UseReset{Name: whose, Token: TokenOf(id), Label: pick(c, "", c.label())}, Invite: code})
 	}
 }

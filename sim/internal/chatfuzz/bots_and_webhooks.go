@@ -26,7 +26,7 @@ func (c *fuzzer) recentToken() chat.InviteHash {
 // postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
 func (c *fuzzer) postTwice(token chat.InviteHash) {
 	for range 2 {
-		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
+		c.order(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
 			To:   pick(c, c.anyName(), chat.General, c.roomName()),
 			Body: pick(c, c.text(), c.text(), c.text(), ""), AttachmentsLine: 2}})
 	}
@@ -49,7 +49,7 @@ func (c *fuzzer) useHook(name string) {
 	c.readByToken(name, token)
 	c.configureHook(name, token)
 	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
-	switch hook, maker := c.model.Holder(token, chatmodel.Now), c.account(name); {
+	switch hook, maker := c.model.TokenOwner(token, chatmodel.Now), c.account(name); {
 	case hook == nil || maker == nil:
 		c.do(name, chat.RevokeHook{ID: c.anyAccount().UID})
 	case c.oneIn(2):
@@ -67,7 +67,7 @@ func (c *fuzzer) useHook(name string) {
 }
 
 func (c *fuzzer) configureHook(maker string, token chat.InviteHash) {
-	hook := c.model.Holder(token, chatmodel.Now)
+	hook := c.model.TokenOwner(token, chatmodel.Now)
 	if hook == nil {
 		return
 	}
@@ -119,7 +119,7 @@ func (c *fuzzer) configureBot(name, bot string) {
 	for range 3 {
 		for range 2 {
 			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.next(), int64(1+c.upTo(4))*1000)
-			c.order(Order{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.text()}})
+			c.order(Request{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.text()}})
 		}
 		c.commit()
 	}
@@ -147,7 +147,7 @@ func (c *fuzzer) readByToken(person string, token chat.InviteHash) {
 		replica.History{With: chat.General, Latest: true},
 		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{},
 			replica.ListAccounts{})} {
-		c.queries = append(c.queries, Order{Bot: token, Query: q})
+		c.queries = append(c.queries, Request{Bot: token, Query: q})
 	}
 }
 
@@ -161,7 +161,7 @@ func (c *fuzzer) commandByToken(bot string) {
 		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
 			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
 			c.roomChangeOfBot(in))
-		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
+		c.order(Request{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
 			Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
 			AttachmentsLine: uint64(c.upTo(4))}})
 		c.commit()
@@ -194,8 +194,8 @@ func (c *fuzzer) findAttachments(bot string, v *chatmodel.Conversation, seq uint
 	for _, msg := range v.Messages {
 		if msg.Seq == seq || msg.Seq == v.Last() {
 			first := replica.FindAttachments{Conversation: v.ID, Seq: msg.Seq, Written: msg.Index}
-			c.queries = append(c.queries, Order{Bot: token, Query: msg.AttachmentsQuery()},
-				Order{Bot: token, Query: first})
+			c.queries = append(c.queries, Request{Bot: token, Query: msg.AttachmentsQuery()},
+				Request{Bot: token, Query: first})
 		}
 	}
 }

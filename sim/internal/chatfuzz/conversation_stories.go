@@ -164,7 +164,7 @@ func (c *fuzzer) mentionsStory() {
 	in := chat.Where{ID: v.ID}
 	quoted := c.sendTexts(reader, v.Name, 1)
 	if c.oneIn(2) {
-		c.cluster.Leap(time.Minute)
+		c.cluster.AdvanceTime(time.Minute)
 	}
 	c.do(c.names[2], chat.Logout{})
 	c.commit()

@@ -37,7 +37,7 @@ func (c *fuzzer) someAddress() string {
 // runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
 // exist.
 func (c *fuzzer) runEmailStory() {
-	for i := 0; i < 6 && !c.cluster.Over(); i++ {
+	for i := 0; i < 6 && !c.cluster.Failed(); i++ {
 		c.signInAll()
 		c.useEmail(c.somebody())
 		pick(c, c.allRulesMoves()...)(c.somebody())
@@ -78,7 +78,7 @@ func (c *fuzzer) useEmail(name string) {
 	c.commit()
 	for range c.upTo(3) {
 		id := c.newDeviceID()
-		c.order(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: code})
+		c.order(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: code})
 	}
 	c.useInvitation(name)
 }

@@ -51,13 +51,13 @@ func (c *fuzzer) joinWithInvitation(name string) {
 	if l.Account != nil {
 		join = chat.UseReset{Name: l.Account.Name, Token: TokenOf(id), Label: c.label()}
 	}
-	c.order(Order{Device: id, Command: join, Invite: l.Link.Hash})
+	c.order(Request{Device: id, Command: join, Invite: l.Link.Hash})
 	c.commit()
 	if c.oneIn(3) {
 		c.do(name, chat.AnswerEmailOffer{Accept: true})
 	}
 	if c.model.Device(id) != nil && !c.oneIn(4) {
-		c.order(Order{Device: id, Command: chat.AnswerEmailOffer{Accept: c.oneIn(2)}})
+		c.order(Request{Device: id, Command: chat.AnswerEmailOffer{Accept: c.oneIn(2)}})
 	}
 	c.commit()
 }

@@ -95,7 +95,7 @@ func (e *episode) messageMoves() []func() {
 		func() { e.do(e.either(), chat.Follow{In: in, Seq: seq, Stop: e.oneIn(2)}) },
 		func() { e.do(e.either(), chat.MarkThread{In: in, Root: seq, Seq: e.anySeq(e.other, e.place)}) },
 		func() { e.do(e.person, chat.Edit{In: in, Seq: seq, Body: e.mention()}) },
-		func() { e.cluster.Leap(pick(e.fuzzer, time.Minute, 13*time.Hour)) },
+		func() { e.cluster.AdvanceTime(pick(e.fuzzer, time.Minute, 13*time.Hour)) },
 		e.replyInThread, e.replyInThread, e.editOrDeleteMessage, e.report, e.write, e.markRead, e.toggleMembership, e.block,
 	}
 }
@@ -232,7 +232,7 @@ func (e *episode) endAccount() {
 
 func (e *episode) resetLink() {
 	if id := e.newDeviceID(); e.oneIn(2) {
-		e.order(Order{Device: id, Command: chat.UseReset{Name: e.person, Token: TokenOf(id), Label: e.label()},
+		e.order(Request{Device: id, Command: chat.UseReset{Name: e.person, Token: TokenOf(id), Label: e.label()},
 			Invite: e.secret()})
 	} else {
 		e.byAdmin(chat.CreateReset{Name: e.person, Hash: e.secret(), LifeNs: hour})
@@ -269,7 +269,7 @@ func (e *episode) bot() {
 }
 
 func (e *episode) hook() {
-	switch p := cmp.Or(e.model.Holder(e.secret(), chatmodel.Now), e.model.Holder(e.secret(), chatmodel.Now)); {
+	switch p := cmp.Or(e.model.TokenOwner(e.secret(), chatmodel.Now), e.model.TokenOwner(e.secret(), chatmodel.Now)); {
 	case p == nil && !e.oneIn(4):
 		e.do(e.pickOwner(), chat.CreateHook{Room: chat.Where{ID: e.room.ID}, Name: "alerts", Hash: e.secret()})
 	case p == nil || e.oneIn(2):

@@ -38,7 +38,7 @@ type episode struct {
 	firstRoomName string
 	seq           uint64
 	secrets       [2]chat.InviteHash // shared by all invites, links and tokens
-	delayed       []Order            // commands that were generated but not yet sent
+	delayed       []Request          // commands that were generated but not yet sent
 }
 
 // RunFocused runs episodes for approximately the given number of commands.
@@ -55,7 +55,7 @@ func RunFocused(
 	} {
 		c.commitAsOperator(set)
 	}
-	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n++ {
+	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
 		if c.turn("episode", n) {
 			c.playEpisode(focus, n)
@@ -80,7 +80,7 @@ func (c *fuzzer) playEpisode(focus Focus, n int) {
 	for range 2 + c.upTo(6) {
 		moves = append(moves, pick(c, all[focus]...))
 	}
-	for i := 0; i < episodeSteps && !c.cluster.Over(); i++ {
+	for i := 0; i < episodeSteps && !c.cluster.Failed(); i++ {
 		if c.turn("step", n*episodeSteps+i) {
 			e.step(pick(c, moves...))
 		}

@@ -103,7 +103,7 @@ func (c *fuzzer) expiringRoom() {
 	if v == nil {
 		return
 	}
-	c.cluster.Leap(2 * time.Second)
+	c.cluster.AdvanceTime(2 * time.Second)
 	c.signInAll()
 	admin := c.administrator()
 	c.addActivity(v, a, b, b)
@@ -131,7 +131,7 @@ func (c *fuzzer) erasedAuthor() {
 	if v == nil || gone == nil {
 		return
 	}
-	c.order(Order{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
+	c.order(Request{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
 	for range 4 {
 		c.addActivity(v, a, b)
 		c.commit()
@@ -174,7 +174,7 @@ func (c *fuzzer) lateUnsend() {
 	c.commitAsOperator(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
 	c.do(a, chat.Unsend{In: in, Seq: seq - 1})
 	c.commit()
-	c.cluster.Leap(25 * time.Hour)
+	c.cluster.AdvanceTime(25 * time.Hour)
 	c.signInAll()
 	c.do(a, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1},
 		chat.Pin{In: in, Seq: seq - 1})

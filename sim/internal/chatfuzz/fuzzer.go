@@ -24,9 +24,9 @@ import (
 // Cluster is the fuzzer's interface to a simulation run. A server argument can be any number, which selects one of the
 // running servers.
 type Cluster interface {
-	turns
+	segmenter
 	// Commit concurrently sends commands to the leader and queries to a server, and waits for the commands' results.
-	Commit(orders []Order, server int, queries []Order)
+	Commit(orders []Request, server int, queries []Request)
 	// Attach requests a device's feed from a server, and returns a function that sends further inputs for that feed.
 	Attach(server int, in replica.Attach) func(replica.Input)
 	// Wait runs the simulation until the condition holds, or for a short time at most.
@@ -38,8 +38,8 @@ type Cluster interface {
 	// CatchUp requires that a stopped server comes back and catches up, even though erase is called repeatedly
 	// meanwhile.
 	CatchUp(erase func())
-	// Leap advances cluster time.
-	Leap(time.Duration)
+	// AdvanceTime advances cluster time.
+	AdvanceTime(time.Duration)
 	// Date returns a server's wall clock time.
 	Date() int64
 	// AwaitDate advances time to a date, and requires that all scheduled messages and reminders that are due by then
@@ -47,14 +47,14 @@ type Cluster interface {
 	AwaitDate(int64)
 	// SubscriptionAt returns a valid push subscription whose endpoint has the given path.
 	SubscriptionAt(path string) chat.Subscribe
-	// Recalls reports whether the fuzzer should replay old requests and values.
-	Recalls() bool
-	// Over reports whether the simulation run has failed.
-	Over() bool
+	// ReusesValues reports whether the fuzzer should replay old requests and values.
+	ReusesValues() bool
+	// Failed reports whether the simulation run has failed.
+	Failed() bool
 }
 
-// Order is a device's command or query. Without a device, it is an operator's query.
-type Order struct {
+// Request is a device's command or query. Without a device, it is an operator's query.
+type Request struct {
 	Device  chat.DeviceID
 	Command chat.Command
 	Query   replica.Query
@@ -78,8 +78,8 @@ type fuzzer struct {
 	names        []string
 	feeds        map[string]*feed // by user name; never iterated, to keep runs deterministic
 	unrunStories []int            // indexes of the stories that have not run yet
-	orders       []Order          // commands for the next round
-	queries      []Order
+	orders       []Request        // commands for the next round
+	queries      []Request
 	serial       uint64 // counter that makes texts, devices and feeds unique
 	commandsLeft int    // number of commands left to send
 	history      callHistory
@@ -92,8 +92,8 @@ type fuzzer struct {
 	allRules bool
 }
 
-// Interests selects the rules on which the fuzzer spends most of its commands.
-type Interests struct {
+// RuleSets selects the rules on which the fuzzer spends most of its commands.
+type RuleSets struct {
 	// Conversation selects threads, reactions, group DMs and guests (docs/internals/rules/conversations.md).
 	Conversation bool
 	// Erasure selects retention, moderation and the erasure of rooms and accounts (docs/internals/rules/erasure.md).
@@ -105,7 +105,7 @@ type Interests struct {
 }
 
 // Run runs the fuzzer for approximately the given number of commands.
-func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
+func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in RuleSets) {
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
@@ -114,7 +114,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	}
 	c.setUp()
 	upgradeAt := commands - c.upTo(400)
-	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n++ {
+	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
 		if c.turn("logins", n) {
 			c.signInAll()
@@ -137,7 +137,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		default:
 			c.randomRound(5 + c.upTo(10))
 		}
-		if cluster.Recalls() && c.turn("old values", n) {
+		if cluster.ReusesValues() && c.turn("old values", n) {
 			c.replayOldCall()
 			c.replayOldCall()
 		}
@@ -154,7 +154,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c.restartAndRead()
 }
 
-// allRulesMoves returns the moves that are used only with Interests.All. Each takes a user's name. Generated plans get a
+// allRulesMoves returns the moves that are used only with RuleSets.All. Each takes a user's name. Generated plans get a
 // new command from swarm_topics.go instead.
 func (c *fuzzer) allRulesMoves() []func(name string) {
 	return []func(string){
@@ -176,7 +176,7 @@ func (c *fuzzer) allRulesMoves() []func(name string) {
 // rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
 // all its commands on rejections.
 func (c *fuzzer) requireLevel(level uint8) {
-	c.order(Order{Query: replica.Require{Level: level}})
+	c.order(Request{Query: replica.Require{Level: level}})
 	c.commit()
 	for waits := 0; c.allRules && c.model.Level() < level && waits < 100; waits++ {
 		c.cluster.Wait(func() bool { return c.model.Level() >= level })
@@ -185,7 +185,7 @@ func (c *fuzzer) requireLevel(level uint8) {
 
 // commitAsOperator adds an operator's command to the round, and commits the round.
 func (c *fuzzer) commitAsOperator(cmd chat.Command) {
-	c.order(Order{Query: replica.Operate{Command: cmd}})
+	c.order(Request{Query: replica.Operate{Command: cmd}})
 	c.commit()
 }
 
@@ -258,7 +258,7 @@ func (c *fuzzer) signInAll() {
 
 func (c *fuzzer) signup(name string, invite chat.InviteHash) {
 	id := c.newDeviceID()
-	c.order(Order{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
+	c.order(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
 }
 
 // login adds a Login to the round, on a new device or on one that the account already has.
@@ -267,12 +267,12 @@ func (c *fuzzer) login(name string, takeover bool) {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
 		id = pick(c, a.Devices...).ID
 	}
-	c.order(Order{
+	c.order(Request{
 		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
 	})
 }
 
-func (c *fuzzer) order(o Order) {
+func (c *fuzzer) order(o Request) {
 	c.orders = append(c.orders, o)
 	c.commandsLeft--
 }
@@ -281,7 +281,7 @@ func (c *fuzzer) order(o Order) {
 func (c *fuzzer) do(name string, commands ...chat.Command) {
 	if d := c.device(name); d != nil {
 		for _, cmd := range commands {
-			c.order(Order{Device: d.ID, Command: cmd})
+			c.order(Request{Device: d.ID, Command: cmd})
 		}
 	}
 }
@@ -299,14 +299,14 @@ func (c *fuzzer) ask(name string, queries ...replica.Query) {
 	d := c.pickReadingDevice(name)
 	for _, q := range queries {
 		if d != nil {
-			c.queries = append(c.queries, Order{Device: d.ID, Query: q})
+			c.queries = append(c.queries, Request{Device: d.ID, Query: q})
 		}
 	}
 }
 
 // commit sends the round's commands and queries, and starts a new round.
 func (c *fuzzer) commit() {
-	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Over() {
+	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Failed() {
 		c.remember(c.orders, c.queries)
 		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
 	}

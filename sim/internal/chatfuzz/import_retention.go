@@ -20,7 +20,7 @@ func (c *fuzzer) ageImports(name string) {
 	}
 	hours := pick(c, []int64{0, 1, 2, 3}, []int64{0, 1, 2, 3}, []int64{0, 3, 0, 0})
 	for _, i := range hours {
-		c.order(Order{Query: replica.ImportMessages{
+		c.order(Request{Query: replica.ImportMessages{
 			List: []chat.ImportMessage{{Conversation: v.ID, Seq: v.Last() + 1, Date: i * hourMs, Body: "old"}},
 		}})
 		c.commit()

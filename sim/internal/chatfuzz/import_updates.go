@@ -70,6 +70,6 @@ func (c *fuzzer) sendUpdateStep(v *chatmodel.Conversation) {
 	if c.oneIn(2) {
 		c.commit()
 	}
-	c.order(Order{Query: replica.ImportMessages{List: []chat.ImportMessage{step}}})
+	c.order(Request{Query: replica.ImportMessages{List: []chat.ImportMessage{step}}})
 	c.commit()
 }

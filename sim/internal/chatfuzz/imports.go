@@ -112,7 +112,7 @@ func (c *fuzzer) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 	if c.oneIn(5) {
 		msg.PinnedBy = c.anyAccount().UID
 	}
-	c.order(Order{Query: replica.ImportMessages{List: []chat.ImportMessage{msg}}})
+	c.order(Request{Query: replica.ImportMessages{List: []chat.ImportMessage{msg}}})
 	c.commit()
 }
 
@@ -127,7 +127,7 @@ func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
 	if asRoom {
 		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
 	}
-	if c.model.Level() < chat.SafeDefaults || !asRoom || !c.oneIn(2) {
+	if c.model.Level() < chat.Level13 || !asRoom || !c.oneIn(2) {
 		c.commitAsOperator(cmd)
 		return
 	}

@@ -13,18 +13,18 @@ import (
 // millisecond, so a command rarely arrives during one by chance. The simulator therefore pauses a stage while the
 // fuzzer interferes. jobs_list.go lists the jobs.
 
-// Work is a bit set of stage kinds.
-type Work uint8
+// StageSet is a bit set of stage kinds.
+type StageSet uint8
 
 // The kinds of stages.
 const (
-	Reads     Work = 1 << iota // reads of the store and the search index
-	Purges                     // disk purges
-	Copies                     // file copies, and the reports about them
-	Pushes                     // requests to push services, and wall clock reads
-	Snapshots                  // snapshot transfers, from export to installation
-	Passwords                  // password checks and hashing
-	Forwards                   // requests that a follower forwards to the leader
+	Reads     StageSet = 1 << iota // reads of the store and the search index
+	Purges                         // disk purges
+	Copies                         // file copies, and the reports about them
+	Pushes                         // requests to push services, and wall clock reads
+	Snapshots                      // snapshot transfers, from export to installation
+	Passwords                      // password checks and hashing
+	Forwards                       // requests that a follower forwards to the leader
 )
 
 // JobCluster is the interface through which the fuzzer interferes with a simulation run's jobs.
@@ -34,11 +34,11 @@ type JobCluster interface {
 	// Begin starts the named job, and returns its source of random numbers.
 	Begin(name string) (upTo func(n int) int)
 	// Watch resumes the paused stage, if any, and arranges to pause a later stage of one of these kinds.
-	Watch(Work)
+	Watch(StageSet)
 	// Held waits until a stage is paused, and reports whether that happened in time.
 	Held(within time.Duration) bool
 	// Propose is like Commit, but waits only until the leader has appended an entry.
-	Propose(orders []Order, server int, queries []Order)
+	Propose(orders []Request, server int, queries []Request)
 	// DelayCommits ends the paused stage, and runs the leader for the given time without committing. The leader
 	// therefore makes decisions without seeing the last commands.
 	DelayCommits(time.Duration)
@@ -69,7 +69,7 @@ type JobCluster interface {
 // job describes how to start one kind of job, and which moves can interfere with it.
 type job struct {
 	name         string
-	work         Work
+	work         StageSet
 	prepare      move   // creates data for the job; may be nil
 	start        move   // also repeated mid-job, for the same or another target
 	settingMoves []move // moves that change the job's settings
@@ -104,7 +104,7 @@ func Jobs() int { return len(jobs()) }
 func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 	c := &jobFuzzer{cluster: cluster, fuzzer: &fuzzer{cluster: cluster, model: model,
 		names: []string{"u0", "u1", "u2", "u3"}, conversational: true, erasing: true, feeds: map[string]*feed{}}}
-	for ; c.jobIndex < len(kinds) && !cluster.Over(); c.jobIndex++ {
+	for ; c.jobIndex < len(kinds) && !cluster.Failed(); c.jobIndex++ {
 		j := jobs()[kinds[c.jobIndex]]
 		level := chat.NewestLevel
 		if j.name == upgradeJob {
@@ -130,7 +130,7 @@ func (c *jobFuzzer) run(j *job) {
 	if ok && j.racingMove != nil {
 		c.raceWithJob(j, t)
 	}
-	for i := 0; ok && i < interferences && !c.cluster.Over(); i++ {
+	for i := 0; ok && i < interferences && !c.cluster.Failed(); i++ {
 		if !c.turn(j.name, 1+i) {
 			continue
 		}

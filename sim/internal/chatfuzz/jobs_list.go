@@ -104,7 +104,7 @@ func (c *jobFuzzer) resetSettings() {
 }
 
 func (c *jobFuzzer) asOperator(cmd chat.Command) {
-	c.order(Order{Query: replica.Operate{Command: cmd}})
+	c.order(Request{Query: replica.Operate{Command: cmd}})
 }
 
 func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
@@ -164,7 +164,7 @@ func (c *jobFuzzer) ageRooms(t target) {
 	c.endRetentions()
 	c.fillRooms(t)
 	c.commit()
-	c.cluster.Leap(2 * time.Second)
+	c.cluster.AdvanceTime(2 * time.Second)
 	c.write(t)
 }
 
@@ -301,7 +301,7 @@ func (c *jobFuzzer) storeFiles(t target) {
 
 // usePendingFiles uses most pending files as attachments, photos or emoji.
 func (c *jobFuzzer) usePendingFiles(t target) {
-	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
+	for _, f := range c.files(func(f *chatmodel.File) bool { return f.IsPending(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
 			Files: chat.FileIDsOf(file.ID)}
@@ -487,7 +487,7 @@ func (c *jobFuzzer) signIn(t target) {
 		return
 	}
 	label := c.label()
-	c.order(Order{Device: id, Token: token, Invite: pick(c.fuzzer, c.pooledSecretHash(), c.someInvite()),
+	c.order(Request{Device: id, Token: token, Invite: pick(c.fuzzer, c.pooledSecretHash(), c.someInvite()),
 		Command: pick[chat.Command](c.fuzzer,
 			chat.Login{Name: t.person, Token: token, Label: label, Takeover: true},
 			chat.UseReset{Name: t.person, Token: token, Label: label},
@@ -508,7 +508,9 @@ func (c *jobFuzzer) lockOut(t target) {
 		chat.SetRole{Name: a.Name, Guest: true}))
 }
 
-func (c *jobFuzzer) upgrade(target) { c.order(Order{Query: replica.Require{Level: chat.NewestLevel}}) }
+func (c *jobFuzzer) upgrade(target) {
+	c.order(Request{Query: replica.Require{Level: chat.NewestLevel}})
+}
 
 func (c *jobFuzzer) leaveBehind(t target) {
 	c.cluster.LeaveBehind(func() {

@@ -113,7 +113,7 @@ func (c *fuzzer) dailyLimit() {
 	c.do(name, something(), something())
 	if c.oneIn(3) {
 		c.commit()
-		c.cluster.Leap(pick(c, time.Hour, 25*time.Hour))
+		c.cluster.AdvanceTime(pick(c, time.Hour, 25*time.Hour))
 		c.do(name, something())
 	}
 	c.commit()
@@ -129,7 +129,7 @@ func (c *fuzzer) unusedDevices() {
 	} {
 		c.login(name, false)
 		c.commit()
-		c.cluster.Leap(by)
+		c.cluster.AdvanceTime(by)
 	}
 	c.do(name, chat.Void{})
 	c.login(name, false)
@@ -144,7 +144,7 @@ func (c *fuzzer) editWindow() {
 	c.do(writer, chat.Unsend{In: in, Seq: last - 1})
 	c.commit()
 	for _, by := range []time.Duration{24*time.Hour - time.Minute, 2 * time.Minute} {
-		c.cluster.Leap(by)
+		c.cluster.AdvanceTime(by)
 		c.do(writer, c.edit(in, last-1),
 			pick[chat.Command](c, c.edit(in, last), c.edit(in, last), chat.Unsend{In: in, Seq: last}))
 		c.commit()

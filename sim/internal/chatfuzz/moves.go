@@ -268,7 +268,7 @@ func (c *fuzzer) accountMove(name string) {
 	case 4:
 		// Send a command from a device that may be fenced, because another device has taken over.
 		if a := c.account(name); a != nil && len(a.Devices) > 0 {
-			c.order(Order{Device: pick(c, a.Devices...).ID,
+			c.order(Request{Device: pick(c, a.Devices...).ID,
 				Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
 					chat.Login{Name: c.anyName(), Label: c.label()}, chat.Signup{Name: c.anyName(), Label: c.label()})})
 		}
@@ -370,7 +370,7 @@ func (c *fuzzer) search(in string) replica.Search {
 	q := replica.Search{Words: fmt.Sprint("w", n), In: in, Limit: pick(c, 2, 8, 8, 0)}
 	if n%3 == 0 {
 		q.Forgiving = true
-		trait := [...]replica.Traits{replica.IsThread, replica.IsThread, replica.HasFile, replica.HasLink, 0}[n%5]
+		trait := [...]replica.MessageTraits{replica.IsThread, replica.IsThread, replica.HasFile, replica.HasLink, 0}[n%5]
 		if n%2 == 0 {
 			q.With = trait
 		} else {

@@ -25,7 +25,7 @@ func (c *fuzzer) offboardUser(string) {
 	botToken := c.model.TokenOf(c.account("robo"))
 	parting := chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs,
 		To: other, Body: c.text()}
-	c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
+	c.order(Request{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
 	c.commit()
 	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.anyName()})
 	c.do(name, chat.Offboard{Name: pick(c, name, c.anyName()), UID: a.UID})
@@ -41,7 +41,7 @@ func (c *fuzzer) offboardUser(string) {
 		c.ask(other, replica.ListBelongings{Name: name, To: other}, replica.ListMembers{Room: in}, replica.ListHooks{},
 			replica.ListAccounts{})
 	}
-	if hook := c.model.Holder(token, chatmodel.Now); hook != nil {
+	if hook := c.model.TokenOwner(token, chatmodel.Now); hook != nil {
 		c.do(c.somebody(), chat.TakeHook{ID: hook.Account.UID})
 		c.do(other, chat.TakeHook{ID: hook.Account.UID, Hash: c.newToken()}, chat.TakeHook{ID: a.UID})
 	}

@@ -15,18 +15,18 @@ import (
 // another user, or with a value from another call.
 
 type callHistory struct {
-	values  valuereuse.Memory
-	orders  []Order
-	queries []Order
+	values  valuereuse.Pool
+	orders  []Request
+	queries []Request
 }
 
-func (c *fuzzer) remember(orders, queries []Order) {
-	if !c.cluster.Recalls() {
+func (c *fuzzer) remember(orders, queries []Request) {
+	if !c.cluster.ReusesValues() {
 		return
 	}
 	for _, o := range orders {
 		// An enrolment carries its own secrets, so a replay could legitimately succeed. See proofFromEnrolment.
-		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor {
+		if o.Proof != nil && o.Proof.Method == chat.ByNewFactor {
 			continue
 		}
 		operated, _ := o.Query.(replica.Operate)
@@ -59,7 +59,7 @@ func (c *fuzzer) replayOldCall() {
 
 // varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
 // and proof.
-func (c *fuzzer) varyOrder(o Order) Order {
+func (c *fuzzer) varyOrder(o Request) Request {
 	o = valuereuse.WithText(o, c.text())
 	if c.oneIn(3) {
 		o = valuereuse.WithOldValue(&c.history.values, o, c.upTo)
@@ -85,20 +85,20 @@ func (c *signInFuzzer) replayProof(name string) {
 		name = c.somebody()
 	}
 	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool {
-		return !chat.InfoOf(cmd).Ways.Has(p.Way)
+		return !chat.InfoOf(cmd).Ways.Has(p.Method)
 	})
 	switch cmd := pick(c.fuzzer, append(takers, chat.Login{})...).(type) {
 	case chat.Login, chat.SignIn:
 		c.signInWith(name, p)
 	case chat.Signup:
-		c.run(Order{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
+		c.run(Request{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
 	case chat.UseReset:
 		code := chatmodel.HashOf(c.next())
 		c.commitAsOperator(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
-		c.run(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
+		c.run(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
 	default:
 		if d := c.device(name); d != nil {
-			c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+			c.run(Request{Device: d.ID, Command: cmd, Proof: p})
 		}
 	}
 }
@@ -106,30 +106,30 @@ func (c *signInFuzzer) replayProof(name string) {
 // proofFromEnrolment turns a 2FA enrolment into a proof that reuses one of its secrets: its code, its signature, a
 // recovery code or its passkey. It returns other proofs unchanged.
 func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
-	if old.Way != chat.ByNewFactor {
+	if old.Method != chat.ByNewFactor {
 		return old
 	}
 	p := *old
 	switch {
 	case p.Recovery != "" && c.oneIn(4):
-		p.Way = chat.ByRecoveryCode
+		p.Method = chat.ByRecoveryCode
 		p.Recovery = p.Recovery[:len(p.Recovery)/chat.RecoveryCodes]
 	case p.Seed != "":
-		p.Way = chat.ByCode
+		p.Method = chat.ByCode
 	case c.oneIn(3):
 		p = *proofs.Enrolment(c.next(), true, c.pos())
 		p.Passkey = old.Passkey
 	default:
-		p.Way = chat.ByPasskey
+		p.Method = chat.ByPasskey
 	}
 	return &p
 }
 
 // keepProofs records the credentials that were sent with commands, by account name, so that they can be replayed.
-func (c *signInFuzzer) keepProofs(orders []Order) {
+func (c *signInFuzzer) keepProofs(orders []Request) {
 	for _, o := range orders {
 		d := c.model.Device(o.Device)
-		if c.sim.Recalls() && d != nil && o.Proof != nil && o.Proof.Way != chat.ByPassword {
+		if c.sim.ReusesValues() && d != nil && o.Proof != nil && o.Proof.Method != chat.ByPassword {
 			c.sentProofs[d.Account.Name] = append(c.sentProofs[d.Account.Name], o.Proof)
 		}
 	}

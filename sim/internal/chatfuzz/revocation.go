@@ -58,7 +58,7 @@ func (c *fuzzer) beginTheft(victim string) *theft {
 		c.commitAsOperator(chat.SetMailRelay{Relay: MailRelay(), Epoch: 1})
 	}
 	t.room = c.newRoom(victim, !c.oneIn(4), t.other)
-	c.order(Order{Device: t.device, Command: chat.Login{Name: victim, Token: TokenOf(t.device), Label: c.label(), Takeover: true}})
+	c.order(Request{Device: t.device, Command: chat.Login{Name: victim, Token: TokenOf(t.device), Label: c.label(), Takeover: true}})
 	c.commit()
 	if t.room == nil || c.model.Device(t.device) == nil {
 		return nil
@@ -76,7 +76,7 @@ func (t *theft) newHook() chat.CreateHook {
 
 func (t *theft) asThief(commands ...chat.Command) {
 	for _, cmd := range commands {
-		t.order(Order{Device: t.device, Command: cmd})
+		t.order(Request{Device: t.device, Command: cmd})
 	}
 	t.commit()
 }
@@ -101,7 +101,7 @@ func (t *theft) createLoot() {
 	message.Body = t.text()
 	t.post(t.botToken, message)
 	t.botDevice = t.newDeviceID()
-	t.order(Order{Device: t.botDevice, Command: chat.Login{Name: t.bot, Token: TokenOf(t.botDevice)}})
+	t.order(Request{Device: t.botDevice, Command: chat.Login{Name: t.bot, Token: TokenOf(t.botDevice)}})
 	if t.oneIn(3) {
 		t.newcomer = fmt.Sprint("n", t.next())
 		t.signup(t.newcomer, t.invite)
@@ -130,12 +130,12 @@ func (t *theft) post(token chat.InviteHash, cmd chat.Command) {
 		q.To = t.other
 		q.Body = t.text()
 	}
-	t.order(Order{Query: q})
+	t.order(Request{Query: q})
 }
 
 // anyKeep returns what a revocation keeps, which is usually nothing.
 func (c *fuzzer) anyKeep() chat.Keep {
-	if c.model.Level() < chat.SafeDefaults {
+	if c.model.Level() < chat.Level13 {
 		return 0
 	}
 	return pick(c, 0, 0, 0, 0, chat.KeepCreated, chat.KeepAddress, chat.KeepCreated|chat.KeepAddress)
@@ -158,13 +158,13 @@ func (t *theft) victimReacts(a *chatmodel.Account) {
 	if t.oneIn(6) {
 		code := t.newSecret()
 		t.commitAsOperator(chat.CreateReset{Name: a.Name, Hash: code, LifeNs: hour})
-		t.order(Order{Device: id, Command: chat.UseReset{Name: a.Name, Token: TokenOf(id)}, Invite: code})
+		t.order(Request{Device: id, Command: chat.UseReset{Name: a.Name, Token: TokenOf(id)}, Invite: code})
 		return
 	}
-	t.order(Order{Device: id, Command: chat.Login{Name: a.Name, Token: TokenOf(id), Label: t.label(), Takeover: true}})
+	t.order(Request{Device: id, Command: chat.Login{Name: a.Name, Token: TokenOf(id), Label: t.label(), Takeover: true}})
 	t.commit()
 	keep := t.anyKeep()
-	t.order(Order{Device: id, Command: pick[chat.Command](t.fuzzer, chat.Passwd{CloseOthers: !t.oneIn(6), Keep: keep},
+	t.order(Request{Device: id, Command: pick[chat.Command](t.fuzzer, chat.Passwd{CloseOthers: !t.oneIn(6), Keep: keep},
 		chat.Passwd{CloseOthers: true, Keep: keep}, chat.EndDevices{All: true, Keep: keep},
 		chat.EndDevices{Device: t.device, Keep: keep})})
 }
@@ -184,7 +184,7 @@ func (t *theft) administratorReacts(a *chatmodel.Account) {
 }
 
 func (t *theft) victimLeaves(a *chatmodel.Account) {
-	isNew := t.model.Level() >= chat.SafeDefaults
+	isNew := t.model.Level() >= chat.Level13
 	switch t.upTo(6) {
 	case 0:
 		t.commitAsOperator(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(t.next())})
@@ -233,8 +233,8 @@ func (t *theft) tryTokens() {
 	for _, token := range append([]chat.InviteHash{t.botToken}, t.tokens...) {
 		t.post(token, nil)
 	}
-	t.queries = append(t.queries, Order{Bot: t.botToken, Query: replica.ListConversations{}},
-		Order{Device: t.botDevice, Query: replica.ListConversations{}})
+	t.queries = append(t.queries, Request{Bot: t.botToken, Query: replica.ListConversations{}},
+		Request{Device: t.botDevice, Query: replica.ListConversations{}})
 	if t.oneIn(3) {
 		t.login(t.bot, true)
 	}
@@ -244,7 +244,7 @@ func (t *theft) tryTokens() {
 // tryLoot uses everything that the thief has obtained. The attempts that would change a password come last.
 func (t *theft) tryLoot() {
 	t.tryTokens()
-	t.queries = append(t.queries, Order{Device: t.device, Query: replica.History{Conversation: t.room.ID, Latest: true}})
+	t.queries = append(t.queries, Request{Device: t.device, Query: replica.History{Conversation: t.room.ID, Latest: true}})
 	t.signup(fmt.Sprint("n", t.next()), t.invite)
 	t.asThief(chat.Send{To: t.other, Body: t.text()})
 	t.cluster.AwaitDate(t.due)
@@ -252,8 +252,8 @@ func (t *theft) tryLoot() {
 		t.emailedLink = t.requestReset(a)
 	}
 	id := t.newDeviceID()
-	t.order(Order{Device: id, Command: chat.Login{Name: t.victim, Token: TokenOf(id), Takeover: true},
-		Proof: &proofs.Proof{Way: chat.BySinglePassword, Secret: t.singlePassword}})
+	t.order(Request{Device: id, Command: chat.Login{Name: t.victim, Token: TokenOf(id), Takeover: true},
+		Proof: &proofs.Proof{Method: chat.BySinglePassword, Secret: t.singlePassword}})
 	t.tryResetLink(t.victim, t.emailedLink)
 	t.tryResetLink(t.other, t.resetLink)
 	t.commit()
@@ -262,7 +262,7 @@ func (t *theft) tryLoot() {
 
 func (t *theft) tryResetLink(name string, code chat.InviteHash) {
 	id := t.newDeviceID()
-	t.order(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code})
+	t.order(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code})
 }
 
 // keepSomething makes one of the choices that let a stopped bot, webhook or scheduled message work again.
@@ -277,7 +277,7 @@ func (t *theft) keepSomething() {
 // resumePaused tries to resume a recently paused bot or webhook, often as someone who may not.
 func (c *fuzzer) resumePaused(name string) {
 	c.commit()
-	if c.model.Level() < chat.SafeDefaults {
+	if c.model.Level() < chat.Level13 {
 		return
 	}
 	id := c.anyAccount().UID

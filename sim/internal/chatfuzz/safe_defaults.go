@@ -34,7 +34,7 @@ func (c *fuzzer) reuseName(by string) {
 		default:
 			c.signup(wish, invite.Hash)
 		}
-		if c.model.Level() >= chat.SafeDefaults {
+		if c.model.Level() >= chat.Level13 {
 			c.administer(by, chat.ReleaseName{Name: pick(c, name, name, name, c.anyName(), "nobody")})
 		}
 		c.commit()
@@ -65,9 +65,9 @@ func (c *fuzzer) reportAdministrator(string) {
 		c.commit()
 	}
 	c.ask(admin, replica.ListReports{}, replica.ListBelongings{Name: admin})
-	c.order(Order{Query: replica.ReportsForOperator{}})
+	c.order(Request{Query: replica.ReportsForOperator{}})
 	c.commit()
-	if c.model.Level() >= chat.SafeDefaults {
+	if c.model.Level() >= chat.Level13 {
 		c.commitAsOperator(chat.DismissReport{In: in, Seq: report.Seq})
 	}
 }

@@ -63,7 +63,7 @@ func (c *fuzzer) anySchedule(name string) chat.Schedule {
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: c.anyDue(), Body: s.Body, Repeat: c.anyRepeat()}
 	switch c.upTo(8) {
 	case 0:
-		cmd = chat.Schedule{Kind: chat.StatusEnd, Due: cmd.Due,
+		cmd = chat.Schedule{Kind: chat.StatusExpiry, Due: cmd.Due,
 			Body: pick(c, "away", "ill", "", " x", strings.Repeat("z", 141))}
 	case 1:
 		cmd.To = s.To
@@ -87,7 +87,7 @@ func (c *fuzzer) anySchedule(name string) chat.Schedule {
 
 // someItem usually returns the ID of one of the user's recent scheduled messages or reminders, which may have ended.
 func (c *fuzzer) someItem(name string) chat.ScheduledID {
-	all := c.model.EverItems()
+	all := c.model.AllItems()
 	for i := len(all) - 1; i >= 0; i-- {
 		if (all[i].Writer == c.account(name) && c.oneIn(2)) || c.oneIn(24) {
 			return all[i].ID
@@ -206,12 +206,12 @@ func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 // repeatReminder lets a repeating reminder fire several times, on time or late. In between, its author snoozes it,
 // marks it done or sends it.
 func (c *fuzzer) repeatReminder(name string) {
-	before := len(c.model.EverItems())
+	before := len(c.model.AllItems())
 	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
 		To: pick(c, "", "", chat.General)})
 	c.awaitItems()
-	for i := 0; i < 2 && len(c.model.EverItems()) > before; i++ {
-		it := c.model.EverItems()[before]
+	for i := 0; i < 2 && len(c.model.AllItems()) > before; i++ {
+		it := c.model.AllItems()[before]
 		op := pick(c, chat.PutOffReminder, chat.ReminderDone, chat.SendScheduledNow)
 		c.do(name, chat.ManageScheduled{ID: it.ID, Op: op, Due: c.nearDueDate()})
 		c.commit()
@@ -243,7 +243,7 @@ func (c *fuzzer) fillSchedule(name string) {
 			Body: (c.text() + " " + c.filler(length))[:length]})
 	}
 	c.commit()
-	c.do(name, chat.Schedule{Kind: chat.StatusEnd, Due: c.nearDueDate(), Body: "busy"},
+	c.do(name, chat.Schedule{Kind: chat.StatusExpiry, Due: c.nearDueDate(), Body: "busy"},
 		chat.ChangeScheduled{ID: c.someItem(name), Parts: chat.ScheduledText, Body: c.text()})
 	c.cancelItems(name)
 	c.set(limit, "1", "max-body", "5000")
@@ -269,14 +269,14 @@ func (c *fuzzer) scheduleAsBot(name string) {
 	}
 	token := c.model.TokenOf(c.account(bot))
 	post := func(cmd chat.Command) {
-		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 2}, Command: cmd}})
+		c.order(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 2}, Command: cmd}})
 		c.commit()
 	}
 	post(c.anySchedule(name))
 	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.nearDueDate(), To: name, Body: c.text()})
 	post(c.anyRevision(c.someItem(bot)))
 	post(chat.Schedule{Kind: chat.ScheduledMessage, Due: c.cluster.Date() + 300*dayMs, To: bot, Body: c.text()})
-	c.queries = append(c.queries, Order{Bot: token, Query: replica.ListScheduled{}})
+	c.queries = append(c.queries, Request{Bot: token, Query: replica.ListScheduled{}})
 	if c.oneIn(3) {
 		c.commitAsOperator(chat.SetBotToken{Name: bot})
 	}

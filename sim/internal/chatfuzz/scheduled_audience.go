@@ -39,7 +39,7 @@ func (c *fuzzer) changeAudience(third string) {
 	c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: v.ID}, User: "robo"})
 	c.commit()
 	for _, token := range []chat.InviteHash{hook, hook, c.model.TokenOf(c.account("robo"))} {
-		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 4}, To: v.Name,
+		c.order(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 4}, To: v.Name,
 			Body: calling() + " @pager"}})
 		c.commit()
 	}
@@ -74,14 +74,14 @@ func (c *fuzzer) shareReminder(third string) {
 	if v == nil {
 		return
 	}
-	before := len(c.model.EverItems())
+	before := len(c.model.AllItems())
 	c.do(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.upTo), To: v.Name,
 		Body: c.text()})
 	c.commit()
-	if len(c.model.EverItems()) == before {
+	if len(c.model.AllItems()) == before {
 		return
 	}
-	it := c.model.EverItems()[before]
+	it := c.model.AllItems()[before]
 	manage := func(name string, op chat.ReminderOp) {
 		c.ask(name, replica.ListRoomReminders{Room: pick(c, chat.Where{}, chat.Where{Name: v.Name}), Limit: c.upTo(3)})
 		c.ask(c.administrator(), replica.ListBelongings{Name: writer}, replica.ListRoomReminders{})

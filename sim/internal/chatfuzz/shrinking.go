@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// turns lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
-type turns interface {
-	// Turn starts a named part, and reports whether it should run. It also returns how many commands were left at this
+// segmenter lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
+type segmenter interface {
+	// BeginSegment starts a named part, and reports whether it should run. It also returns how many commands were left at this
 	// point when the plan was recorded.
-	Turn(name string, left int) (int, bool)
-	// Story returns which story the current turn runs, and whether it runs one.
-	Story(drawn int) (int, bool)
+	BeginSegment(name string, left int) (int, bool)
+	// PickScenario returns which story the current turn runs, and whether it runs one.
+	PickScenario(drawn int) (int, bool)
 }
 
 // turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
 // within a simulation run.
 func (c *fuzzer) turn(name string, number int) bool {
-	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.commandsLeft)
+	left, ok := c.cluster.BeginSegment(fmt.Sprint(name, " ", number), c.commandsLeft)
 	c.commandsLeft = left
 	return ok
 }
@@ -31,7 +31,7 @@ func (c *fuzzer) runOneOf(untold *[]int, stories ...func()) {
 		}
 	}
 	i := c.upTo(len(*untold))
-	story, ok := c.cluster.Story((*untold)[i])
+	story, ok := c.cluster.PickScenario((*untold)[i])
 	*untold = slices.Delete(*untold, i, i+1)
 	if ok && story >= 0 && story < len(stories) {
 		stories[story]()

@@ -29,12 +29,12 @@ type SignInCluster interface {
 	RefuseAllTokens(d time.Duration, with chat.TokenFailure)
 	// Await runs the simulation until done returns true or the time is up.
 	Await(most time.Duration, done func() bool)
-	// Give sends orders to the leader without waiting.
-	Give(...Order)
+	// Send sends orders to the leader without waiting.
+	Send(...Request)
 	// Interrupt sends commands, and waits until the leader's I/O layer has checked a credential or a refresh token. It
 	// then calls meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the
 	// commands and waits for their results.
-	Interrupt(orders []Order, meanwhile func())
+	Interrupt(orders []Request, meanwhile func())
 	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
 	SettleSignIns()
 }
@@ -80,7 +80,7 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 	if o.AllRules {
 		moves = append(moves, c.resetByEmail, c.resetByEmail)
 	}
-	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n, c.commandsLeft = n+1, c.commandsLeft-1 {
+	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n, c.commandsLeft = n+1, c.commandsLeft-1 {
 		if !c.turn("sign-in", n) {
 			continue
 		}
@@ -92,23 +92,23 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		if c.turn("signed in", n) && c.account(name) != nil {
 			pick(c.fuzzer, moves...)(name)
 			c.replayProof(name)
-			if c.sim.Recalls() && c.oneIn(2) {
+			if c.sim.ReusesValues() && c.oneIn(2) {
 				c.replayOldCall()
 			}
 			c.ask(name, pick[replica.Query](c.fuzzer, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{},
 				replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
-	if o.AllRules && !cluster.Over() && c.turn("end of sign-in", 0) {
+	if o.AllRules && !cluster.Failed() && c.turn("end of sign-in", 0) {
 		c.replaceAdministrator()
 		c.rejectAllTokens(employeeName)
 		c.endNewestSession(employeeName)
 		c.returnAfterLeaving(c.somebody())
 	}
-	if !cluster.Over() && c.turn("renamed group", 0) {
+	if !cluster.Failed() && c.turn("renamed group", 0) {
 		c.renameGroup()
 	}
-	if o.UnevenOutage && !cluster.Over() && c.turn("uneven outage", 0) {
+	if o.UnevenOutage && !cluster.Failed() && c.turn("uneven outage", 0) {
 		c.partialOutage()
 	}
 	cluster.SettleSignIns()
@@ -121,10 +121,10 @@ func (c *signInFuzzer) pos() uint64 {
 }
 
 // run commits a round with these orders. Occasionally the leader dies before it responds.
-func (c *signInFuzzer) run(orders ...Order) {
+func (c *signInFuzzer) run(orders ...Request) {
 	c.commandsLeft -= len(orders)
 	defer c.keepProofs(orders)
-	if c.oneIn(12) && !c.sim.Over() {
+	if c.oneIn(12) && !c.sim.Failed() {
 		c.sim.Interrupt(orders, nil)
 		return
 	}
@@ -149,7 +149,7 @@ func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
 
 // validProof creates a credential that the user's account accepts.
 func (c *signInFuzzer) validProof(name string) *proofs.Proof {
-	return c.proof(name, pick(c.fuzzer, c.model.Ways(c.account(name))...))
+	return c.proof(name, pick(c.fuzzer, c.model.AuthMethods(c.account(name))...))
 }
 
 func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
@@ -167,13 +167,13 @@ func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
 }
 
 // signInOrder returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
-func (c *signInFuzzer) signInOrder(name string, id chat.DeviceID, p *proofs.Proof) Order {
+func (c *signInFuzzer) signInOrder(name string, id chat.DeviceID, p *proofs.Proof) Request {
 	login := chat.Login{Name: name, Token: c.sim.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
-	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval ||
-		p.Way == chat.ByRescue; alone != c.oneIn(25) {
-		return Order{Device: id, Command: chat.SignIn(login), Proof: p}
+	if alone := p.Method == chat.ByProvider || p.Method == chat.ByPasskey || p.Method == chat.ByApproval ||
+		p.Method == chat.ByRescue; alone != c.oneIn(25) {
+		return Request{Device: id, Command: chat.SignIn(login), Proof: p}
 	}
-	return Order{Device: id, Command: login, Proof: p}
+	return Request{Device: id, Command: login, Proof: p}
 }
 
 func (c *signInFuzzer) signInWith(name string, p *proofs.Proof) {
@@ -208,7 +208,7 @@ func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way
 		return
 	}
 	if !c.oneIn(5) {
-		c.run(Order{Device: d.ID, Command: chat.Prove{},
+		c.run(Request{Device: d.ID, Command: chat.Prove{},
 			Proof: pick(c.fuzzer, c.validProof, c.validProof, c.validProof, c.anyProof)(name)})
 	}
 	if c.oneIn(6) {
@@ -220,7 +220,7 @@ func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way
 			chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
 		p.Mistyped = c.oneIn(4)
 	}
-	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
+	c.run(Request{Device: d.ID, Command: cmd, Proof: p})
 }
 
 // changeAuthState makes a random change, such as adding a second factor or letting time pass, that may invalidate a
@@ -247,7 +247,7 @@ func (c *signInFuzzer) useTwice(name string) {
 		c.run(c.signInOrder(name, c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
 		return
 	}
-	c.sim.Interrupt([]Order{c.signInOrder(name, c.newDeviceID(), p)}, nil)
+	c.sim.Interrupt([]Request{c.signInOrder(name, c.newDeviceID(), p)}, nil)
 	c.signInWith(name, p)
 }
 
@@ -255,17 +255,17 @@ func (c *signInFuzzer) useTwice(name string) {
 func (c *signInFuzzer) raceProof(name string) {
 	p := c.validProof(name)
 	var change chat.Command = chat.ResetFactors{Name: name}
-	if p.Way == chat.ByProvider {
+	if p.Method == chat.ByProvider {
 		change = pick[chat.Command](c.fuzzer, c.someProvider(), c.someProvider(), chat.Unlink{Name: name})
 	}
-	o := Order{Query: replica.Operate{Command: change}}
-	if d := c.device(name); d != nil && p.Way == chat.ByCode {
-		c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
-		c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)},
+	o := Request{Query: replica.Operate{Command: change}}
+	if d := c.device(name); d != nil && p.Method == chat.ByCode {
+		c.run(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
+		c.run(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)},
 			c.signInOrder(name, c.newDeviceID(), p))
 		return
 	}
-	c.sim.Interrupt([]Order{c.signInOrder(name, c.newDeviceID(), p)}, func() { c.sim.Give(o) })
+	c.sim.Interrupt([]Request{c.signInOrder(name, c.newDeviceID(), p)}, func() { c.sim.Send(o) })
 }
 
 func (c *signInFuzzer) addFactor(name string) {
@@ -296,7 +296,7 @@ func (c *signInFuzzer) guessCodes(name string) {
 		return
 	}
 	for range 4 + c.upTo(3) {
-		c.signInWith(name, &proofs.Proof{Way: chat.ByCode, Mistyped: true})
+		c.signInWith(name, &proofs.Proof{Method: chat.ByCode, Mistyped: true})
 	}
 	c.signInWith(name, c.proof(name, chat.ByCode))
 }
@@ -308,9 +308,9 @@ func (c *signInFuzzer) grant(name string) {
 
 // makeGrant approves a terminal or creates a single-use password. It returns sign-in attempts from two devices with the
 // same token.
-func (c *signInFuzzer) makeGrant(name string) (first, second Order) {
+func (c *signInFuzzer) makeGrant(name string) (first, second Request) {
 	id := c.newDeviceID()
-	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
+	p := &proofs.Proof{Method: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
 	// An approval for an open device is how a signed-in terminal reauthenticates.
 	if d := c.device(name); d != nil && c.oneIn(5) {
 		id = d.ID
@@ -318,8 +318,8 @@ func (c *signInFuzzer) makeGrant(name string) (first, second Order) {
 	token := c.sim.Token(id)
 	var give chat.Command = chat.CreateSinglePassword{Hash: p.Secret}
 	if c.oneIn(2) {
-		give = chat.ApproveDevice{Code: chat.Approval(token[:])}
-		p.Way = chat.ByApproval
+		give = chat.ApproveDevice{Code: chat.ApprovalCode(token[:])}
+		p.Method = chat.ByApproval
 	}
 	c.sendWithProof(name, give, chat.ByPassword)
 	first = c.signInOrder(pick(c.fuzzer, name, name, name, c.somebody()), id, p)
@@ -329,8 +329,8 @@ func (c *signInFuzzer) makeGrant(name string) (first, second Order) {
 	return first, second
 }
 
-func (c *signInFuzzer) useGrant(name string, first, second Order) {
-	if weak := c.model.Ways(c.account(name))[0] == chat.ByPassword; weak && c.oneIn(2) {
+func (c *signInFuzzer) useGrant(name string, first, second Request) {
+	if weak := c.model.AuthMethods(c.account(name))[0] == chat.ByPassword; weak && c.oneIn(2) {
 		c.addFactor(name)
 	} else if c.oneIn(2) {
 		c.changeAuthState(name)
@@ -344,7 +344,7 @@ func (c *signInFuzzer) useGrant(name string, first, second Order) {
 }
 
 func (c *signInFuzzer) rescue(name string) {
-	p := &proofs.Proof{Way: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
+	p := &proofs.Proof{Method: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
 	c.commitAsOperator(chat.CreateRescue{Name: name, Hash: p.Secret,
 		LifeNs: int64(pick(c.fuzzer, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
 	c.useGrant(name, c.signInOrder(c.somebody(), c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
@@ -366,7 +366,7 @@ func (c *signInFuzzer) tryResetCode(name string, code chat.InviteHash) {
 		c.newcomer(name).Proof, c.validProof(name)} {
 		o := c.signInOrder(name, c.newDeviceID(), p)
 		o.Invite = code
-		if p.Way != chat.ByProvider {
+		if p.Method != chat.ByProvider {
 			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}
 		}
 		c.run(o)
@@ -379,8 +379,8 @@ func (c *signInFuzzer) revokePasskey(name string) {
 	if d == nil {
 		return
 	}
-	c.run(Order{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
-	c.run(Order{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), true, c.pos())})
+	c.run(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
+	c.run(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), true, c.pos())})
 	passkey := c.proof(name, chat.ByPasskey)
 	if c.oneIn(2) {
 		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next()), Keep: c.anyKeep()})
@@ -443,7 +443,7 @@ func (c *signInFuzzer) tightenPolicy(string) {
 
 func (c *signInFuzzer) letTimePass(name string) {
 	c.reopenFeed(name)
-	c.sim.Leap(pick(c.fuzzer, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute,
+	c.sim.AdvanceTime(pick(c.fuzzer, time.Minute, 9*time.Minute, 11*time.Minute, 11*time.Minute, 11*time.Minute,
 		25*time.Hour, 29*24*time.Hour))
 	c.sim.SettleSignIns()
 }

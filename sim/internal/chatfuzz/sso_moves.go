@@ -53,13 +53,13 @@ func (c *signInFuzzer) link(name string) {
 	if c.model.Provider().Issuer == "" {
 		c.setProvider()
 	} else if c.person(name).NoRefreshToken {
-		c.sim.Leap(25 * time.Hour)
+		c.sim.AdvanceTime(25 * time.Hour)
 		c.sim.SettleSignIns()
 	}
 }
 
 // newcomer returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
-func (c *signInFuzzer) newcomer(name string) Order {
+func (c *signInFuzzer) newcomer(name string) Request {
 	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
 	who.Name = name
 	who.Outsider = c.oneIn(3)
@@ -137,8 +137,8 @@ func (c *signInFuzzer) leaveCompany(name string) {
 	if c.model.Subject(c.account(name)) == "" {
 		return
 	}
-	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
-		chat.TokenRefused, chat.TokenExpired)
+	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenAccountDisabled, chat.TokenRejected,
+		chat.TokenRejected, chat.TokenExpired)
 	who.TokenLifeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
 	c.reopenFeed(name)
 	c.do(name, c.newInvite())
@@ -164,7 +164,7 @@ func (c *signInFuzzer) disruptRefresh(name string) {
 	case 0:
 		c.sim.Interrupt(nil, nil)
 	case 1:
-		c.sim.Interrupt(nil, func() { c.sim.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
+		c.sim.Interrupt(nil, func() { c.sim.Send(Request{Query: replica.Operate{Command: c.someProvider()}}) })
 	default:
 		c.sim.CutOffProvider(time.Second, c.oneIn(4))
 		c.sim.Interrupt(nil, func() { c.signInWith(name, c.validProof(name)) })

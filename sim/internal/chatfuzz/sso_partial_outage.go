@@ -36,7 +36,7 @@ func (c *signInFuzzer) partialOutage() {
 	}
 	c.refuseSome(colleagues[:1+c.upTo(2)])
 	c.refuseEverybody(colleagues)
-	colleagues[0].Refusal = pick(c.fuzzer, chat.TokenRefused, chat.TokenInvalid)
+	colleagues[0].Refusal = pick(c.fuzzer, chat.TokenRejected, chat.TokenInvalid)
 	provider.Remove(colleagues[0])
 	// Shorten the interval, because SettleSignIns waits only a minute, and a token that two leaders have used would
 	// last longer.
@@ -48,9 +48,9 @@ func (c *signInFuzzer) partialOutage() {
 // approachRenewals lets all tokens be refreshed, and then advances time to just before they are due again. Its last
 // command records that time in the log, from which the checker measures how long rejections last.
 func (c *signInFuzzer) approachRenewals() {
-	c.sim.Leap(longInterval)
+	c.sim.AdvanceTime(longInterval)
 	c.sim.Await(time.Second, func() bool { return false })
-	c.sim.Leap(longInterval - retryPause/2)
+	c.sim.AdvanceTime(longInterval - retryPause/2)
 	c.commitAsOperator(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 }
 
@@ -58,7 +58,7 @@ func (c *signInFuzzer) approachRenewals() {
 func (c *signInFuzzer) refuseSome(people []*proofs.Person) {
 	c.approachRenewals()
 	for _, who := range people {
-		who.Outage = chat.TokenRefused
+		who.Outage = chat.TokenRejected
 	}
 	c.advanceSlowly(retryPause)
 	c.recoverInTurn(people)
@@ -68,7 +68,7 @@ func (c *signInFuzzer) refuseSome(people []*proofs.Person) {
 // colleagues' tokens. A leader that has seen the whole outage must not treat their invalid_grant as a departure, even
 // though other tokens work again.
 func (c *signInFuzzer) refuseEverybody(colleagues []*proofs.Person) {
-	failure := pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
+	failure := pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRejected)
 	c.approachRenewals()
 	term := c.sim.Term()
 	c.sim.RefuseAllTokens(time.Hour, failure)
@@ -106,8 +106,8 @@ func (c *signInFuzzer) recoverInTurn(people []*proofs.Person) {
 // advanceSlowly advances cluster time in steps of half a retry delay, and gives the provider time to respond after
 // each. A leader with peers interprets each step as silence from them, so only a single server keeps its term.
 func (c *signInFuzzer) advanceSlowly(d time.Duration) {
-	for ; d > 0 && !c.sim.Over(); d -= retryPause / 2 {
-		c.sim.Leap(retryPause / 2)
+	for ; d > 0 && !c.sim.Failed(); d -= retryPause / 2 {
+		c.sim.AdvanceTime(retryPause / 2)
 		c.sim.Await(600*time.Millisecond, func() bool { return false })
 	}
 }

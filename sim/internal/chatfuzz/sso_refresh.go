@@ -44,25 +44,25 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 		return
 	}
 	c.commitAsOperator(chat.Set{Name: "unconfirmed-max", Value: pick(c.fuzzer, "3d", "2m")})
-	c.sim.RefuseAllTokens(2*time.Minute, pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
-	c.sim.Await(2*time.Second, a.InDoubt)
+	c.sim.RefuseAllTokens(2*time.Minute, pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRejected))
+	c.sim.Await(2*time.Second, a.LastRefreshFailed)
 	// When this block is skipped, the outage ends while the leader is still checking other users' tokens.
 	if !c.oneIn(4) {
 		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{})
 		c.commit()
-		c.sim.Leap(pick(c.fuzzer, time.Minute, 3*time.Minute, 3*time.Minute))
+		c.sim.AdvanceTime(pick(c.fuzzer, time.Minute, 3*time.Minute, 3*time.Minute))
 		if c.oneIn(2) {
 			c.sim.Interrupt(nil, nil)
 		}
 		c.sim.SettleSignIns()
-		c.sim.Await(time.Second, func() bool { return !a.InDoubt() })
+		c.sim.Await(time.Second, func() bool { return !a.LastRefreshFailed() })
 	}
 	if c.oneIn(3) {
 		c.sim.Provider().Remove(c.person(name))
 	}
 	c.sim.RefuseAllTokens(0, 0)
-	c.sim.Await(2*time.Second, func() bool { return !a.InDoubt() })
+	c.sim.Await(2*time.Second, func() bool { return !a.LastRefreshFailed() })
 	c.sim.SettleSignIns()
 }
 
@@ -109,7 +109,7 @@ func (c *signInFuzzer) renameGroup() {
 	if leaver := colleagues[0]; c.oneIn(2) {
 		leaver.Outsider = true
 	} else {
-		leaver.Refusal = chat.TokenDisowned
+		leaver.Refusal = chat.TokenAccountDisabled
 		provider.Remove(leaver)
 	}
 	c.sim.SettleSignIns()

@@ -65,19 +65,19 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	}
 	c.requireLevel(chat.NewestLevel)
 	s.jobs.resetSettings()
-	for n := 1; c.commandsLeft > 0 && !cluster.Over(); n++ {
+	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
 		if c.turn("swarm", n) {
 			s.play(n, o.FirstTopic+uint64(n))
 		}
 	}
 	series := 1 + o.Commands/commandsPerSeries
-	for n := 0; n < series && !cluster.Over(); n++ {
+	for n := 0; n < series && !cluster.Failed(); n++ {
 		if c.turn("swarm series", n) {
 			s.playSeries(n, o.FirstTopic*uint64(series)+uint64(n))
 		}
 	}
-	for n := 0; n <= o.Commands/commandsPerTheft && !cluster.Over(); n++ {
+	for n := 0; n <= o.Commands/commandsPerTheft && !cluster.Failed(); n++ {
 		if c.turn("swarm theft", n) && s.chooseSubject() {
 			c.stealAccount(s.person)
 		}
@@ -116,7 +116,7 @@ func (s *swarm) play(n int, mainTopic uint64) {
 	}
 	moves = append(moves, s.weigh(s.disturbances())...)
 	readEvery := pick(s.fuzzer, 1, 3, episodeSteps)
-	for i := 0; i < episodeSteps && s.commandsLeft > 0 && !s.cluster.Over(); i++ {
+	for i := 0; i < episodeSteps && s.commandsLeft > 0 && !s.cluster.Failed(); i++ {
 		if !s.turn("swarm step", n*episodeSteps+i) {
 			continue
 		}
@@ -225,7 +225,7 @@ func (c *fuzzer) aroundLifetime() time.Duration {
 func (s *swarm) passTime() {
 	s.commit()
 	if s.oneIn(2) {
-		s.cluster.Leap(s.aroundLifetime())
+		s.cluster.AdvanceTime(s.aroundLifetime())
 	} else {
 		s.sim.Await(pick[time.Duration](s.fuzzer, 900, 1100, 3100)*time.Millisecond, func() bool { return false })
 	}

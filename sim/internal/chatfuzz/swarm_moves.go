@@ -65,7 +65,7 @@ func (s *swarm) due() int64 {
 func (s *swarm) schedule() {
 	to := pick(s.fuzzer, s.room.Name, s.other)
 	cmd := pick(s.fuzzer,
-		chat.Schedule{Kind: chat.StatusEnd},
+		chat.Schedule{Kind: chat.StatusExpiry},
 		chat.Schedule{Kind: chat.ScheduledMessage, To: to},
 		chat.Schedule{Kind: chat.Reminder, About: s.in(), AboutSeq: s.seq, Repeat: s.anyRepeat()},
 		chat.Schedule{Kind: chat.Reminder, To: s.room.Name, Repeat: s.model.DrawRepeat(s.upTo)})
@@ -75,7 +75,7 @@ func (s *swarm) schedule() {
 }
 
 // pendingItem returns one of the items that have not ended, or nil.
-func (s *swarm) pendingItem() *chatmodel.Item {
+func (s *swarm) pendingItem() *chatmodel.ScheduledItem {
 	s.commit()
 	if items := s.model.Items(); len(items) > 0 {
 		return pick(s.fuzzer, items[max(0, len(items)-6):]...)
@@ -98,7 +98,7 @@ func (s *swarm) remindRoom() {
 
 func (s *swarm) manageReminder() {
 	s.commit()
-	items := slices.DeleteFunc(slices.Clone(s.model.Items()), func(it *chatmodel.Item) bool { return it.Room != s.room })
+	items := slices.DeleteFunc(slices.Clone(s.model.Items()), func(it *chatmodel.ScheduledItem) bool { return it.Room != s.room })
 	if len(items) == 0 {
 		s.remindRoom()
 		return
@@ -179,7 +179,7 @@ func (s *swarm) emailMoves() []func() {
 		func() {
 			_, code := s.emailedCodes()
 			id := s.newDeviceID()
-			s.order(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.label()}, Invite: code})
+			s.order(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.label()}, Invite: code})
 		},
 		func() {
 			s.byAdmin(chat.MailInvite{Address: s.someAddress(), LifeNs: int64(pick(s.fuzzer, time.Minute, time.Hour)),

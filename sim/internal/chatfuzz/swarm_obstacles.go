@@ -40,7 +40,7 @@ func (s *swarm) playSeries(n int, kind uint64) {
 	work := all[kind%uint64(len(all))]
 	work.start()
 	s.commit()
-	for i := 0; i < attemptsPerSeries && !s.cluster.Over(); i++ {
+	for i := 0; i < attemptsPerSeries && !s.cluster.Failed(); i++ {
 		if !s.turn("swarm attempt", n*attemptsPerSeries+i) {
 			continue
 		}
@@ -90,16 +90,16 @@ func (s *swarm) recurringWork() []recurringWork {
 
 // repeatingReminder is a reminder that its author reschedules whenever it has stopped.
 func (s *swarm) repeatingReminder(to string, limits []obstacle) recurringWork {
-	position := len(s.model.EverItems())
+	position := len(s.model.AllItems())
 	start := func() {
 		s.do(s.person, chat.Schedule{Kind: chat.Reminder, To: to, Repeat: s.model.DrawRepeat(s.upTo),
 			Due: s.cluster.Date() + dayMs, Body: s.jobs.longText()})
 	}
 	attempt := func() {
-		if len(s.model.EverItems()) == position {
+		if len(s.model.AllItems()) == position {
 			return
 		}
-		it := s.model.EverItems()[position]
+		it := s.model.AllItems()[position]
 		if it.At(chatmodel.Now).Due == 0 {
 			s.do(s.person, chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: s.nearDueDate(),
 				Repeat: s.model.DrawRepeat(s.upTo)})

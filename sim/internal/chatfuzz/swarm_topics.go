@@ -178,6 +178,6 @@ func (s *swarm) upload() {
 	s.jobs.upload(target{s.person, s.room})
 	s.cluster.Wait(func() bool {
 		files := s.model.Files()
-		return len(files) > before && files[before].Waits(chatmodel.Now)
+		return len(files) > before && files[before].IsPending(chatmodel.Now)
 	})
 }

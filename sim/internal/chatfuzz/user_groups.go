@@ -64,7 +64,7 @@ func (c *fuzzer) manageUserGroup(name string) {
 	for range 5 {
 		c.administer(name, c.groupChange())
 		c.do(pick(c, name, c.somebody()), c.groupChange())
-		c.order(Order{
+		c.order(Request{
 			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(64)), 0, 2}, Command: c.groupChange()},
 		})
 		c.ask(c.somebody(),
@@ -72,7 +72,7 @@ func (c *fuzzer) manageUserGroup(name string) {
 		c.commit()
 	}
 	if token != (chat.InviteHash{}) {
-		c.queries = append(c.queries, Order{Bot: token, Query: replica.ListUserGroups{}})
+		c.queries = append(c.queries, Request{Bot: token, Query: replica.ListUserGroups{}})
 	}
 }
 

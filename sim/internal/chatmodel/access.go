@@ -22,7 +22,7 @@ func (m *Model) replaceIdlestDevice(a *Account, c chat.Login) bool {
 	if idle := filter(a.Devices, func(d *Device) bool { return !d.leased }); len(idle) > 0 {
 		d = slices.MinFunc(idle, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
 	}
-	m.observer.Met(coverage.IdlestDeviceReplaced)
+	m.observer.RecordMark(coverage.IdlestDeviceReplaced)
 	m.endDevice(d, "a new sign-in to your account, which had reached its limit of devices")
 	return true
 }
@@ -68,7 +68,7 @@ func (m *Model) dailyUploadUsage(a *Account, size int64, pos uint64, time int64)
 		spent = dailyBytes{since: time}
 	}
 	if spent.bytes += size; spent.bytes > most {
-		m.observer.Met(coverage.GuestOverDailyFiles)
+		m.observer.RecordMark(coverage.GuestOverDailyFiles)
 		return dailyBytes{}, chat.Result{Code: chat.Quota, Label: "guest-daily-files=" + text}
 	}
 	return spent, chat.Result{}

@@ -55,7 +55,7 @@ type Account struct {
 
 	dailyUsage, hookUsage dailyBytes
 	uploads               versioned[dailyBytes] // daily upload usage as a guest
-	program               *Program              // nil unless this is a bot, webhook or imported integration
+	program               *Integration          // nil unless this is a bot, webhook or imported integration
 	// unclaimed is true for an imported account whose user has not set a password yet.
 	unclaimed versioned[bool]
 
@@ -76,15 +76,15 @@ type Account struct {
 	mail mailbox
 }
 
-// Lives reports whether the account has not been deleted.
-func (a *Account) Lives() bool { return a.until == 0 }
+// Exists reports whether the account has not been deleted.
+func (a *Account) Exists() bool { return a.until == 0 }
 
 // Admin reports whether the account is an administrator.
 func (a *Account) Admin() bool { return a.admin.now() }
 
 // shownName returns the name that other users see at a log position.
 func (a *Account) shownName(pos uint64) string {
-	if a.IsProgram() && a.isAuthorOnly() {
+	if a.IsIntegration() && a.isAuthorOnly() {
 		return a.Name + " (bot)"
 	}
 	if a.until != 0 && a.until <= pos {
@@ -154,7 +154,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	case m.settings.registration == "invite" && !invited:
 		return refusal(chat.InviteNeeded)
 	case invited && v == nil:
-		m.observer.Met(coverage.InviteRefused)
+		m.observer.RecordMark(coverage.InviteRefused)
 		return refusal(chat.NoSuchInvite)
 	case d != nil:
 		return refusal(chat.DeviceInUse)
@@ -169,12 +169,12 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	m.openDevice(a, e.Device, c.Label)
 	m.recordSignIn(e, m.Device(e.Device))
 	if invited {
-		m.observer.Met(coverage.InviteUsed)
+		m.observer.RecordMark(coverage.InviteUsed)
 		v.uses.set(m.at.Index, v.uses.now()-1)
 		a.admin.set(m.at.Index, m.takeAdminUse(v))
 		a.guest.set(m.at.Index, v.guest)
 		if v.guest {
-			m.observer.Met(coverage.GuestSignedUp)
+			m.observer.RecordMark(coverage.GuestSignedUp)
 		}
 	}
 	m.joinAsNewcomer(a)
@@ -197,7 +197,7 @@ func (m *Model) passwordChanged(e *Entry, a *Account) bool {
 }
 
 func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
-	if d.Account.IsProgram() {
+	if d.Account.IsIntegration() {
 		return refusal(chat.IsBot)
 	}
 	if code := cmp.Or(when(m.isLinked(d.Account, Now), chat.CompanySignIn), m.refuseReauth(e, d)); code != chat.OK {
@@ -265,12 +265,12 @@ func (m *Model) resetPassword(a *Account) {
 func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 	a := m.Named(c.Name, Now)
 	if a == nil || a.UID != c.UID {
-		if first(m.accountsEverNamed(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
+		if first(m.accountsEverNamed(c.Name), func(a *Account) bool { return !a.Exists() }) == nil {
 			return refusal(chat.NoSuchUser)
 		}
 		return chat.Result{}
 	}
-	m.observer.Met(coverage.DeletedByOperator)
+	m.observer.RecordMark(coverage.DeletedByOperator)
 	m.at.Date = c.Date
 	m.endSharedInvites(a)
 	r := m.deleteAccount(a)
@@ -282,13 +282,13 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.setRole(a, false, false)
 	m.closeDevices(a, nil, chat.AccountDeleted)
 	m.setToken(a.program, chat.InviteHash{})
-	m.endHooks(func(p *Program) bool { return p.Maker() == a && a.Suspended })
+	m.endHooks(func(p *Integration) bool { return p.TokenIssuer() == a && a.Suspended })
 	m.depart(a)
 	m.leaveUserGroups(a)
 	a.until = m.at.Index
 	a.deletedOn = m.at.Date
 	for _, v := range a.directConversations {
-		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {
+		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Exists() && delivered < v.Last() {
 			m.addEvent(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
 		}
 	}
@@ -391,7 +391,7 @@ func (m *Model) administrators(pos uint64) []*Account {
 	return filter(m.accounts, func(a *Account) bool {
 		isRemoved := m.isLinked(a, pos) && a.ssoIdentity.at(pos).removed
 		mayAct := a.has(pos) && !a.suspended.at(pos) && !m.Unclaimed(a, pos) && !isRemoved
-		return mayAct && a.admin.at(pos) && !a.IsProgram()
+		return mayAct && a.admin.at(pos) && !a.IsIntegration()
 	})
 }
 

@@ -77,8 +77,8 @@ func (s *Server) recordAck(in *replica.Ack) {
 // feedWindow is a lower bound on a server's send window: it must keep pushing while fewer events are unacknowledged.
 const feedWindow = 32
 
-// Owed describes work that the server has yet to do for a feed, or returns "" if there is none.
-func (s *Server) Owed() string {
+// PendingWork describes work that the server has yet to do for a feed, or returns "" if there is none.
+func (s *Server) PendingWork() string {
 	m := s.model
 	for _, f := range s.feeds {
 		owes := func(format string, args ...any) string {

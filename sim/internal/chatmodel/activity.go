@@ -50,8 +50,8 @@ func (msg *Message) activityAt(pos uint64) *activity {
 	return cmp.Or(msg.activity.at(pos), &activity{})
 }
 
-// Active returns the messages that have ever had a reaction, pin, reply or follower.
-func (m *Model) Active() []*Message { return m.messagesWithActivity }
+// MessagesWithActivity returns the messages that have ever had a reaction, pin, reply or follower.
+func (m *Model) MessagesWithActivity() []*Message { return m.messagesWithActivity }
 
 // HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
 func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
@@ -163,7 +163,7 @@ func (m *Model) draftVisibleChange(e *Entry, by *Account, in chat.Where, seq uin
 func (m *Model) draftThreadChange(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
 	s, code := m.draftActivity(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
-		m.observer.Met(coverage.ThreadOnReply)
+		m.observer.RecordMark(coverage.ThreadOnReply)
 		return nil, chat.Result{Code: chat.IsReply, Seq: s.msg.ReplyTo}
 	}
 	return s, refusal(code)
@@ -179,9 +179,9 @@ func (m *Model) saveActivity(s *activityDraft, private bool) {
 	}
 	if before := m.entry(old.since); before != nil {
 		if before.term != m.want.term {
-			m.observer.Met(coverage.ActivityAcrossTerms)
+			m.observer.RecordMark(coverage.ActivityAcrossTerms)
 		} else if before.caller != m.want.caller && m.at.Time-before.time < int64(50*time.Millisecond) {
-			m.observer.Met(coverage.ActivityContended)
+			m.observer.RecordMark(coverage.ActivityContended)
 		}
 	}
 	if !s.msg.HasActivity() {
@@ -211,7 +211,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	case slices.Contains(s.reactions, own):
 	case !used && m.settings.limitReached("max-reactions", len(s.emoji)):
 		// No simulation run reaches the other limit, 5,000 reactions in total.
-		m.observer.Met(coverage.ReactionLimitReached)
+		m.observer.RecordMark(coverage.ReactionLimitReached)
 		return m.settings.limitError("max-reactions", chat.TooManyReactions)
 	case !used:
 		m.markIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
@@ -258,7 +258,7 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 			if s.followerIndex(a) < 0 {
 				s.follow(a, c.ReplyTo)
 			} else if s.readMark(a) == 0 {
-				m.observer.Met(coverage.StoppedBeforeReply)
+				m.observer.RecordMark(coverage.StoppedBeforeReply)
 			}
 		}
 	}

@@ -69,7 +69,7 @@ func TestListMayMissOnlyALostRow(t *testing.T) {
 		l.run(ann, chat.Pin{In: ops, Seq: 2}, nil)
 		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
-		server.Lost(c.table, c.owner, 6)
+		server.NoteMissingRow(c.table, c.owner, 6)
 		l.run(ann, chat.Void{}, nil)
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.ListMessages{Kind: replica.Pins, In: ops}}

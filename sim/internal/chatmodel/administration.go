@@ -39,7 +39,7 @@ func (m *Model) validateResetLink(by *Account, c chat.CreateReset, longest int64
 	case r.Code != chat.OK:
 	case !m.settings.passwords:
 		return refusal(chat.NoPasswords)
-	case a.IsProgram():
+	case a.IsIntegration():
 		return refusal(chat.IsBot)
 	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > longest, c.LifeNs > 7*day && !m.Unclaimed(a, Now):
 		return refusal(chat.BadReset)
@@ -55,7 +55,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	a := m.Named(c.Name, Now)
 	switch {
 	case a == nil || !m.hasReset(a, e.Evidence.Invite):
-		m.observer.Met(coverage.ResetLinkRefused)
+		m.observer.RecordMark(coverage.ResetLinkRefused)
 		return refusal(chat.NoSuchReset)
 	case d != nil:
 		return refusal(chat.DeviceInUse)
@@ -63,7 +63,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	if r := m.refuseSignIn(e, a); r.Code != chat.OK {
 		return r
 	}
-	m.observer.Met(coverage.ResetLinkUsed)
+	m.observer.RecordMark(coverage.ResetLinkUsed)
 	m.markIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
 	if m.hasEmailedReset(a, e.Evidence.Invite) {
 		m.recordAddressDevice(a)
@@ -118,7 +118,7 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 	r := chat.Result{UID: a.UID}
 	for _, d := range a.Devices {
 		if d != from && (c.All || d.ID == c.Device) {
-			m.observer.Met(coverage.DeviceEnded)
+			m.observer.RecordMark(coverage.DeviceEnded)
 			r.Discarded += when(!d.fenced.now(), uint64(1))
 			m.endDevice(d, ender)
 		}
@@ -173,7 +173,7 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 // mayReclaim reports whether an operator may give the room an owner after its last member has left.
 func (m *Model) mayReclaim(v *Conversation) bool {
 	isOrdinary := !v.IsGroup() && !v.Importing(Now) && v.key.now() != warningRoom
-	return m.at.Level >= chat.SafeDefaults && v.Private && isOrdinary
+	return m.at.Level >= chat.Level13 && v.Private && isOrdinary
 }
 
 // reclaimRoom makes a user the owner of an emptied private room, with all its history. owner may be nil.
@@ -181,7 +181,7 @@ func (m *Model) reclaimRoom(v *Conversation, owner *Account) chat.Result {
 	if owner == nil {
 		return refusal(chat.NoSuchUser)
 	}
-	m.observer.Met(coverage.EmptyRoomReclaimed)
+	m.observer.RecordMark(coverage.EmptyRoomReclaimed)
 	if notice, _ := m.unarchive(v); notice != "" {
 		v.configuredAt = m.at.Index
 	}
@@ -215,7 +215,7 @@ func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Cod
 func (m *Model) devicesDifference(
 	from *Device, q replica.ListDevices, got *replica.DeviceList, pos uint64,
 ) *difference {
-	m.observer.Met(coverage.DevicesListed)
+	m.observer.RecordMark(coverage.DevicesListed)
 	a, _ := m.targetAccount(q.Name, from.Account, pos)
 	var want []chat.Device
 	for i, d := range m.signedInDevices(a, pos) {
@@ -236,7 +236,7 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
 			Devices: len(m.signedInDevices(a, pos)), Recreated: a.namesakeDeletedOn,
-			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsProgram(), HasToken: a.program.hasToken(pos),
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsIntegration(), HasToken: a.program.hasToken(pos),
 			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos), Paused: a.program.pausedAt(pos)})
 		m.showSignIn(&want[len(want)-1], a, pos)

@@ -40,8 +40,8 @@ func (member *Membership) notifiesOnAll(pos uint64) bool {
 	return level == chat.NotifyEverything || (level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup()))
 }
 
-// Unwanted returns the reason why an alert must not be sent at a log position, or "" if it may be sent.
-func (m *Model) Unwanted(alert *Alert, pos uint64) string {
+// SuppressionReason returns the reason why an alert must not be sent at a log position, or "" if it may be sent.
+func (m *Model) SuppressionReason(alert *Alert, pos uint64) string {
 	member := alert.Member
 	switch {
 	case !alert.has(pos):
@@ -71,13 +71,15 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 	return all[min(behind(sub.through.at(pos)), behind(pos)):behind(pos)]
 }
 
-// Owes reports whether a notification must still be sent to this push subscription, because no leader can have had a
+// IsPending reports whether a notification must still be sent to this push subscription, because no leader can have had a
 // reason to skip it.
-func (sub *Subscription) Owes(alert *Alert) bool {
+func (sub *Subscription) IsPending(alert *Alert) bool {
 	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fenced
 }
 
-func (sub *Subscription) hasPending() bool { return slices.ContainsFunc(sub.Alerts(Now), sub.Owes) }
+func (sub *Subscription) hasPending() bool {
+	return slices.ContainsFunc(sub.Alerts(Now), sub.IsPending)
+}
 
 // WaitingAlerts returns the account's alerts that have not ended and that some subscription has yet to process.
 func (a *Account) WaitingAlerts() (longest []*Alert) {
@@ -114,8 +116,8 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 		})
 		m.endAlerts(sub.Device.Account, coverage.AlertRead, (*Alert).isRead)
 		for _, alert := range sub.Alerts(Now) {
-			if alert.until == 0 && !alert.maybeSkipped && m.Unwanted(alert, Now) != "" {
-				m.observer.Met(coverage.AlertUnwanted)
+			if alert.until == 0 && !alert.maybeSkipped && m.SuppressionReason(alert, Now) != "" {
+				m.observer.RecordMark(coverage.AlertUnwanted)
 				alert.maybeSkipped = true
 			}
 		}
@@ -131,7 +133,7 @@ func (m *Model) applyCommandToAlerts(cmd chat.Command) {
 		}
 	}
 	if post, ok := cmd.(chat.Post); ok && by != nil { // a retried post has no caller
-		cmd = Carried(post)
+		cmd = EmbeddedCommand(post)
 	}
 	switch c := cmd.(type) {
 	case chat.MarkThread:
@@ -177,14 +179,14 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 		return
 	}
 	alert := m.newAlert(member, msg)
-	if m.Unwanted(alert, Now) != "" {
+	if m.SuppressionReason(alert, Now) != "" {
 		return
 	}
 	if old := m.alertToEvict(a, alert); old != nil {
-		m.observer.Met(coverage.AlertCrowdedOut)
+		m.observer.RecordMark(coverage.AlertQueueOverflow)
 		old.until = msg.Index
 	}
-	m.observer.Met(coverage.AlertRaised)
+	m.observer.RecordMark(coverage.AlertRaised)
 	a.alerts = append(a.alerts, alert)
 }
 
@@ -218,7 +220,7 @@ func (m *Model) alertToEvict(a *Account, next *Alert) *Alert {
 func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 	msg := v.Messages[seq-1]
 	for _, member := range v.Members {
-		m.endAlerts(member.Account, coverage.AlertTakenBack, func(alert *Alert) bool {
+		m.endAlerts(member.Account, coverage.AlertMessageDeleted, func(alert *Alert) bool {
 			return alert.Message == msg && msg.At(Now).Body == ""
 		})
 		if alert := first(
@@ -240,7 +242,7 @@ func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 // Content returns the content of an alert's notification at a log position, without the counts. Simulated texts are
 // never long enough to be truncated.
 func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
-	c := replica.Content{Kind: replica.OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
+	c := replica.Content{Kind: replica.MessageContent, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
 		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos),
 		Author: m.authorName(alert.Author, pos)}
 	if alert.Author == 0 && alert.Member.In.IsDirect() {
@@ -276,5 +278,5 @@ func (m *Model) AlertText(alert *Alert) string {
 	return "entry " + m.entryText(alert.Index) + ", for " + m.accountText(alert.Member.Account.UID)
 }
 
-// EverDevice returns an open or closed device, or nil.
-func (m *Model) EverDevice(id chat.DeviceID) *Device { return m.devices[id] }
+// AnyDevice returns an open or closed device, or nil.
+func (m *Model) AnyDevice(id chat.DeviceID) *Device { return m.devices[id] }

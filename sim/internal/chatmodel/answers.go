@@ -51,7 +51,7 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 		login := d.login.at(pos)
 		cursor := m.cursorOf(d, pos)
 		return response{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor,
-				a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
+				a.admin.at(pos), a.guest.at(pos), a.IsIntegration(),
 				m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos),
 				m.needsFactor(a, pos) && !a.hasFactors(pos)}},
 			true
@@ -156,11 +156,11 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.Mentions = c.mentions
 		s.Added = !s.Group && member.inviter() != nil && c.read <= member.Joined+when(v.Private, uint64(1))
 		if s.UnreadReplies = m.unreadReplies(member, pos); s.UnreadReplies > 0 {
-			m.observer.Met(coverage.RepliesUnread)
+			m.observer.RecordMark(coverage.RepliesUnread)
 		}
 	}
 	if s.Mentions > 0 {
-		m.observer.Met(coverage.MentionCounted)
+		m.observer.RecordMark(coverage.MentionCounted)
 	}
 	return s
 }
@@ -235,10 +235,10 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	}
 	t := &replica.Thread{Conversation: v.ID, Room: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos)}
 	if t.First > q.After+1 {
-		m.observer.Met(coverage.RoomPastHidden)
+		m.observer.RecordMark(coverage.RoomPastHidden)
 	}
 	if t.First < v.firstReadableWithoutSharing(a, pos) && q.After == 0 {
-		m.observer.Met(coverage.SharedPastRead)
+		m.observer.RecordMark(coverage.SharedPastRead)
 	}
 	return m.fillHistoryPage(t, v.Messages[t.First-1:t.Last], q, pos, lost)
 }
@@ -315,11 +315,11 @@ func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replic
 	t.More = more && (q.Root != 0 || q.WithoutReplies)
 	switch {
 	case q.Root == 0 && len(list) > 0 && list[len(list)-1].Seq-list[0].Seq >= uint64(len(list)):
-		m.observer.Met(coverage.RepliesLeftOut)
+		m.observer.RecordMark(coverage.RepliesLeftOut)
 	case q.Root != 0 && root == nil && len(list) > 0:
-		m.observer.Met(coverage.RootHidden)
+		m.observer.RecordMark(coverage.RootHidden)
 	case q.Root != 0 && more:
-		m.observer.Met(coverage.ThreadContinues)
+		m.observer.RecordMark(coverage.ThreadContinues)
 	}
 	if root != nil {
 		list = append([]*Message{root}, list...)
@@ -347,7 +347,7 @@ func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) 
 	}) != nil:
 		return date == 0
 	}
-	m.observer.Met(coverage.NamesakeWarned)
+	m.observer.RecordMark(coverage.NamesakeWarned)
 	return date == other.namesakeDeletedOn
 }
 
@@ -385,7 +385,7 @@ func (m *Model) searchScope(
 	// The index may have recorded imported direct conversations as rooms.
 	list := append(filter(a.directConversations, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
-	onlyOwn := a.guest.at(pos) || a.IsProgram()
+	onlyOwn := a.guest.at(pos) || a.IsIntegration()
 	if onlyOwn {
 		readable := func(v *Conversation) bool { return v.showsMessagesTo(a, pos) }
 		list = append(filter(a.directConversations, readable), filter(m.rooms, readable)...)
@@ -442,7 +442,7 @@ func (m *Model) visibleSearchHits(
 		v := m.Conversation(said.Conversation)
 		switch msg := at.text(v, said); {
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
-			m.observer.Met(coverage.GuestSearched)
+			m.observer.RecordMark(coverage.GuestSearched)
 		case !v.showsMessagesTo(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
 		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since,
 			q.Until != 0 && msg.Date >= q.Until:
@@ -456,7 +456,7 @@ func (m *Model) visibleSearchHits(
 
 // hasWrongTraits reports whether a message fails the search's file or thread filter. Only the index filters by links.
 func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) bool {
-	isWrong := func(trait replica.Traits, has bool) bool {
+	isWrong := func(trait replica.MessageTraits, has bool) bool {
 		return (has && q.Without&trait != 0) || (!has && q.With&trait != 0)
 	}
 	isReply := msg.Placement == chat.InThread || msg.Placement == chat.InBoth

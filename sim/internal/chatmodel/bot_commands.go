@@ -15,20 +15,20 @@ import (
 
 // TokenOf returns the hash of an account's token, or zero.
 func (m *Model) TokenOf(a *Account) chat.InviteHash {
-	if a == nil || !a.IsProgram() {
+	if a == nil || !a.IsIntegration() {
 		return chat.InviteHash{}
 	}
 	return a.program.token.now()
 }
 
-// Carried returns the command embedded in a post, whether or not a bot may run it, or nil if there is none.
-func Carried(c chat.Post) chat.Command {
+// EmbeddedCommand returns the command embedded in a post, whether or not a bot may run it, or nil if there is none.
+func EmbeddedCommand(c chat.Post) chat.Command {
 	cmd, _ := chat.DecodeCommand([]byte(c.Command))
 	return cmd
 }
 
 // RepeatedResult returns the result of a retried post whose key first took effect at index.
-func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
+func (m *Model) RepeatedResult(p *Integration, index uint64) chat.Result {
 	first := m.entry(index).result
 	return m.PostResult(&Message{
 		Message: chat.Message{Author: p.Account.UID, Conversation: first.Conversation, Seq: max(first.Seq, 1)},
@@ -53,8 +53,8 @@ func allowedInPost(cmd chat.Command) bool {
 
 // runBotCommand runs a post's embedded command the first time its key is used. The rules for devices apply, except that
 // there is no lease.
-func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
-	cmd := Carried(c)
+func (m *Model) runBotCommand(e *Entry, p *Integration, c chat.Post, got *chat.Outcome) chat.Result {
+	cmd := EmbeddedCommand(c)
 	d := &Device{Account: p.Account}
 	switch {
 	case m.refuseStopped(p) != chat.OK:
@@ -76,7 +76,7 @@ func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outco
 	p.lastDate.set(m.at.Index, c.Date)
 	m.checkPost(p, got)
 	m.recordAttachmentsLine(c, r)
-	m.observer.Met(coverage.BotCommanded)
+	m.observer.RecordMark(coverage.BotCommanded)
 	return r
 }
 
@@ -90,19 +90,19 @@ func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,
 		replica.FindAttachments, replica.ListUserGroups, replica.ListEmoji, replica.ListScheduled:
-		switch p := m.Holder(token, pos); {
+		switch p := m.TokenOwner(token, pos); {
 		case p == nil || p.Room != nil:
 			want = chat.NoSuchHook
 		case p.Account.suspended.at(pos):
 			want = chat.Suspended
 		case p.pausedAt(pos) != 0:
-			m.observer.Met(coverage.PausedReadRefused)
+			m.observer.RecordMark(coverage.PausedReadRefused)
 			want = chat.Paused
 		case isQuery[replica.FindAttachments](c):
 			s.checkAttachments(p.Account, c, r)
 			return
 		default:
-			m.observer.Met(coverage.BotRead)
+			m.observer.RecordMark(coverage.BotRead)
 			s.checkQuery(&Device{Account: p.Account, token: token}, c, r)
 			s.checkFilesIn(r)
 			return

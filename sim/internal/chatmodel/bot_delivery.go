@@ -38,7 +38,7 @@ func isWellFormed(c chat.NoteDelivery, feedLength uint64) bool {
 
 func (m *Model) noteDelivery(c chat.NoteDelivery) chat.Result {
 	device := m.Device(c.Device)
-	if device == nil || !device.Account.IsProgram() {
+	if device == nil || !device.Account.IsIntegration() {
 		return refusal(chat.NotBot)
 	} else if !isWellFormed(c, device.Account.Length(Now)) {
 		return refusal(chat.BadText)
@@ -77,7 +77,7 @@ func (m *Model) noteDelivery(c chat.NoteDelivery) chat.Result {
 }
 
 func deliveryDifference(s *chat.State, a *Account) *difference {
-	if !a.IsProgram() {
+	if !a.IsIntegration() {
 		return nil
 	}
 	want := chat.BotDelivery{Through: a.program.delivery.through, Open: a.program.delivery.open}

@@ -15,7 +15,7 @@ type layout struct {
 
 // recordAttachmentsLine records, for a successful post, the line of its text at which the attachments begin.
 func (m *Model) recordAttachmentsLine(c chat.Post, r chat.Result) {
-	switch Carried(c).(type) {
+	switch EmbeddedCommand(c).(type) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {
 			l := layout{m.at.Index, c.AttachmentsLine}
@@ -61,7 +61,7 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 // UploadKey returns the upload key by which the file's author must still be able to find it, or 0. This applies only to
 // bots.
 func (m *Model) UploadKey(f *File) uint64 {
-	return when(f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
+	return when(f.upload.Owner != 0 && f.Owner.IsIntegration(), f.upload.Key)
 }
 
 // AllFiles returns the files that the message has ever had.

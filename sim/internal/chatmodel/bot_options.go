@@ -14,7 +14,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 	a := m.Named(c.Name, Now)
 	if a == nil {
 		return refusal(chat.NoSuchUser)
-	} else if !a.IsProgram() {
+	} else if !a.IsIntegration() {
 		return refusal(chat.NotBot)
 	}
 	o := a.program.options.now()
@@ -39,7 +39,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 
 // setHookOption never succeeds, because the only webhook setting has been removed.
 func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
-	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	p := first(m.Hooks(Now), func(p *Integration) bool { return p.Account.UID == c.ID })
 	switch {
 	case p == nil || !m.managesHook(by, p, Now):
 		return refusal(chat.NoSuchHook)
@@ -50,7 +50,7 @@ func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 }
 
 func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
-	p := m.Holder(c.Hash, Now)
+	p := m.TokenOwner(c.Hash, Now)
 	switch {
 	case p == nil || p.Room != nil:
 		return refusal(chat.NoSuchHook)
@@ -62,7 +62,7 @@ func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 }
 
 // showBot adds a bot's settings and last errors to an account listing. p may be nil.
-func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
+func (m *Model) showBot(shown *chat.Account, p *Integration, pos uint64) {
 	if p != nil {
 		shown.Options = p.options.at(pos)
 		shown.LastRefusal = p.refusal.at(pos)
@@ -70,9 +70,9 @@ func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	}
 }
 
-// TakesAsOne reports whether two idempotency keys identify the same post, given the bot's deduplication window at a log
+// IsSamePost reports whether two idempotency keys identify the same post, given the bot's deduplication window at a log
 // position. The receiver may be nil.
-func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
+func (p *Integration) IsSamePost(a, b chat.PostKey, pos uint64) bool {
 	if a == b || p == nil {
 		return a == b
 	}
@@ -82,12 +82,12 @@ func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	return window > 0 && slices.Equal(a[:6], b[:6]) && bothTimed && max(x-y, y-x) <= window
 }
 
-// Answers reports whether a post with the given idempotency key counts as a duplicate of the post that a log entry
+// IsDuplicate reports whether a post with the given idempotency key counts as a duplicate of the post that a log entry
 // stored, at some log position in [from, to].
-func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool {
+func (p *Integration) IsDuplicate(entry uint64, key chat.PostKey, from, to uint64) bool {
 	i := slices.IndexFunc(p.posts, func(post storedPost) bool { return post.index == entry })
 	for pos := from; i >= 0 && pos <= max(from, to); pos++ {
-		if p.TakesAsOne(p.posts[i].key, key, pos) {
+		if p.IsSamePost(p.posts[i].key, key, pos) {
 			return true
 		}
 	}
@@ -96,12 +96,12 @@ func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool 
 
 // originalPost returns the log index of the earlier post that a new post with this idempotency key would duplicate, or
 // 0 if no such post is remembered.
-func (m *Model) originalPost(p *Program, key chat.PostKey) uint64 {
+func (m *Model) originalPost(p *Integration, key chat.PostKey) uint64 {
 	if last := slices.Max(append(p.Posted(key), 0)); last > m.lastForgottenPost(p) {
 		return last
 	}
 	for _, post := range p.posts {
-		if post.index > m.lastForgottenPost(p) && p.TakesAsOne(post.key, key, Now) {
+		if post.index > m.lastForgottenPost(p) && p.IsSamePost(post.key, key, Now) {
 			return post.index
 		}
 	}

@@ -14,8 +14,8 @@ import (
 // This file models webhooks, bots and their posts, as specified in docs/programming/webhooks.md and
 // docs/programming/bots.md.
 
-// Program is a webhook, a bot or an imported integration.
-type Program struct {
+// Integration is a webhook, a bot or an imported integration.
+type Integration struct {
 	// Account is the author of the program's messages. Only a bot's is a real account.
 	Account *Account
 	Room    *Conversation // set for a webhook
@@ -24,7 +24,7 @@ type Program struct {
 	maker    versioned[*Account]
 	date     int64
 	token    versioned[chat.InviteHash] // zero if it has no token
-	paused   versioned[chat.Pause]
+	paused   versioned[chat.PauseReason]
 	lastDate versioned[int64]
 	options  versioned[chat.BotOptions]
 	refusal  versioned[chat.BotRefusal]
@@ -51,21 +51,23 @@ func HashOf(n uint64) (hash chat.InviteHash) {
 // Tokens returns the hashes of all tokens that were ever valid, oldest first.
 func (m *Model) Tokens() []chat.InviteHash { return m.tokens }
 
-// Holder returns the bot or webhook that has a token at a log position, or nil.
-func (m *Model) Holder(hash chat.InviteHash, pos uint64) *Program {
-	return first(m.programs, func(p *Program) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
+// TokenOwner returns the bot or webhook that has a token at a log position, or nil.
+func (m *Model) TokenOwner(hash chat.InviteHash, pos uint64) *Integration {
+	return first(m.programs, func(p *Integration) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
 }
 
-func (p *Program) hasToken(pos uint64) bool { return p != nil && p.token.at(pos) != chat.InviteHash{} }
+func (p *Integration) hasToken(pos uint64) bool {
+	return p != nil && p.token.at(pos) != chat.InviteHash{}
+}
 
 // Hooks returns the webhooks that have a valid token at a log position.
-func (m *Model) Hooks(pos uint64) []*Program {
-	return filter(m.programs, func(p *Program) bool { return p.Room != nil && p.hasToken(pos) })
+func (m *Model) Hooks(pos uint64) []*Integration {
+	return filter(m.programs, func(p *Integration) bool { return p.Room != nil && p.hasToken(pos) })
 }
 
 // RoomOfHook returns the room of a webhook, even a revoked one, or nil.
 func (m *Model) RoomOfHook(id chat.UID) *Conversation {
-	if p := first(m.programs, func(p *Program) bool { return p.Account.UID == id }); p != nil {
+	if p := first(m.programs, func(p *Integration) bool { return p.Account.UID == id }); p != nil {
 		return p.Room
 	}
 	return nil
@@ -73,7 +75,7 @@ func (m *Model) RoomOfHook(id chat.UID) *Conversation {
 
 // Posted returns the log indexes at which a post with an idempotency key took effect. There are several only if the
 // cluster forgot the key in between.
-func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
+func (p *Integration) Posted(key chat.PostKey) (entries []uint64) {
 	for _, post := range p.posts {
 		if post.key == key {
 			entries = append(entries, post.index)
@@ -84,15 +86,15 @@ func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 
 // lastForgottenPost returns the log index of a bot's or webhook's last post whose idempotency key the cluster no longer
 // remembers, or 0.
-func (m *Model) lastForgottenPost(p *Program) uint64 {
+func (m *Model) lastForgottenPost(p *Integration) uint64 {
 	if n := len(p.posts) - m.sizes.KeptPosts; n > 0 {
 		return p.posts[n-1].index
 	}
 	return 0
 }
 
-// IsProgram reports whether the account is a bot, or labels the messages of a webhook or integration.
-func (a *Account) IsProgram() bool { return a.program != nil }
+// IsIntegration reports whether the account is a bot, or labels the messages of a webhook or integration.
+func (a *Account) IsIntegration() bool { return a.program != nil }
 
 func (a *Account) isAuthorOnly() bool { return a.since == a.until }
 
@@ -107,8 +109,8 @@ func (m *Model) addAuthor(name string) *Account {
 // real accounts.
 func (m *Model) authorsCalled(name string) []*Account {
 	authors := filter(m.accounts, func(a *Account) bool { return a.isAuthorOnly() && a.lowerName == lower(name) })
-	return slices.Concat(filter(authors, (*Account).IsProgram),
-		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.accountsEverNamed(name))
+	return slices.Concat(filter(authors, (*Account).IsIntegration),
+		filter(authors, func(a *Account) bool { return !a.IsIntegration() }), m.accountsEverNamed(name))
 }
 
 // resolveAuthors returns the authors that a name in a search refers to at a log position. That is the last account with
@@ -121,24 +123,24 @@ func (m *Model) resolveAuthors(reader *Account, name string, pos uint64) (uids [
 	}
 	last := all[len(all)-1]
 	others := filter(all[:len(all)-1], (*Account).isAuthorOnly)
-	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
+	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsIntegration(), others)) {
 		if m.canSee(reader, a, pos) ||
-			(a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
+			(a.IsIntegration() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
 			uids = append(uids, a.UID)
 		}
 	}
 	return uids
 }
 
-func (m *Model) registerProgram(a *Account, hash chat.InviteHash) *Program {
-	a.program = &Program{Account: a}
+func (m *Model) registerProgram(a *Account, hash chat.InviteHash) *Integration {
+	a.program = &Integration{Account: a}
 	m.programs = append(m.programs, a.program)
 	m.setToken(a.program, hash)
 	return a.program
 }
 
 // setToken sets the token of a bot or webhook, or revokes it if hash is zero. It does nothing if p is nil.
-func (m *Model) setToken(p *Program, hash chat.InviteHash) {
+func (m *Model) setToken(p *Integration, hash chat.InviteHash) {
 	if p == nil {
 		return
 	}
@@ -152,7 +154,7 @@ func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 }
 
 func (m *Model) isFreeToken(hash chat.InviteHash) bool {
-	return hash != chat.InviteHash{} && m.Holder(hash, Now) == nil
+	return hash != chat.InviteHash{} && m.TokenOwner(hash, Now) == nil
 }
 
 func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
@@ -162,7 +164,7 @@ func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
 
 // atHookLimit reports whether an account has reached its webhook limit, which includes revoked webhooks.
 func (m *Model) atHookLimit(a *Account) bool {
-	return count(m.programs, func(p *Program) bool { return p.Room != nil && p.Maker() == a }) >= m.sizes.OwnHooks
+	return count(m.programs, func(p *Integration) bool { return p.Room != nil && p.TokenIssuer() == a }) >= m.sizes.OwnHooks
 }
 
 func tooManyHooks(label string, most int) chat.Result {
@@ -182,12 +184,12 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 		return refusal(chat.BadName)
 	case !m.isFreeToken(c.Hash):
 		return refusal(chat.BadToken)
-	case count(m.Hooks(Now), func(p *Program) bool { return p.Room == v }) >= m.sizes.RoomHooks:
+	case count(m.Hooks(Now), func(p *Integration) bool { return p.Room == v }) >= m.sizes.RoomHooks:
 		return tooManyHooks("room-hooks=", m.sizes.RoomHooks)
 	case m.atHookLimit(by):
 		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	}
-	m.observer.Met(coverage.HookCreated)
+	m.observer.RecordMark(coverage.HookCreated)
 	p := m.registerProgram(m.addAuthor(c.Name), c.Hash)
 	p.Room = v
 	p.date = m.at.Date
@@ -199,11 +201,11 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 }
 
 func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
-	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	p := first(m.Hooks(Now), func(p *Integration) bool { return p.Account.UID == c.ID })
 	if p == nil || !m.managesHook(by, p, Now) {
 		return refusal(chat.NoSuchHook)
 	}
-	m.observer.Met(coverage.HookRevoked)
+	m.observer.RecordMark(coverage.HookRevoked)
 	m.setToken(p, chat.InviteHash{})
 	m.want.action = when(!p.Room.ownedBy(by, Now), "revoked the webhook "+p.Account.Name)
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
@@ -212,7 +214,7 @@ func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response {
 	v := m.findRoom(q.Room, pos)
 	admin := a.admin.at(pos)
-	shown := filter(m.Hooks(pos), func(p *Program) bool { return (v == nil || p.Room == v) && m.managesHook(a, p, pos) })
+	shown := filter(m.Hooks(pos), func(p *Integration) bool { return (v == nil || p.Room == v) && m.managesHook(a, p, pos) })
 	switch all := q.Room == (chat.Where{}); {
 	case all && !admin:
 		return response{code: chat.NotAdmin}
@@ -224,15 +226,15 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response 
 	}
 	list := &replica.HookList{}
 	for _, p := range shown {
-		m.observer.Met(coverage.HookListed)
+		m.observer.RecordMark(coverage.HookListed)
 		list.Hooks = append(list.Hooks, m.hook(p, pos))
 	}
 	return response{hooks: list}
 }
 
-func (m *Model) hook(p *Program, pos uint64) chat.Hook {
+func (m *Model) hook(p *Integration, pos uint64) chat.Hook {
 	maker := p.maker.at(pos)
-	isResumed := m.level.at(pos) >= chat.SafeDefaults && p.pausedAt(pos) == 0
+	isResumed := m.level.at(pos) >= chat.Level13 && p.pausedAt(pos) == 0
 	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
 		Maker: maker.shownName(pos),
 		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos) && !isResumed,
@@ -240,7 +242,7 @@ func (m *Model) hook(p *Program, pos uint64) chat.Hook {
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
-	if bearer, holder := m.Named(c.Name, Now), m.Holder(c.Hash, Now); holder != nil && holder.Account == bearer {
+	if bearer, holder := m.Named(c.Name, Now), m.TokenOwner(c.Hash, Now); holder != nil && holder.Account == bearer {
 		return chat.Result{UID: bearer.UID}
 	}
 	if r := cmp.Or(m.refuseNewName(c.Name, false), refusal(when(!m.isFreeToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
@@ -256,13 +258,13 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 	r := m.manageUser(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
-	case !a.IsProgram():
+	case !a.IsIntegration():
 		return refusal(chat.NotBot)
 	case a.program.token.now() == c.Hash:
-	case m.Holder(c.Hash, Now) != nil:
+	case m.TokenOwner(c.Hash, Now) != nil:
 		return refusal(chat.BadToken)
 	default:
-		m.observer.Met(coverage.BotTokenReplaced)
+		m.observer.RecordMark(coverage.BotTokenReplaced)
 		m.setToken(a.program, c.Hash)
 		if a.HasToken(Now) {
 			m.setTokenHolder(a.program)
@@ -277,7 +279,7 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 
 // setPassword sets a password on behalf of an administrator or operator. It rejects bots, which use tokens.
 func (m *Model) setPassword(by *Account, name string, keep chat.Keep) chat.Result {
-	if a := m.Named(name, Now); a != nil && a != by && a.IsProgram() {
+	if a := m.Named(name, Now); a != nil && a != by && a.IsIntegration() {
 		return refusal(chat.IsBot)
 	} else if a != by && m.Subject(a) != "" {
 		return refusal(chat.CompanySignIn)
@@ -292,9 +294,9 @@ func (m *Model) setPassword(by *Account, name string, keep chat.Keep) chat.Resul
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.want.checker = ofPrograms
 	m.at.Date = c.Date
-	p := m.Holder(c.Hash, Now)
+	p := m.TokenOwner(c.Hash, Now)
 	if p == nil {
-		m.observer.Met(coverage.PostRefusedInLog)
+		m.observer.RecordMark(coverage.PostRefusedInLog)
 		return refusal(chat.NoSuchHook)
 	}
 	switch last := m.originalPost(p, c.Key); {
@@ -307,7 +309,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	}
 	spent := &p.Account.dailyUsage
 	if p.Room != nil {
-		spent = &p.Maker().hookUsage
+		spent = &p.TokenIssuer().hookUsage
 	}
 	r := refusal(m.refuseStopped(p))
 	if r.Code == chat.OK {
@@ -319,7 +321,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 		r.UID = when(outcome.Result.UID != 0, p.Account.UID)
 		return r
 	}
-	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
+	m.observer.RecordMark(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
 	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
 	p.lastDate.set(m.at.Index, c.Date)
 	m.checkPost(p, outcome)
@@ -336,7 +338,7 @@ func (m *Model) PostResult(msg *Message) chat.Result {
 	return r
 }
 
-func (m *Model) sendPost(e *Entry, p *Program, c chat.Post) chat.Result {
+func (m *Model) sendPost(e *Entry, p *Integration, c chat.Post) chat.Result {
 	if p.Room == nil {
 		return m.send(e, p.Account, chat.Send{To: c.To, Body: c.Body})
 	}
@@ -351,8 +353,8 @@ func (m *Model) sendPost(e *Entry, p *Program, c chat.Post) chat.Result {
 	return r
 }
 
-// Decided returns an entry's command and its result. The command is nil if the entry ran none.
-func (m *Model) Decided(index uint64) (chat.Command, chat.Result) {
+// CommandAt returns an entry's command and its result. The command is nil if the entry ran none.
+func (m *Model) CommandAt(index uint64) (chat.Command, chat.Result) {
 	e := cmp.Or(m.entry(index), &entry{})
 	return e.command, e.result
 }
@@ -369,7 +371,7 @@ func (m *Model) Relayed(msg *Message) bool {
 // ScheduledTwice reports whether a bot scheduled the message and retried that call after its key was forgotten. The
 // "programs" checker compares how often a call took effect with how often it was made.
 func (m *Model) ScheduledTwice(msg *Message) bool {
-	if msg.scheduledItem == nil || !msg.scheduledItem.Writer.IsProgram() {
+	if msg.scheduledItem == nil || !msg.scheduledItem.Writer.IsIntegration() {
 		return false
 	}
 	p := msg.scheduledItem.Writer.program
@@ -377,7 +379,7 @@ func (m *Model) ScheduledTwice(msg *Message) bool {
 	return i >= 0 && len(p.Posted(p.posts[i].key)) > 1
 }
 
-func (m *Model) endHooks(ends func(*Program) bool) {
+func (m *Model) endHooks(ends func(*Integration) bool) {
 	for _, p := range filter(m.Hooks(Now), ends) {
 		m.setToken(p, chat.InviteHash{})
 	}

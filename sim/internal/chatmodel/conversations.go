@@ -85,7 +85,7 @@ type Message struct {
 
 	files []*File
 	// scheduledItem is the scheduled message or reminder that was delivered as this message, or nil.
-	scheduledItem *Item
+	scheduledItem *ScheduledItem
 	layout        versioned[layout]
 	activity      versioned[*activity]
 	// storedActivity holds the real state machine's encoding of the message's latest reactions, pin and thread,
@@ -211,14 +211,14 @@ func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 // showsMessagesTo reports whether an account may query the conversation's messages and members. A bot can find a public
 // room, but must join it to read it.
 func (v *Conversation) showsMessagesTo(a *Account, pos uint64) bool {
-	return v.readableBy(a, pos) && (!a.IsProgram() || v.Member(a, pos) != nil)
+	return v.readableBy(a, pos) && (!a.IsIntegration() || v.Member(a, pos) != nil)
 }
 
 // findToRead is like Find, for a query of the conversation's messages.
 func (m *Model) findToRead(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
 	v, code := m.Find(reader, w, pos)
 	if code == chat.OK && !v.showsMessagesTo(reader, pos) {
-		m.observer.Met(coverage.RoomHiddenFromBot)
+		m.observer.RecordMark(coverage.RoomHiddenFromBot)
 		return nil, chat.NotMember
 	}
 	return v, code
@@ -277,7 +277,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 	}
 	if !v.readableBy(reader, pos) {
 		if v.readableBy(nil, pos) {
-			m.observer.Met(coverage.RoomHidden)
+			m.observer.RecordMark(coverage.RoomHidden)
 		}
 		m.markIf(v.exists(pos) && v.Importing(pos), coverage.ImportHidden)
 		return nil, chat.NoSuchRoom
@@ -324,7 +324,7 @@ func (m *Model) appendMessage(v *Conversation, by *Account, msg chat.Message) ch
 	msg.Conversation = v.ID
 	msg.Seq = v.Last() + 1
 	msg.Author = by.UID
-	msg.Program = by.IsProgram()
+	msg.Program = by.IsIntegration()
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg,
@@ -432,13 +432,13 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 	case msg.Author != by.UID || msg.Notice:
 		return refusal(chat.NotAllowed)
 	case m.at.Time-msg.Time >= day && !allowedAtAnyAge:
-		m.observer.Met(coverage.EditTooLate)
+		m.observer.RecordMark(coverage.EditTooLate)
 		return refusal(chat.TooLate)
 	case msg.At(Now).Body == "":
-		m.observer.Met(coverage.EditOfUnsent)
+		m.observer.RecordMark(coverage.EditOfUnsent)
 		return refusal(chat.Unsent)
 	}
-	m.markIf(m.at.Time-msg.Time >= day, coverage.TakenBackLate)
+	m.markIf(m.at.Time-msg.Time >= day, coverage.MessageDeletedLate)
 	return m.replaceText(e, msg, Edit{Body: c.Body})
 }
 
@@ -466,7 +466,7 @@ func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 		m.mentionPartner(v, by, msg)
 	}
 	if unsend && m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0 {
-		m.observer.Met(coverage.FileTakenBack)
+		m.observer.RecordMark(coverage.FileDeletedWithMessage)
 	}
 	m.addEditEvents(v, by, msg)
 	return m.withUnreached(chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date})

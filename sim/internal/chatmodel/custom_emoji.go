@@ -23,7 +23,7 @@ func isEmojiName(name string) bool {
 }
 
 // IsEmoji reports whether the file is a custom emoji at a log position.
-func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.Waits(pos) }
+func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.IsPending(pos) }
 
 // CustomEmoji returns the custom emoji files at a log position, sorted by name.
 func (m *Model) CustomEmoji(pos uint64) []*File {
@@ -65,14 +65,14 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	f := m.File(c.File)
 	switch why := m.whyMayNotAddEmoji(by, Now); {
 	case why != "":
-		m.observer.Met(coverage.EmojiForbidden)
+		m.observer.RecordMark(coverage.EmojiForbidden)
 		return chat.Result{Code: chat.NotAllowed, Label: why}
 	case !isEmojiName(c.Name):
 		return refusal(chat.BadEmojiName)
 	case m.emojiNamed(c.Name, Now) != nil:
-		m.observer.Met(coverage.EmojiNameTaken)
+		m.observer.RecordMark(coverage.EmojiNameTaken)
 		return refusal(chat.EmojiTaken)
-	case !f.MayName(by):
+	case !f.UsableBy(by):
 		return refusal(chat.NoSuchFile)
 	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024:
 		// The 256 KiB limit is not checked, because no simulated file is that large.
@@ -84,7 +84,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	f.attachedAt = m.at.Index
 	m.expectFileRowChange(f)
 	m.want.action = "added the emoji :" + c.Name + ":"
-	m.observer.Met(coverage.EmojiAdded)
+	m.observer.RecordMark(coverage.EmojiAdded)
 	return chat.Result{}
 }
 
@@ -94,12 +94,12 @@ func (m *Model) removeEmoji(by *Account, c chat.RemoveEmoji) chat.Result {
 	case f == nil:
 		return refusal(chat.NoSuchEmoji)
 	case !f.MayBeRemovedBy(by, Now):
-		m.observer.Met(coverage.EmojiKept)
+		m.observer.RecordMark(coverage.EmojiKept)
 		return refusal(chat.NotAllowed)
 	}
 	m.removeFiles(func(other *File) bool { return other == f })
 	m.want.action = "removed the emoji :" + c.Name + ":"
-	m.observer.Met(coverage.EmojiRemoved)
+	m.observer.RecordMark(coverage.EmojiRemoved)
 	return chat.Result{}
 }
 

@@ -88,7 +88,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 	case m.passwordChanged(e, a):
 		return refusal(chat.Retry)
 	case a.Suspended:
-		m.observer.Met(coverage.LoginSuspended)
+		m.observer.RecordMark(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
 	case a.program.pausedAt(Now) != 0:
 		return refusal(chat.Paused)
@@ -105,10 +105,10 @@ func (m *Model) signInWithProof(e *Entry, d *Device, a *Account, c chat.Login) c
 
 // admitDevice opens or renews a device that has authenticated, unless the account's other devices prevent it.
 func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
-	m.markIf(a.IsProgram(), coverage.BotLoggedIn)
+	m.markIf(a.IsIntegration(), coverage.BotLoggedIn)
 	full := d == nil && len(a.Devices) >= m.settings.maxDevices
 	if full {
-		m.observer.Met(coverage.DeviceLimitMet)
+		m.observer.RecordMark(coverage.DeviceLimitMet)
 	}
 	if m.settings.multi.now() {
 		if full && !m.replaceUnusedDevice(a) && !m.replaceIdlestDevice(a, c) {
@@ -142,7 +142,7 @@ func (m *Model) replaceUnusedDevice(a *Account) bool {
 	if m.at.Time-d.lastUsed < 30*day {
 		return false
 	}
-	m.observer.Met(coverage.UnusedDeviceReplaced)
+	m.observer.RecordMark(coverage.UnusedDeviceReplaced)
 	m.closeDevice(d, chat.DeviceClosed)
 	return true
 }
@@ -220,10 +220,10 @@ func (m *Model) expireLeases(c chat.Expire) {
 func (m *Model) closeIdleDevices(c chat.CloseIdle) {
 	for _, id := range c.Devices {
 		if d := m.Device(id); d != nil && m.at.Time-d.lastUsed >= 90*day+hour {
-			m.observer.Met(coverage.IdleDeviceClosed)
+			m.observer.RecordMark(coverage.IdleDeviceClosed)
 			m.closeDevice(d, chat.DeviceClosed)
 		} else if d != nil && m.isTooOld(d, m.at.Time) {
-			m.observer.Met(coverage.SessionTooOld)
+			m.observer.RecordMark(coverage.SessionTooOld)
 			m.endDevice(d, "the time limit for sessions")
 		}
 	}

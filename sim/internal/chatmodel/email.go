@@ -16,7 +16,7 @@ type mail struct {
 	relay versioned[chat.MailRelay]
 	// epoch identifies the cluster that may send email. A restore from backup starts a new epoch.
 	epoch   versioned[uint64]
-	letters []*Letter // including finished emails
+	letters []*QueuedEmail // including finished emails
 
 	invitations []*invitation // including those that have ended
 	lastErasure uint64        // log index of the last entry that erased an invitation or offer
@@ -26,7 +26,7 @@ type mail struct {
 type mailbox struct {
 	status          versioned[chat.Email]
 	confirmedBy     versioned[chat.DeviceID]
-	confirm, reset  *Letter // the newest email of each kind, or nil
+	confirm, reset  *QueuedEmail // the newest email of each kind, or nil
 	invitation      chat.InviteHash
 	offer           versioned[emailOffer]
 	confirms, links leakyBucket
@@ -59,7 +59,7 @@ func (a *Account) Email(pos uint64) chat.Email { return when(a.has(pos), a.mail.
 
 // EmailedCodes returns the hashes of the account's newest confirmation link and reset link.
 func (a *Account) EmailedCodes() (confirm, reset chat.InviteHash) {
-	return cmp.Or(a.mail.confirm, &Letter{}).Link.Hash, cmp.Or(a.mail.reset, &Letter{}).Link.Hash
+	return cmp.Or(a.mail.confirm, &QueuedEmail{}).Link.Hash, cmp.Or(a.mail.reset, &QueuedEmail{}).Link.Hash
 }
 
 func (m *Model) changeEmail(a *Account, change func(*chat.Email)) {
@@ -159,7 +159,7 @@ func (m *Model) validateEmailRequest(address string, link chat.MailLink) chat.Co
 
 func (m *Model) setEmail(d *Device, c chat.SetEmail) chat.Code {
 	a := d.Account
-	code := cmp.Or(when(a.IsProgram(), chat.IsBot), m.validateEmailRequest(c.Address, c.Link),
+	code := cmp.Or(when(a.IsIntegration(), chat.IsBot), m.validateEmailRequest(c.Address, c.Link),
 		when(a.mail.confirms.isExhausted(m.at.Time, 5), chat.TooManyEmails), m.requireRecentAuth(d))
 	if code == chat.OK {
 		a.mail.confirms.spend(m.at.Time)

@@ -10,9 +10,9 @@ import (
 // This file models who can see the address of an emailed invitation, and for how long. Core erases the address at each
 // place where a link ends, whereas the model checks every link after every entry.
 
-// invitation is an invitation that was emailed at feature level Oversight or later.
+// invitation is an invitation that was emailed at feature level 12 or later.
 type invitation struct {
-	*Letter
+	*QueuedEmail
 	by       *Account // nil for an operator
 	life     int64
 	delivery versioned[chat.Delivery] // 0 once the link has ended
@@ -29,7 +29,7 @@ func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, li
 	if a != nil {
 		a.mail.invitation = link.Hash
 	}
-	v := &invitation{Letter: l, by: by, life: life}
+	v := &invitation{QueuedEmail: l, by: by, life: life}
 	v.delivery.set(m.at.Index, chat.DeliveryQueued)
 	m.mail.invitations = append(m.mail.invitations, v)
 	if a == nil {
@@ -52,17 +52,17 @@ func (m *Model) invitationAt(hash chat.InviteHash, name string, pos uint64) *inv
 
 // workingInvitation returns the invitation with this hash if its link works during the current entry.
 func (m *Model) workingInvitation(hash chat.InviteHash) *invitation {
-	return first(m.invitationsAt(hash, Now), func(v *invitation) bool { return m.linkWorks(v.Letter) })
+	return first(m.invitationsAt(hash, Now), func(v *invitation) bool { return m.linkWorks(v.QueuedEmail) })
 }
 
 // RecentInvitation returns one of the two newest emailed invitations, which may have ended, or an empty letter. upTo
 // returns a random number below n.
-func (m *Model) RecentInvitation(upTo func(n int) int) *Letter {
+func (m *Model) RecentInvitation(upTo func(n int) int) *QueuedEmail {
 	list := m.mail.invitations
 	if len(list) == 0 {
-		return &Letter{}
+		return &QueuedEmail{}
 	}
-	return list[len(list)-1-upTo(min(2, len(list)))].Letter
+	return list[len(list)-1-upTo(min(2, len(list)))].QueuedEmail
 }
 
 func (m *Model) revokePersonalInvite(hash chat.InviteHash) {
@@ -125,7 +125,7 @@ func (m *Model) updateInvitations() {
 	for _, v := range m.mail.invitations {
 		switch {
 		case v.delivery.now() == 0:
-		case !m.linkWorks(v.Letter):
+		case !m.linkWorks(v.QueuedEmail):
 			v.delivery.set(m.at.Index, 0)
 			m.mail.lastErasure = m.at.Index
 			m.offerAddress(v)
@@ -134,7 +134,7 @@ func (m *Model) updateInvitations() {
 		}
 	}
 	for _, a := range m.accounts {
-		if !a.Lives() || m.at.Time >= a.mail.offer.now().expires {
+		if !a.Exists() || m.at.Time >= a.mail.offer.now().expires {
 			a.mail.offer.set(m.at.Index, emailOffer{})
 		}
 		if a.mail.offer.now().address == "" && a.mail.offer.at(m.at.Index-1).address != "" {

@@ -9,8 +9,8 @@ import (
 // This file derives from the log which emails may be sent, and which must be. The two differ because a leader discards
 // an email that is unwanted when it checks, even if the email becomes wanted again. The "email" checker uses both.
 
-// Letter is a queued email of any kind except one about missed messages (chat.MissedMail).
-type Letter struct {
+// QueuedEmail is a queued email of any kind except one about missed messages (chat.MissedMail).
+type QueuedEmail struct {
 	Kind    chat.MailKind
 	Entry   uint64
 	Account *Account // nil for an invitation to a new user
@@ -24,13 +24,13 @@ type Letter struct {
 	wanted      versioned[bool]
 }
 
-func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *Letter {
-	l := &Letter{Kind: kind, Entry: m.at.Index, Account: a, To: to, Link: link, Expires: m.at.Time + life}
+func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *QueuedEmail {
+	l := &QueuedEmail{Kind: kind, Entry: m.at.Index, Account: a, To: to, Link: link, Expires: m.at.Time + life}
 	m.mail.letters = append(m.mail.letters, l)
 	return l
 }
 
-func (l *Letter) cancel() {
+func (l *QueuedEmail) cancel() {
 	if l != nil {
 		l.cancelled = true
 	}
@@ -38,7 +38,7 @@ func (l *Letter) cancel() {
 
 // finish takes an email out of the queue. If it was an invitation and was not delivered, it no longer stops a
 // MailInvite with KeepOpen from sending another.
-func (l *Letter) finish(isUndelivered bool) {
+func (l *QueuedEmail) finish(isUndelivered bool) {
 	isInvitation := l.Kind == chat.InviteMail && l.Account != nil && l.Account.mail.invitation == l.Link.Hash
 	if isInvitation && isUndelivered && !l.finished {
 		l.Account.mail.invitation = chat.InviteHash{}
@@ -47,30 +47,30 @@ func (l *Letter) finish(isUndelivered bool) {
 	l.finished = true
 }
 
-func (l *Letter) accepts(code chat.InviteHash, now int64) bool {
+func (l *QueuedEmail) accepts(code chat.InviteHash, now int64) bool {
 	return l != nil && !l.cancelled && l.Link.Hash == code && now < l.Expires
 }
 
-// Letters returns all letters that were ever queued.
-func (m *Model) Letters() []*Letter { return m.mail.letters }
+// QueuedEmails returns all letters that were ever queued.
+func (m *Model) QueuedEmails() []*QueuedEmail { return m.mail.letters }
 
-// Letter returns the letter that an entry queued, or nil.
-func (m *Model) Letter(entry uint64) *Letter {
-	return first(m.mail.letters, func(l *Letter) bool { return l.Entry == entry })
+// QueuedEmail returns the letter that an entry queued, or nil.
+func (m *Model) QueuedEmail(entry uint64) *QueuedEmail {
+	return first(m.mail.letters, func(l *QueuedEmail) bool { return l.Entry == entry })
 }
 
-// IsWanted reports whether the letter may be sent at a position.
-func (l *Letter) IsWanted(pos uint64) bool { return l.wanted.at(pos) }
+// MayBeSent reports whether the letter may be sent at a position.
+func (l *QueuedEmail) MayBeSent(pos uint64) bool { return l.wanted.at(pos) }
 
-// IsOwed reports whether the email must still be sent: it has been valid ever since it was queued, and has not expired
+// MustBeSent reports whether the email must still be sent: it has been valid ever since it was queued, and has not expired
 // at the given cluster time.
-func (l *Letter) IsOwed(now int64) bool { return len(l.wanted) == 1 && now < l.Expires }
+func (l *QueuedEmail) MustBeSent(now int64) bool { return len(l.wanted) == 1 && now < l.Expires }
 
-func (m *Model) linkWorks(l *Letter) bool {
+func (m *Model) linkWorks(l *QueuedEmail) bool {
 	switch a := l.Account; {
 	case a == nil:
 		return m.openInvite(l.Link.Hash) != nil
-	case !a.Lives():
+	case !a.Exists():
 		return false
 	case l.Kind == chat.ConfirmMail:
 		return a.mail.confirm.accepts(l.Link.Hash, m.at.Time)
@@ -84,8 +84,8 @@ func (m *Model) MissedAt(a *Account, pos uint64) []*Alert {
 	return filter(a.mail.missed, func(alert *Alert) bool { return alert.has(pos) && m.isMissed(alert, pos) })
 }
 
-// MissedOwed lists the messages that an email must report, unless they are too old at a cluster time.
-func (a *Account) MissedOwed(now int64) []*Alert {
+// PendingMissedMessages lists the messages that an email must report, unless they are too old at a cluster time.
+func (a *Account) PendingMissedMessages(now int64) []*Alert {
 	return filter(a.mail.missed, func(alert *Alert) bool {
 		return alert.until == 0 && !alert.maybeSkipped && now-alert.Time < 7*day
 	})
@@ -95,7 +95,7 @@ func (m *Model) isMissed(alert *Alert, pos uint64) bool {
 	a := alert.Member.Account
 	isPersonal := alert.mentioned.at(pos) || alert.Member.In.IsDirect() || alert.Member.In.IsGroup()
 	hasLeft := a.suspended.at(pos) || a.ssoIdentity.at(pos).removed
-	return isPersonal && !hasLeft && m.Unwanted(alert, pos) == ""
+	return isPersonal && !hasLeft && m.SuppressionReason(alert, pos) == ""
 }
 
 func (m *Model) getsEmails(a *Account) bool {
@@ -204,7 +204,7 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 // checker has already verified it.
 func (m *Model) applyMailed(item chat.MailedItem) {
 	entry := item.Letter.Entry
-	if l := m.Letter(entry); l != nil {
+	if l := m.QueuedEmail(entry); l != nil {
 		l.finish(item.Bounced)
 		return
 	}

@@ -12,9 +12,9 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// A thing is an object that entries and failures can refer to: an *Account, *Device, *Conversation, *Message or *File,
+// A entity is an object that entries and failures can refer to: an *Account, *Device, *Conversation, *Message or *File,
 // the chat.InviteHash of an invite, link or token, or a topic.
-type thing any
+type entity any
 
 // A topic is a keyword for cluster-wide state, such as one word of a setting's name.
 type topic string
@@ -28,31 +28,31 @@ const (
 	changed = 5
 )
 
-type weightedThing struct {
-	thing  thing
+type weightedEntity struct {
+	thing  entity
 	weight int
 }
 
-type subjects []weightedThing
+type subjects []weightedEntity
 
-func (s subjects) weightOf(x thing) int {
-	if i := slices.IndexFunc(s, func(w weightedThing) bool { return w.thing == x }); i >= 0 {
+func (s subjects) weightOf(x entity) int {
+	if i := slices.IndexFunc(s, func(w weightedEntity) bool { return w.thing == x }); i >= 0 {
 		return s[i].weight
 	}
 	return 0
 }
 
 // add adds things, keeping the highest weight for each. It ignores nil and zero values from failed lookups.
-func (s *subjects) add(weight int, list ...thing) {
+func (s *subjects) add(weight int, list ...entity) {
 	for _, x := range list {
 		switch x {
 		case (*Account)(nil), (*Device)(nil), (*Conversation)(nil), (*Message)(nil), (*File)(nil), chat.InviteHash{}:
 			continue
 		}
-		if i := slices.IndexFunc(*s, func(w weightedThing) bool { return w.thing == x }); i >= 0 {
+		if i := slices.IndexFunc(*s, func(w weightedEntity) bool { return w.thing == x }); i >= 0 {
 			(*s)[i].weight = max((*s)[i].weight, weight)
 		} else {
-			*s = append(*s, weightedThing{x, weight})
+			*s = append(*s, weightedEntity{x, weight})
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (m *Model) subjectsOfEntries() []subjects {
 			about[i+1] = m.subjectsOfCommand(e, uint64(i+1))
 		}
 	}
-	m.forEachChangedObject(func(x thing, weight int, lists ...[]uint64) {
+	m.forEachChangedObject(func(x entity, weight int, lists ...[]uint64) {
 		for _, index := range slices.Concat(lists...) {
 			if index > 0 && m.entry(index) != nil {
 				about[index].add(weight, x)
@@ -142,7 +142,7 @@ func clusterTopics(e *entry) string {
 }
 
 // objectsReferencedByKey returns the files and devices that a command refers to by upload key or by subscription.
-func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []thing) {
+func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []entity) {
 	switch c := cmd.(type) {
 	case chat.ReserveFile:
 		for _, f := range m.files {
@@ -160,9 +160,9 @@ func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []thing) {
 
 // conversationsCalled returns the conversations that a name may refer to. If it names a user at a log position, that is
 // the caller's direct conversation with that user. Otherwise it is all rooms that ever had the name.
-func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
+func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []entity) {
 	if other := m.Named(name, pos); other != nil && by != nil {
-		return []thing{first(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
+		return []entity{first(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
 	}
 	for _, v := range when(chat.IsRoom(name), m.conversations) {
 		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lower(had.value) == lower(name) }) {
@@ -183,7 +183,7 @@ func (s span) bounds() []uint64 { return []uint64{s.since, s.until} }
 
 // forEachChangedObject calls tell for each account, device, conversation, message, file and token, with the indexes of
 // the log entries that changed it.
-func (m *Model) forEachChangedObject(tell func(x thing, weight int, entries ...[]uint64)) {
+func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
 		tell(a, changed, a.span.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
 			a.profile.entries(), a.notify.entries(), a.sidebar.entries(),
@@ -267,7 +267,7 @@ func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 	for _, word := range words {
 		s.add(named, m.conversationsCalled(word, nil, Now)...)
 		for _, a := range filter(m.accounts, func(a *Account) bool { return lower(a.Name) == lower(word) }) {
-			s.add(cmp.Or(when(a.Lives(), named), incidental), a)
+			s.add(cmp.Or(when(a.Exists(), named), incidental), a)
 		}
 	}
 	for _, d := range m.allDevices() {

@@ -71,7 +71,7 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 		after := cmp.Or(when(in == v, c.Seconds), when(in != v, in.retention.now()), when(v == nil, c.Seconds), when(v != nil, m.retention.now()))
 		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
 	}
-	if m.at.Level >= chat.SafeDefaults && first(m.openReports(Now), shortens) != nil {
+	if m.at.Level >= chat.Level13 && first(m.openReports(Now), shortens) != nil {
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	}
 	if own.now() != c.Seconds {
@@ -97,10 +97,10 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
 		}
 		if keep == 0 || m.at.Time-said.Time < int64(keep) {
-			m.observer.Met(coverage.ExpiryOvertaken)
+			m.observer.RecordMark(coverage.ExpiryOvertaken)
 			continue
 		}
-		m.observer.Met(coverage.MessagesExpired)
+		m.observer.RecordMark(coverage.MessagesExpired)
 		m.markIf(first(v.Messages[item.Through:], func(msg *Message) bool {
 			return msg.threadRoot() != 0 && msg.threadRoot() <= item.Through
 		}) != nil, coverage.ReplyOutlivesRoot)
@@ -125,7 +125,7 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 // reasons.
 func (m *Model) dropErasedAlertsAndReports(by *Account) {
 	m.want.changesErasure = true
-	survives := func(r *report) bool { return m.at.Level >= chat.SafeDefaults && r.isAbout(m.want.caller) }
+	survives := func(r *report) bool { return m.at.Level >= chat.Level13 && r.isAbout(m.want.caller) }
 	for _, r := range filter(m.openReports(Now), func(r *report) bool { return r.by == by && survives(r) }) {
 		r.reason.set(m.at.Index, "")
 	}
@@ -152,12 +152,12 @@ func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 		return refusal(code)
 	case lower(c.Name) != v.key.now():
 		return refusal(chat.NotConfirmed)
-	case own != nil && m.at.Level >= chat.SafeDefaults:
+	case own != nil && m.at.Level >= chat.Level13:
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	case v.Deleted(Now):
 		return chat.Result{Conversation: v.ID}
 	}
-	m.observer.Met(coverage.RoomDeleted)
+	m.observer.RecordMark(coverage.RoomDeleted)
 	m.markIf(v.Importing(Now), coverage.ImportAbandoned)
 	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.Erased(Now)}
 	m.want.action = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
@@ -171,7 +171,7 @@ func (m *Model) removeRoom(v *Conversation) {
 		m.removeMember(member, true)
 	}
 	v.deletedAt = m.at.Index
-	m.endHooks(func(p *Program) bool { return p.Room == v })
+	m.endHooks(func(p *Integration) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())
 }
 
@@ -182,7 +182,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 		return refusal(chat.NoSuchUser)
 	case a == by:
 		return refusal(chat.Yourself)
-	case a.Lives():
+	case a.Exists():
 		m.endSharedInvites(a)
 		r = m.deleteAccount(a)
 	}
@@ -197,7 +197,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 // eraseAccount erases the texts and reactions of a deleted account. The affected messages keep the log position at
 // which their reactions, pin or thread last changed.
 func (m *Model) eraseAccount(a *Account) {
-	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
+	m.observer.RecordMark(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
 	a.erasedAt = m.at.Index
 	m.requestSweep()
 	m.setToken(a.program, chat.InviteHash{})
@@ -232,7 +232,7 @@ func (m *Model) deleteErased(c chat.DeleteErased) {
 	if v == nil || c.From != v.sweptThrough+1 || c.To < c.From || c.To > v.Erased(Now) {
 		return
 	}
-	m.observer.Met(coverage.RowsSwept)
+	m.observer.RecordMark(coverage.RowsSwept)
 	v.sweptThrough = c.To
 	for _, msg := range v.Messages[c.From-1 : c.To] {
 		m.sweepText(msg)
@@ -244,20 +244,20 @@ func (m *Model) sweepText(msg *Message) {
 	m.markIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
 }
 
-// Walking reports whether the sweep that blanks erased texts is running.
-func (m *Model) Walking() bool { return m.sweepStart != 0 }
+// IsSweeping reports whether the sweep that blanks erased texts is running.
+func (m *Model) IsSweeping() bool { return m.sweepStart != 0 }
 
 // requestSweep starts the sweep that blanks erased texts. All requests that arrive during a sweep share one further
 // sweep.
 func (m *Model) requestSweep() {
-	m.sweepAgain = m.Walking()
+	m.sweepAgain = m.IsSweeping()
 	m.sweepStart = cmp.Or(m.sweepStart, m.at.Index)
 }
 
 // blankErased applies one step of the background sweep that blanks erased texts in the database. A step that belongs to
 // another sweep has no effect.
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
-	current := m.Walking() && c.Walk == m.sweepStart
+	current := m.IsSweeping() && c.Walk == m.sweepStart
 	if got.Swept != current {
 		m.mismatch(ofErasure, "a sweep step must take effect if and only if it belongs to the running sweep",
 			textDifference(fmt.Sprint(got.Swept), fmt.Sprint(current)),
@@ -271,19 +271,19 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 		switch msg := m.MessageOf(b.Message.Index); {
 		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).Erased(Now):
 		case m.ownerOf(msg).Erased(Now):
-			m.observer.Met(coverage.TextBlanked)
+			m.observer.RecordMark(coverage.TextBlanked)
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0:
 			// An imported edit also has its own row.
 			m.fail(ofErasure, "the erasure sweep blanked the text of a message that is not erased",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
-			m.observer.Met(coverage.OlderEditBlanked)
+			m.observer.RecordMark(coverage.OlderEditBlanked)
 		}
 	}
 	activities, _, _ := chat.ActivitiesOf(writtenRows(got, "activity", "activity_key"))
 	for i := range activities {
-		m.observer.Met(coverage.ActivitySwept)
+		m.observer.RecordMark(coverage.ActivitySwept)
 		msg := m.MessageOf(activities[i].Message)
 		msg.storedActivity = append(msg.storedActivity, activities[i].Bytes)
 		m.compareShownActivity(ofErasure, e, msg, &activities[i])

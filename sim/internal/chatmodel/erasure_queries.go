@@ -120,7 +120,7 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 	p = chat.Preview{UID: a.UID, Name: a.Name, Deleted: !a.has(pos)}
 	for _, f := range m.files {
 		owns := f.ownerAt(pos) == a && f.has(pos)
-		if owns && (f.Message == nil || f.Waits(pos) || !m.IsErased(f.Message, pos)) {
+		if owns && (f.Message == nil || f.IsPending(pos) || !m.IsErased(f.Message, pos)) {
 			p.Files.Files++
 			p.Files.Bytes += f.file.Size
 		}

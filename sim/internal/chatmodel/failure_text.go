@@ -19,7 +19,7 @@ func (m *Model) fail(checker string, rule string, details ...string) {
 	for pair := range slices.Chunk(details, 2) {
 		rule += when(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
 	}
-	m.observer.Broken(checker, rule)
+	m.observer.Fail(checker, rule)
 }
 
 // NameFor returns an account's name for a conversation at a log position: the other user's name, "#ops", or "#ops:57"

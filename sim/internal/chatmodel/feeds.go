@@ -88,7 +88,7 @@ func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 		a := member.Account
 		due := member.upToDate() && msg.Seq >= v.FirstFor(a, Now)
 		if v.IsDirect() {
-			due = a.Lives() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
+			due = a.Exists() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
 		}
 		if due && m.hasFeedSpace(a) {
 			m.addEvent(a, v, chat.EditEvent, msg.Seq, msg.Seq)
@@ -102,13 +102,13 @@ func (m *Model) addDeferredEvents(member *Membership) {
 	v := member.In
 	if !member.announced {
 		if member.since < m.at.Index {
-			m.observer.Met(coverage.RoomJoinDeferred)
+			m.observer.RecordMark(coverage.RoomJoinDeferred)
 		}
 		m.addEvent(a, v, chat.JoinedEvent, member.Joined, member.Joined)
 	}
 	if member.fedThrough < v.Last() {
 		if !v.IsDirect() {
-			m.observer.Met(coverage.RoomCatchUp)
+			m.observer.RecordMark(coverage.RoomCatchUp)
 		}
 		m.addEvent(a, v, chat.CatchUpEvent, member.fedThrough+1, v.Last())
 	}

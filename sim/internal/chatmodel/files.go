@@ -27,7 +27,7 @@ type File struct {
 	// file describes the file, except for its State, which the field state tracks by log position.
 	file   chat.File
 	upload chat.Upload
-	item   *Item // the scheduled message that it is attached to, or nil
+	item   *ScheduledItem // the scheduled message that it is attached to, or nil
 	state  versioned[chat.FileState]
 	// bucket identifies the last storage bucket that acknowledged the file, by the log index at which that bucket was
 	// configured.
@@ -63,15 +63,15 @@ func (f *File) Removed() uint64 { return f.until }
 // Changed returns the index of the last entry that changed the file's state or bucket.
 func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed()) }
 
-// Waits reports whether the file is a pending upload at a log position: it has a database row, but is not yet attached
+// IsPending reports whether the file is a pending upload at a log position: it has a database row, but is not yet attached
 // to anything.
-func (f *File) Waits(pos uint64) bool {
+func (f *File) IsPending(pos uint64) bool {
 	return f.State(pos) != 0 && (f.attachedAt == 0 || pos < f.attachedAt)
 }
 
 // ownerAt returns the account whose quota the file counts against, or nil.
 func (f *File) ownerAt(pos uint64) *Account {
-	return when((f.upload.Owner != 0 || !f.Waits(pos)) && !f.IsEmoji(pos), f.Owner)
+	return when((f.upload.Owner != 0 || !f.IsPending(pos)) && !f.IsEmoji(pos), f.Owner)
 }
 
 // Files returns all files, including removed ones, sorted by ID.
@@ -118,7 +118,7 @@ func (m *Model) setBucket(c chat.SetBucket) {
 
 // pendingUpload returns an upload's file if it is not yet attached, and otherwise nil.
 func (m *Model) pendingUpload(u chat.Upload, pos uint64) *File {
-	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
+	return first(m.files, func(f *File) bool { return f.upload == u && f.IsPending(pos) })
 }
 
 // checkUploadLimits checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
@@ -128,7 +128,7 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
 		all += f.file.Size
 		own += when(f.ownerAt(pos) == a, f.file.Size)
-		waiting += when[int64](a != nil && f.ownerAt(pos) == a && f.Waits(pos), 1)
+		waiting += when[int64](a != nil && f.ownerAt(pos) == a && f.IsPending(pos), 1)
 	}
 	exceeds := func(limit string, used int64, code chat.Code) chat.Result {
 		text := m.settings.texts[limit].at(pos)
@@ -141,7 +141,7 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 		when(waiting >= int64(m.sizes.WaitingFiles),
 			chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(m.sizes.WaitingFiles)}))
 	if r.Code == chat.Quota {
-		m.observer.Met(coverage.FileOverQuota)
+		m.observer.RecordMark(coverage.FileOverQuota)
 	}
 	return r
 }
@@ -196,14 +196,14 @@ func (m *Model) storeFiles(c chat.StoreFiles) {
 			f.expires = m.at.Time + c.LifeNs
 			m.setFile(f, chat.FileStored, c.Bucket)
 		case f.State(Now) == chat.FileLost:
-			m.observer.Met(coverage.FileRevived)
+			m.observer.RecordMark(coverage.FileRevived)
 			f.givenUp = false
 			m.setFile(f, chat.FileStored, c.Bucket)
 		case f.State(Now) == chat.FileStored && c.Bucket > f.bucket.now():
-			m.observer.Met(coverage.FileMovedIn)
+			m.observer.RecordMark(coverage.FileMovedIn)
 			m.setFile(f, chat.FileStored, c.Bucket)
 		case f.State(Now) == chat.FileStored && f.bucket.now() != 0 && m.Bucket(Now).URL == "":
-			m.observer.Met(coverage.FileMovedOut)
+			m.observer.RecordMark(coverage.FileMovedOut)
 			m.setFile(f, chat.FileStored, 0)
 		}
 	}
@@ -228,33 +228,33 @@ func (m *Model) loseFiles(c chat.LoseFiles) (r chat.Result) {
 }
 
 func (m *Model) expireFiles() {
-	if m.removeFiles(func(f *File) bool { return f.Waits(Now) && f.expires <= m.at.Time }) > 0 {
-		m.observer.Met(coverage.FileExpired)
+	if m.removeFiles(func(f *File) bool { return f.IsPending(Now) && f.expires <= m.at.Time }) > 0 {
+		m.observer.RecordMark(coverage.FileExpired)
 	}
 }
 
 func (m *Model) dropFile(by *Account, c chat.DropFile) chat.Result {
-	if m.removeFiles(func(f *File) bool { return f.file.ID == c.File && f.Owner == by && f.Waits(Now) }) == 0 {
+	if m.removeFiles(func(f *File) bool { return f.file.ID == c.File && f.Owner == by && f.IsPending(Now) }) == 0 {
 		return refusal(chat.NoSuchFile)
 	}
-	m.observer.Met(coverage.FileDropped)
+	m.observer.RecordMark(coverage.FileDropped)
 	return chat.Result{}
 }
 
-// MayName reports whether an account can attach the file to a message or use it as a photo. f may be nil.
-func (f *File) MayName(a *Account) bool {
-	return f.State(Now) == chat.FileStored && f.Owner == a && f.Waits(Now)
+// UsableBy reports whether an account can attach the file to a message or use it as a photo. f may be nil.
+func (f *File) UsableBy(a *Account) bool {
+	return f.State(Now) == chat.FileStored && f.Owner == a && f.IsPending(Now)
 }
 
 func (f *File) isPhoto(pos uint64) bool {
 	hasOtherUse := f.Message != nil || f.emoji || f.item != nil
-	return f.has(pos) && !f.Waits(pos) && !hasOtherUse
+	return f.has(pos) && !f.IsPending(pos) && !hasOtherUse
 }
 
 func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	f := m.File(c.File)
 	switch {
-	case c.File != 0 && !f.MayName(by):
+	case c.File != 0 && !f.UsableBy(by):
 		return refusal(chat.NoSuchFile)
 	case f != nil && (!strings.HasPrefix(f.file.Type, "image/") || f.file.Width == 0):
 		return refusal(chat.BadFile)
@@ -272,7 +272,7 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 	if f := first(
 		m.files, func(f *File) bool { return f.Owner == a && f.isPhoto(pos) },
 	); f.State(pos) == chat.FileStored {
-		m.observer.Met(coverage.PhotoShown)
+		m.observer.RecordMark(coverage.PhotoShown)
 		return f.Key()
 	}
 	return chat.FileKey{}
@@ -280,7 +280,7 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 
 // filesToAttach returns the files that a Send attaches. If the Send delivers a scheduled message, they may already
 // belong to that scheduled message.
-func (m *Model) filesToAttach(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
+func (m *Model) filesToAttach(by *Account, c chat.Send, it *ScheduledItem) ([]*File, chat.Code) {
 	ids := c.Files.List()
 	list := []*File{}
 	lines := ""
@@ -290,7 +290,7 @@ func (m *Model) filesToAttach(by *Account, c chat.Send, it *Item) ([]*File, chat
 	for _, id := range ids {
 		f := m.File(id)
 		isHeld := it != nil && f.State(Now) != 0 && f.item == it
-		if (!isHeld && !f.MayName(by)) || slices.Contains(list, f) {
+		if (!isHeld && !f.UsableBy(by)) || slices.Contains(list, f) {
 			return nil, chat.NoSuchFile
 		}
 		list = append(list, f)
@@ -317,12 +317,12 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 		f.attachedAt = cmp.Or(f.attachedAt, m.at.Index)
 		m.expectFileRowChange(f)
 	}
-	m.observer.Met(coverage.FileSent)
+	m.observer.RecordMark(coverage.FileSent)
 	if c.Placement != chat.InConversation {
-		m.observer.Met(coverage.FileInThread)
+		m.observer.RecordMark(coverage.FileInThread)
 	}
 	if m.Conversation(msg.Conversation).IsGroup() {
-		m.observer.Met(coverage.FileInGroup)
+		m.observer.RecordMark(coverage.FileInGroup)
 	}
 	return r
 }
@@ -367,7 +367,7 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 // photo those of its user. Only the uploader may read a file that is not yet attached. Everybody may read an emoji.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
-	case f.Waits(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
+	case f.IsPending(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
 		return f.ownerAt(pos) == a
 	case f.emoji:
 		return true
@@ -398,7 +398,7 @@ func (s *Server) checkFiles(got *chat.Message, of *Message) {
 			"entry", s.model.entryText(got.Index))
 	}
 	if slices.ContainsFunc(list, func(f chat.File) bool { return f.State == chat.FileLost }) {
-		s.model.observer.Met(coverage.LostFileShown)
+		s.model.observer.RecordMark(coverage.LostFileShown)
 	}
 }
 
@@ -435,7 +435,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 			return false
 		}
 		isAttempt := func(f *File) bool {
-			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.Waits(pos)
+			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.IsPending(pos)
 		}
 		if first(m.files, isAttempt) == nil {
 			_, daily := m.dailyUploadUsage(uploader, q.Size, pos, c.TimeAt(pos))
@@ -466,7 +466,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 		case state == 0 || state == chat.FileReserved:
 			want.result.Code = chat.NoSuchFile
 		case !m.MayReadFile(d.Account, f, pos):
-			m.observer.Met(coverage.FileHidden)
+			m.observer.RecordMark(coverage.FileHidden)
 			want.result.Code = chat.NoSuchFile
 		default:
 			want.file = f.At(pos)

@@ -17,14 +17,14 @@ type Workspace struct {
 // Channel is one conversation of a workspace.
 type Channel struct {
 	Begin    chat.BeginImport
-	Messages []Exported
+	Messages []ExportedMessage
 	Finish   chat.FinishImport
 	// Later holds the steps for importing a newer export: amendments, and then at least one message.
-	Later []Exported
+	Later []ExportedMessage
 }
 
-// Exported is a message of a channel. An importer may omit its file if the cluster's limits reject it.
-type Exported struct {
+// ExportedMessage is a message of a channel. An importer may omit its file if the cluster's limits reject it.
+type ExportedMessage struct {
 	chat.ImportMessage
 	FileName, FileBytes string
 }
@@ -79,7 +79,7 @@ func (m *Model) exportedFields(ch *Channel, i int, person func(chat.UID) *Accoun
 	x := &ch.Messages[i]
 	e := importedFields{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote),
 		Placement: x.Placement,
-		Replies:   count(ch.Messages, func(other Exported) bool { return other.Root == x.Seq })}
+		Replies:   count(ch.Messages, func(other ExportedMessage) bool { return other.Root == x.Seq })}
 	if x.Body == "" || person(x.Author).Erased(Now) {
 		return e
 	}

@@ -77,7 +77,7 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	case slices.ContainsFunc(members, m.isLabel):
 		return chat.NoSuchUser
 	case slices.ContainsFunc(members, func(uid chat.UID) bool {
-		return m.Account(uid).Lives() && m.Account(uid).Suspended
+		return m.Account(uid).Exists() && m.Account(uid).Suspended
 	}):
 		return chat.Suspended
 	}

@@ -41,7 +41,7 @@ func (m *Model) expireImported(c chat.ExpireImported) {
 		v := m.Conversation(item.Conversation)
 		if v != nil && v.Erased(Now) < item.Through &&
 			item.Through <= v.OldByDate(m.Today(Now, m.at.Time), m.Retention(v, Now), Now) {
-			m.observer.Met(coverage.ExpiredByDate)
+			m.observer.RecordMark(coverage.ExpiredByDate)
 			m.eraseThrough(v, item.Through)
 		}
 	}

@@ -103,11 +103,11 @@ func (m *Model) applyUpdateStep(e *Entry, c chat.ImportMessage, got *chat.Outcom
 	case v == nil || v.Source == "" || v.Deleted(Now):
 		return chat.NoSuchRoom
 	case c.Late.Update != u.since:
-		m.observer.Met(coverage.UpdateOutdated)
+		m.observer.RecordMark(coverage.UpdateOutdated)
 		return chat.Retry
 	case m.HasApplied(&c, Now):
 		return chat.OK
-	case c.Late.Step != uint64(len(u.steps))+1, m.Walking():
+	case c.Late.Step != uint64(len(u.steps))+1, m.IsSweeping():
 		return chat.Retry
 	case c.Late.Amends:
 		code = m.amendImportedMessage(v, c)
@@ -118,7 +118,7 @@ func (m *Model) applyUpdateStep(e *Entry, c chat.ImportMessage, got *chat.Outcom
 		u.steps = append(u.steps, m.at.Index)
 		m.want.changedCounts = nil
 		for _, member := range when(c.Late.Shows, v.Members) {
-			if member.Account.Lives() && v.FirstFor(member.Account, Now) <= v.Last() {
+			if member.Account.Exists() && v.FirstFor(member.Account, Now) <= v.Last() {
 				m.expectUnreadPush(member.Account, v.ID)
 			}
 		}
@@ -153,7 +153,7 @@ func (m *Model) addLateMessage(e *Entry, v *Conversation, c chat.ImportMessage, 
 	case c.Body != "" && m.refuseBody(c.Body) != chat.OK:
 		return m.refuseBody(c.Body)
 	}
-	m.observer.Met(coverage.LateImported)
+	m.observer.RecordMark(coverage.LateImported)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
@@ -174,7 +174,7 @@ func (m *Model) addLateMessage(e *Entry, v *Conversation, c chat.ImportMessage, 
 
 func (m *Model) addLateReply(root *activityDraft, msg *Message) {
 	for _, by := range append([]*Message{msg}, when(len(root.replies) == 0, []*Message{root.msg})...) {
-		if a := m.Account(by.Author); a != nil && a.Lives() && root.followerIndex(a) < 0 {
+		if a := m.Account(by.Author); a != nil && a.Exists() && root.followerIndex(a) < 0 {
 			root.follow(a, msg.Seq)
 		}
 	}
@@ -204,7 +204,7 @@ func (m *Model) amendImportedMessage(v *Conversation, c chat.ImportMessage) chat
 		msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, Body: c.Body, imported: true})
 		v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
 	}
-	m.observer.Met(coverage.ImportAmended)
+	m.observer.RecordMark(coverage.ImportAmended)
 	s := m.currentDraft(msg)
 	for _, r := range c.Late.Withdrawn {
 		s.reactions = slices.DeleteFunc(s.reactions, func(given reaction) bool {
@@ -266,7 +266,7 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat.Result {
 	s := &m.settings
 	switch member := v.Member(a, Now); {
-	case a == nil || !a.Lives():
+	case a == nil || !a.Exists():
 		return refusal(chat.NoSuchUser)
 	case op == chat.AdjustRemoveMember && member != nil:
 		m.want.action = "removed " + a.Name
@@ -300,7 +300,7 @@ func (m *Model) makePrivate(v *Conversation) {
 func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
 	t := first(m.sourceLinks, func(t *sourceLink) bool { return t.source == c.Source })
 	a := m.Account(c.UID)
-	if t == nil || a == nil || !a.Lives() {
+	if t == nil || a == nil || !a.Exists() {
 		return refusal(chat.NoSuchUser)
 	}
 	switch old := t.account.now(); {
@@ -317,8 +317,8 @@ func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
 // isPlaceholder reports whether an account merely represents an imported user: it is unclaimed, or it is an author-only
 // account that is neither erased nor the label of a webhook or integration.
 func (m *Model) isPlaceholder(a *Account) bool {
-	if a.Lives() && m.Unclaimed(a, Now) {
+	if a.Exists() && m.Unclaimed(a, Now) {
 		return true
 	}
-	return a.isAuthorOnly() && !a.IsProgram() && !a.Erased(Now)
+	return a.isAuthorOnly() && !a.IsIntegration() && !a.Erased(Now)
 }

@@ -62,7 +62,7 @@ func (m *Model) HasCredential(a *Account) bool {
 	if a.noPassword.now() {
 		return m.isLinked(a, Now)
 	}
-	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsProgram() || a.program.hasToken(Now))
+	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsIntegration() || a.program.hasToken(Now))
 }
 
 // importedAs returns the account for a user ID in an export, or nil.
@@ -130,7 +130,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 	case c.Existing != 0 && a.uid() != c.Existing:
 		return refusal(chat.NoSuchUser)
 	case c.Existing != 0:
-		m.observer.Met(coverage.AccountTied)
+		m.observer.RecordMark(coverage.ImportMatchedAccount)
 		m.want.action = "gave " + a.Name + " the history of"
 	case !isName(c.Name):
 		return refusal(chat.BadName)
@@ -148,7 +148,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 }
 
 func (m *Model) addImported(c chat.ImportAccount) *Account {
-	m.observer.Met(coverage.AccountImported)
+	m.observer.RecordMark(coverage.AccountImported)
 	a := m.addAccount(c.Name)
 	a.profile.set(m.at.Index, profile{displayName: c.DisplayName, title: c.Title})
 	a.guest.set(m.at.Index, c.Role == chat.AsGuest)
@@ -182,7 +182,7 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 
 // isLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
 func (m *Model) isLabel(uid chat.UID) bool {
-	return m.Account(uid).IsProgram() && m.Account(uid).isAuthorOnly()
+	return m.Account(uid).IsIntegration() && m.Account(uid).isAuthorOnly()
 }
 
 func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
@@ -200,11 +200,11 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 	case v == nil || v.Source == "" || v.Deleted(Now):
 		return chat.NoSuchRoom
 	case v.HasImported(c.Seq, Now):
-		m.observer.Met(coverage.ImportRepeated)
+		m.observer.RecordMark(coverage.ImportRepeated)
 		return chat.OK
 	case !v.Importing(Now):
 		return chat.NotAllowed
-	case c.Seq != v.Last()+1, m.Walking():
+	case c.Seq != v.Last()+1, m.IsSweeping():
 		return chat.Retry
 	case c.Root != 0 && (c.OpensThread || c.Notice || c.Quote != 0), v.partners[0] != 0 && c.Notice:
 		return chat.BadImport
@@ -214,17 +214,17 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.NoSuchMessage
 	case c.Body != "" && m.refuseBody(c.Body) != chat.OK:
 		return m.refuseBody(c.Body)
-	case slices.ContainsFunc(ids, func(id chat.FileID) bool { return !m.File(id).MayName(nil) }):
+	case slices.ContainsFunc(ids, func(id chat.FileID) bool { return !m.File(id).UsableBy(nil) }):
 		return chat.NoSuchFile
 	}
-	m.observer.Met(coverage.MessageImported)
+	m.observer.RecordMark(coverage.MessageImported)
 	m.invalidateUpdate(v, nil)
 	v.marks = append(v.marks, c.Mark)
 	v.threads = slices.DeleteFunc(v.threads, func(root uint64) bool { return c.EndsThread && root == c.Root })
 	v.threads = append(v.threads, when(c.OpensThread, []uint64{c.Seq})...)
 	msg := m.writeImported(v, author, c, max(c.Root, c.Quote), got)
 	for _, id := range ids {
-		m.observer.Met(coverage.FileImported)
+		m.observer.RecordMark(coverage.FileImported)
 		f := m.File(id)
 		f.Owner = m.Account(c.Author)
 		f.Message = msg
@@ -246,7 +246,7 @@ func (m *Model) writeImported(
 	m.want.silent = true
 	m.compareImported(msg, got)
 	if author.Erased(Now) {
-		m.observer.Met(coverage.ImportedOfErased)
+		m.observer.RecordMark(coverage.ImportedOfErased)
 		msg.Edits = append(msg.Edits, Edit{Index: author.erasedAt, authorErased: true})
 	} else if c.Edited || c.Body == "" {
 		msg.Edited = m.at.Index
@@ -294,7 +294,7 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 		kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 		root.replies = append(slices.Clip(root.replies), own.msg)
 		for _, msg := range when(c.EndsThread, append([]*Message{root.msg, own.msg}, kept...)) {
-			if a := m.Account(msg.Author); a != nil && a.Lives() {
+			if a := m.Account(msg.Author); a != nil && a.Exists() {
 				root.follow(a, c.Seq)
 			}
 		}
@@ -367,7 +367,7 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	isEmptyGeneral := old != nil && old.IsGeneral() && old.Last() == 0
 	replaces := isEmptyGeneral && !v.Private && !c.Archived
 	members := filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && (slices.Contains(people, a) || (replaces && old.Member(a, Now) != nil))
+		return a.Exists() && (slices.Contains(people, a) || (replaces && old.Member(a, Now) != nil))
 	})
 	archived := c.Archived || (v.Private && len(members) == 0)
 	if r := cmp.Or(
@@ -376,14 +376,14 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 		return r
 	}
 	if replaces {
-		m.observer.Met(coverage.GeneralReplaced)
+		m.observer.RecordMark(coverage.GeneralReplaced)
 		v.retention.set(m.at.Index, cmp.Or(v.retention.now(), old.retention.now()))
 		for _, member := range old.Members {
 			m.endMembership(member)
 		}
 		m.removeRoom(old)
 	}
-	m.observer.Met(coverage.RoomImported)
+	m.observer.RecordMark(coverage.RoomImported)
 	v.topic.set(m.at.Index, c.Topic)
 	m.publishImported(v, c.Name, archived, members)
 	for _, member := range v.Members {
@@ -399,7 +399,7 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 		names = append(names, a.Name)
 	}
 	name := strings.Join(names, ",")
-	members := filter(people, (*Account).Lives)
+	members := filter(people, (*Account).Exists)
 	archived = archived || len(members) < len(people)
 	switch {
 	case len(names) < len(people), len(people) < 3, len(people) > 9, !v.Private:
@@ -409,7 +409,7 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	}
 	r := m.checkImportLimits(members)
 	if r.Code == chat.OK {
-		m.observer.Met(coverage.GroupImported)
+		m.observer.RecordMark(coverage.GroupImported)
 		v.retention.set(m.at.Index, 0)
 		m.publishImported(v, name, archived, members)
 	}
@@ -442,7 +442,7 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	if findDirectConversation(a, b, Now) != nil {
 		return refusal(chat.NameTaken)
 	}
-	m.observer.Met(coverage.DirectImported)
+	m.observer.RecordMark(coverage.DirectImported)
 	v.Private = false
 	m.rooms = filter(m.rooms, func(other *Conversation) bool { return other != v })
 	v.retention.set(m.at.Index, 0)

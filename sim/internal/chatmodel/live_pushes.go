@@ -50,7 +50,7 @@ func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, 
 		s.feedMismatch(f, "pushed the wrong activity (reactions, pin and replies) to a device",
 			pos, knownDifference(got, want, m.changeText(got), m.changeText(want)))
 	case want.Activity.Unread > 0:
-		m.observer.Met(coverage.FollowerTold)
+		m.observer.RecordMark(coverage.FollowerTold)
 	}
 	f.lastActivity = pos
 }
@@ -125,7 +125,7 @@ func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) 
 		s.reportFeedViolation(f, "sent a typing indicator to a device that may not see it", pos, s.model.typistText(t), "nothing")
 	}
 	if s.peerTypist != nil {
-		s.model.observer.Met(coverage.TypingRelayed)
+		s.model.observer.RecordMark(coverage.TypingRelayed)
 	}
 }
 

@@ -132,7 +132,7 @@ func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	groups := m.groupsIn(v, by, msg)
 	p := v.Partner(by)
 	isMeant := slices.Contains(m.mentionNamesIn(msg.At(Now).Body), p.lowerName) || reaches(groups, p)
-	hears := p != by && p.Lives() && !p.Blocks(by, Now)
+	hears := p != by && p.Exists() && !p.Blocks(by, Now)
 	m.recordMentions(v, msg, when(isMeant && hears, []*Account{p}), groups)
 }
 
@@ -203,7 +203,7 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 			"reader", m.accountText(a.UID))
 	}
 	if g := m.userGroup(got.MentionedAs); g != nil && !slices.Contains(g.state.now().members, a) {
-		m.observer.Met(coverage.FormerMemberTold)
+		m.observer.RecordMark(coverage.FormerMemberTold)
 	}
 }
 

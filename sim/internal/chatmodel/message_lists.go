@@ -74,7 +74,7 @@ func (a *Account) mentionIn(msg *Message) *mention {
 func (m *Model) messageListItems(a *Account, q replica.ListMessages, pos uint64) (list []listItem, shrunk bool) {
 	// Shared rows also contain other users' mentions.
 	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk {
-		m.observer.Met(coverage.ManyMentioned)
+		m.observer.RecordMark(coverage.ManyMentioned)
 	}
 	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
 		shrunk = shrunk || x.until != 0
@@ -101,7 +101,7 @@ func (m *Model) messageListItems(a *Account, q replica.ListMessages, pos uint64)
 			list = append(list, listItem{max(msg.Index, t.lastReply().Index), msg})
 		case q.Kind != replica.Pins || t.pinnedBy == nil || v == nil || msg.Conversation != v.ID:
 		case msg.Seq < v.FirstFor(a, pos):
-			m.observer.Met(coverage.PinHidden)
+			m.observer.RecordMark(coverage.PinHidden)
 		default:
 			list = append(list, listItem{msg.Seq, msg})
 		}
@@ -172,7 +172,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 		page, more := pageOf(list, q.Limit, 20, 100)
 		next := uint64(0)
 		if more {
-			m.observer.Met(coverage.ListContinues)
+			m.observer.RecordMark(coverage.ListContinues)
 			next = page[len(page)-1].sortKey
 		}
 		// The store may still have had rows for removed items. The page then ends early, at the sort key of one of
@@ -208,7 +208,7 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, a
 		case kind == replica.FollowedThreads &&
 			(v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):
 		default:
-			m.observer.Met([...]plan.Mark{replica.Mentions: coverage.MentionListed,
+			m.observer.RecordMark([...]plan.Mark{replica.Mentions: coverage.MentionListed,
 				replica.FollowedThreads: coverage.ThreadListed,
 				replica.Pins:            coverage.PinListed, replica.Files: coverage.FileListed}[kind])
 			hits = append(hits, m.newSearchHit(a, v, msg, at))
@@ -225,9 +225,9 @@ type lostRow struct {
 	until uint64 // the server's position when the row was last seen missing
 }
 
-// Lost records that the server is missing a row that lists a message, as of the current step. A list, or either end of
+// NoteMissingRow records that the server is missing a row that lists a message, as of the current step. A list, or either end of
 // a thread page, may then omit that message.
-func (s *Server) Lost(table string, owner, entry uint64) {
+func (s *Server) NoteMissingRow(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true
 	} else if msg != nil && table == "mentioned_key" {

@@ -48,7 +48,7 @@ type Model struct {
 	reports              []*report // including closed reports
 	reportedTexts        []reportedText
 	actions              []chat.Action
-	programs             []*Program // bots, webhooks and imported integrations, sorted by UID
+	programs             []*Integration // bots, webhooks and imported integrations, sorted by UID
 	tokens               []chat.InviteHash
 	sourceLinks          []*sourceLink
 	updates              []*importUpdate
@@ -69,9 +69,9 @@ type Model struct {
 
 // An Observer receives the rule violations and coverage marks that the model finds.
 type Observer interface {
-	// Broken reports a rule violation. The first line of text names the rule, and the rest gives details.
-	Broken(checker, text string)
-	Met(plan.Mark)
+	// Fail reports a rule violation. The first line of text names the rule, and the rest gives details.
+	Fail(checker, text string)
+	RecordMark(plan.Mark)
 }
 
 // The checker names under which the model reports violations.
@@ -142,10 +142,10 @@ type entry struct {
 	unreached []string
 
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
-	deliveredItem *Item
+	deliveredItem *ScheduledItem
 	itemsChanged  []*Account // accounts whose scheduled items changed
 	afterRewind   bool       // see SentAfterRewind
-	onlyDebts     bool       // see ToldOnlyDebts
+	onlyDebts     bool       // see NoticeOmitsOwnItems
 }
 
 // unreadKey identifies an account's unread count in a conversation.
@@ -195,8 +195,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	}
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
-		a.suspended.set(e.Index, a.Suspended && a.Lives())
-		a.inDoubt.set(e.Index, a.InDoubt())
+		a.suspended.set(e.Index, a.Suspended && a.Exists())
+		a.inDoubt.set(e.Index, a.LastRefreshFailed())
 		a.ownsNothing.set(e.Index, a.Suspended)
 	}
 	m.updateEmails(e.Command)
@@ -458,7 +458,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Raise:
 		before := m.Level()
 		m.raiseFeatureLevel(c.Level)
-		if before < chat.SafeDefaults && m.revokes() {
+		if before < chat.Level13 && m.revokes() {
 			m.pauseOrphans()
 		}
 	case chat.Heard:
@@ -468,7 +468,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.CloseIdle:
 		m.closeIdleDevices(c)
 	default:
-		m.observer.Broken(ofAccounts,
+		m.observer.Fail(ofAccounts,
 			fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/model.go", cmd))
 	}
 	return chat.Result{}

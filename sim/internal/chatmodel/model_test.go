@@ -25,8 +25,8 @@ type log struct {
 	invite chat.InviteHash // comes with every command
 }
 
-func (l *log) Broken(_, text string) { l.failure = cmp.Or(l.failure, text) }
-func (l *log) Met(plan.Mark)         {}
+func (l *log) Fail(_, text string)  { l.failure = cmp.Or(l.failure, text) }
+func (l *log) RecordMark(plan.Mark) {}
 
 var (
 	ann = chat.DeviceID{1}
@@ -131,7 +131,7 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 		match := replica.Match{ID: 1, Words: "first", Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21}
 		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
-		server.Lacks(func(entry uint64) bool { return entry == lost })
+		server.NoteMissingMessages(func(entry uint64) bool { return entry == lost })
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{Words: "first"}}
 		server.Replied(chatmodel.Call{Call: &call},
 			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: &replica.Found{Indexed: 6}})
@@ -179,14 +179,14 @@ func TestModelTracksSweeps(t *testing.T) {
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: chat.EraseUser{UID: 2, Name: "ann"}}, nil)
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 2, Command: chat.EraseUser{UID: 3, Name: "bob"}}, nil)
 		for i, walk := range []uint64{7, 7, 9} {
-			if !l.model.Walking() {
+			if !l.model.IsSweeping() {
 				t.Fatalf("no sweep is running before step %d: %s", i, l.failure)
 			}
 			l.run(chat.DeviceID{}, chat.BlankErased{Walk: walk}, func(out *chat.Outcome) {
 				out.Swept = out.Swept != (i == planted)
 			})
 		}
-		if l.model.Walking() {
+		if l.model.IsSweeping() {
 			t.Error("the sweep is still running after its last step")
 		}
 		if planted < 0 {

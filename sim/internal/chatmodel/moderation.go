@@ -44,7 +44,7 @@ func (m *Model) keptUntil(text string) (until uint64) {
 
 // mayResolveReports reports whether an account may close the reports on a message. by is nil for an operator.
 func (m *Model) mayResolveReports(by *Account, msg *Message) bool {
-	isSubject := by != nil && by.UID == msg.Author && m.at.Level >= chat.SafeDefaults
+	isSubject := by != nil && by.UID == msg.Author && m.at.Level >= chat.Level13
 	return by == nil || (by.Admin() && !isSubject)
 }
 
@@ -121,7 +121,7 @@ func (m *Model) removableMessage(by *Account, c chat.RemoveMessage) (*Message, c
 func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
 	msg, code := m.removableMessage(by, c)
 	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK {
-		m.observer.Met(coverage.RemovedForReport)
+		m.observer.RecordMark(coverage.RemovedForReport)
 		msg = reported
 		code = chat.OK
 	}
@@ -131,8 +131,8 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 	if code != chat.OK {
 		return refusal(code)
 	}
-	m.observer.Met(coverage.MessageRemoved)
-	if m.at.Level < chat.SafeDefaults || m.mayResolveReports(by, msg) {
+	m.observer.RecordMark(coverage.MessageRemoved)
+	if m.at.Level < chat.Level13 || m.mayResolveReports(by, msg) {
 		m.closeReports(func(r *report) bool { return r.message == msg })
 	}
 	m.want.action = when(by.Admin(), "removed "+m.auditName(msg))
@@ -162,7 +162,7 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	case count(m.reports, func(r *report) bool { return r.has(Now) }) >= m.sizes.Reports:
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("reports=", m.sizes.Reports)}
 	default:
-		m.observer.Met(coverage.MessageReported)
+		m.observer.RecordMark(coverage.MessageReported)
 		m.checkReportedText(msg, text)
 		moderator := first(m.accounts, func(a *Account) bool { return a.getsWarnings() && m.mayResolveReports(a, msg) })
 		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && moderator != nil {
@@ -181,7 +181,7 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 // leader's read.
 func (m *Model) checkReportedText(msg *Message, text string) {
 	isGenuine := slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == text })
-	if m.at.Level >= chat.SafeDefaults && (text == "" || !isGenuine) {
+	if m.at.Level >= chat.Level13 && (text == "" || !isGenuine) {
 		m.mismatch(ofErasure, "a report does not keep the text of its message",
 			textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("%q", msg.At(Now).Body)), "entry", m.entryText(m.at.Index))
 	}
@@ -192,7 +192,7 @@ func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
 	if msg == nil {
 		return refusal(chat.NoSuchReport)
 	}
-	m.observer.Met(coverage.ReportDismissed)
+	m.observer.RecordMark(coverage.ReportDismissed)
 	m.closeReports(func(r *report) bool { return r.message == msg })
 	m.want.action = "dismissed the reports on " + m.auditName(msg)
 	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
@@ -218,7 +218,7 @@ func (m *Model) isAudited(cmd chat.Command) (must, may bool) {
 	case chat.ByOperator:
 		return m.isAudited(c.Command)
 	case chat.Post:
-		return m.isAudited(Carried(c))
+		return m.isAudited(EmbeddedCommand(c))
 	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.SetRoomOption,
 		chat.Offboard, chat.TakeHook,
 		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport,
@@ -272,7 +272,7 @@ func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 		}
 		quotes := m.MessageOf(read.Index) != nil && a.Text != m.want.action
 		listed := a
-		listed.Text = chat.Reworded(a.Text)
+		listed.Text = chat.CurrentWording(a.Text)
 		m.actions = append(m.actions, listed)
 		hasRightText := a.Text != "" && strings.HasPrefix(a.Text, m.want.action) && !quotes
 		if a.Index != m.at.Index || a.By != by || !hasRightText {

@@ -21,21 +21,21 @@ func (m *Model) lastBearer(name string) (last *Account) {
 }
 
 func (m *Model) isReservedWord(name string) bool {
-	return m.at.Level >= chat.SafeDefaults && isBroadcast(lower(name))
+	return m.at.Level >= chat.Level13 && isBroadcast(lower(name))
 }
 
 // refuseName returns the error for a valid name that a new account can't have. bearer is the account that the new one
 // could be mistaken for, or nil. isInvited is also true for SSO.
 func (m *Model) refuseName(name string, bearer *Account, isInvited bool) chat.Result {
 	isOpen := m.settings.registration == "open" && (m.settings.chosen || !isInvited)
-	isGuarded := m.at.Level >= chat.SafeDefaults && !isOpen
+	isGuarded := m.at.Level >= chat.Level13 && !isOpen
 	switch {
 	case m.isReservedWord(name):
 		return refusal(chat.BadName)
 	case m.isTaken(name):
 		return refusal(chat.NameTaken)
 	case isGuarded && bearer != nil && !bearer.nameReleased:
-		m.observer.Met(coverage.DeletedNameRefused)
+		m.observer.RecordMark(coverage.DeletedNameRefused)
 		return chat.Result{Code: chat.NameTaken, Label: chat.DeletedNameLabel}
 	}
 	return chat.Result{}

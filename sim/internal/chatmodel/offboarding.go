@@ -19,17 +19,17 @@ func (m *Model) owners(v *Conversation, pos uint64) []*Account {
 
 // tokensHeldBy returns the webhooks and bots whose tokens an account is responsible for at a log position, excluding
 // the account itself.
-func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Program {
-	return filter(m.programs, func(p *Program) bool {
+func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Integration {
+	return filter(m.programs, func(p *Integration) bool {
 		return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a
 	})
 }
 
 // setTokenHolder records who holds a bot's new token. If an operator requested the token, the bot itself is the holder.
-func (m *Model) setTokenHolder(bot *Program) {
+func (m *Model) setTokenHolder(bot *Integration) {
 	switch by := m.want.caller; {
 	case m.revokes() && by.descendsFrom(bot):
-	case by != nil && by.IsProgram() && !m.revokes():
+	case by != nil && by.IsIntegration() && !m.revokes():
 		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
 	default:
 		bot.maker.set(m.at.Index, cmp.Or(by, bot.Account))
@@ -38,15 +38,15 @@ func (m *Model) setTokenHolder(bot *Program) {
 
 // descendsFrom reports whether the account is a bot whose token was issued by the given bot, directly or through other
 // bots. a may be nil.
-func (a *Account) descendsFrom(bot *Program) bool {
-	if a == nil || !a.IsProgram() || a.program.Maker() == a {
+func (a *Account) descendsFrom(bot *Integration) bool {
+	if a == nil || !a.IsIntegration() || a.program.TokenIssuer() == a {
 		return false
 	}
-	return a.program.Maker() == bot.Account || a.program.Maker().descendsFrom(bot)
+	return a.program.TokenIssuer() == bot.Account || a.program.TokenIssuer().descendsFrom(bot)
 }
 
-// Maker returns the account that is responsible for the token, or nil.
-func (p *Program) Maker() *Account { return p.maker.now() }
+// TokenIssuer returns the account that is responsible for the token, or nil.
+func (p *Integration) TokenIssuer() *Account { return p.maker.now() }
 
 // HasToken reports whether the account is a bot or webhook that has a token at a log position.
 func (a *Account) HasToken(pos uint64) bool { return a.program.hasToken(pos) }
@@ -62,17 +62,17 @@ func (a *Account) tokenHolder(pos uint64) string {
 func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	a := first(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.UID == c.UID })
 	to := m.Named(c.To, Now)
-	mayOwn := to != nil && !to.Guest() && !to.IsProgram() && !to.Suspended
+	mayOwn := to != nil && !to.Guest() && !to.IsIntegration() && !to.Suspended
 	switch {
 	case a == nil:
 		return refusal(chat.NoSuchUser)
-	case a == by, first(m.tokensHeldBy(a, Now), func(p *Program) bool { return p.Account == by }) != nil:
+	case a == by, first(m.tokensHeldBy(a, Now), func(p *Integration) bool { return p.Account == by }) != nil:
 		return refusal(chat.Yourself)
 	case c.To != "" && (to == a || !mayOwn):
 		return refusal(chat.BadHandover)
-	case c.Refuse != "" && (!a.Lives() || !isAddressList(c.Refuse)):
+	case c.Refuse != "" && (!a.Exists() || !isAddressList(c.Refuse)):
 		return refusal(chat.BadText)
-	case a.Lives():
+	case a.Exists():
 		m.setRole(a, false, a.Guest())
 		m.suspend(a)
 	}
@@ -81,7 +81,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		switch {
 		case first(m.owners(v, Now), func(other *Account) bool { return other != a }) != nil:
 		case to != nil && v.Member(to, Now) != nil:
-			m.observer.Met(coverage.RoomHandedOver)
+			m.observer.RecordMark(coverage.RoomHandedOver)
 			m.setOwner(v.Member(to, Now), true)
 		case c.ArchiveRooms && !v.isSystemRoom():
 			m.archive(v)
@@ -92,7 +92,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		case bot && c.KeepTokens:
 			m.endSuspensionPause(p)
 		case bot:
-			m.observer.Met(coverage.LeaversTokenRevoked)
+			m.observer.RecordMark(coverage.LeaversTokenRevoked)
 			m.revokeLeaversBot(p)
 		case c.EndHooks:
 			m.setToken(p, chat.InviteHash{})
@@ -109,7 +109,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	m.want.action = "offboarded " + c.Name
 	r := chat.Result{UID: a.UID}
 	for _, p := range when(!c.KeepTokens, m.programs) {
-		if p.Maker() == a && p.Account != a {
+		if p.TokenIssuer() == a && p.Account != a {
 			held := m.holdItems(p.Account, coverage.LeaversItemHeld)
 			r.Discarded += held
 			heirs := []*Account{to}
@@ -125,9 +125,9 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 
 // handOverHook gives a leaver's webhook to their successor, who may be nil. The leaver knows its URL, so it is paused
 // unless keep is set. No simulation run pauses more than the 20 webhooks that a successor is told about.
-func (m *Model) handOverHook(p *Program, to *Account, keep bool) {
+func (m *Model) handOverHook(p *Integration, to *Account, keep bool) {
 	if to != nil {
-		m.observer.Met(coverage.HookHandedOver)
+		m.observer.RecordMark(coverage.HookHandedOver)
 		p.maker.set(m.at.Index, to)
 	}
 	if keep {
@@ -142,16 +142,16 @@ func (m *Model) handOverHook(p *Program, to *Account, keep bool) {
 }
 
 func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
-	p := first(m.Hooks(Now), func(p *Program) bool { return p.Account.UID == c.ID })
+	p := first(m.Hooks(Now), func(p *Integration) bool { return p.Account.UID == c.ID })
 	renews := c.Hash != chat.InviteHash{}
 	switch {
 	case p == nil || !m.managesHook(by, p, Now):
 		return refusal(chat.NoSuchHook)
 	case by.Guest(), renews && p.Room.Private && p.Room.Member(by, Now) == nil:
 		return refusal(chat.NotAllowed)
-	case cmp.Or(m.Holder(c.Hash, Now), p) != p:
+	case cmp.Or(m.TokenOwner(c.Hash, Now), p) != p:
 		return refusal(chat.BadToken)
-	case p.Maker() != by && m.atHookLimit(by):
+	case p.TokenIssuer() != by && m.atHookLimit(by):
 		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	case renews:
 		m.setToken(p, c.Hash)
@@ -184,7 +184,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 	admins := filter(m.accounts, func(o *Account) bool {
 		removed := o != a && m.isLinked(o, pos) && o.ssoIdentity.at(pos).removed
 		mayAct := !o.suspended.at(pos) && !m.Unclaimed(o, pos) && !removed
-		return o.admin.at(pos) && !o.IsProgram() && mayAct
+		return o.admin.at(pos) && !o.IsIntegration() && mayAct
 	})
 	b := &chat.Belongings{UID: a.UID, Name: a.Name, Admin: a.admin.at(pos),
 		LastAdmin: len(admins) == 1 && admins[0] == a,
@@ -230,8 +230,8 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 	}
 	b.Reminders = m.leftReminders(a, by, pos)
 	for _, p := range when(admin, m.programs) {
-		n := count(m.itemsOf(p.Account, pos), func(it *Item) bool {
-			return it.At(pos).Due != 0 && it.Kind != chat.StatusEnd
+		n := count(m.itemsOf(p.Account, pos), func(it *ScheduledItem) bool {
+			return it.At(pos).Due != 0 && it.Kind != chat.StatusExpiry
 		})
 		if n > 0 && p.maker.at(pos) == a && p.Account != a {
 			b.BotItems = append(b.BotItems, chat.BotItems{Bot: p.Account.Name, Items: uint64(n)})
@@ -245,7 +245,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 func (m *Model) addRevocable(b *chat.Belongings, a, by *Account, pos uint64) {
 	for _, it := range m.itemsOf(a, pos) {
 		t := it.At(pos)
-		b.Scheduled += when[uint64](t.Due != 0 && it.Kind != chat.StatusEnd, 1)
+		b.Scheduled += when[uint64](t.Due != 0 && it.Kind != chat.StatusExpiry, 1)
 		b.HeldItems += when[uint64](t.State == chat.Held && t.label == "review", 1)
 	}
 	b.Passkeys = when(a.has(pos), len(a.factorsAt(pos).Passkeys))

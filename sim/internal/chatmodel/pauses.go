@@ -11,7 +11,7 @@ import (
 // This file models paused bots and webhooks, and the notices that name the command to resume them.
 
 // pausedAt returns why a bot or webhook is paused at a log position, or 0. p may be nil.
-func (p *Program) pausedAt(pos uint64) chat.Pause {
+func (p *Integration) pausedAt(pos uint64) chat.PauseReason {
 	if p == nil {
 		return 0
 	}
@@ -19,11 +19,11 @@ func (p *Program) pausedAt(pos uint64) chat.Pause {
 }
 
 // Paused returns the bots and webhooks that are paused.
-func (m *Model) Paused() []*Program {
-	return filter(m.programs, func(p *Program) bool { return p.pausedAt(Now) != 0 })
+func (m *Model) Paused() []*Integration {
+	return filter(m.programs, func(p *Integration) bool { return p.pausedAt(Now) != 0 })
 }
 
-func (m *Model) pauseAllHeldBy(a *Account, cause chat.Pause) {
+func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 	for _, p := range m.tokensHeldBy(a, Now) {
 		m.pause(p, cause)
 	}
@@ -31,7 +31,7 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.Pause) {
 
 // pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
 // caused, so any other cause replaces that one.
-func (m *Model) pause(p *Program, cause chat.Pause) {
+func (m *Model) pause(p *Integration, cause chat.PauseReason) {
 	was := p.pausedAt(Now)
 	changes := was == 0 || (was == chat.PausedBySuspension && cause != was)
 	if !m.revokes() || !changes {
@@ -42,10 +42,10 @@ func (m *Model) pause(p *Program, cause chat.Pause) {
 	switch {
 	case was != 0:
 	case p.Room != nil:
-		m.observer.Met(coverage.HookPaused)
+		m.observer.RecordMark(coverage.HookPaused)
 		m.expectNoticeAbout([]*Account{a}, a, "is paused, because ", "`parley hook resume ", a.Name+" --new-url`")
 	default:
-		m.observer.Met(coverage.BotPaused)
+		m.observer.RecordMark(coverage.BotPaused)
 		m.expectNoticeAbout(m.administrators(Now), a, "`parley bot resume "+a.Name+"`", "`parley bot token "+a.Name+"`")
 	}
 	for _, d := range a.Devices {
@@ -68,23 +68,23 @@ func (m *Model) endSuspensionPauses(a *Account) {
 	}
 }
 
-func (m *Model) endSuspensionPause(p *Program) {
+func (m *Model) endSuspensionPause(p *Integration) {
 	if p.pausedAt(Now) == chat.PausedBySuspension {
 		m.endPause(p)
 	}
 }
 
-func (m *Model) endPause(p *Program) {
-	m.observer.Met(coverage.PauseEnded)
+func (m *Model) endPause(p *Integration) {
+	m.observer.RecordMark(coverage.PauseEnded)
 	p.paused.set(m.at.Index, 0)
 	m.endSuspensionPauses(p.Account)
 }
 
 // resumeProgram applies a ResumeProgram. by is nil for an operator.
 func (m *Model) resumeProgram(by *Account, c chat.ResumeProgram) chat.Result {
-	p := first(m.programs, func(p *Program) bool { return p.Account.UID == c.ID && p.hasToken(Now) })
+	p := first(m.programs, func(p *Integration) bool { return p.Account.UID == c.ID && p.hasToken(Now) })
 	switch {
-	case by != nil && by.IsProgram():
+	case by != nil && by.IsIntegration():
 		return refusal(chat.NotAllowed)
 	case p == nil:
 		return refusal(chat.NoSuchHook)
@@ -104,28 +104,28 @@ func (m *Model) resumeProgram(by *Account, c chat.ResumeProgram) chat.Result {
 }
 
 // managesHook reports whether an account may list, change and revoke a webhook.
-func (m *Model) managesHook(a *Account, p *Program, pos uint64) bool {
-	holds := m.level.at(pos) >= chat.SafeDefaults && p.maker.at(pos) == a && p.Room.readableBy(a, pos)
+func (m *Model) managesHook(a *Account, p *Integration, pos uint64) bool {
+	holds := m.level.at(pos) >= chat.Level13 && p.maker.at(pos) == a && p.Room.readableBy(a, pos)
 	return holds || a.admin.at(pos) || p.Room.ownedBy(a, pos)
 }
 
 // refuseStopped returns the error for a post by a bot or webhook that is suspended or paused, or chat.OK.
-func (m *Model) refuseStopped(p *Program) chat.Code {
-	makerIsSuspended := p.Room != nil && p.Maker().Suspended && !m.revokes()
+func (m *Model) refuseStopped(p *Integration) chat.Code {
+	makerIsSuspended := p.Room != nil && p.TokenIssuer().Suspended && !m.revokes()
 	return cmp.Or(when(p.Account.Suspended || makerIsSuspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
 }
 
 // pauseOrphans runs at the upgrade to feature level SafeDefaults. It pauses the tokens of holders who left earlier.
 func (m *Model) pauseOrphans() {
 	for _, p := range m.programs {
-		holder := p.Maker()
+		holder := p.TokenIssuer()
 		if !p.hasToken(Now) || holder == nil || holder == p.Account {
 			continue
 		}
 		isOutside := p.Room != nil && !p.Room.readableBy(holder, Now)
 		link := holder.ssoIdentity.now()
 		switch {
-		case !holder.Lives(), isOutside, link.removed && link.ruleStatus.state == "":
+		case !holder.Exists(), isOutside, link.removed && link.ruleStatus.state == "":
 			m.pause(p, chat.PausedByDeparture)
 		case holder.Suspended && p.Room != nil:
 			// The room needs no notice, because the webhook's posts were already refused.
@@ -138,17 +138,17 @@ func (m *Model) pauseOrphans() {
 
 // expectNoticeAbout requires a notice about an account, bot or webhook. A webhook's own notices go to its room.
 func (m *Model) expectNoticeAbout(to []*Account, about *Account, says ...string) {
-	m.expectNotice(to, &Item{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: about}, says...)
+	m.expectNotice(to, &ScheduledItem{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: about}, says...)
 }
 
 // announcePause posts a webhook's pending notices in its room. It uses core's wording, after checking it.
-func (m *Model) announcePause(p *Program, got *chat.Outcome) {
+func (m *Model) announcePause(p *Integration, got *chat.Outcome) {
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
 	due := m.takeNotices(p.Account, lines)
 	m.want.onlyDebts = len(due) > 0
 	if len(due) > 0 && p.Room.Active(Now) {
-		m.observer.Met(coverage.PauseAnnounced)
+		m.observer.RecordMark(coverage.PauseAnnounced)
 		m.checkNoticeLines(due, lines)
 		m.postNotice(p.Room, p.Account, text)
 	}

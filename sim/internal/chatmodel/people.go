@@ -66,7 +66,7 @@ func (m *Model) canSee(a, other *Account, pos uint64) bool {
 		}) != nil {
 		return true
 	}
-	m.observer.Met(coverage.PersonHidden)
+	m.observer.RecordMark(coverage.PersonHidden)
 	return false
 }
 
@@ -89,10 +89,10 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 			list = append(list,
 				chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
 					Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos),
-					Bot: o.IsProgram(), Suspended: o.suspended.at(pos),
+					Bot: o.IsIntegration(), Suspended: o.suspended.at(pos),
 					Unclaimed: m.Unclaimed(o, pos)})
 			if p != (profile{}) {
-				m.observer.Met(coverage.ProfileShown)
+				m.observer.RecordMark(coverage.ProfileShown)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
 		}
 		v = m.createGroupDM(by, people)
 	case v.Messages[0].Author != by.UID && c.To != v.Name:
-		m.observer.Met(coverage.GroupFoundAgain)
+		m.observer.RecordMark(coverage.GroupFoundAgain)
 	}
 	return m.sendToRoom(e, by, v, c)
 }

@@ -19,7 +19,7 @@ import (
 func (m *Model) History(checker, text string) (list []uint64) {
 	about := m.subjectsOfEntries()
 	wanted, last := m.subjectsOfFailure(checker, text, about)
-	mentions := map[thing]int{}
+	mentions := map[entity]int{}
 	for _, s := range about {
 		for _, one := range s {
 			mentions[one.thing] += when(one.weight > incidental, 1)

@@ -151,7 +151,7 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
 		if !known {
-			m.observer.Broken(ofAnswers,
+			m.observer.Fail(ofAnswers,
 				fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/answers.go", q))
 		}
 	}
@@ -343,7 +343,7 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 		case !d.MayRead(pos) || !v.showsMessagesTo(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
 			return textDifference(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
 		default:
-			m.observer.Met(coverage.ActivityOvertook)
+			m.observer.RecordMark(coverage.ActivityOvertook)
 		}
 	}
 	return nil
@@ -370,9 +370,9 @@ type search struct {
 	lost []uint64
 }
 
-// Lacks records which messages a fault has removed from the server's disk, as of the current step. A search may omit
+// NoteMissingMessages records which messages a fault has removed from the server's disk, as of the current step. A search may omit
 // them, because a server can't distinguish them from wrong index entries. Every other read must detect the loss.
-func (s *Server) Lacks(lost func(entry uint64) bool) {
+func (s *Server) NoteMissingMessages(lost func(entry uint64) bool) {
 	for _, x := range s.searches {
 		for _, entry := range x.Entries {
 			if !slices.Contains(x.lost, entry) && lost(entry) {
@@ -425,7 +425,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		hidden = append(hidden, v.ID)
 	}
 	if len(r.Found.Hits) > 0 {
-		m.observer.Met(coverage.SearchHit)
+		m.observer.RecordMark(coverage.SearchHit)
 	}
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText),
 		differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),

@@ -13,7 +13,7 @@ import (
 
 // revokes reports whether the revocation rules apply. They depend on the cluster's level and not on the entry's,
 // because an entry that was proposed before the upgrade can commit after it.
-func (m *Model) revokes() bool { return m.Level() >= chat.SafeDefaults }
+func (m *Model) revokes() bool { return m.Level() >= chat.Level13 }
 
 // revoke stops whatever a thief could have created with the account's password, token or devices.
 func (m *Model) revoke(a *Account, keep chat.Keep) {
@@ -44,7 +44,7 @@ func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
 	had := len(f.Passkeys)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })
 	if m.revokes() && keep&chat.KeepCreated == 0 && len(f.Passkeys) < had {
-		m.observer.Met(coverage.PasskeyRevoked)
+		m.observer.RecordMark(coverage.PasskeyRevoked)
 		a.factors.set(m.at.Index, &f)
 		m.expectNoticeAbout([]*Account{a}, a, "The password change removed these passkeys")
 	}
@@ -58,7 +58,7 @@ func (m *Model) isCallingDevice(id chat.DeviceID) bool {
 func (m *Model) revokeAddress(a *Account) {
 	m.cancelEmailedLinks(a)
 	if a.ownAddress(Now) != "" && !m.isCallingDevice(a.addressDevice(Now)) {
-		m.observer.Met(coverage.AddressRevoked)
+		m.observer.RecordMark(coverage.AddressRevoked)
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	}
@@ -84,14 +84,14 @@ func (m *Model) depart(a *Account) {
 	if !m.revokes() {
 		return
 	}
-	var bots []*Program
+	var bots []*Integration
 	for _, p := range m.tokensHeldBy(a, Now) {
 		if p.Room != nil {
 			m.pause(p, chat.PausedByDeparture)
 			continue
 		}
 		bots = append(bots, p)
-		m.observer.Met(coverage.LeaversTokenRevoked)
+		m.observer.RecordMark(coverage.LeaversTokenRevoked)
 		m.revokeLeaversBot(p)
 		m.holdItems(p.Account, coverage.LeaversItemHeld)
 	}
@@ -102,7 +102,7 @@ func (m *Model) depart(a *Account) {
 }
 
 // revokeLeaversBot revokes the token of a bot whose holder has left.
-func (m *Model) revokeLeaversBot(bot *Program) {
+func (m *Model) revokeLeaversBot(bot *Integration) {
 	m.setToken(bot, chat.InviteHash{})
 	m.resetPassword(bot.Account)
 	m.pauseAllHeldBy(bot.Account, chat.PausedByDeparture)
@@ -110,7 +110,7 @@ func (m *Model) revokeLeaversBot(bot *Program) {
 
 // couldKnow reports whether an invite's code may have been passed around among users with the account's role.
 func (a *Account) couldKnow(v *invite, pos uint64) bool {
-	return !v.personal && !a.IsProgram() && (v.guest || !a.guest.at(pos))
+	return !v.personal && !a.IsIntegration() && (v.guest || !a.guest.at(pos))
 }
 
 // endSharedInvites revokes the invites with which an account's user could sign up again. Their role before the entry
@@ -177,7 +177,7 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 	for _, member := range a.rooms {
 		if !member.In.IsGroup() && !slices.Contains(kept, member.In) {
-			m.observer.Met(coverage.GuestLeftRoom)
+			m.observer.RecordMark(coverage.GuestLeftRoom)
 			m.removeMember(member, true)
 		}
 	}
@@ -189,7 +189,7 @@ func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 func (m *Model) signOutOthers(a *Account, by string) {
 	for _, d := range when(m.revokes(), a.Devices) {
 		if d.ID != m.want.device {
-			m.observer.Met(coverage.WeakerDeviceSignedOut)
+			m.observer.RecordMark(coverage.WeakerDeviceSignedOut)
 			m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
 			m.endDevice(d, by)
 		}
@@ -213,7 +213,7 @@ func (m *Model) IsFirstSSOSignIn(a *Account) bool {
 
 // TokenAt returns the hash of a bot's or webhook's token at a log position, or zero.
 func (a *Account) TokenAt(pos uint64) chat.InviteHash {
-	if !a.IsProgram() {
+	if !a.IsIntegration() {
 		return chat.InviteHash{}
 	}
 	return a.program.token.at(pos)

@@ -148,7 +148,7 @@ func (m *Model) unarchive(v *Conversation) (notice string, refused chat.Result) 
 			return "", m.settings.limitError(limit, chat.TooManyRooms)
 		}
 	}
-	m.observer.Met(coverage.RoomReopened)
+	m.observer.RecordMark(coverage.RoomReopened)
 	v.archived.set(m.at.Index, false)
 	return "reopened the room", refused
 }

@@ -53,7 +53,7 @@ func (m *Model) findRoom(w chat.Where, pos uint64) *Conversation {
 	}
 	key := lower(w.Name)
 	if v := first(m.rooms, func(v *Conversation) bool { return v.oldName(key, pos) != nil }); v != nil {
-		m.observer.Met(coverage.OldNameUsed)
+		m.observer.RecordMark(coverage.OldNameUsed)
 		return v
 	}
 	return first(m.rooms, func(v *Conversation) bool { return v.key.at(pos) == key && v.Active(pos) })
@@ -118,7 +118,7 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	if quoted.Notice || quoted.Author == by.Account.UID {
 		return nil
 	}
-	m.observer.Met(coverage.QuoteMentioned)
+	m.observer.RecordMark(coverage.QuoteMentioned)
 	return m.Account(quoted.Author)
 }
 
@@ -208,12 +208,12 @@ func (m *Model) validateRoomChange(v *Conversation, by, user *Account, op chat.R
 	case (op == chat.RemoveMember || op == chat.SetMemberRole) && v.Member(user, Now) == nil:
 		return chat.NotMember
 	case op == chat.RemoveMember && !manages && v.Member(user, Now).isGuestOf(by, Now):
-		m.observer.Met(coverage.GuestRemovedByInviter)
+		m.observer.RecordMark(coverage.GuestRemovedByInviter)
 	case forManagers && !manages:
 		return chat.NotAllowed
 	}
 	if member := v.Member(by, Now); manages && (member == nil || !member.owner.now()) {
-		m.observer.Met(coverage.RoomAdministered)
+		m.observer.RecordMark(coverage.RoomAdministered)
 	}
 	return chat.OK
 }
@@ -239,9 +239,9 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	}
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
 	othersMustKnow := v.Private && v.Active(Now) && third != nil
-	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsProgram()
-	if botJoins && m.at.Level >= chat.SafeDefaults && third != nil {
-		m.observer.Met(coverage.BotJoinAnnounced)
+	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsIntegration()
+	if botJoins && m.at.Level >= chat.Level13 && third != nil {
+		m.observer.RecordMark(coverage.BotJoinAnnounced)
 		notice = "joined the room"
 		othersMustKnow = true
 	}
@@ -256,7 +256,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 
 // postMembershipNotice posts a notice about a new or former member. The notice alone doesn't make the room unread for anyone.
 func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) {
-	m.observer.Met(coverage.MembersAnnounced)
+	m.observer.RecordMark(coverage.MembersAnnounced)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
@@ -289,12 +289,12 @@ func (m *Model) setOwner(member *Membership, owner bool) {
 func (m *Model) removeMember(member *Membership, removed bool) {
 	if v := member.In; member.announced {
 		if !member.upToDate() {
-			m.observer.Met(coverage.RoomLeftBehind)
+			m.observer.RecordMark(coverage.RoomLeftBehind)
 		}
 		m.addDeferredEvents(member)
 		m.addEvent(member.Account, v, cmp.Or(when(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
 	} else {
-		m.observer.Met(coverage.MembershipUntold)
+		m.observer.RecordMark(coverage.MembershipUntold)
 	}
 	m.endMembership(member)
 }
@@ -312,7 +312,7 @@ func (m *Model) endMembership(member *Membership) {
 		}
 	}
 	if v.IsGroup() && v.Active(Now) {
-		m.observer.Met(coverage.GroupArchived)
+		m.observer.RecordMark(coverage.GroupArchived)
 	}
 	if v.IsGroup() || (v.Private && len(v.Members) == 0) {
 		m.archive(v)
@@ -324,12 +324,12 @@ func (m *Model) endMembership(member *Membership) {
 func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	if c.Name == "" {
 		r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool {
-			return len(v.Members) == 0 && !v.IsGeneral() && (v.Creator == nil || !v.Creator.Lives())
+			return len(v.Members) == 0 && !v.IsGeneral() && (v.Creator == nil || !v.Creator.Exists())
 		})
 		return r
 	}
 	wantsLiving := m.Named(c.Name, Now) != nil && !c.Deleted
-	meant := filter(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
+	meant := filter(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.Exists() == wantsLiving })
 	if len(meant) == 0 {
 		return refusal(chat.NoSuchUser)
 	}
@@ -393,7 +393,7 @@ func (m *Model) removeSilentMembers(list []*Membership, most int, removed bool, 
 	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
 	list = list[:min(len(list), most)]
 	for _, member := range list {
-		m.observer.Met(coverage.InvitationUndone)
+		m.observer.RecordMark(coverage.InvitationUndone)
 		m.removeMember(member, removed)
 	}
 	return uint64(len(list))
@@ -406,7 +406,7 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 		list = list[:most]
 	}
 	for _, v := range list {
-		m.observer.Met(coverage.RoomsCleaned)
+		m.observer.RecordMark(coverage.RoomsCleaned)
 		m.archive(v)
 	}
 	return uint64(len(list))

@@ -13,8 +13,8 @@ import (
 // in docs/internals/rules/later.md. scheduled_delivery.go covers what happens when an item is due, and scheduled_queries.go
 // what its author sees.
 
-// Item is a scheduled message, a reminder or a status expiry. The model keeps it after it has ended.
-type Item struct {
+// ScheduledItem is a scheduled message, a reminder or a status expiry. The model keeps it after it has ended.
+type ScheduledItem struct {
 	ID     chat.ScheduledID
 	Kind   chat.ScheduledKind
 	Writer *Account
@@ -33,7 +33,7 @@ type Item struct {
 	subjectConversation *Conversation
 	aboutSeq            uint64
 	created             int64
-	terms               versioned[Terms]
+	terms               versioned[ScheduledFields]
 	// pendingNotice is what the author has yet to be told about this scheduled message or reminder, such as that it was
 	// sent late.
 	pendingNotice itemStatus
@@ -44,8 +44,8 @@ type Item struct {
 	rewound bool
 }
 
-// Terms holds the fields of a scheduled message or reminder that can change over time.
-type Terms struct {
+// ScheduledFields holds the fields of a scheduled message or reminder that can change over time.
+type ScheduledFields struct {
 	State   chat.ScheduledState
 	Due     int64
 	Repeat  chat.Repeat
@@ -63,8 +63,8 @@ type Terms struct {
 
 // schedulerState is the cluster-wide state of scheduled messages, reminders and status expiries.
 type schedulerState struct {
-	items      []*Item      // sorted by ID
-	notices    []*dueNotice // pending notices, oldest first
+	items      []*ScheduledItem // sorted by ID
+	notices    []*dueNotice     // pending notices, oldest first
 	hadNotices bool
 
 	confirmedAt    uint64 // index of the last restore confirmation
@@ -81,35 +81,35 @@ const (
 )
 
 // Items returns the scheduled messages, reminders and status expiries that currently exist, sorted by ID.
-func (m *Model) Items() []*Item { return filter(m.scheduler.items, (*Item).exists) }
+func (m *Model) Items() []*ScheduledItem { return filter(m.scheduler.items, (*ScheduledItem).exists) }
 
-// EverItems returns all scheduled messages, reminders and status expiries, including ended ones, sorted by ID.
-func (m *Model) EverItems() []*Item { return m.scheduler.items }
+// AllItems returns all scheduled messages, reminders and status expiries, including ended ones, sorted by ID.
+func (m *Model) AllItems() []*ScheduledItem { return m.scheduler.items }
 
 // Item returns the scheduled message, reminder or status expiry with an ID, even if it has ended, or nil.
-func (m *Model) Item(id chat.ScheduledID) *Item {
-	return first(m.scheduler.items, func(it *Item) bool { return it.ID == id })
+func (m *Model) Item(id chat.ScheduledID) *ScheduledItem {
+	return first(m.scheduler.items, func(it *ScheduledItem) bool { return it.ID == id })
 }
 
-func (m *Model) itemsOf(a *Account, pos uint64) []*Item {
-	return filter(m.scheduler.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
+func (m *Model) itemsOf(a *Account, pos uint64) []*ScheduledItem {
+	return filter(m.scheduler.items, func(it *ScheduledItem) bool { return it.Writer == a && it.has(pos) })
 }
 
 // At returns the due time, text and state that the scheduled item has at a log position.
-func (it *Item) At(pos uint64) Terms { return it.terms.at(pos) }
+func (it *ScheduledItem) At(pos uint64) ScheduledFields { return it.terms.at(pos) }
 
 // IsOwnReminder reports whether the item is a personal reminder, which only its author receives.
-func (it *Item) IsOwnReminder() bool { return it.Kind == chat.Reminder && it.to == "" }
+func (it *ScheduledItem) IsOwnReminder() bool { return it.Kind == chat.Reminder && it.to == "" }
 
-func (it *Item) exists() bool { return it != nil && it.until == 0 }
+func (it *ScheduledItem) exists() bool { return it != nil && it.until == 0 }
 
 // Repeats reports whether the item is recurring.
-func (t Terms) Repeats() bool { return t.Repeat != chat.Repeat{} }
+func (t ScheduledFields) Repeats() bool { return t.Repeat != chat.Repeat{} }
 
 // isOver reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked done.
-func (t Terms) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
+func (t ScheduledFields) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
 
-func (m *Model) setTerms(it *Item, t Terms) {
+func (m *Model) setTerms(it *ScheduledItem, t ScheduledFields) {
 	it.terms.set(m.at.Index, t)
 	m.noteItemsChanged(it.Writer)
 }
@@ -121,7 +121,7 @@ func (m *Model) noteItemsChanged(a *Account) {
 }
 
 // endItem ends a scheduled message or reminder, and removes its files unless they are attached to a sent message.
-func (m *Model) endItem(it *Item) {
+func (m *Model) endItem(it *ScheduledItem) {
 	it.until = m.at.Index
 	m.noteItemsChanged(it.Writer)
 	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
@@ -131,7 +131,7 @@ func (m *Model) endItem(it *Item) {
 func (m *Model) endItemsOf(a *Account) {
 	m.dropNotices(a)
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
-		m.observer.Met(coverage.ItemErased)
+		m.observer.RecordMark(coverage.ItemErased)
 		m.notifyManagers(it)
 		it.until = m.at.Index
 		m.noteItemsChanged(a)
@@ -139,8 +139,8 @@ func (m *Model) endItemsOf(a *Account) {
 }
 
 // statusEnd returns an account's status expiry, or nil.
-func (m *Model) statusEnd(a *Account) *Item {
-	return first(m.itemsOf(a, Now), func(it *Item) bool { return it.Kind == chat.StatusEnd })
+func (m *Model) statusEnd(a *Account) *ScheduledItem {
+	return first(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.Kind == chat.StatusExpiry })
 }
 
 // dropStatusEnd cancels an account's status expiry, which a new status makes obsolete.
@@ -188,7 +188,7 @@ func hasValidFields(c chat.Schedule) bool {
 	case chat.Reminder:
 		return isPlain && (!hasTarget || (c.To != "" && !isAbout))
 	}
-	return c.Kind == chat.StatusEnd && isPlain && !hasTarget && !isAbout
+	return c.Kind == chat.StatusExpiry && isPlain && !hasTarget && !isAbout
 }
 
 func isValidRepeat(r chat.Repeat) bool {
@@ -215,7 +215,7 @@ func (m *Model) validateDueTime(e *Entry, kind chat.ScheduledKind, due int64, r 
 }
 
 // refuseItemText validates the text of a scheduled message or reminder.
-func (m *Model) refuseItemText(it *Item, body string) chat.Result {
+func (m *Model) refuseItemText(it *ScheduledItem, body string) chat.Result {
 	switch {
 	case it.Kind == chat.ScheduledMessage || (body == "" && it.subjectConversation == nil):
 		return refusal(m.refuseBody(body))
@@ -230,7 +230,7 @@ func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 // checkScheduledLimits checks whether an account may create one more scheduled message or reminder, with a text of the
 // given length.
 func (m *Model) checkScheduledLimits(a *Account, length int) chat.Result {
-	exceeds := func(limit string, have []*Item) chat.Result {
+	exceeds := func(limit string, have []*ScheduledItem) chat.Result {
 		return when(m.settings.limitReached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
 	}
 	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()),
@@ -254,34 +254,34 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	if r := m.validateDueTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
 		return r
 	}
-	it := &Item{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index},
+	it := &ScheduledItem{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index},
 		created: m.at.Date,
 		replyTo: c.ReplyTo, placement: c.Placement}
 	r := m.resolveItemTarget(e, it, c)
-	if replaces := c.Kind == chat.StatusEnd && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
+	if replaces := c.Kind == chat.StatusExpiry && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
 		r = m.checkScheduledLimits(by, len(c.Body))
 	}
 	if r.Code != chat.OK {
 		return r
 	}
-	if c.Kind == chat.StatusEnd {
+	if c.Kind == chat.StatusExpiry {
 		m.setProfile(by, chat.SetProfile{Parts: chat.ProfileStatus, Status: c.Body})
 	}
-	m.observer.Met(coverage.ItemScheduled)
-	m.markIf(by.IsProgram(), coverage.ItemScheduledByBot)
+	m.observer.RecordMark(coverage.ItemScheduled)
+	m.markIf(by.IsIntegration(), coverage.ItemScheduledByBot)
 	m.scheduler.items = append(m.scheduler.items, it)
 	it.groups = m.groupsNamed(c.Body)
 	m.attachFilesToItem(it, c.Files)
-	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
+	m.setTerms(it, ScheduledFields{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
 		Version: m.at.Index})
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
 // resolveItemTarget resolves the recipient of a new scheduled message, or the message that a new reminder refers to. It
 // returns an error if that is invalid.
-func (m *Model) resolveItemTarget(e *Entry, it *Item, c chat.Schedule) chat.Result {
+func (m *Model) resolveItemTarget(e *Entry, it *ScheduledItem, c chat.Schedule) chat.Result {
 	switch {
-	case c.Kind == chat.StatusEnd:
+	case c.Kind == chat.StatusExpiry:
 		return cmp.Or(refusal(when(c.Body == "", chat.Empty)), validateTextLine("status", c.Body, 140))
 	case c.Kind == chat.ScheduledMessage || c.To != "":
 		return m.resolveRecipient(e, it, it.asSend(chat.Send{To: c.To, ToUID: c.ToUID}, c.Body, c.Files))
@@ -300,7 +300,7 @@ func (m *Model) resolveItemTarget(e *Entry, it *Item, c chat.Schedule) chat.Resu
 }
 
 // asSend adds the item's content to a Send that names its target.
-func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
+func (it *ScheduledItem) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
 	c.Body = when(it.Kind == chat.Reminder && body != "", reminderPrefix) + body
 	c.ReplyTo = it.replyTo
 	c.Placement = it.placement
@@ -310,7 +310,7 @@ func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
 
 // resolveRecipient resolves the recipient of a scheduled message or reminder. It returns any error that a Send would
 // get now, except a full queue.
-func (m *Model) resolveRecipient(e *Entry, it *Item, c chat.Send) chat.Result {
+func (m *Model) resolveRecipient(e *Entry, it *ScheduledItem, c chat.Send) chat.Result {
 	by := it.Writer
 	if _, code := m.filesToAttach(by, c, nil); code != chat.OK {
 		return refusal(code)
@@ -348,7 +348,7 @@ func (m *Model) resolveRecipient(e *Entry, it *Item, c chat.Send) chat.Result {
 }
 
 // attachFilesToItem attaches these files to a scheduled message, and removes its other files.
-func (m *Model) attachFilesToItem(it *Item, files chat.FileIDs) {
+func (m *Model) attachFilesToItem(it *ScheduledItem, files chat.FileIDs) {
 	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
 	for _, id := range files.List() {
 		if f := m.File(id); f.item == nil {
@@ -361,7 +361,7 @@ func (m *Model) attachFilesToItem(it *Item, files chat.FileIDs) {
 
 // ownItem returns the scheduled message or reminder with an ID if it belongs to the account and can still be changed,
 // or nil.
-func (m *Model) ownItem(by *Account, id chat.ScheduledID) *Item {
+func (m *Model) ownItem(by *Account, id chat.ScheduledID) *ScheduledItem {
 	it := m.Item(id)
 	if it == nil || it.Writer != by {
 		return nil
@@ -378,7 +378,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	}
 	t := it.At(Now)
 	newText := c.Parts&chat.ScheduledText != 0
-	isOfOtherKind := (newText && it.Kind == chat.StatusEnd) || (c.Files != "" && it.Kind != chat.ScheduledMessage)
+	isOfOtherKind := (newText && it.Kind == chat.StatusExpiry) || (c.Files != "" && it.Kind != chat.ScheduledMessage)
 	if c.Parts == 0 || c.Parts > 3 || isOfOtherKind {
 		return refusal(chat.BadSchedule)
 	}
@@ -398,7 +398,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	if r.Code != chat.OK {
 		return r
 	}
-	m.observer.Met(coverage.ItemChanged)
+	m.observer.RecordMark(coverage.ItemChanged)
 	if newText {
 		it.groups = m.groupsNamed(c.Body)
 	}
@@ -406,7 +406,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	return m.reschedule(it, t)
 }
 
-func (t Terms) pendingAt(due int64) Terms {
+func (t ScheduledFields) pendingAt(due int64) ScheduledFields {
 	t.State = chat.Pending
 	t.Due = due
 	t.cause = chat.OK
@@ -416,7 +416,7 @@ func (t Terms) pendingAt(due int64) Terms {
 
 // reschedule changes a scheduled message or reminder at its author's request. A delivery that the leader proposed for
 // the old version then has no effect.
-func (m *Model) reschedule(it *Item, t Terms) chat.Result {
+func (m *Model) reschedule(it *ScheduledItem, t ScheduledFields) chat.Result {
 	t.Version = m.at.Index
 	it.pendingNotice = ""
 	m.setTerms(it, t)
@@ -432,15 +432,15 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 	case t.isOver() && (c.Op == chat.CancelScheduled || c.Op == chat.SendScheduledNow):
 		return refusal(chat.Gone)
 	case c.Op == chat.CancelScheduled:
-		m.observer.Met(coverage.ItemCancelled)
+		m.observer.RecordMark(coverage.ItemCancelled)
 		m.endItem(it)
-	case c.Op == chat.SendScheduledNow && it.Kind != chat.StatusEnd:
+	case c.Op == chat.SendScheduledNow && it.Kind != chat.StatusExpiry:
 		return m.sendNow(e, it, got)
 	case c.Op == chat.PutOffReminder && it.IsOwnReminder():
 		if r := m.validateDueTime(e, it.Kind, c.Due, chat.Repeat{}); r.Code != chat.OK {
 			return r
 		}
-		m.observer.Met(coverage.ReminderPutOff)
+		m.observer.RecordMark(coverage.ReminderPutOff)
 		t.forwardJump = clockJump{}
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
@@ -449,7 +449,7 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 		it.pendingNotice = ""
 		m.setTerms(it, t)
 	case t.Due == 0 || !t.Repeats():
-		m.observer.Met(coverage.ReminderDone)
+		m.observer.RecordMark(coverage.ReminderDone)
 		m.endItem(it)
 	default:
 		it.pendingNotice = ""

@@ -22,7 +22,7 @@ type dueNotice struct {
 	to *Account
 	// about is the scheduled message or reminder that the line reports on. For a bot's or webhook's post, it is a
 	// placeholder.
-	about   *Item
+	about   *ScheduledItem
 	phrases []string // what the line must contain
 	entry   uint64   // the entry that made the notice due
 }
@@ -37,7 +37,7 @@ type missNotice struct {
 	time int64
 }
 
-func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
+func (m *Model) expectNotice(to []*Account, about *ScheduledItem, says ...string) {
 	for _, a := range to {
 		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says, m.at.Index})
 		m.scheduler.hadNotices = true
@@ -82,9 +82,9 @@ func (m *Model) checkNoticeLines(debts []*dueNotice, lines []string) {
 // compareNotices checks that core intends to notify exactly the users who are due a notice.
 func (m *Model) compareNotices(s *chat.State) {
 	var want []chat.UID
-	about := m.Awaiting(0)
+	about := m.NextDueItem(0)
 	for _, a := range when(about != nil, m.accounts) {
-		hasUntold := first(m.scheduler.items, func(it *Item) bool {
+		hasUntold := first(m.scheduler.items, func(it *ScheduledItem) bool {
 			return it.Writer == a && it.exists() && it.pendingNotice != ""
 		})
 		if hasUntold != nil || first(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a }) != nil {
@@ -104,15 +104,15 @@ func (m *Model) compareNotices(s *chat.State) {
 }
 
 func (a *Account) isActiveMember() bool {
-	return a.Lives() && !a.Suspended && !a.Guest() && !a.IsProgram()
+	return a.Exists() && !a.Suspended && !a.Guest() && !a.IsIntegration()
 }
 
 // responsibleFor returns the users to notify about what an account schedules or posts.
 func responsibleFor(a *Account) []*Account {
-	if !a.IsProgram() {
+	if !a.IsIntegration() {
 		return []*Account{a}
 	}
-	holder := a.program.Maker()
+	holder := a.program.TokenIssuer()
 	if holder == nil || !holder.isActiveMember() {
 		return nil
 	}
@@ -139,7 +139,9 @@ func (m *Model) groupsNamed(text string) []*UserGroup {
 }
 
 // MeansUserGroup reports whether the item's author mentioned the user group g, and g still exists.
-func (it *Item) MeansUserGroup(g *UserGroup) bool { return g.has(Now) && slices.Contains(it.groups, g) }
+func (it *ScheduledItem) MeansUserGroup(g *UserGroup) bool {
+	return g.has(Now) && slices.Contains(it.groups, g)
+}
 
 // explainMissed checks that the entry's message alerts the given users and group members. It returns the reasons why
 // some are not alerted, as far as the author may know them.
@@ -176,7 +178,7 @@ func firstReasons(why []string) []string {
 
 // checkAudience verifies that a scheduled message or reminder that was just sent alerts everyone whom it addresses, and
 // otherwise expects a notice that tells a responsible user why not.
-func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
+func (m *Model) checkAudience(it *ScheduledItem, got *chat.Outcome) {
 	if it.IsOwnReminder() {
 		return
 	}
@@ -199,16 +201,16 @@ func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 		}
 	}
 	if why = append(why, m.explainMissed(groups, named, got)...); len(why) > 0 {
-		m.observer.Met(coverage.ItemMissedSomebody)
+		m.observer.RecordMark(coverage.ItemMissedSomebody)
 		m.expectNotice(m.responsibleIn(v, it.Writer), it, append(firstReasons(why), it.title())...)
 	}
-	if !it.Writer.IsProgram() && m.addressesWriter(it, v, groups) {
-		m.observer.Met(coverage.ItemAddressedWriter)
+	if !it.Writer.IsIntegration() && m.addressesWriter(it, v, groups) {
+		m.observer.RecordMark(coverage.ItemAddressedWriter)
 		m.expectNotice([]*Account{it.Writer}, it, it.title())
 	}
 }
 
-func (m *Model) addressesWriter(it *Item, v *Conversation, groups []*UserGroup) bool {
+func (m *Model) addressesWriter(it *ScheduledItem, v *Conversation, groups []*UserGroup) bool {
 	a := it.Writer
 	names := m.mentionNamesIn(m.want.message.Body)
 	says := func(name string) bool { return slices.Contains(names, name) }
@@ -226,14 +228,14 @@ func (m *Model) addressesWriter(it *Item, v *Conversation, groups []*UserGroup) 
 }
 
 // title returns the words with which a notice names the item.
-func (it *Item) title() string {
+func (it *ScheduledItem) title() string {
 	return fmt.Sprintf("Scheduled %s %d ", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 }
 
 // checkPost verifies that a bot's or webhook's post alerts the members of the user groups that it mentions, and
 // otherwise expects a notice to a responsible user. A notice is suppressed if it repeats the last one about that bot or
 // webhook within a day.
-func (m *Model) checkPost(p *Program, got *chat.Outcome) {
+func (m *Model) checkPost(p *Integration, got *chat.Outcome) {
 	msg := m.want.message
 	if msg == nil || msg.Notice {
 		return
@@ -245,9 +247,9 @@ func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	v := m.Conversation(msg.Conversation)
 	says := append(firstReasons(why), p.Account.Name, v.Name)
 	if text := fmt.Sprint(says); text != p.lastMissNotice.text || m.at.Time-p.lastMissNotice.time >= day {
-		m.observer.Met(coverage.PostMissedSomebody)
+		m.observer.RecordMark(coverage.PostMissedSomebody)
 		p.lastMissNotice = missNotice{text, m.at.Time}
-		post := &Item{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: p.Account, to: v.Name}
+		post := &ScheduledItem{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: p.Account, to: v.Name}
 		m.expectNotice(m.responsibleIn(v, p.Account), post, says...)
 	}
 }
@@ -256,20 +258,20 @@ func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 // deleted if name is empty.
 func (m *Model) updateGroupMentions(g *UserGroup, name string) {
 	items := m.Items()
-	slices.SortStableFunc(items, func(x, y *Item) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })
+	slices.SortStableFunc(items, func(x, y *ScheduledItem) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })
 	for _, it := range when(lower(name) != lower(g.Name()), items) {
 		t := it.At(Now)
 		isAffected := it.to != "" && slices.Contains(m.groupsNamed(t.Body), g)
 		mayFollow := isAffected && m.shownGroup(it.Writer, g, Now) != nil
 		t.Body = m.withNewName(t.Body, lower(g.Name()), name)
 		if mayFollow && name != "" && m.refuseItemText(it, t.Body).Code == chat.OK {
-			m.observer.Met(coverage.ItemFollowedGroup)
+			m.observer.RecordMark(coverage.ItemFollowedGroup)
 			m.setTerms(it, t)
 			continue
 		}
 		it.groups = filter(it.groups, func(other *UserGroup) bool { return other != g })
 		if mayFollow {
-			m.observer.Met(coverage.ItemLostGroup)
+			m.observer.RecordMark(coverage.ItemLostGroup)
 			m.expectNotice(responsibleFor(it.Writer), it, it.title(), "@"+g.Name(), "will notify nobody")
 		}
 	}

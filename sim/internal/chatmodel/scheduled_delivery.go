@@ -29,13 +29,13 @@ const (
 // separately to its dueNotice lines.
 const linesInNotice = 5
 
-// Awaiting returns the first scheduled message, reminder or status expiry that the leader must act on at a date, or
+// NextDueItem returns the first scheduled message, reminder or status expiry that the leader must act on at a date, or
 // nil. It is either due or has a pending notice.
-func (m *Model) Awaiting(date int64) (next *Item) {
+func (m *Model) NextDueItem(date int64) (next *ScheduledItem) {
 	if len(m.scheduler.notices) > 0 {
 		return m.scheduler.notices[0].about
 	}
-	since := func(it *Item) int64 { return cmp.Or(when[int64](it.pendingNotice != "", -1), it.At(Now).Due) }
+	since := func(it *ScheduledItem) int64 { return cmp.Or(when[int64](it.pendingNotice != "", -1), it.At(Now).Due) }
 	for _, it := range m.scheduler.items {
 		awaits := it.exists() && since(it) != 0 && since(it) <= date
 		if awaits && (next == nil || since(it) < since(next)) {
@@ -69,8 +69,8 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 		m.markIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
 		return r
 	}
-	if it.Kind == chat.StatusEnd {
-		m.observer.Met(coverage.StatusEnded)
+	if it.Kind == chat.StatusExpiry {
+		m.observer.RecordMark(coverage.StatusEnded)
 		return m.setProfile(it.Writer, chat.SetProfile{Parts: chat.ProfileStatus})
 	}
 	inherited := t.Version <= c.Fork
@@ -83,11 +83,11 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 	case t.Repeats() && c.Next <= m.at.Date:
 		r = chat.Result{Code: chat.BadTime, Label: "zone"}
 	case inherited && !released:
-		m.observer.Met(coverage.ItemHeld)
+		m.observer.RecordMark(coverage.ItemHeld)
 		after.State = chat.Held
 		m.setTerms(it, after)
 		it.queueNotice(isHeld)
-		if it.Writer.IsProgram() {
+		if it.Writer.IsIntegration() {
 			m.expectNotice(responsibleFor(it.Writer), it, it.title(), string(isHeld))
 		}
 		return r
@@ -101,7 +101,7 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 	switch r.Code {
 	case chat.Retry:
 	case chat.OK:
-		m.observer.Met(coverage.ItemSent)
+		m.observer.RecordMark(coverage.ItemSent)
 		m.markIf(inherited, coverage.InheritedItemSent)
 		m.markIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
 		m.want.afterRewind = it.rewound
@@ -123,7 +123,7 @@ type clockJump struct{ from, to int64 }
 
 // clockJumpOf returns the forward clock jump to remember for a repeating reminder once the log entry has handled its
 // current due time.
-func (m *Model) clockJumpOf(it *Item) clockJump {
+func (m *Model) clockJumpOf(it *ScheduledItem) clockJump {
 	t := it.At(Now)
 	if t.forwardJump == (clockJump{}) {
 		isLeap := t.Repeats() && m.at.Date >= t.Due+halfDayMs
@@ -143,7 +143,7 @@ func (m *Model) rewindReminder(c chat.Rewind) {
 	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
 	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.forwardJump.to
 	if isCurrent && isBack {
-		m.observer.Met(coverage.ReminderRewound)
+		m.observer.RecordMark(coverage.ReminderRewound)
 		t.forwardJump = clockJump{}
 		t.Due = min(t.Due, max(c.Next, m.at.Date))
 		it.rewound = true
@@ -154,9 +154,9 @@ func (m *Model) rewindReminder(c chat.Rewind) {
 // SentAfterRewind reports whether the last entry sent a reminder for the first time since it was rewound.
 func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
 
-// ToldOnlyDebts reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
+// NoticeOmitsOwnItems reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
 // scheduled messages, but only other lines that they were due, such as about users whom a message missed.
-func (m *Model) ToldOnlyDebts() bool { return m.want.onlyDebts }
+func (m *Model) NoticeOmitsOwnItems() bool { return m.want.onlyDebts }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	a, code := m.targetAccount(c.Name, by, Now)
@@ -172,17 +172,17 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 func (m *Model) holdForReview(a *Account, why plan.Mark) uint64 {
 	held := m.holdItems(a, why)
 	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != m.want.caller })
-	m.expectHoldNotice(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
+	m.expectHoldNotice(when(held > 0 && a.IsIntegration(), others), a, coverage.BotHoldAnnounced)
 	return held
 }
 
 // expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
 func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
-	held := filter(m.itemsOf(bot, Now), func(it *Item) bool {
+	held := filter(m.itemsOf(bot, Now), func(it *ScheduledItem) bool {
 		return it.At(Now).State == chat.Held && it.At(Now).label == "review"
 	})
 	if len(held) > 0 && len(to) > 0 {
-		m.observer.Met(why)
+		m.observer.RecordMark(why)
 		m.expectNotice(to, held[0], "the bot "+bot.Name+" ", fmt.Sprintf("held for review (%d in total)", len(held)))
 	}
 }
@@ -191,8 +191,8 @@ func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
 // returns their number.
 func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	for _, it := range m.itemsOf(a, Now) {
-		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusEnd {
-			m.observer.Met(why)
+		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusExpiry {
+			m.observer.RecordMark(why)
 			t := before.pendingAt(0)
 			t.State = chat.Held
 			t.label = "review"
@@ -213,7 +213,7 @@ func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 		return refusal(chat.Suspended)
 	case a.ssoIdentity.now().removed:
 		return chat.Result{Code: chat.Suspended, Label: "provider"}
-	case a.IsProgram() && !a.HasToken(Now):
+	case a.IsIntegration() && !a.HasToken(Now):
 		return chat.Result{Code: chat.Suspended, Label: "token"}
 	case a.program.pausedAt(Now) != 0:
 		return chat.Result{Code: chat.Suspended, Label: "paused"}
@@ -222,16 +222,18 @@ func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 }
 
 // queueNotice records what the item's author must be told. Bots get no notices.
-func (it *Item) queueNotice(what itemStatus) { it.pendingNotice = when(!it.Writer.IsProgram(), what) }
+func (it *ScheduledItem) queueNotice(what itemStatus) {
+	it.pendingNotice = when(!it.Writer.IsIntegration(), what)
+}
 
 // recordFailure records a rejected delivery. t holds the terms for the next occurrence, which stays scheduled if the
 // error is transient.
-func (m *Model) recordFailure(it *Item, t Terms, r chat.Result) {
-	m.observer.Met(coverage.ItemFailed)
+func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Result) {
+	m.observer.RecordMark(coverage.ItemFailed)
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
 		it.queueNotice(wasNotSent)
-		m.expectNotice(when(it.Writer.IsProgram(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
+		m.expectNotice(when(it.Writer.IsIntegration(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
 	}
 	if !passes {
 		m.notifyManagers(it)
@@ -244,12 +246,12 @@ func (m *Model) recordFailure(it *Item, t Terms, r chat.Result) {
 }
 
 // recordSent records a successful delivery with result r. t holds the terms for the next occurrence.
-func (m *Model) recordSent(it *Item, t Terms, r chat.Result, late bool) {
+func (m *Model) recordSent(it *ScheduledItem, t ScheduledFields, r chat.Result, late bool) {
 	it.sentTexts = append(it.sentTexts, t.Body)
 	t.sentIn = r.Conversation
 	t.sentSeq = r.Seq
 	if late {
-		m.observer.Met(coverage.ItemSentLate)
+		m.observer.RecordMark(coverage.ItemSentLate)
 		it.queueNotice(wasLate)
 	}
 	switch {
@@ -266,7 +268,7 @@ func (m *Model) recordSent(it *Item, t Terms, r chat.Result, late bool) {
 	m.setTerms(it, t)
 }
 
-func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
+func (m *Model) sendNow(e *Entry, it *ScheduledItem, got *chat.Outcome) chat.Result {
 	r := m.deliverItem(e, it, got)
 	// Only a leader that has applied the entry that scheduled the message knows which stored data to attach to this
 	// command.
@@ -276,7 +278,7 @@ func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	if r.Code != chat.OK {
 		return r
 	}
-	m.observer.Met(coverage.ItemSentNow)
+	m.observer.RecordMark(coverage.ItemSentNow)
 	t := it.At(Now)
 	if staysFailed := t.Repeats() && t.Due == 0 && !it.IsOwnReminder(); !staysFailed {
 		t = t.pendingAt(when(t.Repeats(), t.Due))
@@ -287,7 +289,7 @@ func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 }
 
 // deliverItem sends the item's message under the rules for a Send by its author.
-func (m *Model) deliverItem(e *Entry, it *Item, got *chat.Outcome) chat.Result {
+func (m *Model) deliverItem(e *Entry, it *ScheduledItem, got *chat.Outcome) chat.Result {
 	t := it.At(Now)
 	if it.IsOwnReminder() {
 		return m.sendPersonalReminder(it, t.Body)
@@ -316,18 +318,18 @@ func (m *Model) deliverItem(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 
 // target returns a Send addressed to the current name of the item's recipient, and never to a new holder of the old
 // name.
-func (it *Item) target() (chat.Send, chat.Code) {
+func (it *ScheduledItem) target() (chat.Send, chat.Code) {
 	if v := it.Room; v != nil {
 		return chat.Send{To: v.Name}, when(!v.Active(Now) || !v.readableBy(it.Writer, Now), chat.NoSuchRoom)
 	}
-	isDeleted := func(a *Account) bool { return a != nil && !a.Lives() }
+	isDeleted := func(a *Account) bool { return a != nil && !a.Exists() }
 	return chat.Send{To: it.to},
 		when(isDeleted(it.Partner) || slices.ContainsFunc(it.futureGroupMembers, isDeleted), chat.NoSuchUser)
 }
 
 // sendPersonalReminder sends a personal reminder. The reminder identifies the message that it refers to, but quotes
 // none of its text.
-func (m *Model) sendPersonalReminder(it *Item, body string) chat.Result {
+func (m *Model) sendPersonalReminder(it *ScheduledItem, body string) chat.Result {
 	if it.Writer.Waiting() >= uint64(m.settings.maxQueue) {
 		return refusal(chat.QueueFull)
 	}
@@ -335,7 +337,7 @@ func (m *Model) sendPersonalReminder(it *Item, body string) chat.Result {
 	switch name := it.aboutName(Now); {
 	case it.subjectConversation == nil:
 	case name == "":
-		m.observer.Met(coverage.ReminderHidesTarget)
+		m.observer.RecordMark(coverage.ReminderHidesTarget)
 		text += " about a message that you cannot read any more"
 	case isRoomName(name):
 		text += fmt.Sprintf(" about message %d in %s", it.aboutSeq, name)
@@ -344,7 +346,7 @@ func (m *Model) sendPersonalReminder(it *Item, body string) chat.Result {
 	}
 	text += unlessZero(": %s", body)
 	return m.withDailyLimit(&Device{Account: it.Writer}, chat.Send{Body: text}, func() chat.Result {
-		m.observer.Met(coverage.OwnReminderSent)
+		m.observer.RecordMark(coverage.OwnReminderSent)
 		return m.writeToSelf(it.Writer, text)
 	})
 }
@@ -383,13 +385,13 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 	}
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
-	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.pendingNotice != "" })
+	untold := filter(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.pendingNotice != "" })
 	debts := m.takeNotices(a, lines)
 	if len(untold)+len(debts) == 0 {
 		return
 	}
 	m.want.onlyDebts = len(untold) == 0
-	m.observer.Met(coverage.WriterTold)
+	m.observer.RecordMark(coverage.WriterTold)
 	m.checkNoticeLines(debts, lines)
 	for i, it := range untold {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)

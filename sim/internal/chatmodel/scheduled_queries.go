@@ -16,7 +16,7 @@ import (
 // listScheduled returns the expected page of an account's scheduled messages and reminders. It omits the limit on a
 // page's size in bytes, which no simulation run reaches.
 func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
-	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *Item) bool { return it.ID > q.After }), q.Limit, 100, 500)
+	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *ScheduledItem) bool { return it.ID > q.After }), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
 	for _, it := range items {
 		list.List = append(list.List, m.shownItem(it, pos))
@@ -24,7 +24,7 @@ func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *
 	return list
 }
 
-func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
+func (m *Model) shownItem(it *ScheduledItem, pos uint64) chat.Scheduled {
 	t := it.At(pos)
 	s := chat.Scheduled{ID: it.ID, Kind: it.Kind, State: t.State, Due: t.Due, Repeat: t.Repeat,
 		Created: it.created, To: it.to,
@@ -48,7 +48,7 @@ func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 
 // aboutName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
 // reminder's author may not read that message.
-func (it *Item) aboutName(pos uint64) string {
+func (it *ScheduledItem) aboutName(pos uint64) string {
 	v := it.subjectConversation
 	switch {
 	case !v.readableBy(it.Writer, pos), it.aboutSeq < v.FirstFor(it.Writer, pos), it.aboutSeq > v.lastAt(pos):
@@ -115,7 +115,7 @@ func (s *Server) checkItemPushes(f *watchedFeed) {
 // erasedItemTexts returns the item texts that were never sent, and were replaced, cancelled or deleted with their
 // account.
 func (m *Model) erasedItemTexts() (list []ErasedText) {
-	for _, it := range filter(m.scheduler.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
+	for _, it := range filter(m.scheduler.items, func(it *ScheduledItem) bool { return it.Kind != chat.StatusExpiry }) {
 		for i, t := range it.terms {
 			gone := it.until
 			if i+1 < len(it.terms) {
@@ -132,7 +132,7 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 }
 
 // ItemText describes an item and its state for a failure report.
-func (m *Model) ItemText(it *Item) string {
+func (m *Model) ItemText(it *ScheduledItem) string {
 	t := it.At(Now)
 	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)),
 		unlessZero("to %q", it.to),

@@ -11,18 +11,18 @@ import (
 // This file models the repeating reminders that belong to a room, as specified in docs/internals/rules/later.md.
 
 // repeatsInRoom reports whether the item is a repeating reminder in a room that is neither archived nor deleted.
-func (it *Item) repeatsInRoom(pos uint64) bool {
+func (it *ScheduledItem) repeatsInRoom(pos uint64) bool {
 	v := it.Room
 	isInRoom := v != nil && !v.IsGroup() && v.Active(pos) && !v.Deleted(pos)
 	return isInRoom && it.has(pos) && it.At(pos).Repeats()
 }
 
 // BelongsToRoom reports whether the item is a repeating reminder that has posted in its room by a log position.
-func (it *Item) BelongsToRoom(pos uint64) bool {
+func (it *ScheduledItem) BelongsToRoom(pos uint64) bool {
 	return it.repeatsInRoom(pos) && it.At(pos).sentSeq != 0
 }
 
-func (it *Item) isManagedBy(a *Account, pos uint64) bool {
+func (it *ScheduledItem) isManagedBy(a *Account, pos uint64) bool {
 	if !it.BelongsToRoom(pos) {
 		return false
 	}
@@ -37,7 +37,7 @@ func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos u
 	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {
 		return response{code: chat.NoSuchRoom}
 	}
-	items, more := pageOf(filter(m.scheduler.items, func(it *Item) bool {
+	items, more := pageOf(filter(m.scheduler.items, func(it *ScheduledItem) bool {
 		return it.ID > q.After && (only == nil || it.Room == only) && it.isManagedBy(a, pos)
 	}), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
@@ -53,7 +53,7 @@ func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos u
 			s.SentIn = t.sentIn
 			s.SentSeq = t.sentSeq
 		}
-		m.observer.Met(coverage.RoomReminderListed)
+		m.observer.RecordMark(coverage.RoomReminderListed)
 		list.List = append(list.List, s)
 	}
 	return response{scheduled: list}
@@ -89,7 +89,7 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 	return r
 }
 
-func (m *Model) skipOccurrence(it *Item, next int64) chat.Result {
+func (m *Model) skipOccurrence(it *ScheduledItem, next int64) chat.Result {
 	switch t := it.At(Now); {
 	case !t.Repeats() || t.Due == 0:
 		return refusal(chat.BadSchedule)
@@ -98,19 +98,19 @@ func (m *Model) skipOccurrence(it *Item, next int64) chat.Result {
 	case next > m.at.Date+3*furthestAhead:
 		return chat.Result{Code: chat.BadTime, Label: "max-ahead=1098d", Date: m.at.Date}
 	default:
-		m.observer.Met(coverage.ReminderSkipped)
+		m.observer.RecordMark(coverage.ReminderSkipped)
 		t.Due = next
 		m.setTerms(it, t)
 		return chat.Result{Seq: uint64(it.ID), Date: next}
 	}
 }
 
-func (m *Model) takeOverReminder(e *Entry, by *Account, old *Item, c chat.ManageReminder) chat.Result {
+func (m *Model) takeOverReminder(e *Entry, by *Account, old *ScheduledItem, c chat.ManageReminder) chat.Result {
 	was := old.At(Now)
 	r := m.scheduleItem(e, by,
 		chat.Schedule{Kind: chat.Reminder, Due: c.Due, Repeat: was.Repeat, To: old.Room.Name, Body: c.Body})
 	if r.Code == chat.OK {
-		m.observer.Met(coverage.RoomReminderTaken)
+		m.observer.RecordMark(coverage.RoomReminderTaken)
 		it := m.Item(chat.ScheduledID(r.Seq))
 		t := it.At(Now)
 		t.sentIn = was.sentIn
@@ -122,9 +122,9 @@ func (m *Model) takeOverReminder(e *Entry, by *Account, old *Item, c chat.Manage
 }
 
 // notifyManagers tells a room's managers that a reminder has stopped without its author cancelling it.
-func (m *Model) notifyManagers(it *Item) {
+func (m *Model) notifyManagers(it *ScheduledItem) {
 	if it.BelongsToRoom(Now) {
-		m.observer.Met(coverage.RoomReminderStopped)
+		m.observer.RecordMark(coverage.RoomReminderStopped)
 		others := filter(m.managers(it.Room), func(a *Account) bool { return a != it.Writer })
 		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
 	}

@@ -182,7 +182,7 @@ func (s *Server) checkAttached(a *replica.Attached) {
 	f := s.feed(a.Conn, a.Sub, false)
 	pos := uint64(a.Pos.Index)
 	if f == nil {
-		m.observer.Broken(ofFeed, s.name+" opened a feed that nobody requested")
+		m.observer.Fail(ofFeed, s.name+" opened a feed that nobody requested")
 		return
 	}
 	d := m.devices[chat.DeviceID(f.Device)]
@@ -278,7 +278,7 @@ func (s *Server) checkPush(p *replica.Push) {
 	f := s.feed(p.Conn, p.Sub, true)
 	pos := uint64(p.Pos.Index)
 	if f == nil {
-		m.observer.Broken(ofFeed, s.name+" pushed to a feed that is not open")
+		m.observer.Fail(ofFeed, s.name+" pushed to a feed that is not open")
 		return
 	}
 	a := f.device.Account
@@ -381,7 +381,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 	pos := at.pos
 	want := visiblePush{event: *e, room: v.name.at(pos)}
 	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
-		m.observer.Met(coverage.ErasedEventShown)
+		m.observer.RecordMark(coverage.ErasedEventShown)
 		e = &want.event
 		e.Kind = chat.ErasedEvent
 		e.Said = 0
@@ -406,7 +406,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 		want.event.From = max(e.From, v.Erased(pos)+1)
 	}
 	if !f.supports(v) {
-		m.observer.Met(coverage.GroupAsText)
+		m.observer.RecordMark(coverage.GroupAsText)
 		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
 	if e.Kind == chat.ErasedEvent && f.Level < chat.Teams {
@@ -439,18 +439,18 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	switch {
 	case present.Edited == 0:
 	case present.Edited <= e.Index || present.Body == "":
-		m.observer.Met(coverage.EditShown)
+		m.observer.RecordMark(coverage.EditShown)
 	case !v.showsMessagesTo(a, pos):
-		m.observer.Met(coverage.EditHiddenAfterLeaving)
+		m.observer.RecordMark(coverage.EditHiddenAfterLeaving)
 		return withheld
 	case said.Seq < v.FirstFor(a, pos):
-		m.observer.Met(coverage.EditHiddenAfterRejoining)
+		m.observer.RecordMark(coverage.EditHiddenAfterRejoining)
 		return withheld
 	case v.IsDirect() && a.Blocks(author, pos):
-		m.observer.Met(coverage.BlockedEditHidden)
+		m.observer.RecordMark(coverage.BlockedEditHidden)
 		return withheld
 	case v.IsDirect() && !author.has(pos):
-		m.observer.Met(coverage.DeletedEditHidden)
+		m.observer.RecordMark(coverage.DeletedEditHidden)
 		return withheld
 	}
 	return present

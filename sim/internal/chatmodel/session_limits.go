@@ -73,7 +73,7 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 	}
 	signedInTooLong := most != 0 && now >= d.signedIn+most
 	idleTooLong := idle != 0 && now >= d.lastUsed+idle+m.lastUsedInterval()
-	return !a.IsProgram() && (signedInTooLong || idleTooLong)
+	return !a.IsIntegration() && (signedInTooLong || idleTooLong)
 }
 
 // OverdueSession describes an open device that had reached a time limit by a cluster time, or returns "".

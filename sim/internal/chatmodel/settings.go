@@ -100,10 +100,10 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 			return refusal(chat.BadSetting)
 		}
 	case "backup-location", "backup-off-site":
-		if m.at.Level >= chat.SafeDefaults && m.want.caller != nil {
+		if m.at.Level >= chat.Level13 && m.want.caller != nil {
 			return refusal(chat.NotAllowed)
 		}
-		if m.at.Level < chat.SafeDefaults || c.Value == "relative" {
+		if m.at.Level < chat.Level13 || c.Value == "relative" {
 			return refusal(chat.BadSetting)
 		}
 	case "call-url":
@@ -127,7 +127,7 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		m.setLoginPolicy(c.Value == "multi")
 	case "registration":
 		s.registration = c.Value
-		s.chosen = m.Level() >= chat.SafeDefaults
+		s.chosen = m.Level() >= chat.Level13
 	case "send-rate":
 		s.sendRate = n
 	case "max-body":
@@ -140,7 +140,7 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		s.pageMessages.set(m.at.Index, n)
 	case "max-queue":
 		s.maxQueue = n
-		for _, a := range filter(m.accounts, (*Account).Lives) {
+		for _, a := range filter(m.accounts, (*Account).Exists) {
 			m.addAllDeferredEvents(a)
 		}
 	case "lease":
@@ -225,7 +225,7 @@ func (m *Model) chargeDailyLimit(spent *dailyBytes, cost int64, cmd chat.Command
 		bytes = cost
 	}
 	if m.settings.limitReached("daily-bytes", int(bytes-1)) {
-		m.observer.Met(coverage.DailyLimitReached)
+		m.observer.RecordMark(coverage.DailyLimitReached)
 		return m.settings.limitError("daily-bytes", chat.DailyLimit)
 	}
 	r := run()
@@ -291,7 +291,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 			return 2 * messageCost
 		}
 		botJoins := c.Op == chat.JoinRoom && v.readableBy(by, Now) && !v.showsMessagesTo(by, Now)
-		return when[int64](botJoins && m.Level() >= chat.SafeDefaults, messageCost)
+		return when[int64](botJoins && m.Level() >= chat.Level13, messageCost)
 	}
 	if text == "" {
 		return 0
@@ -311,7 +311,7 @@ func (m *Model) checkRoomLimits(by, user *Account, v *Conversation) chat.Result 
 	}
 	for _, limit := range append(order, "cluster-memberships") {
 		if m.settings.limitReached(limit, m.Usage(limit, by, user, v)) {
-			m.observer.Met(coverage.RoomLimitReached)
+			m.observer.RecordMark(coverage.RoomLimitReached)
 			return m.settings.limitError(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
 		}
 	}

@@ -119,7 +119,7 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 // factors.
 func (m *Model) checkMethodStrength(a *Account, way chat.Way) chat.Code {
 	switch {
-	case a.IsProgram() || way == chat.ByRescue:
+	case a.IsIntegration() || way == chat.ByRescue:
 		return chat.OK
 	case m.isLinked(a, Now):
 		return when(way != chat.ByProvider, chat.CompanySignIn)
@@ -161,7 +161,7 @@ func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
 	r := m.refuseProof(a, e.proof())
 	if r.Code == chat.OK {
 		r.Code = m.refuseMethod(a, m.effectiveProof(a, e.proof()).way)
-		m.markIf(r.Code != chat.OK, coverage.WayTooWeak)
+		m.markIf(r.Code != chat.OK, coverage.AuthMethodTooWeak)
 	}
 	return r
 }
@@ -216,7 +216,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 		unknown = chat.NoSuchReset
 	}
 	switch {
-	case a == nil || !a.Lives():
+	case a == nil || !a.Exists():
 		return refusal(unknown)
 	case d != nil && d.Account != a:
 		return refusal(chat.DeviceInUse)
@@ -229,7 +229,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	}
 	r.Label = a.Name
 	if p.Way == chat.ByRescue {
-		m.observer.Met(coverage.Rescued)
+		m.observer.RecordMark(coverage.Rescued)
 		m.want.action = "signed in with an operator's rescue link"
 		if m.Unclaimed(a, Now) {
 			m.setCredential(a, false)
@@ -241,7 +241,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 // accountWithGrant returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
 func (m *Model) accountWithGrant(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return first(m.accounts, func(a *Account) bool {
-		holdsSecret := a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash
+		holdsSecret := a.Exists() && m.hasGrant(a, way) && a.Grant(way) == hash
 		return holdsSecret && (name == "" || lower(name) == a.lowerName)
 	})
 }
@@ -294,8 +294,8 @@ func (m *Model) refuseReauth(e *Entry, d *Device) chat.Code {
 }
 
 func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
-	code := cmp.Or(when(d.Account.IsProgram(), chat.IsBot), m.requireRecentAuth(d),
-		when(d.Account.InDoubt(), chat.ProofNeeded),
+	code := cmp.Or(when(d.Account.IsIntegration(), chat.IsBot), m.requireRecentAuth(d),
+		when(d.Account.LastRefreshFailed(), chat.ProofNeeded),
 		when(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
 		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + recentAuthLifetime}

@@ -4,8 +4,8 @@ import "parley/core/chat"
 
 // This file helps workloads to choose an authentication method that should succeed.
 
-// Ways returns the authentication methods that an account can use, the most common first. a may be nil.
-func (m *Model) Ways(a *Account) []chat.Way {
+// AuthMethods returns the authentication methods that an account can use, the most common first. a may be nil.
+func (m *Model) AuthMethods(a *Account) []chat.Way {
 	if m.Subject(a) != "" {
 		return []chat.Way{chat.ByProvider}
 	}
@@ -39,17 +39,17 @@ func (m *Model) AccountFor(id chat.DeviceID, cmd chat.Command) *Account {
 // NeedsNoPassword reports whether a SignIn should succeed and should be preferred to a Login.
 func (m *Model) NeedsNoPassword(c chat.SignIn) bool {
 	a := m.Named(c.Name, Now)
-	return m.UsualWay(a, c, false) != chat.ByPassword && !m.singlePasswordWorks(a)
+	return m.UsualAuthMethod(a, c, false) != chat.ByPassword && !m.singlePasswordWorks(a)
 }
 
-// UsualWay returns the authentication method that a command should use. If none can succeed, it returns one that is
+// UsualAuthMethod returns the authentication method that a command should use. If none can succeed, it returns one that is
 // rejected when the entry is applied, because a client that is rejected before that would retry for ever. If recovers
 // is set, it prefers a recovery code.
-func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
+func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) chat.Way {
 	if a == nil {
 		return chat.ByPassword
 	}
-	ways := m.Ways(a)
+	ways := m.AuthMethods(a)
 	way := ways[when(recovers, len(ways)-1)]
 	switch c := cmd.(type) {
 	case chat.AddFactor:

@@ -31,7 +31,7 @@ func (m *Model) isLinked(a *Account, pos uint64) bool {
 }
 
 func (m *Model) mustLink(a *Account, pos uint64) bool {
-	return m.settings.texts["company-sign-in"].at(pos) == "required" && !a.IsProgram() && !a.guest.at(pos) &&
+	return m.settings.texts["company-sign-in"].at(pos) == "required" && !a.IsIntegration() && !a.guest.at(pos) &&
 		!m.isLinked(a, pos)
 }
 
@@ -44,7 +44,7 @@ func (m *Model) Subject(a *Account) string {
 }
 
 // HasRefreshToken reports whether the leader has a refresh token with which to check the account at the provider.
-func (a *Account) HasRefreshToken() bool { return len(a.tokens) > 0 && a.Lives() }
+func (a *Account) HasRefreshToken() bool { return len(a.tokens) > 0 && a.Exists() }
 
 func (m *Model) linkedTo(subject string) *Account {
 	return first(m.accounts, func(a *Account) bool { return m.Subject(a) == subject })
@@ -147,7 +147,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 		return nil, nil, r
 	}
 	if a := first(m.accounts, func(a *Account) bool {
-		return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires
+		return a.Exists() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires
 	}); a != nil {
 		if !m.passesRules(c) {
 			return nil, nil, m.notAdmitted(c)
@@ -156,7 +156,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	}
 	v := m.openInvite(code)
 	waiting := filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && a.claimAddress != "" && a.claimAddress == c.Address
+		return a.Exists() && a.claimAddress != "" && a.claimAddress == c.Address
 	})
 	switch {
 	case code != chat.InviteHash{} && v == nil:
@@ -168,7 +168,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	case m.settings.registration == "closed":
 		return nil, nil, refusal(chat.RegistrationClosed)
 	case v == nil && first(m.accounts, func(a *Account) bool { return m.mayBeLeaver(a, c) }) != nil:
-		m.observer.Met(coverage.LeaverRefused)
+		m.observer.RecordMark(coverage.LeaverRefused)
 		return nil, nil, chat.Result{Code: chat.NotAdmitted, Label: "suspended-name"}
 	}
 	return nil, v, chat.Result{}
@@ -176,7 +176,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 
 // mayBeLeaver reports whether the account is a suspended, unlinked user's and shares a name with the claims.
 func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
-	if !a.Lives() || !a.Suspended || a.IsProgram() || m.isLinked(a, Now) {
+	if !a.Exists() || !a.Suspended || a.IsIntegration() || m.isLinked(a, Now) {
 		return false
 	}
 	names := func(claim string) bool { return strings.HasPrefix(lower(claim)+"@", a.lowerName+"@") }
@@ -198,7 +198,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	if a == nil {
 		a = m.addNewcomer(cmp.Or(c.Name, claims.Username), cmp.Or(v, &invite{}))
 	} else {
-		m.observer.Met(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite),
+		m.observer.RecordMark(cmp.Or(when(a.HadReset(e.Evidence.Invite, Now), coverage.LinkedByInvite),
 			coverage.ClaimedByAddress))
 		m.recordPasswordChange(a)
 		m.endAllDevices(a, byProvider)
@@ -217,7 +217,7 @@ func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	for n := 2; m.refuseName(name, m.lastBearer(name), true).Code != chat.OK; n++ {
 		name = fmt.Sprint(wish, n)
 	}
-	m.observer.Met(coverage.JoinedByProvider)
+	m.observer.RecordMark(coverage.JoinedByProvider)
 	a := m.addAccount(name)
 	m.setRole(a, m.takeAdminUse(v), v.guest)
 	m.joinAsNewcomer(a)
@@ -237,7 +237,7 @@ func (m *Model) linkAccount(a *Account, subject string) {
 func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 	a := d.Account
 	p := e.proof()
-	switch code := cmp.Or(when(a.IsProgram(), chat.IsBot), when(!m.hasRecentAuth(d), chat.ProofNeeded), m.refuseClaims(p)); {
+	switch code := cmp.Or(when(a.IsIntegration(), chat.IsBot), when(!m.hasRecentAuth(d), chat.ProofNeeded), m.refuseClaims(p)); {
 	case code != chat.OK:
 		return refusal(code)
 	case m.isLinked(a, Now):

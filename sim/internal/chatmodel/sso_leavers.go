@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the SSO rules of feature level Continuity, which keep former employees out and preserve account
+// This file models the SSO rules of feature level 9, which keep former employees out and preserve account
 // links when the identity provider moves. See docs/internals/rules/sign-in.md.
 
 // isAddressList validates a list of addresses. It detects only the errors that the chat fuzzer produces.
@@ -26,8 +26,8 @@ func isAddressList(text string) bool {
 func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 	for _, a := range m.accounts {
 		refuses := func(claim string) bool { return slices.Contains(a.bannedEmails, lower(claim)) }
-		if a.Lives() && (refuses(c.Address) || refuses(c.Username) || slices.ContainsFunc(c.Aliases, refuses)) {
-			m.observer.Met(coverage.AddressRefused)
+		if a.Exists() && (refuses(c.Address) || refuses(c.Username) || slices.ContainsFunc(c.Aliases, refuses)) {
+			m.observer.RecordMark(coverage.AddressRefused)
 			return chat.Result{Code: chat.NotAdmitted, Label: "refused-address"}
 		}
 	}
@@ -40,14 +40,14 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	isNew := a.since == m.at.Index
 	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
 	leavers := m.sortedNames(func(o *Account) bool {
-		return o.Lives() && o.Suspended && !o.IsProgram() && !m.isLinked(o, Now)
+		return o.Exists() && o.Suspended && !o.IsIntegration() && !m.isLinked(o, Now)
 	})
 	if n := len(leavers); n > 10 {
 		leavers = append(leavers[:10], fmt.Sprint("and ", n-10, " more"))
 	}
 	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
 	base := strings.TrimRight(a.Name, "0123456789")
-	numbersDeleted := base != a.Name && first(m.accountsEverNamed(base), func(o *Account) bool { return !o.Lives() }) != nil
+	numbersDeleted := base != a.Name && first(m.accountsEverNamed(base), func(o *Account) bool { return !o.Exists() }) != nil
 	why := cmp.Or(
 		when(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
 		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
@@ -56,7 +56,7 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 		when(isNew && !invited && m.revokes() && numbersDeleted, "A deleted account had that name, without the number."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
 	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
-		m.observer.Met(coverage.AdmissionAnnounced)
+		m.observer.RecordMark(coverage.AdmissionAnnounced)
 		m.postWarning(fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.Name, why))
 	}
@@ -67,7 +67,7 @@ func (m *Model) dismissFromWarningRooms() {
 	for _, v := range m.rooms {
 		for _, member := range when(v.key.now() == warningRoom, v.Members) {
 			if !member.Account.Admin() {
-				m.observer.Met(coverage.DemotedDismissed)
+				m.observer.RecordMark(coverage.DemotedDismissed)
 				m.removeMember(member, true)
 			}
 		}
@@ -85,13 +85,13 @@ func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
 	if staysRequired {
 		m.settings.setText(m.at.Index, "company-sign-in", "required")
 	}
-	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Lives() && a.ssoIdentity.now().issuer == c.From }) {
+	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Exists() && a.ssoIdentity.now().issuer == c.From }) {
 		l := a.ssoIdentity.now()
 		if m.linkedTo(l.subject) != nil {
 			r.Queued++
 			continue
 		}
-		m.observer.Met(coverage.LinkMoved)
+		m.observer.RecordMark(coverage.LinkMoved)
 		l.issuer = c.Provider.Issuer
 		a.ssoIdentity.set(m.at.Index, l)
 		m.resetSessionAges(func(o *Account) bool { return o == a })

@@ -39,15 +39,17 @@ func (a *Account) newestToken() *refreshToken {
 // result, or 0.
 func (a *Account) NewestToken() uint64 { return a.newestToken().version }
 
-// InDoubt reports whether the last refresh of the account's newest token failed.
-func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken().failingSince != 0 }
+// LastRefreshFailed reports whether the last refresh of the account's newest token failed.
+func (a *Account) LastRefreshFailed() bool {
+	return a.HasRefreshToken() && a.newestToken().failingSince != 0
+}
 
 // UnconfirmedMax returns the unconfirmed-max setting, in nanoseconds.
 func (m *Model) UnconfirmedMax() int64 { return parsePeriod(m.Setting("unconfirmed-max")) }
 
 // tokensOf returns an account's SSO refresh tokens.
 func tokensOf(a *Account) []*refreshToken {
-	return when(a.Lives(), a.tokens)
+	return when(a.Exists(), a.tokens)
 }
 
 func (m *Model) tokenByVersion(a *Account, version uint64) *refreshToken {
@@ -134,10 +136,10 @@ func (m *Model) refreshFailed(c chat.RefreshFailed) chat.Result {
 func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r chat.Result) {
 	now := m.at.Time
 	reason := when(c.Reason != "", " (`"+c.Reason+"`)")
-	hasLeft := c.Failure == chat.TokenDisowned
+	hasLeft := c.Failure == chat.TokenAccountDisabled
 	t.version = m.at.Index
 	t.failingSince = cmp.Or(t.failingSince, now)
-	t.refusedSince = cmp.Or(t.refusedSince, when(c.Failure != chat.TokenUnanswered, now))
+	t.refusedSince = cmp.Or(t.refusedSince, when(c.Failure != chat.TokenNoResponse, now))
 	expired := c.Failure == chat.TokenExpired || (t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refusedSince))
 	switch {
 	case !c.Final && now < t.failingSince+m.UnconfirmedMax():
@@ -147,17 +149,17 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 	case t != a.newestToken():
 		a.forgetToken(t)
 	case c.Final && len(a.tokens) > 1:
-		m.observer.Met(coverage.SpareTookOver)
+		m.observer.RecordMark(coverage.SpareTookOver)
 		a.forgetToken(t)
 		r.Discarded = m.endSignIns(a, t.covers)
 	case c.Final && t.loggedOut:
 		m.dropToken(a, false)
 		m.resetSessionAges(func(other *Account) bool { return other == a })
 	case c.Final && hasLeft:
-		m.observer.Met(coverage.Disowned)
+		m.observer.RecordMark(coverage.DisabledAtProvider)
 		return m.removeByProvider(a, "was disabled or deleted there"+reason, c.Date)
 	case c.Final && !expired:
-		m.observer.Met(coverage.RemovedAtProvider)
+		m.observer.RecordMark(coverage.RemovedAtProvider)
 		m.endAllDevices(a, byProvider)
 		m.markUnexplained(a)
 		return m.postSSONotice(fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
@@ -166,7 +168,7 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
 			a.Name, reason), c.Date)
 	default:
-		m.markIf(!c.Final, coverage.DoubtTooLong)
+		m.markIf(!c.Final, coverage.UnconfirmedMaxExceeded)
 		m.dropToken(a, false)
 		r.Discarded = m.endSignIns(a, func(p proof) bool { return p.way != chat.ByRescue })
 		if hasLeft {
@@ -197,7 +199,7 @@ func (m *Model) markRemoved(a *Account) {
 }
 
 func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result {
-	m.observer.Met(coverage.RemovedAtProvider)
+	m.observer.RecordMark(coverage.RemovedAtProvider)
 	m.endAllDevices(a, byProvider)
 	m.markRemoved(a)
 	return m.postSSONotice(removalNotice(a, why), date)

@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models what happens when users lose the SSO domain or group that admitted them, from level Everyday on, as
+// This file models what happens when users lose the SSO domain or group that admitted them, from level 10 on, as
 // specified in docs/internals/rules/sign-in.md. Workloads give a provider at most one rule, and never omit groups or change
 // subjects.
 
@@ -98,7 +98,7 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 	default:
 		st.cause = "their addresses have moved from the domain `" + name + "` to `" + c.Domain + "`"
 	}
-	m.observer.Met(coverage.RemovedAtProvider)
+	m.observer.RecordMark(coverage.RemovedAtProvider)
 	m.setRuleStatus(a, st)
 	m.endAllDevices(a, byProvider)
 	m.dropToken(a, true)
@@ -112,7 +112,7 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 func (m *Model) countRuleWitnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
 	all := m.withRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
 	others := filter(all, func(a *Account) bool { return a.ssoIdentity.now().ruleStatus.after < lastLoss })
-	inDoubt = count(others, (*Account).InDoubt)
+	inDoubt = count(others, (*Account).LastRefreshFailed)
 	return len(all) - len(others), inDoubt, len(others) - inDoubt
 }
 
@@ -184,7 +184,7 @@ func (m *Model) absenteeList() string {
 func (m *Model) reportLosses(leavers, together []*Account) string {
 	var reports []string
 	for i, a := range leavers {
-		m.observer.Met(coverage.LeftGroup)
+		m.observer.RecordMark(coverage.LeftGroup)
 		m.setRuleStatus(a, ruleStatus{})
 		m.markRemoved(a)
 		reports = append(reports, when(i < mostNamed, []string{removalNotice(a, outsideRules)})...)
@@ -196,7 +196,7 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 	if together == nil {
 		return strings.Join(reports, "\n\n")
 	}
-	m.observer.Met(coverage.RuleLostByAll)
+	m.observer.RecordMark(coverage.RuleLostByAll)
 	w := chat.Warn{Topic: "cluster provider rules",
 		Text: "company sign-in has stopped admitting several people at once, " +
 			"and has signed them out: " + listNames(together) +

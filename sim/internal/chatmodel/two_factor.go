@@ -73,7 +73,7 @@ func (m *Model) needsFactor(a *Account, pos uint64) bool {
 
 // refuseFactors returns the reason why an account can't use 2FA, or chat.OK.
 func (m *Model) refuseFactors(a *Account, pos uint64) chat.Code {
-	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot),
+	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsIntegration(), chat.IsBot),
 		when(m.isLinked(a, pos), chat.CompanySignIn))
 }
 
@@ -87,7 +87,7 @@ func (m *Model) refuseEnrolment(a *Account, p chat.Proof) chat.Code {
 	standsAlone := codes && (key || p.Factor.Seed != "")
 	whole := standsAlone || (a.hasFactors(Now) && p.Factor != chat.NewFactor{})
 	taken := key && slices.ContainsFunc(m.accounts, func(other *Account) bool {
-		return other.Lives() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool {
+		return other.Exists() && slices.ContainsFunc(other.Factors().Passkeys, func(f Factor) bool {
 			return f.Passkey.Credential == p.Factor.Passkey.Credential
 		})
 	})
@@ -121,7 +121,7 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 	case p.Version != f.App.ID:
 		return refusal(chat.Retry)
 	case m.at.Time < f.lockedUntil:
-		m.observer.Met(coverage.CodesLocked)
+		m.observer.RecordMark(coverage.CodesLocked)
 		return chat.Result{Code: chat.CodesLocked, Seq: uint64((f.lockedUntil-m.at.Time-1)/second + 1)}
 	case p.Refusal != chat.OK:
 		if f.failures++; f.failures >= 5 {
@@ -130,7 +130,7 @@ func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 		a.factors.set(m.at.Index, &f)
 		return refusal(chat.BadCode)
 	case p.Counter <= f.App.Counter:
-		m.observer.Met(coverage.CodeRepeated)
+		m.observer.RecordMark(coverage.CodeRepeated)
 		return refusal(chat.CodeUsed)
 	}
 	return chat.Result{}

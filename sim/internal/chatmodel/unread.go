@@ -104,7 +104,7 @@ func (m *Model) recordOwnMessage(member *Membership) {
 		case member.olderOwn > 0:
 			member.olderOwn++
 		case dropped > member.read:
-			m.observer.Met(coverage.MarkPushedOn)
+			m.observer.RecordMark(coverage.ReadMarkForcedForward)
 			member.read = dropped
 		}
 		member.own = member.own[1:]
@@ -155,7 +155,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 				return msg.Author == by.UID && !member.KeepsOwn(msg.Seq)
 			}))
 			if member.olderOwn > 0 {
-				m.observer.Met(coverage.OlderOwnCounted)
+				m.observer.RecordMark(coverage.OlderOwnCounted)
 			}
 		}
 		member.read = seq
@@ -205,7 +205,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 		byText := everybody || (here && a.leaseHolder() != nil) || byName
 		named := a != by && (a == quoted || byText)
 		if here && !named && a != by {
-			m.observer.Met(coverage.AbsentSpared)
+			m.observer.RecordMark(coverage.HereSkipsOffline)
 		}
 		switch i, counted := slices.BinarySearch(member.mentions, seq); {
 		case counted && !named && !keeps:
@@ -235,7 +235,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 }
 
 // mentionedNames returns the names that follow an '@' that is not inside a word. Trailing punctuation may belong to the
-// name or the sentence, so it returns both forms. From level Continuity on, a name can't end inside a Latin word.
+// name or the sentence, so it returns both forms. From level 9 on, a name can't end inside a Latin word.
 func mentionedNames(body string) (names []string) {
 	for {
 		before, after, found := strings.Cut(body, "@")

@@ -168,7 +168,7 @@ func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Resu
 		unknown = chat.Result{Code: chat.NoSuchUser, Label: names[i]}
 	}
 	return filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.lowerName })
+		return a.Exists() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.lowerName })
 	}), unknown
 }
 
@@ -248,7 +248,7 @@ func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 
 // wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.
 func (m *Model) wantsGroupPush(f *watchedFeed, pos uint64) bool {
-	return f.Live && f.Level >= chat.Everyday && cmp.Or(m.entry(pos), &entry{}).changesGroup
+	return f.Live && f.Level >= chat.Level10 && cmp.Or(m.entry(pos), &entry{}).changesGroup
 }
 
 // checkGroupPushes checks that a feed is notified of all user group changes in the current step.

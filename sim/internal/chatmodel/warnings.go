@@ -12,7 +12,7 @@ import (
 
 const warningRoom = "#parley"
 
-func (a *Account) getsWarnings() bool { return a.Lives() && a.Admin() && !a.Suspended }
+func (a *Account) getsWarnings() bool { return a.Exists() && a.Admin() && !a.Suspended }
 
 // warn notifies administrators once when a warning is raised, and once when it is resolved.
 func (m *Model) warn(c chat.Warn) chat.Result {
@@ -49,7 +49,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 	}) == nil {
 		return
 	}
-	m.observer.Met(coverage.WarningsRepeated)
+	m.observer.RecordMark(coverage.WarningsRepeated)
 	text := "Still open, repeated for a new administrator:\nWarning: " + open[0].Text
 	left := open[1:]
 	more := func() string { return when(len(left) > 0, fmt.Sprintf("\n`parleyd status` shows %d more.", len(left))) }
@@ -67,7 +67,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 // postWarning makes the active administrators the only members of the warning room, and then posts a system message
 // there.
 func (m *Model) postWarning(text string) chat.Result {
-	m.observer.Met(coverage.AdministratorsWarned)
+	m.observer.RecordMark(coverage.AdministratorsWarned)
 	v := m.findRoom(chat.Where{Name: warningRoom}, Now)
 	if v == nil {
 		v = m.openRoom(warningRoom, true)
@@ -88,8 +88,8 @@ func (m *Model) postWarning(text string) chat.Result {
 
 // noticeText returns the wording in which a notice is stored, which changed at feature level SafeDefaults.
 func (m *Model) noticeText(text string) string {
-	if m.Level() < chat.SafeDefaults {
+	if m.Level() < chat.Level13 {
 		return text
 	}
-	return chat.Reworded(text)
+	return chat.CurrentWording(text)
 }

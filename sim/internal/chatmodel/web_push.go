@@ -230,13 +230,13 @@ func (m *Model) refuseSubscription(c chat.Subscribe) chat.Result {
 
 func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 	if r := m.refuseSubscription(c); r.Code != chat.OK {
-		m.observer.Met(coverage.SubscriptionRefused)
+		m.observer.RecordMark(coverage.SubscriptionRefused)
 		return r
 	}
 	sub := &Subscription{Subscribe: c, ID: m.at.Index, Device: d}
 	switch old := d.Subscription(Now); {
 	case old == nil:
-		m.observer.Met(coverage.Subscribed)
+		m.observer.RecordMark(coverage.Subscribed)
 		sub.through.set(m.at.Index, m.at.Index)
 	case old.Subscribe == c:
 		return chat.Result{}
@@ -265,7 +265,7 @@ func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) 
 
 func (m *Model) markIf(so bool, mark plan.Mark) {
 	if so {
-		m.observer.Met(mark)
+		m.observer.RecordMark(mark)
 	}
 }
 

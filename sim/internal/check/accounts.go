@@ -26,7 +26,7 @@ func accountsChecker() Checker {
 		Name:   ofAccounts,
 		Demand: "every command is accepted or rejected, and changes the state, as the chat model predicts",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Applied: k.checkSettingsAfterCommand, Answered: func(a Answer) {
+			return Hooks{Applied: k.checkSettingsAfterCommand, Answered: func(a Response) {
 				k.checkOperatorResponse(a.Server, a.Call, a.Reply)
 			}}
 		},

@@ -74,7 +74,7 @@ func (k *Checks) checkOperatorResponse(s *view.Server, c *OpenCall, r *replica.R
 	case r.Class == session.NotApplied:
 		k.countOperatorCalls(q.Command, -1)
 	case r.Class == session.Unknown:
-		k.findings.Mark(coverage.OperatorInDoubt, s.Name)
+		k.findings.Mark(coverage.OperatorUnconfirmed, s.Name)
 	case r.Pos.Index <= c.commitAtArrival ||
 		!slices.Contains(k.Ledger.appliedOperatorCommands, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts,

@@ -65,7 +65,7 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 
 // checkSettingsAfterCommand verifies that a Set command has changed its setting, and that settings changed earlier keep
 // their values.
-func (k *Checks) checkSettingsAfterCommand(a Applied) {
+func (k *Checks) checkSettingsAfterCommand(a AppliedCommand) {
 	l := &k.Ledger
 	switch unwrapOperatorCommand(a.Command).(type) {
 	case chat.SetProvider, chat.MoveProvider:
@@ -93,8 +93,8 @@ type OperatorCommand struct {
 	Call   lin.Event
 	At     raft.Index
 	Result chat.Result // set only where the linearizability checker needs it
-	// BeyondJudge marks an element that is no command, but says that Ledger.FirstBeyondJudge is At.
-	BeyondJudge bool
+	// Unmodeled marks an element that is no command, but says that Ledger.FirstUnmodeled is At.
+	Unmodeled bool
 }
 
 // TakeOperatorCommands returns the commands recorded since the last call. No simulated client waits for them, so the

@@ -139,7 +139,7 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	k.Looked(ofAnswers)
 	d := k.Ledger.Devices[c.Device]
 	for _, look := range k.hooks.answered {
-		look(Answer{s, c, r, d})
+		look(Response{s, c, r, d})
 	}
 	if r.Class == session.NotApplied && c.Command != nil {
 		k.checkNotApplied(s, c, r, d.Decided(c.DSeq))
@@ -155,7 +155,7 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	case r.Code == string(replica.BadPassword):
 		k.checkPasswordRejection(s, c)
 	case r.Identity != nil:
-		k.OwnerTold(c.Device, r.Identity.UID, "whoami")
+		k.CheckDeviceOwner(c.Device, r.Identity.UID, "whoami")
 	case r.Class != session.NotApplied && c.Command != nil:
 		k.checkResult(s, c, r, d)
 	}

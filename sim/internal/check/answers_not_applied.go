@@ -168,7 +168,7 @@ func (k *Checks) recordIntents(s *view.Server, c *replica.Call) {
 	}
 }
 
-func (n *intentCheck) applied(a Applied) {
+func (n *intentCheck) applied(a AppliedCommand) {
 	if in, ok := intentOfCommand(a.Command); ok && a.Outcome.Result.Code == chat.OK {
 		n.effectIndex[in] = a.Entry.Index
 		n.checkHasLiveCall(in)
@@ -191,7 +191,7 @@ func (n *intentCheck) checkHasLiveCall(in intent) {
 	}
 }
 
-func (n *intentCheck) answered(a Answer) {
+func (n *intentCheck) answered(a Response) {
 	if a.Reply.Class != session.NotApplied {
 		return
 	}
@@ -219,7 +219,7 @@ func (n *intentCheck) stepped(step view.Step) {
 		}
 	}
 	for i := range s.Out.Notifications {
-		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.OfTest {
+		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.TestContent {
 			n.checkTestNotificationAccepted(s, session.DeviceID(sent.Device))
 		}
 	}

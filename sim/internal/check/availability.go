@@ -54,7 +54,7 @@ func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 	}
 	s := step.Server
 	k.facts[s.ID].feeds.lastRaftMessageAt = now
-	lost := s.Machine.Lost(now)
+	lost := s.Machine.DownMembers(now)
 	if len(lost) == 0 {
 		return
 	}
@@ -70,7 +70,7 @@ func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].feeds
-	if step.Was.Role != s.Status.Raft.Role && step.Was.Role.Leader != 0 {
+	if step.Before.Role != s.Status.Raft.Role && step.Before.Role.Leader != 0 {
 		f.leaderLostAt = now
 	}
 	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds == 0 {
@@ -81,7 +81,7 @@ func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 		return
 	}
 	k.findings.Mark(feedsHeld, s.Name)
-	if now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.HoldFeeds {
+	if now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.FeedGracePeriod {
 		k.fail(Availability, "n%d has had no leader for %v and should have closed its feeds, but %d are still open",
 			s.ID, now-f.leaderLostAt, s.Status.Feeds)
 	}

@@ -19,7 +19,7 @@ func certificatesChecker() Checker {
 		Demand: "only one server at a time orders a TLS certificate, when it is due and within the CA's rate limits, and no certificate is lost",
 		Begin: func(k *Checks) Hooks {
 			var m domainModel
-			return Hooks{Applied: func(a Applied) {
+			return Hooks{Applied: func(a AppliedCommand) {
 				op, ok := a.Command.(chat.ByOperator)
 				if !ok || a.Outcome.Result.Code == chat.Retry {
 					return

@@ -47,8 +47,8 @@ type messageCounts struct {
 	resends        int
 }
 
-// chatterCheck holds the message counts of one liveness phase.
-type chatterCheck struct {
+// peerTrafficCheck holds the message counts of one liveness phase.
+type peerTrafficCheck struct {
 	phase         int
 	currentWindow activityWindow
 	countsByLink  [plan.MaxMachines + 1][plan.MaxMachines + 1]messageCounts // indexed by sender and receiver
@@ -65,16 +65,16 @@ type activityWindow struct {
 
 func (k *Checks) countPeerMessages(step view.Step) {
 	w := k.w
-	l := &k.chatter
+	l := &k.peerTraffic
 	s := step.Server
 	in := step.In
 	defer forEachSentMessage(s, l.noteSent)
 	phase, settled := w.LivenessPhase()
-	if !settled || w.KeptBroken(s.ID) {
+	if !settled || w.StaysFaulty(s.ID) {
 		return
 	}
 	if l.phase != phase {
-		*l = chatterCheck{phase: phase, lastSentEntry: l.lastSentEntry}
+		*l = peerTrafficCheck{phase: phase, lastSentEntry: l.lastSentEntry}
 	}
 	if w.Now()-l.currentWindow.since > chatterWindow {
 		k.endChatterWindow()
@@ -86,7 +86,7 @@ func (k *Checks) countPeerMessages(step view.Step) {
 	}
 	for i := range s.Out.Sends {
 		m := s.Out.Sends[i].Raft
-		if m == nil || w.KeptBroken(m.To) {
+		if m == nil || w.StaysFaulty(m.To) {
 			continue
 		}
 		k.Looked(ofChatter)
@@ -107,7 +107,7 @@ func (k *Checks) countPeerMessages(step view.Step) {
 
 // endChatterWindow checks the message counts of the current window, and starts a new window.
 func (k *Checks) endChatterWindow() {
-	l := &k.chatter
+	l := &k.peerTraffic
 	for from := range l.countsByLink {
 		for to := range l.countsByLink[from] {
 			c := &l.countsByLink[from][to]
@@ -127,7 +127,7 @@ func (k *Checks) endChatterWindow() {
 	l.currentWindow = activityWindow{since: k.w.Now()}
 }
 
-func (l *chatterCheck) noteSent(s *view.Server, m *raft.Message) {
+func (l *peerTrafficCheck) noteSent(s *view.Server, m *raft.Message) {
 	if m.Kind == raft.Append && len(m.Entries) > 0 {
 		l.lastSentEntry[s.ID][m.To] = raft.Mark{Index: m.Index + raft.Index(len(m.Entries)), Term: m.Term}
 	}

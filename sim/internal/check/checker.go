@@ -47,22 +47,22 @@ type Hooks struct {
 	Committed func(*raft.Entry)                 // called once per entry, before the ledger is updated
 	// Applied is called once for each committed command that is executed, after the ledger (the checkers' expected
 	// state) is updated.
-	Applied  func(Applied)
-	Answered func(Answer)                          // a server responds to a call, even if no client is waiting
+	Applied  func(AppliedCommand)
+	Answered func(Response)                        // a server responds to a call, even if no client is waiting
 	Pushed   func(session.DeviceID, *replica.Push) // a device receives an event
 	// Settled is called when all injected faults have healed and all replicas have applied the whole log.
 	Settled func()
 }
 
-// Applied is a committed command that has just been applied to the ledger.
-type Applied struct {
+// AppliedCommand is a committed command that has just been applied to the ledger.
+type AppliedCommand struct {
 	Entry   *raft.Entry
 	Command chat.Command  // an operator's command is wrapped in a chat.ByOperator
 	Outcome *chat.Outcome // valid only during the hook
 }
 
-// Answer is a response that is about to leave a server.
-type Answer struct {
+// Response is a response that is about to leave a server.
+type Response struct {
 	Server *view.Server
 	Call   *OpenCall
 	Reply  *replica.Reply
@@ -85,8 +85,8 @@ type hookLists struct {
 	replying  []func(view.Step)
 	saved     []func(*view.Server, replica.Saved)
 	committed []func(*raft.Entry)
-	applied   []func(Applied)
-	answered  []func(Answer)
+	applied   []func(AppliedCommand)
+	answered  []func(Response)
 	pushed    []func(session.DeviceID, *replica.Push)
 	settled   []func()
 }

@@ -22,7 +22,7 @@ type Checks struct {
 	w        view.World
 	findings Findings
 	Counts   *Counts
-	names    []string // checker names, in the order of Counts.Looks
+	names    []string // checker names, in the order of Counts.Evaluations
 	hooks    hookLists
 
 	Log []raft.Entry // the committed log; each entry is written only once
@@ -55,10 +55,10 @@ type Checks struct {
 	digest         digestCheck
 	once           onceCheck
 	feed           feedCheck
-	fresh          freshCheck
+	fresh          freshnessCheck
 	levels         levelCheck
 	repair         repairCheck
-	chatter        chatterCheck
+	peerTraffic    peerTrafficCheck
 	files          filesCheck
 	notify         *notifyCheck // nil if the run has no notifications
 	erasure        erasureCheck
@@ -79,9 +79,9 @@ type Checks struct {
 
 // Counts are the checkers' contribution to the statistics of a run.
 type Counts struct {
-	Looks     []uint64 // rule evaluations per checker, in the order of Evaluations
-	Elections uint64
-	Successes [256]uint32 // commands that succeeded, by chat.Info.Kind
+	Evaluations []uint64 // rule evaluations per checker, in the order of Evaluations
+	Elections   uint64
+	Successes   [256]uint32 // commands that succeeded, by chat.Info.Kind
 	// LatencyHeat and HungHeat say how close the run came to failing the "latency" and "hung-disk" checkers, as a
 	// percentage of their time limits.
 	LatencyHeat, HungHeat int
@@ -90,7 +90,7 @@ type Counts struct {
 // New returns the checkers for a simulation run that has not started yet.
 func New(w view.World, found Findings) *Checks {
 	k := &Checks{w: w, findings: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
-		Counts: &Counts{Looks: make([]uint64, len(checkers))}}
+		Counts: &Counts{Evaluations: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
 }
@@ -189,7 +189,7 @@ func (k *Checks) Pushed(dev session.DeviceID, p *replica.Push) {
 
 // Settled is called when all faults have healed and all replicas have applied the whole log.
 func (k *Checks) Settled() {
-	if k.w.Excused() {
+	if k.w.LivenessWaived() {
 		return
 	}
 	for _, look := range k.hooks.settled {
@@ -205,7 +205,7 @@ func (k *Checks) commit(e *raft.Entry) {
 	k.applyToLedger(e)
 }
 
-func (k *Checks) applied(a Applied) {
+func (k *Checks) applied(a AppliedCommand) {
 	for _, look := range k.hooks.applied {
 		look(a)
 	}
@@ -217,7 +217,7 @@ func (k *Checks) Looked(checker string) {
 	if i < 0 {
 		panic(fmt.Errorf("sim: checker %q is not in check/list.go", checker))
 	}
-	k.Counts.Looks[i]++
+	k.Counts.Evaluations[i]++
 }
 
 func (k *Checks) fail(checker, format string, args ...any) {
@@ -248,7 +248,7 @@ func (k *Checks) unhaltedMembers() []*view.Server {
 }
 
 // serversWhere returns the set of servers for which holds is true.
-func (k *Checks) serversWhere(holds func(*view.Server) bool) (g Group) {
+func (k *Checks) serversWhere(holds func(*view.Server) bool) (g ServerSet) {
 	for _, s := range k.w.Servers() {
 		if holds(s) {
 			g |= 1 << s.ID

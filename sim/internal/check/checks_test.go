@@ -300,12 +300,12 @@ func (settled) LivenessPhase() (int, bool) { return 1, true }
 func chatty(k *Checks, said messageCounts) {
 	lead := k.w.Leader().ID
 	last := k.w.Leader().Status.Raft.Last
-	k.chatter.phase = 1
-	k.chatter.currentWindow = activityWindow{since: k.w.Now()}
+	k.peerTraffic.phase = 1
+	k.peerTraffic.currentWindow = activityWindow{since: k.w.Now()}
 	k.w = settled{k.w}
 	k.w.Plan().Network.Streams = true
 	for _, s := range k.w.Servers() {
-		k.chatter.countsByLink[lead][s.ID] = said
-		k.chatter.lastSentEntry[lead][s.ID] = raft.Mark{Index: last.Index + 100, Term: last.Term}
+		k.peerTraffic.countsByLink[lead][s.ID] = said
+		k.peerTraffic.lastSentEntry[lead][s.ID] = raft.Mark{Index: last.Index + 100, Term: last.Term}
 	}
 }

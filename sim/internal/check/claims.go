@@ -17,8 +17,8 @@ func claimsChecker() Checker {
 		Demand: "a server never trusts a client's false claim about its token, its position or what it has received",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
-				Applied:  func(a Applied) { k.checkReportedReceipts(a.Entry, a.Command) },
-				Answered: func(a Answer) { k.checkCallerEntitled(a.Server, a.Call, a.Reply, a.Device) },
+				Applied:  func(a AppliedCommand) { k.checkReportedReceipts(a.Entry, a.Command) },
+				Answered: func(a Response) { k.checkCallerEntitled(a.Server, a.Call, a.Reply, a.Device) },
 			}
 		},
 	}

@@ -97,14 +97,14 @@ func (k *Checks) lastConfigInLog(s *view.Server, st *raft.Status) *raft.Members 
 
 // possibleSupporters returns the servers that could form a quorum for the given server now: those whose logs would let
 // them vote for it, and those whose terms would let them acknowledge its entries as leader.
-func (k *Checks) possibleSupporters(s *view.Server) Group {
+func (k *Checks) possibleSupporters(s *view.Server) ServerSet {
 	if !s.Up || s.Machine.Raft() == nil || !s.InForce().Votes(s.ID) {
 		return 0
 	}
 	last := s.Status.Raft.Last
 	return k.serversWhere(func(o *view.Server) bool {
 		d := o.Disk.Durable()
-		if o.Halted != "" || o.Forgetful {
+		if o.Halted != "" || o.HasLostData {
 			return false
 		}
 		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term ||
@@ -179,7 +179,7 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 		return
 	}
 	for _, id := range to.Voters {
-		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.Forgetful {
+		if o := k.server(id); !from.Votes(id) && o.Disk.Applied == 0 && !o.HasLostData {
 			k.fail(ofConfiguration, "n%d promoted n%d to voter in entry %d before that server had any state",
 				s.ID, id, to.Index)
 		}

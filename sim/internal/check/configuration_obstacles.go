@@ -20,8 +20,8 @@ import (
 
 // obstacle is a valid reason for a leader to defer a membership change.
 type obstacle struct {
-	phrase  string // text that the leader's reason must contain; empty if it gives no reason
-	servers Group  // the servers that the reason may name after the phrase
+	phrase  string    // text that the leader's reason must contain; empty if it gives no reason
+	servers ServerSet // the servers that the reason may name after the phrase
 }
 
 // The checker recognises why a leader has deferred a membership change by these phrases in the leader's response.
@@ -142,7 +142,7 @@ func (k *Checks) isTransferringTo(s *view.Server, id raft.ID) bool {
 
 // silentPeers returns the peers that have not responded to a leader for one election timeout, which is the shortest
 // time that a leader waits.
-func (k *Checks) silentPeers(s *view.Server) Group {
+func (k *Checks) silentPeers(s *view.Server) ServerSet {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	return k.serversWhere(func(o *view.Server) bool {
@@ -152,7 +152,7 @@ func (k *Checks) silentPeers(s *view.Server) Group {
 
 // possiblyUnavailable returns the members that a leader may treat as unavailable. They are silent, have a full disk,
 // lack the first entry of its term, need a snapshot, or have not yet confirmed where their logs match the leader's.
-func (k *Checks) possiblyUnavailable(s *view.Server) Group {
+func (k *Checks) possiblyUnavailable(s *view.Server) ServerSet {
 	l := &k.facts[s.ID].leading
 	behind := k.serversWhere(func(o *view.Server) bool {
 		a := &l.lastResponses[o.ID]

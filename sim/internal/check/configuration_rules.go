@@ -308,7 +308,7 @@ const readinessLifetime = time.Second
 // checkNewMajorityResponds verifies that a majority of the new voters has recently responded. If they were down, the
 // cluster could no longer commit anything.
 func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
-	var answering Group
+	var answering ServerSet
 	reasons := ""
 	for _, id := range to.Voters {
 		if why := k.whyUnavailable(s, id); why != "" {

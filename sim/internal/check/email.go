@@ -39,7 +39,7 @@ func emailChecker() Checker {
 		Demand: "every email that is due reaches the relay, with the same ID on every retry, and no other email is sent",
 		Marks:  []plan.Mark{EmailSent, EmailAccepted, emailedAgain, emailedLate, emailedMissed, emailedRestored},
 		Begin: func(k *Checks) Hooks {
-			applied := func(Applied) {
+			applied := func(AppliedCommand) {
 				if !k.findings.Failed() {
 					k.Ledger.Model.CompareInvitations(k.Ledger.Chat)
 				}
@@ -156,7 +156,7 @@ func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) strin
 	m := c.k.Ledger.Model
 	s := &c.k.notify.senders[v.ID]
 	pos := uint64(v.Status.Applied)
-	switch l := m.Letter(mail.Entry); {
+	switch l := m.QueuedEmail(mail.Entry); {
 	case s.term == 0 || int(pos) < s.recentLogLengths[0].entries:
 		return "sent an email, although a quorum has not recently confirmed it as leader"
 	case mail.Relay != m.MailRelay(pos) || mail.Relay.Server == "":
@@ -169,7 +169,7 @@ func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) strin
 		a := m.Account(mail.Account)
 		return cmp.Or(c.describeBatchViolation(a, mail.Entry), c.describeContentViolation(a, mail, pos),
 			describeQuietHoursViolation(a, s, pos))
-	case l == nil || !l.IsWanted(pos):
+	case l == nil || !l.MayBeSent(pos):
 		return "sent an email that was never queued, or whose link was cancelled"
 	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
 		return "sent a link to the wrong address, or sent the wrong link"
@@ -181,7 +181,7 @@ func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) strin
 // too often. It describes the violation, or returns "".
 func (c *emailCheck) describeBatchViolation(a *chatmodel.Account, entry uint64) string {
 	m := c.k.Ledger.Model
-	cmd, _ := m.Decided(entry)
+	cmd, _ := m.CommandAt(entry)
 	mailed, _ := cmd.(chat.Mailed)
 	previous, closed := a.LastBatch(entry)
 	attempted := c.newestBatch[a.UID]
@@ -211,7 +211,7 @@ func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replic
 		return isPlace && isAuthor && p.Seq <= alert.Seq && alert.Index < mail.Entry
 	}
 	allowed := m.MissedAt(a, pos)
-	owed := a.MissedOwed(c.k.clusterTimeBound())
+	owed := a.PendingMissedMessages(c.k.clusterTimeBound())
 	for _, p := range mail.Missed {
 		for i, author := range p.Authors {
 			if !slices.ContainsFunc(allowed, func(alert *chatmodel.Alert) bool {
@@ -252,10 +252,10 @@ func (c *emailCheck) committed(e *raft.Entry) {
 
 func (c *emailCheck) mustBeSent(id chat.LetterID, now int64) bool {
 	m := c.k.Ledger.Model
-	if l := m.Letter(id.Entry); l != nil {
-		return l.IsOwed(now)
+	if l := m.QueuedEmail(id.Entry); l != nil {
+		return l.MustBeSent(now)
 	}
-	owed := m.Account(id.Account).MissedOwed(now)
+	owed := m.Account(id.Account).PendingMissedMessages(now)
 	return len(owed) > 0 && owed[0].Index < id.Entry
 }
 
@@ -264,21 +264,21 @@ func (k *Checks) clusterTimeBound() int64 {
 	return int64(k.Log[len(k.Log)-1].Time) + int64(10*time.Minute)
 }
 
-// EmailOwed describes an email whose result has yet to be committed, or returns "". It ignores missed messages of
+// PendingEmail describes an email whose result has yet to be committed, or returns "". It ignores missed messages of
 // accounts that have paused notifications or are in quiet hours at one of the dates.
-func (k *Checks) EmailOwed(dates ...int64) string {
+func (k *Checks) PendingEmail(dates ...int64) string {
 	m := k.Ledger.Model
 	if m.MailUnconfirmed(chatmodel.Now, k.w.Epoch()) {
 		return ""
 	}
-	for _, l := range m.Letters() {
-		if l.IsOwed(k.clusterTimeBound()) {
+	for _, l := range m.QueuedEmails() {
+		if l.MustBeSent(k.clusterTimeBound()) {
 			return "it is for " + l.To + ", from entry " + describe.Value(l.Entry)
 		}
 	}
 	for _, a := range m.Accounts() {
 		isSilent := slices.ContainsFunc(dates, func(date int64) bool { return a.Silent(chatmodel.Now, date) })
-		if owed := a.MissedOwed(k.clusterTimeBound()); len(owed) > 0 && !isSilent {
+		if owed := a.PendingMissedMessages(k.clusterTimeBound()); len(owed) > 0 && !isSilent {
 			return "the message is " + m.AlertText(owed[0])
 		}
 	}

@@ -85,14 +85,14 @@ func (k *Checks) timeAt(pos uint64) int64 {
 
 // checkErasureAfterCommand compares the messages that the real state machine has erased with the model, and verifies
 // that cluster time doesn't run ahead of simulated time.
-func (k *Checks) checkErasureAfterCommand(a Applied) {
+func (k *Checks) checkErasureAfterCommand(a AppliedCommand) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
 		k.erasure.textCounts[text]++
 	}
 	if _, step := a.Command.(chat.BlankErased); step {
 		k.checkSweepComplete(a.Entry.Index)
 	}
-	if _, walking := k.Ledger.Chat.Sweeps(); walking != k.Ledger.Model.Walking() {
+	if _, walking := k.Ledger.Chat.PendingSweeps(); walking != k.Ledger.Model.IsSweeping() {
 		k.fail(ofErasure,
 			"the erasure sweep started or ended at the wrong entry\nrunning after entry %d: %t, expected the opposite",
 			a.Entry.Index, walking)
@@ -108,7 +108,7 @@ func (k *Checks) checkErasureAfterCommand(a Applied) {
 				m.EntriesText(uint64(a.Entry.Index), uint64(a.Entry.Index)))
 		}
 	}
-	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
+	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.TimeSkipped()
 	if aged := k.clusterTimeBetween(1, a.Entry.Index); aged > passed {
 		k.fail(ofErasure, "the retention clock has advanced by %v at entry %d, but at most %v have passed",
 			aged, a.Entry.Index, passed)
@@ -118,7 +118,7 @@ func (k *Checks) checkErasureAfterCommand(a Applied) {
 // checkSweepComplete verifies that a finished sweep leaves no text or reaction of an erased account. It must run
 // immediately, because the sweep for the next account would hide the leftovers.
 func (k *Checks) checkSweepComplete(at raft.Index) {
-	if k.Ledger.Model.Walking() {
+	if k.Ledger.Model.IsSweeping() {
 		return
 	}
 	k.Looked(ofErasure)
@@ -142,7 +142,7 @@ func textOf(cmd chat.Command) string {
 	case chat.ManageReminder:
 		return c.Body
 	case chat.Post:
-		return c.Body + textOf(c.Carried())
+		return c.Body + textOf(c.InnerCommand())
 	case chat.ImportMessage:
 		return c.Body
 	}
@@ -243,9 +243,9 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 // shortRetention is the longest retention period that a simulation run waits for.
 const shortRetention = 10 * time.Second
 
-// Unerased describes erasure work that the log entries up to the index upTo require and that is still pending: expiring
+// PendingErasure describes erasure work that the log entries up to the index upTo require and that is still pending: expiring
 // a message, deleting its rows or purging it from a disk. It returns "" if all of it is done.
-func (k *Checks) Unerased(upTo uint64) string {
+func (k *Checks) PendingErasure(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
 		keep := m.Retention(v, chatmodel.Now)
@@ -269,7 +269,7 @@ func (k *Checks) Unerased(upTo uint64) string {
 				next+1, v.ID, keep)
 		}
 	}
-	if k.Ledger.Model.Walking() {
+	if k.Ledger.Model.IsSweeping() {
 		return "the sweep that blanks erased text has not finished"
 	}
 	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
@@ -288,12 +288,12 @@ func (k *Checks) Unerased(upTo uint64) string {
 func (k *Checks) membersRequiredToErase() []*view.Server {
 	halted := len(k.unhaltedMembers()) < len(k.w.Members())
 	return slices.DeleteFunc(k.unhaltedMembers(), func(s *view.Server) bool {
-		awaitsConfirmation := s.Status.Erasure.Files > 0 && (k.RowsAreCopy(s.ID) || k.KeepsAside(s.ID))
+		awaitsConfirmation := s.Status.Erasure.Files > 0 && (k.RowsAreCopy(s.ID) || k.HasQuarantinedData(s.ID))
 		return !k.hasIntactDisk(s) || (halted && awaitsConfirmation)
 	})
 }
 
-// AllErased is called once Unerased returns "". It verifies that no erased text and no row of a swept message remains,
+// AllErased is called once PendingErasure returns "". It verifies that no erased text and no row of a swept message remains,
 // and that all other messages still exist.
 func (k *Checks) AllErased() {
 	m := k.Ledger.Model

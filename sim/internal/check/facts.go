@@ -67,8 +67,8 @@ type serverFacts struct {
 	last    raft.Index
 }
 
-// Born is called when a server has started a new incarnation, before its first step.
-func (k *Checks) Born(s *view.Server) {
+// ServerStarted is called when a server has started a new incarnation, before its first step.
+func (k *Checks) ServerStarted(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
 	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0), hasLogHoles: d.Hole() != 0,
@@ -88,8 +88,8 @@ func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].unverifiedSna
 // WritesStopped reports whether a server has learned that replicas differ and that none is known to be correct.
 func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].replicasDiffer }
 
-// KeepsAside reports whether a server has repaired itself and still keeps the data that its store set aside.
-func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsPreRepairData }
+// HasQuarantinedData reports whether a server has repaired itself and still keeps the data that its store set aside.
+func (k *Checks) HasQuarantinedData(id raft.ID) bool { return k.facts[id].keepsPreRepairData }
 
 // LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
 func (k *Checks) LogWasLonger() bool { return len(k.allEntries.slots) > len(k.Log) }
@@ -290,7 +290,7 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	was := k.facts[s.ID].initialDisk
 	is := summarizeDisk(s.Disk)
 	k.facts[s.ID].preRepairDataUpTo = is.end.Index
-	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
+	k.markOn(save.Install != nil, coverage.RepairedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair,
 			"n%d repaired its log with a snapshot from a later term, but stayed in term %d, whose leader may be missing some of those entries",
@@ -299,7 +299,7 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
 		return
 	}
-	k.findings.Mark(coverage.MendedAnotherLog, s.Name)
+	k.findings.Mark(coverage.RepairedWithOtherEntries, s.Name)
 	switch {
 	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
 		k.fail(ofRepair,

@@ -66,7 +66,7 @@ type filesCheck struct {
 }
 
 // checkNewlyStoredFiles checks the files that an entry has marked as stored.
-func (k *Checks) checkNewlyStoredFiles(a Applied) {
+func (k *Checks) checkNewlyStoredFiles(a AppliedCommand) {
 	if _, stores := a.Command.(chat.StoreFiles); !stores || k.rewinding {
 		return
 	}
@@ -103,7 +103,7 @@ func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.In
 		return
 	}
 	key := f.Key()
-	if place := k.Ledger.Model.BucketOf(f, chatmodel.Now).Place(); place != "" {
+	if place := k.Ledger.Model.BucketOf(f, chatmodel.Now).FolderURL(); place != "" {
 		if !k.w.Bucket(place).Kept(key) {
 			k.fail(ofFiles,
 				"a file is recorded as stored in the bucket, but is not there\nit is file %d in %s, as of entry %d",
@@ -145,7 +145,7 @@ func (k *Checks) checkFileJob(s *view.Server, j *replica.FileJob) {
 	m := k.Ledger.Model
 	epoch := k.w.Epoch()
 	own := slices.ContainsFunc(m.Buckets(), func(b chat.Bucket) bool {
-		return b.Place() == j.Bucket && b.Epoch == epoch
+		return b.FolderURL() == j.Bucket && b.Epoch == epoch
 	})
 	switch {
 	case (j.Kind == replica.PutInBucket || j.Kind == replica.RemoveFromBucket) && !own:
@@ -161,7 +161,7 @@ func (k *Checks) checkFileJob(s *view.Server, j *replica.FileJob) {
 				s.ID, describe.FileJob(j))
 		}
 		k.markOn(!own, ancestorsRead, s.Name)
-		k.markOn(j.Bucket != m.Bucket(chatmodel.Now).Place(), movedOutOfBucket, s.Name)
+		k.markOn(j.Bucket != m.Bucket(chatmodel.Now).FolderURL(), movedOutOfBucket, s.Name)
 	}
 }
 
@@ -191,7 +191,7 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 		wrong("while replicas had diverged")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
 		if told := uint64(k.files.highestReportedIndex[s.ID]); told > pos && f.State(told) != 0 &&
-			!m.InBucket(f, told, k.w.Epoch()) && !s.Forgetful {
+			!m.InBucket(f, told, k.w.Epoch()) && !s.HasLostData {
 			wrong("from its cache, although it knew before a restart that the bucket had lost it and that other servers rely on this copy")
 		}
 		k.findings.Mark(cachedCopyDeleted, s.Name)
@@ -214,7 +214,7 @@ func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Durat
 
 // checkFileResponse checks that the copies of attachments on which a response relies really exist. Package chatmodel
 // checks the rest of the response.
-func (k *Checks) checkFileResponse(a Answer) {
+func (k *Checks) checkFileResponse(a Response) {
 	s := a.Server
 	r := a.Reply
 	if r.Class != session.Applied {

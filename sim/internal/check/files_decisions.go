@@ -156,9 +156,9 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 	switch {
 	case j.Kind == replica.CheckFile:
 		f.setGood(j.Key, in.Failure == 0)
-	case (j.Kind == replica.KeepFile || j.Kind == replica.PullFile) && in.Failure == 0:
+	case (j.Kind == replica.StoreUpload || j.Kind == replica.PullFile) && in.Failure == 0:
 		f.setGood(j.Key, true)
-	case j.Kind == replica.PutInBucket && (in.Failure == replica.FileMissing || in.Failure == replica.FileWrong):
+	case j.Kind == replica.PutInBucket && (in.Failure == replica.FileMissing || in.Failure == replica.FileMismatch):
 		f.setGood(j.Key, false)
 	}
 }
@@ -172,7 +172,7 @@ func (f *fileFacts) recordReport(r *reportedState, now time.Duration) {
 
 // reportersWhere returns the servers whose latest file report to the given server satisfies the predicate. For that
 // server itself, it tests the current state of its files.
-func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool) Group {
+func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool) ServerSet {
 	f := &k.facts[s.ID].files
 	return k.serversWhere(func(o *view.Server) bool {
 		if o == s {
@@ -185,7 +185,7 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool)
 }
 
 // holders returns the servers that, as far as the given server knows from their reports, have an intact copy of a file.
-func (k *Checks) holders(s *view.Server, key chat.FileKey) Group {
+func (k *Checks) holders(s *view.Server, key chat.FileKey) ServerSet {
 	return k.reportersWhere(s, func(r receivedReport) bool { return slices.Contains(r.good, key) })
 }
 
@@ -197,7 +197,7 @@ func (k *Checks) checkFileProposals(step view.Step) {
 		return
 	}
 	voters := k.facts[s.ID].members
-	for i := step.Was.Last.Index + 1; i <= s.Status.Raft.Last.Index && step.Was.Role == s.Status.Raft.Role; i++ {
+	for i := step.Before.Last.Index + 1; i <= s.Status.Raft.Last.Index && step.Before.Role == s.Status.Raft.Role; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
 		switch e := &list[0]; e.Kind {
 		case raft.Configuration:
@@ -235,8 +235,8 @@ func (k *Checks) checkFileCommand(s *view.Server, cmd chat.Command, c *raft.Memb
 func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	key := f.Key()
-	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).Place(); place != "" {
-		if b := k.w.Bucket(place); !slices.Contains(b.Ruined, key) && f.Removed() == 0 {
+	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).FolderURL(); place != "" {
+		if b := k.w.Bucket(place); !slices.Contains(b.Corrupted, key) && f.Removed() == 0 {
 			k.fail(ofFiles, "n%d declared a file lost, although the bucket has it\nit is file %d in %s, in entry %d",
 				s.ID, key.ID, place, at)
 		}

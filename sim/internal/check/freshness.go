@@ -23,14 +23,14 @@ func freshnessChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Stepped:  k.checkReadIndexMessages,
-				Replying: func(step view.Step) { k.checkStaleReads(step.Server, step.In, step.Was) },
+				Replying: func(step view.Step) { k.checkStaleReads(step.Server, step.In, step.Before) },
 				Answered: k.checkLinearizableResponse,
 			}
 		},
 	}
 }
 
-type freshCheck struct {
+type freshnessCheck struct {
 	clientKnownIndex raft.Index // the latest entry that any client has learned of
 }
 
@@ -130,5 +130,5 @@ func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
 	return nil
 }
 
-// Told returns the latest entry that any client has learned of.
-func (k *Checks) Told() raft.Index { return k.fresh.clientKnownIndex }
+// ClientKnownIndex returns the latest entry that any client has learned of.
+func (k *Checks) ClientKnownIndex() raft.Index { return k.fresh.clientKnownIndex }

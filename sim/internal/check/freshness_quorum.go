@@ -62,7 +62,7 @@ func provesFollowerTerm(m *raft.Message) bool {
 }
 
 // followersSince returns s and the peers that have sent it a response in its current term since the given time.
-func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
+func (k *Checks) followersSince(s *view.Server, since time.Duration) ServerSet {
 	g := GroupOf(s.ID)
 	for id, f := range &k.facts[s.ID].reads.newestResponses {
 		if f.term == s.Status.Raft.Role.Term && f.at >= since {
@@ -133,7 +133,7 @@ func (k *Checks) checkReadIndexMessages(step view.Step) {
 func isFinalClass(c session.Class) bool { return c == session.Applied || c == session.Rejected }
 
 // checkLinearizableResponse checks a response if it depends on a linearizable read.
-func (k *Checks) checkLinearizableResponse(a Answer) {
+func (k *Checks) checkLinearizableResponse(a Response) {
 	s := a.Server
 	c := a.Call
 	r := a.Reply
@@ -179,9 +179,9 @@ func (k *Checks) checkLinearizableResponse(a Answer) {
 // appliesPost reports whether a server's current step has applied a post with the token and key of q.
 func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 	for at := k.facts[s.ID].applied + 1; at <= s.Status.Applied; at++ {
-		cmd, _ := k.Ledger.Model.Decided(uint64(at))
-		bot := k.Ledger.Model.Holder(q.Hash, uint64(at))
-		if c, ok := cmd.(chat.Post); ok && c.Hash == q.Hash && bot.TakesAsOne(c.Key, q.Key, uint64(at)) {
+		cmd, _ := k.Ledger.Model.CommandAt(uint64(at))
+		bot := k.Ledger.Model.TokenOwner(q.Hash, uint64(at))
+		if c, ok := cmd.(chat.Post); ok && c.Hash == q.Hash && bot.IsSamePost(c.Key, q.Key, uint64(at)) {
 			return true
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"parley/core/raft"
 )
 
-// Group is a set of servers, represented as a bitmask of their IDs.
-type Group uint16
+// ServerSet is a set of servers, represented as a bitmask of their IDs.
+type ServerSet uint16
 
 // GroupOf returns the group that consists of the given servers.
-func GroupOf(ids ...raft.ID) (g Group) {
+func GroupOf(ids ...raft.ID) (g ServerSet) {
 	for _, id := range ids {
 		g |= 1 << id
 	}
@@ -18,10 +18,10 @@ func GroupOf(ids ...raft.ID) (g Group) {
 }
 
 // Size returns the number of servers in the group.
-func (g Group) Size() int { return bits.OnesCount16(uint16(g)) }
+func (g ServerSet) Size() int { return bits.OnesCount16(uint16(g)) }
 
 // IDs returns the group's servers in ascending order.
-func (g Group) IDs() (ids []raft.ID) {
+func (g ServerSet) IDs() (ids []raft.ID) {
 	for ; g != 0; g &= g - 1 {
 		ids = append(ids, raft.ID(bits.TrailingZeros16(uint16(g))))
 	}
@@ -30,7 +30,7 @@ func (g Group) IDs() (ids []raft.ID) {
 
 // missingMajority finds a voter set of c, new or old, in which g has no majority. It returns how many of those voters
 // are in g, and the size of the set. Both are 0 if g is a quorum.
-func (g Group) missingMajority(c *raft.Members) (has, of int) {
+func (g ServerSet) missingMajority(c *raft.Members) (has, of int) {
 	for _, half := range [...][]raft.ID{c.Voters, c.Old} {
 		if has = (g & GroupOf(half...)).Size(); len(half) > 0 && 2*has <= len(half) {
 			return has, len(half)
@@ -41,7 +41,7 @@ func (g Group) missingMajority(c *raft.Members) (has, of int) {
 
 // Decides reports whether the group is a quorum of c. A joint configuration needs majorities of both the old and the
 // new voters.
-func (g Group) Decides(c *raft.Members) bool {
+func (g ServerSet) Decides(c *raft.Members) bool {
 	_, of := g.missingMajority(c)
 	return of == 0
 }

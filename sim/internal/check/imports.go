@@ -32,7 +32,7 @@ func importsChecker() Checker {
 // ImportBegins records the export with which imported conversations are compared.
 func (k *Checks) ImportBegins(ws *chatmodel.Workspace) { k.workspaces = append(k.workspaces, ws) }
 
-func (k *Checks) checkImportCommand(a Applied) {
+func (k *Checks) checkImportCommand(a AppliedCommand) {
 	if a.Outcome.Result.Code != chat.OK || k.findings.Failed() {
 		return
 	}
@@ -47,7 +47,7 @@ func (k *Checks) checkImportCommand(a Applied) {
 		if c.Late.Update != 0 {
 			k.recordImportUpdateStep(a, c)
 		} else if m.MessageOf(index) != nil {
-			if k.Ledger.Model.Walking() {
+			if k.Ledger.Model.IsSweeping() {
 				k.fail(ofImports,
 					"a message was imported during the sweep of an erased account, instead of waiting\nit is entry %d",
 					index)
@@ -74,13 +74,13 @@ func (k *Checks) checkImportCommand(a Applied) {
 
 // recordImportUpdateStep records a step of an import update for the linearizability checker, if the step created or edited a
 // message. The event uses that message's sequence number.
-func (k *Checks) recordImportUpdateStep(a Applied, c chat.ImportMessage) {
+func (k *Checks) recordImportUpdateStep(a AppliedCommand, c chat.ImportMessage) {
 	m := k.Ledger.Model
 	index := uint64(a.Entry.Index)
 	if m.HasApplied(&c, index-1) {
 		return
 	}
-	if k.Ledger.Model.Walking() {
+	if k.Ledger.Model.IsSweeping() {
 		k.fail(ofImports,
 			"an import update was applied during the sweep of an erased account, instead of waiting\nit is entry %d",
 			index)
@@ -129,9 +129,9 @@ func (k *Checks) checkEqualsExport(v *chatmodel.Conversation) {
 	}
 }
 
-// SiteRead verifies that the import state which a server reports to an importer matches the entries that the server has
+// CheckImportState verifies that the import state which a server reports to an importer matches the entries that the server has
 // applied.
-func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
+func (k *Checks) CheckImportState(s *view.Server, site *chat.ImportSite) {
 	k.Looked(ofImports)
 	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
 		k.fail(ofImports,
@@ -142,7 +142,7 @@ func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 
 // checkImportBatchResponse verifies that an acknowledged batch is fully imported, and that a rejected batch is imported up to the
 // message that a log entry rejected.
-func (k *Checks) checkImportBatchResponse(a Answer) {
+func (k *Checks) checkImportBatchResponse(a Response) {
 	q, ok := a.Call.Query.(replica.ImportMessages)
 	if !ok || !isFinalClass(a.Reply.Class) {
 		return
@@ -155,7 +155,7 @@ func (k *Checks) checkImportBatchResponse(a Answer) {
 		refused := r.Class == session.Rejected && msg.Conversation == r.Result.Conversation && msg.Seq == r.Result.Seq
 		return refused || !m.HasApplied(&msg, pos)
 	})
-	switch _, decided := m.Decided(pos); {
+	switch _, decided := m.CommandAt(pos); {
 	case r.Class == session.Applied && i >= 0:
 		k.fail(ofImports,
 			"n%d acknowledged an import batch, but one of its messages was not imported\nmissing at entry %d: %s",

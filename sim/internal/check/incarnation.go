@@ -8,7 +8,7 @@ import (
 
 const ofIncarnation = "incarnation"
 
-// incarnationChecker has no hooks. Simulated clients call OwnerTold with the account that a server has named as theirs.
+// incarnationChecker has no hooks. Simulated clients call CheckDeviceOwner with the account that a server has named as theirs.
 func incarnationChecker() Checker {
 	return Checker{
 		Name:   ofIncarnation,
@@ -16,9 +16,9 @@ func incarnationChecker() Checker {
 	}
 }
 
-// OwnerTold verifies that a device always belongs to the same incarnation of the same account, because event numbers
+// CheckDeviceOwner verifies that a device always belongs to the same incarnation of the same account, because event numbers
 // and cursors are meaningless otherwise. told names the source of the information.
-func (k *Checks) OwnerTold(dev session.DeviceID, uid chat.UID, told string) {
+func (k *Checks) CheckDeviceOwner(dev session.DeviceID, uid chat.UID, told string) {
 	k.Looked(ofIncarnation)
 	switch was, known := k.Owners[dev]; {
 	case uid == 0:

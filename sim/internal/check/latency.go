@@ -45,7 +45,7 @@ const (
 	relayWait = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// latencyCheckInterval is the time between two checks of the open calls. Shorter disturbances are not missed,
-	// because they leave a timestamp (see view.World.LinkClear and view.Server.Troubled).
+	// because they leave a timestamp (see view.World.LinkClear and view.Server.DisturbedUntil).
 	latencyCheckInterval = 10 * time.Millisecond
 )
 
@@ -92,7 +92,7 @@ func (k *Checks) checkOpenCallLatency() {
 	lead, healthy := k.healthyServers(last)
 	for _, s := range w.Servers() {
 		// Reads are queued while unconsumed responses occupy the server's memory budget.
-		crowded := w.AnswersUntaken(s, last)
+		crowded := w.HasUnreadResponses(s, last)
 		for _, c := range k.Calls[s.ID] {
 			// A membership change is exempt, because it is forwarded only once and its operator retries it. While
 			// replicas differ, the leader drops what a follower forwards for an operator, a bot or a webhook, and the
@@ -144,8 +144,8 @@ func (k *Checks) healthyServers(since time.Duration) (lead *view.Server, are [pl
 // isUndisturbed reports whether a server and its disk have worked without faults or role changes since the given time.
 func (k *Checks) isUndisturbed(s *view.Server, since time.Duration) bool {
 	st := &s.Status
-	runs := s.Up && !s.Paused && s.Troubled < since && s.Stalled == 0
-	if !runs || k.w.KeptBroken(s.ID) {
+	runs := s.Up && !s.Paused && s.DisturbedUntil < since && s.Stalled == 0
+	if !runs || k.w.StaysFaulty(s.ID) {
 		return false
 	}
 	intact := st.Mending == "" && st.Quarantine == "" && len(s.Disk.Scars) == 0

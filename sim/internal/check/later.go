@@ -48,9 +48,9 @@ const (
 	clockJumpDelay  = 10 * time.Second * slowestClock / 1_000_000
 	slowestClock    = 1_000_000 + 2*timing.MaxDriftPpm
 
-	// ProposedWithin is how long a leader may take to propose the delivery of a scheduled message or reminder that is
+	// ProposalTimeout is how long a leader may take to propose the delivery of a scheduled message or reminder that is
 	// due.
-	ProposedWithin = 400 * time.Millisecond * slowestClock / 1_000_000
+	ProposalTimeout = 400 * time.Millisecond * slowestClock / 1_000_000
 )
 
 func laterChecker() Checker {
@@ -62,7 +62,7 @@ func laterChecker() Checker {
 			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
 			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
-			l := &laterCheck{k: k, dueInTerm: map[itemOccurrence]raft.Term{}, proposedInTerm: map[itemOccurrence]raft.Term{},
+			l := &scheduledCheck{k: k, dueInTerm: map[itemOccurrence]raft.Term{}, proposedInTerm: map[itemOccurrence]raft.Term{},
 				replacedAt: map[serverConfig]time.Duration{}}
 			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
 				Replying: func(view.Step) { l.checkDueItems() }}
@@ -70,7 +70,7 @@ func laterChecker() Checker {
 	}
 }
 
-type laterCheck struct {
+type scheduledCheck struct {
 	k        *Checks
 	readings [plan.MaxMachines + 1][]wallReading // by server, oldest first
 	// replacedAt records when a configuration last ceased to be a server's active one. It is never iterated.
@@ -107,29 +107,29 @@ type itemOccurrence struct {
 // overdueItem records since when a scheduled message or reminder has been due under a healthy leader that has delivered
 // nothing else.
 type overdueItem struct {
-	item  *chatmodel.Item
+	item  *chatmodel.ScheduledItem
 	since time.Duration
 }
 
-func (l *laterCheck) noteReading(step view.Step) {
+func (l *scheduledCheck) noteReading(step view.Step) {
 	if in, ok := step.In.(replica.ClockRead); ok {
 		l.readings[step.Server.ID] = append(l.readings[step.Server.ID], wallReading{in.Date, step.Now})
 	}
 }
 
 // stepped checks the entries that a leader has just appended to its log.
-func (l *laterCheck) stepped(step view.Step) {
+func (l *scheduledCheck) stepped(step view.Step) {
 	s := step.Server
 	if was := l.k.facts[s.ID].members; was != nil && s.Status.Mending == "" && was != s.InForce() {
 		l.replacedAt[serverConfig{s.ID, was.Index}] = step.Now
 	}
-	if s.Leads() == 0 || len(l.k.Ledger.Model.EverItems()) == 0 {
+	if s.Leads() == 0 || len(l.k.Ledger.Model.AllItems()) == 0 {
 		return
 	}
 	if in, ok := step.In.(replica.ClockRead); ok {
 		l.recordDueItems(s, in.Date)
 	}
-	for i := step.Was.Last.Index + 1; i <= s.Status.Raft.Last.Index; i++ {
+	for i := step.Before.Last.Index + 1; i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
 		if len(list) == 0 || list[0].Kind != raft.Command || list[0].Term != s.Leads() {
 			continue
@@ -147,7 +147,7 @@ func (l *laterCheck) stepped(step view.Step) {
 	}
 }
 
-func (l *laterCheck) recordDueItems(lead *view.Server, date int64) {
+func (l *scheduledCheck) recordDueItems(lead *view.Server, date int64) {
 	majority := l.k.MajorityDate()
 	for _, it := range l.k.Ledger.Model.Items() {
 		t := itemOccurrence{it.ID, it.At(chatmodel.Now).Due}
@@ -161,7 +161,7 @@ func (l *laterCheck) recordDueItems(lead *view.Server, date int64) {
 
 // checkProposal checks a leader's proposal to deliver a scheduled message or reminder. It verifies the values that the
 // state machine has to trust: the entry's date, the index at which a restored cluster diverged, and the next due time.
-func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
+func (l *scheduledCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
 	k.findings.Mark(ItemProposed, lead.Name)
@@ -187,12 +187,12 @@ func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 
 // recentMajorityDate returns the latest wall clock time that a majority of the voters has read recently, in any
 // configuration that was active in that period. A configuration that the leader has replaced counts only the readings
-// from before that. If the leader was paused, had a slow disk or is new (see view.Server.Troubled), it may have begun
+// from before that. If the leader was paused, had a slow disk or is new (see view.Server.DisturbedUntil), it may have begun
 // the delivery at any earlier time, so the period has no start.
-func (l *laterCheck) recentMajorityDate(lead *view.Server) int64 {
+func (l *scheduledCheck) recentMajorityDate(lead *view.Server) int64 {
 	k := l.k
 	from := k.w.Now() - k.clockReadingLifetime(lead) - k.responseLatencyLimit(&OpenCall{})
-	if lead.Troubled >= from {
+	if lead.DisturbedUntil >= from {
 		from = 0
 	}
 	date := majorityDate(lead.InForce(), l.latestReadings(from, k.w.Now()))
@@ -207,7 +207,7 @@ func (l *laterCheck) recentMajorityDate(lead *view.Server) int64 {
 }
 
 // latestReadings returns the latest date that each server has read in a period, indexed by server ID.
-func (l *laterCheck) latestReadings(from, until time.Duration) (latest [plan.MaxMachines + 1]int64) {
+func (l *scheduledCheck) latestReadings(from, until time.Duration) (latest [plan.MaxMachines + 1]int64) {
 	for id, list := range l.readings {
 		for i := len(list) - 1; i >= 0 && list[i].at >= from; i-- {
 			if list[i].at <= until {
@@ -221,9 +221,9 @@ func (l *laterCheck) latestReadings(from, until time.Duration) (latest [plan.Max
 // majorityDate returns the latest date that a quorum of c has reached. dates is indexed by server ID.
 func majorityDate(c *raft.Members, dates [plan.MaxMachines + 1]int64) (latest int64) {
 	for _, date := range dates {
-		var reached Group
+		var reached ServerSet
 		for id := range dates {
-			reached |= Group(bit(dates[id] >= date)) << id
+			reached |= ServerSet(bit(dates[id] >= date)) << id
 		}
 		if reached.Decides(c) {
 			latest = max(latest, date)
@@ -249,7 +249,7 @@ func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool)
 
 // checkNextOccurrence verifies that a repeating reminder's next due time is its first occurrence after the entry's
 // date. A reminder therefore keeps its time of day, and fires only once for several missed occurrences.
-func (l *laterCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
+func (l *scheduledCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
 	k := l.k
 	var want chatmodel.Occurrence
 	if chatmodel.KnowsZone(uint64(lead.ID), r.Zone) {
@@ -270,7 +270,7 @@ func (l *laterCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c cha
 
 // applied runs after each command. It records deliveries for the linearizability checker, compares the scheduled
 // messages and reminders with the model, and restarts the overdue timer when the leader makes progress.
-func (l *laterCheck) applied(a Applied) {
+func (l *scheduledCheck) applied(a AppliedCommand) {
 	k := l.k
 	m := k.Ledger.Model
 	if !m.UsesScheduler() || k.findings.Failed() {
@@ -278,7 +278,7 @@ func (l *laterCheck) applied(a Applied) {
 	}
 	k.Looked(ofLater)
 	k.noteDelivery(a)
-	if !m.CompareItems(k.Ledger.Chat) && !m.ToldOnlyDebts() {
+	if !m.CompareItems(k.Ledger.Chat) && !m.NoticeOmitsOwnItems() {
 		return
 	}
 	switch c := a.Command.(type) {
@@ -294,7 +294,7 @@ func (l *laterCheck) applied(a Applied) {
 // noteDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message, a
 // reminder or a notice about them. It must see every such entry, because the linearizability checker infers no
 // deliveries in a history that records any.
-func (k *Checks) noteDelivery(a Applied) {
+func (k *Checks) noteDelivery(a AppliedCommand) {
 	msg := a.Outcome.Message
 	if msg == nil {
 		return
@@ -312,7 +312,7 @@ func (k *Checks) noteDelivery(a Applied) {
 	case chat.TellWriter:
 		call.Kind = lin.RoomTell
 		call.Conv = []uint64{uint64(c.Account)}
-		if k.Ledger.Model.ToldOnlyDebts() || k.Level() >= chat.SafeDefaults {
+		if k.Ledger.Model.NoticeOmitsOwnItems() || k.Level() >= chat.Level13 {
 			call.Name = k.Ledger.Model.Account(c.Account).Name
 		}
 	default:
@@ -324,7 +324,7 @@ func (k *Checks) noteDelivery(a Applied) {
 
 // checkDueItems verifies that a healthy leader makes progress on the scheduled messages and reminders that are due
 // according to the clocks of its healthy followers.
-func (l *laterCheck) checkDueItems() {
+func (l *scheduledCheck) checkDueItems() {
 	k := l.k
 	now := k.w.Now()
 	last := l.checkedAt
@@ -353,15 +353,15 @@ func (l *laterCheck) checkDueItems() {
 
 // deliveryLimit returns how long a scheduled message or reminder may wait once it is due. It allows for clock drift
 // while the leader sleeps, for the author's rate limit, and for the commit.
-func (l *laterCheck) deliveryLimit() time.Duration {
-	limit := ProposedWithin + (clockJumpDelay - 10*time.Second) + l.k.responseLatencyLimit(&OpenCall{})
+func (l *scheduledCheck) deliveryLimit() time.Duration {
+	limit := ProposalTimeout + (clockJumpDelay - 10*time.Second) + l.k.responseLatencyLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
 		limit += readingLifetime / time.Duration(rate)
 	}
 	return limit
 }
 
-func (l *laterCheck) detectClockChanges() {
+func (l *scheduledCheck) detectClockChanges() {
 	w := l.k.w
 	for _, s := range w.Servers() {
 		offset := w.Date(s) - w.Now().Milliseconds()
@@ -374,7 +374,7 @@ func (l *laterCheck) detectClockChanges() {
 
 // dueUnderHealthyLeader returns the first scheduled message or reminder that is due, provided that the leader and a
 // majority have been healthy since the given time. Otherwise it returns nil.
-func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
+func (l *scheduledCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.ScheduledItem {
 	k := l.k
 	if !k.Ledger.Model.UsesScheduler() {
 		return nil
@@ -383,5 +383,5 @@ func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item 
 	if lead == nil || !healthy[lead.ID] || k.WritesStopped(lead.ID) {
 		return nil
 	}
-	return k.Ledger.Model.Awaiting(k.majorityDateOf(lead.InForce(), func(s *view.Server) bool { return healthy[s.ID] }))
+	return k.Ledger.Model.NextDueItem(k.majorityDateOf(lead.InForce(), func(s *view.Server) bool { return healthy[s.ID] }))
 }

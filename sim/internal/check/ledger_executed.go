@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Executed is a command from the log that has run, with the result that core produced.
-type Executed struct {
+// ExecutedCommand is a command from the log that has run, with the result that core produced.
+type ExecutedCommand struct {
 	At      raft.Index
 	Device  session.DeviceID
 	DSeq    uint64       // 0 for a command of the leader or of an operator
@@ -29,7 +29,7 @@ type Executed struct {
 
 // recordExecuted records the command that has just run.
 func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
-	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
+	e := ExecutedCommand{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
 		Closed: l.closedDirectly(), AlsoClosed: l.Model.ClosedByRevocation()}
 	if by, ok := e.Command.(chat.ByOperator); ok {
 		e.Command = by.Command
@@ -43,8 +43,8 @@ func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 		l.FirstSafeDefault = at
 	}
 	isBeyond := l.FirstSafeDefault == at || (e.Result.Code == chat.OK && l.isBeyondJudge(e.Command))
-	if l.FirstBeyondJudge == 0 && isBeyond {
-		l.FirstBeyondJudge = at
+	if l.FirstUnmodeled == 0 && isBeyond {
+		l.FirstUnmodeled = at
 	}
 	l.Executed = append(l.Executed, e)
 }
@@ -58,11 +58,11 @@ func (l *Ledger) closedDirectly() []chat.DeviceID {
 
 // followsSafeDefaults reports whether a command's outcome differs from what it was below feature level SafeDefaults, in
 // a way that a history would show. The linearizability checker has only the earlier rules.
-func (l *Ledger) followsSafeDefaults(e *Executed) bool {
+func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 	m := l.Model
 	at := uint64(e.At)
 	switch {
-	case m.Level() < chat.SafeDefaults:
+	case m.Level() < chat.Level13:
 		return false
 	case l.leavesReportOpen(e):
 		return true
@@ -71,15 +71,15 @@ func (l *Ledger) followsSafeDefaults(e *Executed) bool {
 	}
 	cmd := e.Command
 	if post, ok := cmd.(chat.Post); ok {
-		if p := m.Holder(post.Hash, at); p != nil && p.Room != nil {
-			return p.Maker().Suspended
+		if p := m.TokenOwner(post.Hash, at); p != nil && p.Room != nil {
+			return p.TokenIssuer().Suspended
 		}
-		cmd = chatmodel.Carried(post)
+		cmd = chatmodel.EmbeddedCommand(post)
 	}
 	switch c := cmd.(type) {
 	case chat.TellWriter:
 		// The checker accepts no notices in rooms, and none for users in a history without scheduled items.
-		return l.outcome.Message != nil && (l.outcome.Message.Notice || len(m.EverItems()) == 0)
+		return l.outcome.Message != nil && (l.outcome.Message.Notice || len(m.AllItems()) == 0)
 	case chat.DismissReport:
 		return e.DSeq == 0
 	case chat.ChangeRoom:
@@ -93,17 +93,17 @@ func (l *Ledger) followsSafeDefaults(e *Executed) bool {
 		return c.Owner != "" && !m.Conversation(c.Room).Active(at-1)
 	case chat.CreateBot, chat.SetBotToken:
 		caller := m.Device(chat.DeviceID(e.Device))
-		return caller != nil && caller.Account.IsProgram()
+		return caller != nil && caller.Account.IsIntegration()
 	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser, chat.Refreshed, chat.RefreshFailed:
 		return slices.ContainsFunc(m.Accounts(), func(bot *chatmodel.Account) bool {
-			return bot.Lives() && bot.HasToken(at-1) && !bot.HasToken(at)
+			return bot.Exists() && bot.HasToken(at-1) && !bot.HasToken(at)
 		})
 	}
 	return false
 }
 
 // leavesReportOpen reports whether a command may have closed a report below feature level SafeDefaults, but has not.
-func (l *Ledger) leavesReportOpen(e *Executed) bool {
+func (l *Ledger) leavesReportOpen(e *ExecutedCommand) bool {
 	caller := l.Model.Device(chat.DeviceID(e.Device))
 	return caller != nil && slices.ContainsFunc(l.Model.Reported(), func(msg *chatmodel.Message) bool {
 		isOwn := msg.Author == caller.Account.UID
@@ -133,8 +133,8 @@ func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 }
 
 // ExecutedAt returns the command that the entry at has executed, or nil.
-func (l *Ledger) ExecutedAt(at raft.Index) *Executed {
-	i, found := slices.BinarySearchFunc(l.Executed, at, func(e Executed, at raft.Index) int {
+func (l *Ledger) ExecutedAt(at raft.Index) *ExecutedCommand {
+	i, found := slices.BinarySearchFunc(l.Executed, at, func(e ExecutedCommand, at raft.Index) int {
 		return cmp.Compare(e.At, at)
 	})
 	if !found {

@@ -55,10 +55,10 @@ func OldReleaseLevel(p *plan.Plan) uint8 {
 }
 
 // watchOldRelease returns the hook that records the coverage points of an upgrade from an old release.
-func (k *Checks) watchOldRelease() func(Applied) {
+func (k *Checks) watchOldRelease() func(AppliedCommand) {
 	old := OldReleaseLevel(k.w.Plan())
 	stored := false
-	return func(a Applied) {
+	return func(a AppliedCommand) {
 		if k.levels.at(a.Entry.Index-1) != old || a.Outcome.Result.Code != chat.OK || k.rewinding {
 			return
 		}

@@ -44,7 +44,7 @@ func (l *levelFacts) recordAnnouncement(in replica.Knows, now time.Duration) {
 }
 
 // membersBelow returns the members that have not announced support for a feature level.
-func (l *levelFacts) membersBelow(c *raft.Members, level uint8) (g Group) {
+func (l *levelFacts) membersBelow(c *raft.Members, level uint8) (g ServerSet) {
 	for _, s := range c.Servers {
 		if l.announced[s.ID] < level {
 			g |= GroupOf(s.ID)
@@ -187,7 +187,7 @@ func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 		return
 	}
 	behind := k.facts[s.ID].levels.membersBelow(s.InForce(), chat.NewestLevel)
-	var named Group
+	var named ServerSet
 	for _, word := range strings.Fields(strings.ReplaceAll(r.Why, ",", " ")) {
 		if kind, id := plan.Target(word).Place(); kind == 'n' {
 			named |= GroupOf(raft.ID(id))

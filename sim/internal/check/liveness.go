@@ -25,9 +25,9 @@ func (k *Checks) checkVoteRequest(step view.Step) {
 	switch m := raftMessage(step); {
 	case m == nil:
 	case m.Kind == raft.Vote:
-		k.checkTimerNotReset(step.Server, m, step.Was)
+		k.checkTimerNotReset(step.Server, m, step.Before)
 	case m.Kind == raft.PreVote:
-		k.checkPreVoteGranted(step.Server, m, step.Was)
+		k.checkPreVoteGranted(step.Server, m, step.Before)
 	}
 }
 

@@ -113,7 +113,7 @@ func (k *Checks) measureQuorumWait(step view.Step) {
 	s := step.Server
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
-	was := step.Was.Role
+	was := step.Before.Role
 	// Waits for a quorum that are shorter than a heartbeat interval don't matter.
 	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat {
 		for _, a := range l.lastResponses {
@@ -205,7 +205,7 @@ func (k *Checks) measureReadLatency(step view.Step) {
 		}
 	}
 	role := s.Status.Raft.Role
-	if !r.unsettled || role.Term != step.Was.Role.Term {
+	if !r.unsettled || role.Term != step.Before.Role.Term {
 		r.since = now
 	}
 	r.leaderReadyWait.note(now, now-r.since)

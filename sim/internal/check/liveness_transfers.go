@@ -124,7 +124,7 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 			l.learnerReadyAt[p.Message.From] = 0
 		}
 	case m == nil:
-	case m.Kind == raft.TimeoutNow && m.Term == step.Was.Role.Term && m.Term+1 == st.Role.Term:
+	case m.Kind == raft.TimeoutNow && m.Term == step.Before.Role.Term && m.Term+1 == st.Role.Term:
 		l.timeoutNowTerm = st.Role.Term
 	case m.Term != st.Role.Term:
 	case m.Kind == raft.Append && m.From == st.Role.Leader:

@@ -17,8 +17,8 @@ import (
 // modelObserver forwards the model's failures and coverage points to the checkers.
 type modelObserver struct{ k *Checks }
 
-func (o modelObserver) Broken(checker, text string) { o.k.fail(checker, "%s", text) }
-func (o modelObserver) Met(m plan.Mark)             { o.k.mark(m) }
+func (o modelObserver) Fail(checker, text string) { o.k.fail(checker, "%s", text) }
+func (o modelObserver) RecordMark(m plan.Mark)    { o.k.mark(m) }
 
 // modelServer is the model's view of one incarnation of a server.
 type modelServer struct {
@@ -48,22 +48,22 @@ func (k *Checks) reportLostRows(s *view.Server) {
 			} else if r.Table.Name == "message_layout" || r.Table.Name == "mentioned" {
 				message = 2
 			}
-			k.modelOf(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
+			k.modelOf(s).NoteMissingRow(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
 		}
 	}
-	k.modelOf(s).Lacks(func(entry uint64) bool {
+	k.modelOf(s).NoteMissingMessages(func(entry uint64) bool {
 		rows, err := s.Disk.Scan(chat.MessageAt(entry))
 		return entry <= uint64(s.Disk.Applied) && err == nil && len(rows) == 0
 	})
 }
 
-// Owed describes a response or other work that a running server has yet to deliver to its clients, or returns "" if
+// PendingWork describes a response or other work that a running server has yet to deliver to its clients, or returns "" if
 // nothing is pending.
-func (k *Checks) Owed(s *view.Server) string {
+func (k *Checks) PendingWork(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
 		return string(s.Name) + " has not responded to " + calls[0].String()
 	}
-	return k.modelOf(s).Owed()
+	return k.modelOf(s).PendingWork()
 }
 
 // stampOf returns an entry's index, time, feature level and date. It decodes the date itself, using the layout in

@@ -95,7 +95,7 @@ type acceptedContents []replica.Content
 // can be a summary that includes the message, or a notification for the same or a later message of its conversation.
 func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
 	return slices.ContainsFunc(h, func(c replica.Content) bool {
-		return alert.Index <= c.Index && (c.Kind == replica.OfSummary || c.Conversation == alert.Conversation)
+		return alert.Index <= c.Index && (c.Kind == replica.SummaryContent || c.Conversation == alert.Conversation)
 	})
 }
 
@@ -231,7 +231,7 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 // by the given cluster time.
 func (n *notifyCheck) unsentAlerts(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
 	for _, alert := range sub.Alerts(pos) {
-		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertRetention && !n.acceptedByDevice[sub.Device.ID].covers(alert) {
+		if sub.IsPending(alert) && now-time.Duration(alert.Time) < alertRetention && !n.acceptedByDevice[sub.Device.ID].covers(alert) {
 			list = append(list, alert)
 		}
 	}
@@ -273,12 +273,12 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 }
 
 // answered verifies that a test notification succeeds if and only if its push service has accepted it.
-func (n *notifyCheck) answered(a Answer) {
+func (n *notifyCheck) answered(a Response) {
 	if _, test := a.Call.Query.(replica.TryNotify); !test {
 		return
 	}
 	done := &n.senders[a.Server.ID].justAccepted
-	accepted := done.Content.Kind == replica.OfTest && done.Device == chat.DeviceID(a.Call.Device)
+	accepted := done.Content.Kind == replica.TestContent && done.Device == chat.DeviceID(a.Call.Device)
 	n.k.markOn(accepted, testNotified, a.Server.Name)
 	if applied := a.Reply.Class == session.Applied; applied != accepted && a.Reply.Class != session.NotApplied {
 		n.k.fail(ofNotifications,
@@ -287,10 +287,10 @@ func (n *notifyCheck) answered(a Answer) {
 	}
 }
 
-// NotificationOwed describes a message up to the entry upTo that still has to be sent to a push service, or returns "".
+// PendingNotification describes a message up to the entry upTo that still has to be sent to a push service, or returns "".
 // It ignores the service or endpoint named by except, and accounts that have paused notifications or are in quiet hours
 // at one of the dates.
-func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) string {
+func (k *Checks) PendingNotification(upTo uint64, except string, dates ...int64) string {
 	m := k.Ledger.Model
 	if m.PushUnconfirmed(chatmodel.Now, k.w.Epoch()) {
 		return ""

@@ -48,7 +48,7 @@ func (n *notifyCheck) stepped(step view.Step) {
 // findViolation returns the first rule that the request violates, and the evidence. If there is none, it records the
 // request.
 func (x *outgoingRequest) findViolation() (rule, why string) {
-	d := x.m.EverDevice(x.Device)
+	d := x.m.AnyDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
 	case x.m.PushOff(x.pos):
 		return "sent a notification while the push setting is off", ""
@@ -68,7 +68,7 @@ func (x *outgoingRequest) findViolation() (rule, why string) {
 	if *x.Notification != want {
 		return "sent a notification with the wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
-	if x.Content.Kind == replica.OfTest {
+	if x.Content.Kind == replica.TestContent {
 		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
 		return "", ""
 	}
@@ -137,9 +137,9 @@ func (x *outgoingRequest) alert() *chatmodel.Alert {
 // whyNotSendable returns the rule that forbids sending an alert now, or "" if the server may send it.
 func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why string) {
 	switch least, most := x.age(alert); {
-	case x.m.Unwanted(alert, x.pos) != "":
+	case x.m.SuppressionReason(alert, x.pos) != "":
 		return "sent a notification for a message that is read, deleted or not for that account",
-			x.m.Unwanted(alert, x.pos)
+			x.m.SuppressionReason(alert, x.pos)
 	case most < x.m.PushDelay(x.pos):
 		return "sent a notification before the message's delay had passed",
 			fmt.Sprintf("the message is %v old, and the delay is %v",
@@ -163,8 +163,8 @@ func (x *outgoingRequest) checkContent() (rule, why string) {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
 	}
 	want := x.m.Content(alert, x.pos)
-	if got.Kind == replica.OfSummary {
-		want = replica.Content{Kind: replica.OfSummary, Index: alert.Index}
+	if got.Kind == replica.SummaryContent {
+		want = replica.Content{Kind: replica.SummaryContent, Index: alert.Index}
 	}
 	want.Messages = got.Messages
 	want.Conversations = got.Conversations
@@ -187,21 +187,21 @@ func (x *outgoingRequest) checkAgainstPendingAlerts() (rule, why string) {
 			continue
 		}
 		least, most := x.age(alert)
-		if got.Kind == replica.OfSummary || alert.Conversation == got.Conversation {
+		if got.Kind == replica.SummaryContent || alert.Conversation == got.Conversation {
 			possibly.add(alert, most >= summaryAfterDelays*delay)
 		}
-		if least >= delay && most < alertRetention && x.sub.Owes(alert) {
+		if least >= delay && most < alertRetention && x.sub.IsPending(alert) {
 			surely.add(alert, least >= summaryAfterDelays*delay)
-			if alert.Index > got.Index && (got.Kind == replica.OfSummary || alert.Conversation == got.Conversation) {
+			if alert.Index > got.Index && (got.Kind == replica.SummaryContent || alert.Conversation == got.Conversation) {
 				return "omitted a newer message that is due from a notification", "it is " + x.m.AlertText(alert)
 			}
 		}
 	}
 	switch {
-	case got.Kind == replica.OfMessage && surely.needsSummary():
+	case got.Kind == replica.MessageContent && surely.needsSummary():
 		return "sent individual notifications, expected one summary", fmt.Sprintf("pending conversations: %d",
 			surely.conversations)
-	case got.Kind == replica.OfSummary && !possibly.needsSummary():
+	case got.Kind == replica.SummaryContent && !possibly.needsSummary():
 		return "sent a summary, expected individual notifications", fmt.Sprintf("pending conversations: %d",
 			possibly.conversations)
 	case got.Conversations < 1 || got.Conversations > len(possibly.conversations) || got.Messages < got.Conversations ||
@@ -244,8 +244,8 @@ func (x *outgoingRequest) record() {
 	mark(x.k.Log[alert.Index-1].Term < x.s.term, notifiedLate)
 	mark(t.failed, notifiedRetry)
 	mark(x.Short, notifiedShort)
-	mark(c.Kind == replica.OfSummary, notifiedSummary)
-	mark(c.Kind == replica.OfMessage && c.Text == "", notifiedHidden)
+	mark(c.Kind == replica.SummaryContent, notifiedSummary)
+	mark(c.Kind == replica.MessageContent && c.Text == "", notifiedHidden)
 	mark(c.Text != "" && c.Text != alert.Body, notifiedEdit)
 	mark(c.Root != 0, notifiedReply)
 	mark(x.sub.Device.Account.Silent(alert.Index, alert.Date), notifiedSilenced)

@@ -47,7 +47,7 @@ func TokenText(hash chat.InviteHash) string {
 }
 
 // recordBotActivity records a bot's token as its password, and records stored posts for the linearizability checker.
-func (k *Checks) recordBotActivity(a Applied) {
+func (k *Checks) recordBotActivity(a AppliedCommand) {
 	l := &k.Ledger
 	result := a.Outcome.Result
 	if result.Code != chat.OK || k.findings.Failed() {
@@ -61,7 +61,7 @@ func (k *Checks) recordBotActivity(a Applied) {
 		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
 	case chat.Offboard, chat.DeleteAccount, chat.DeleteUser, chat.EraseUser, chat.Refreshed, chat.RefreshFailed:
 		for _, bot := range l.Model.Accounts() {
-			if at := uint64(a.Entry.Index); bot.Lives() && bot.HasToken(at-1) && !bot.HasToken(at) {
+			if at := uint64(a.Entry.Index); bot.Exists() && bot.HasToken(at-1) && !bot.HasToken(at) {
 				l.passwords[bot.UID] = append(l.passwords[bot.UID], Password{"", a.Entry.Index})
 			}
 		}
@@ -80,7 +80,7 @@ func (k *Checks) recordBotActivity(a Applied) {
 				a.Entry.Index)
 		}
 		c.Key = k.storedKey(c, uint64(a.Entry.Index))
-		if l.Model.Holder(c.Hash, uint64(a.Entry.Index)).Room != nil {
+		if l.Model.TokenOwner(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
 		k.operatorEvents = append(k.operatorEvents,
@@ -106,7 +106,7 @@ func (k *Checks) checkUploadKeys(msg *chatmodel.Message) {
 // returns a unique key for the linearizability checker, which never expires keys and doesn't know that a token may have
 // belonged to another bot.
 func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
-	p := k.Ledger.Model.Holder(c.Hash, at)
+	p := k.Ledger.Model.TokenOwner(c.Hash, at)
 	calls := 0
 	for _, q := range k.posts {
 		if q.Key == c.Key {
@@ -122,7 +122,7 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	return c.Key
 }
 
-func (k *Checks) checkPostResponse(a Answer) {
+func (k *Checks) checkPostResponse(a Response) {
 	q, ok := a.Call.Query.(replica.Post)
 	if !ok || !isFinalClass(a.Reply.Class) {
 		return
@@ -135,27 +135,27 @@ func (k *Checks) checkPostResponse(a Answer) {
 }
 
 // wrongPostAnswer describes the rule that the response to a post violates, or returns "".
-func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
+func (k *Checks) wrongPostAnswer(q replica.Post, a Response) string {
 	m := k.Ledger.Model
 	r := a.Reply
 	pos := uint64(a.Reply.Pos.Index)
 	switch {
-	case r.Result.Code == chat.NoSuchHook && m.Holder(q.Hash, pos) == nil:
+	case r.Result.Code == chat.NoSuchHook && m.TokenOwner(q.Hash, pos) == nil:
 		k.findings.Mark(postRevoked, a.Server.Name)
 		return ""
 	case q.Command != nil:
 		return k.wrongBotCommandAnswer(q, a)
 	case r.Class == session.Rejected:
-		cmd, decided := m.Decided(pos)
+		cmd, decided := m.CommandAt(pos)
 		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isTruncationOf(c.Body, q.Body) ||
 			decided != r.Result {
 			return "rejected a post that the log did not reject"
 		}
 		return ""
 	}
-	var p *chatmodel.Program // the token may change owners during the call
+	var p *chatmodel.Integration // the token may change owners during the call
 	for at := a.Call.commitAtArrival; at <= max(a.Call.commitAtArrival, a.Server.Status.Applied); at++ {
-		if holder := m.Holder(q.Hash, uint64(at)); p == nil || (holder != nil && holder.Account.UID == r.Result.UID) {
+		if holder := m.TokenOwner(q.Hash, uint64(at)); p == nil || (holder != nil && holder.Account.UID == r.Result.UID) {
 			p = holder
 		}
 	}
@@ -170,7 +170,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	case !r.Replayed && msg.Index <= uint64(a.Call.commitAtArrival):
 		return "reported a post as new, although it was stored before the request arrived"
 	}
-	cmd, _ := m.Decided(pos)
+	cmd, _ := m.CommandAt(pos)
 	if c, _ := cmd.(chat.Post); !r.Replayed && !isTruncationOf(c.Body, q.Body) {
 		return "reported a post as new, although it is stored with different text"
 	}
@@ -180,18 +180,18 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 
 // responseRefersToPost reports whether a response refers to the entry of the post, or of an earlier post with the same
 // key within the bot's deduplication window.
-func responseRefersToPost(p *chatmodel.Program, q replica.Post, a Answer) bool {
-	return p.Answers(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.appliedAtArrival), uint64(a.Server.Status.Applied))
+func responseRefersToPost(p *chatmodel.Integration, q replica.Post, a Response) bool {
+	return p.IsDuplicate(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.appliedAtArrival), uint64(a.Server.Status.Applied))
 }
 
 func carriesSameCommand(c chat.Post, q replica.Post) bool {
-	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.Carried(c) == q.Command
+	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.EmbeddedCommand(c) == q.Command
 }
 
 // botCommandApplied records a bot's command that has taken effect for the linearizability checker.
-func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
+func (k *Checks) botCommandApplied(a AppliedCommand, c chat.Post) {
 	at := uint64(a.Entry.Index)
-	bot := k.Ledger.Model.Holder(c.Hash, at)
+	bot := k.Ledger.Model.TokenOwner(c.Hash, at)
 	if !slices.Contains(bot.Posted(c.Key), at) {
 		return
 	}
@@ -201,22 +201,22 @@ func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 			at)
 	}
 	c.Key = k.storedKey(c, at)
-	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.Carried(c)})
+	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.EmbeddedCommand(c)})
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 }
 
 // wrongBotCommandAnswer describes the rule that the response to a bot's command violates, or returns "". Such a command
 // is carried in a post.
-func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Answer) string {
+func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Response) string {
 	m := k.Ledger.Model
 	r := a.Reply
 	pos := uint64(a.Reply.Pos.Index)
-	cmd, decided := m.Decided(pos)
+	cmd, decided := m.CommandAt(pos)
 	c, _ := cmd.(chat.Post)
-	bot := m.Holder(c.Hash, pos)
+	bot := m.TokenOwner(c.Hash, pos)
 	held := false
 	for at := a.Call.appliedAtArrival; at <= a.Server.Status.Applied; at++ {
-		held = held || m.Holder(q.Hash, uint64(at)) == bot
+		held = held || m.TokenOwner(q.Hash, uint64(at)) == bot
 	}
 	switch {
 	case !r.Replayed && (!carriesSameCommand(c, q) || decided != r.Result || r.Pos.Index <= a.Call.appliedAtArrival):

@@ -54,7 +54,7 @@ func (k *quarantineCheck) stepped(step view.Step) {
 		if s.Out.Notes[i].Kind != replica.Quarantined {
 			continue
 		}
-		undamaged := len(s.Disk.Scars) == 0 && !s.Forgetful
+		undamaged := len(s.Disk.Scars) == 0 && !s.HasLostData
 		if len(wrong) > 0 && !k.allVotersWereWrong && !slices.ContainsFunc(wrong, s.Disk.Holds) && undamaged {
 			k.fail(ofQuarantine,
 				"n%d has the correct state, but was outvoted in a digest comparison and quarantined itself: %s",

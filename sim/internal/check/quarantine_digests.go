@@ -25,7 +25,7 @@ type digestComparison struct {
 	// ambiguous is true if a server has reported two different digests, or if a receiver may have ignored one. The
 	// checker doesn't track which replica knows which.
 	ambiguous    bool
-	receivedFrom [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
+	receivedFrom [plan.MaxMachines + 1]ServerSet // for each receiver, the servers whose digests it has received
 	// lives is, for each receiving server, the incarnation (process run) to which receivedFrom applies.
 	lives [plan.MaxMachines + 1]int
 	// sentGeneration is, for each server, the generation of its database rows whose digest it has sent. A restart, a
@@ -102,7 +102,7 @@ func (all *digestComparisons) findOrAdd(index raft.Index) *digestComparison {
 }
 
 // knownTo returns the servers whose digests the server id knows in a comparison.
-func (all *digestComparisons) knownTo(id raft.ID, c *digestComparison) (g Group) {
+func (all *digestComparisons) knownTo(id raft.ID, c *digestComparison) (g ServerSet) {
 	if c.lives[id] == all.lives[id] {
 		g = c.receivedFrom[id]
 	}
@@ -129,9 +129,9 @@ func (k *Checks) verdictOf(s *view.Server, c *digestComparison) verdict {
 	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
 }
 
-func votersOf(c *raft.Members) Group { return GroupOf(c.Voters...) | GroupOf(c.Old...) }
+func votersOf(c *raft.Members) ServerSet { return GroupOf(c.Voters...) | GroupOf(c.Old...) }
 
-func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters Group) verdict {
+func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters ServerSet) verdict {
 	known := k.comparisons.knownTo(s.ID, c)
 	var own row.Digest
 	digests := make([]row.Digest, 0, plan.MaxMachines)

@@ -56,12 +56,12 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 
 // votersPerOwnLog returns the voters of a comparison according to a replica's own log, which may not have reached that
 // index yet. The replica cannot wait for it. The "configuration" checker verifies that the replica follows its log.
-func votersPerOwnLog(s *view.Server, c *digestComparison) Group {
+func votersPerOwnLog(s *view.Server, c *digestComparison) ServerSet {
 	return votersOf(s.Machine.Raft().MembersAt(c.index))
 }
 
 // votersHeard returns the voters whose digests a replica knows in a comparison.
-func (k *Checks) votersHeard(s *view.Server, c *digestComparison) Group {
+func (k *Checks) votersHeard(s *view.Server, c *digestComparison) ServerSet {
 	return k.comparisons.knownTo(s.ID, c) & votersPerOwnLog(s, c)
 }
 
@@ -135,7 +135,7 @@ func (k *Checks) splitMayBeSettled(s *view.Server, since []*digestComparison) bo
 // SplitAwaits reports whether a server knows of a divergence between replicas that cannot be resolved without one of
 // the absent servers in away. That server took part in the digest comparison, and no other can substitute for it,
 // because those that had the same rows are also absent or hold an unverified snapshot.
-func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
+func (k *Checks) SplitAwaits(s *view.Server, away ServerSet) bool {
 	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
 		if !split.ambiguous && k.verdictAmong(s, split, votersPerOwnLog(s, split)) != nobodyRight {
 			return false

@@ -22,7 +22,7 @@ func raftChecker() Checker {
 
 type raftCheck struct {
 	leaders  map[raft.Term]raft.ID
-	preVotes map[candidacy]Group // the servers that have granted each candidate a pre-vote
+	preVotes map[candidacy]ServerSet // the servers that have granted each candidate a pre-vote
 }
 
 type candidacy struct {
@@ -31,7 +31,7 @@ type candidacy struct {
 }
 
 func newRaftCheck() raftCheck {
-	return raftCheck{leaders: map[raft.Term]raft.ID{}, preVotes: map[candidacy]Group{}}
+	return raftCheck{leaders: map[raft.Term]raft.ID{}, preVotes: map[candidacy]ServerSet{}}
 }
 
 // entriesByIndex holds every entry that any server has started to save. There are only a few entries per index.
@@ -99,7 +99,7 @@ func (k *Checks) checkLogMatching(s *view.Server, e *raft.Entry) {
 // checkLeaderMessage checks how a replica handles an append or a TimeoutNow.
 func (k *Checks) checkLeaderMessage(step view.Step) {
 	if m := raftMessage(step); m != nil && (m.Kind == raft.Append || m.Kind == raft.TimeoutNow) {
-		k.checkStaleLeaderIgnored(step.Server, m, step.Was)
+		k.checkStaleLeaderIgnored(step.Server, m, step.Before)
 	}
 }
 
@@ -211,7 +211,7 @@ func (k *Checks) checkElectionQuorum(s *view.Server, st *raft.Status) {
 }
 
 // votersFor returns the servers whose vote in a term went to the candidate.
-func (k *Checks) votersFor(candidate raft.ID, t raft.Term) Group {
+func (k *Checks) votersFor(candidate raft.ID, t raft.Term) ServerSet {
 	return k.serversWhere(func(s *view.Server) bool { return k.order.votes[ballot{s.ID, t}] == candidate })
 }
 

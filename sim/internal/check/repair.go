@@ -79,7 +79,7 @@ func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 	}
 	if aside := s.Disk.Aside; save.Release && aside != nil {
 		k.Looked(ofRepair)
-		k.findings.Mark(coverage.AsideReleased, s.Name)
+		k.findings.Mark(coverage.QuarantinedDataReleased, s.Name)
 		if top, on := k.committedIn(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
 			k.fail(ofRepair,
 				"n%d deleted its pre-repair copy, which contains the commits up to entry %d, although only %d of %d replicas have saved that state",
@@ -117,14 +117,14 @@ func (k *Checks) committedIn(d *disk.Image) raft.Index {
 }
 
 // serversThatApplied returns the servers that have durably applied all committed entries in a set-aside disk image.
-func (k *Checks) serversThatApplied(d *disk.Image) Group {
+func (k *Checks) serversThatApplied(d *disk.Image) ServerSet {
 	top := k.committedIn(d)
 	return k.serversWhere(func(s *view.Server) bool { return k.repair.durableApplied[s.ID] >= top })
 }
 
 // wasMajoritySince reports whether g was a majority of the voters in any configuration that was active at or after the
 // entry since.
-func (k *Checks) wasMajoritySince(g Group, since raft.Index) bool {
+func (k *Checks) wasMajoritySince(g ServerSet, since raft.Index) bool {
 	return slices.ContainsFunc(k.Configs[slices.Index(k.Configs, k.MembersAt(since)):], func(c *raft.Members) bool {
 		voters := GroupOf(c.Voters...) | GroupOf(c.Old...)
 		return 2*(g&voters).Size() > voters.Size()

@@ -54,8 +54,8 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	k.rewinding = false
 }
 
-// Founded makes the checkers forget everything, because a new cluster is created.
-func (k *Checks) Founded() {
+// ClusterCreated makes the checkers forget everything, because a new cluster is created.
+func (k *Checks) ClusterCreated() {
 	k.workspaces = nil
 	k.posts = nil
 	k.reset()

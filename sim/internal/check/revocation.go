@@ -158,7 +158,7 @@ func (r *revocationCheck) end(assets ...*asset) *accessEnd {
 	end := &accessEnd{at: r.entry.Index}
 	for _, x := range assets {
 		isOver := x == nil || slices.ContainsFunc(r.endsOf(x), func(e *accessEnd) bool { return !e.isSuspension })
-		if !isOver && r.k.LevelAt(end.at) >= chat.SafeDefaults {
+		if !isOver && r.k.LevelAt(end.at) >= chat.Level13 {
 			x.ends = append(x.ends, end)
 		}
 	}
@@ -212,7 +212,7 @@ func (r *revocationCheck) triedInEntry(accepted bool, keys ...assetKey) {
 }
 
 // answered checks the reads of devices and bot tokens.
-func (r *revocationCheck) answered(a Answer) {
+func (r *revocationCheck) answered(a Response) {
 	x := r.byKey[assetKey{kind: deviceAsset, device: chat.DeviceID(a.Call.Device)}]
 	if a.Call.Bot {
 		x = r.byKey[assetKey{kind: botTokenAsset, secret: chat.InviteHash(a.Call.Token)}]

@@ -13,7 +13,7 @@ import (
 // access it ends. Whether a use was accepted always comes from core. The model only supplies context, such as whether a
 // room is private or a command is a retry.
 
-func (r *revocationCheck) applied(a Applied) {
+func (r *revocationCheck) applied(a AppliedCommand) {
 	if r.k.findings.Failed() {
 		return
 	}
@@ -57,7 +57,7 @@ func (r *revocationCheck) presentedCode() chat.InviteHash {
 // posted checks a post's token. If the post has run a bot's command, it makes that bot the caller and returns the
 // command.
 func (r *revocationCheck) posted(c chat.Post, result chat.Result) chat.Command {
-	_, storedAt := r.k.Ledger.Chat.Posted(c.Hash, c.Key)
+	_, storedAt := r.k.Ledger.Chat.FindPost(c.Hash, c.Key)
 	accepted := result.Code == chat.OK && storedAt == r.index()
 	bot := assetKey{kind: botTokenAsset, secret: c.Hash}
 	r.triedInEntry(accepted, bot, assetKey{kind: webhookAsset, secret: c.Hash})
@@ -65,7 +65,7 @@ func (r *revocationCheck) posted(c chat.Post, result chat.Result) chat.Command {
 		return nil
 	}
 	r.caller = actor{account: r.byKey[bot].program}
-	return chatmodel.Carried(c)
+	return chatmodel.EmbeddedCommand(c)
 }
 
 // checkUse checks the assets that a command relies on.
@@ -126,7 +126,7 @@ func (r *revocationCheck) checkSignIn(name string, result chat.Result) {
 
 // invitationKey returns the key that a code has as a link in the invitation that the current entry has emailed.
 func (r *revocationCheck) invitationKey(code chat.InviteHash) assetKey {
-	if l := r.k.Ledger.Model.Letter(r.index()); l != nil && l.Account != nil {
+	if l := r.k.Ledger.Model.QueuedEmail(r.index()); l != nil && l.Account != nil {
 		return assetKey{kind: resetLinkAsset, secret: code, target: l.Account.UID}
 	}
 	return assetKey{kind: inviteAsset, secret: code}
@@ -144,7 +144,7 @@ func (r *revocationCheck) recordCreation(cmd chat.Command, result chat.Result) {
 	switch c := cmd.(type) {
 	case chat.Signup, chat.Login, chat.SignIn, chat.UseReset:
 		r.create(assetKey{kind: deviceAsset, device: r.caller.device})
-		isNewUser := uint64(own) == r.index() && r.k.LevelAt(r.entry.Index) >= chat.SafeDefaults
+		isNewUser := uint64(own) == r.index() && r.k.LevelAt(r.entry.Index) >= chat.Level13
 		if invite := r.byKey[assetKey{kind: inviteAsset, secret: r.presentedCode()}]; invite != nil && isNewUser {
 			invite.learnedBy = append(invite.learnedBy, own)
 		}
@@ -215,7 +215,7 @@ func (r *revocationCheck) createToken(kind assetKind, hash chat.InviteHash, of c
 	token.room = of.Conversation
 	r.programs[of.UID] = token
 	// Earlier feature levels didn't record that a bot obtained another bot's token.
-	isByBot := r.account(r.caller.account).IsProgram() && r.k.LevelAt(r.entry.Index) < chat.SafeDefaults
+	isByBot := r.account(r.caller.account).IsIntegration() && r.k.LevelAt(r.entry.Index) < chat.Level13
 	if kind == botTokenAsset && isByBot {
 		token.creator = actor{}
 	}

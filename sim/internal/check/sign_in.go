@@ -106,12 +106,14 @@ func proofKeyOf(c *replica.Call, way chat.Way) proofKey {
 	return proofKey{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
 }
 
-// Show records the credential that a simulated user presents with a call, so that the checker can later compare it with
+// RecordProof records the credential that a simulated user presents with a call, so that the checker can later compare it with
 // what the cluster accepted.
-func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.presentedProofs[proofKeyOf(c, p.Way)] = p }
+func (k *Checks) RecordProof(c *replica.Call, p *proofs.Proof) {
+	k.presentedProofs[proofKeyOf(c, p.Method)] = p
+}
 
-// Shown returns the credential that was presented with an earlier attempt of the call's command, or nil.
-func (k *Checks) Shown(c *replica.Call, way chat.Way) *proofs.Proof {
+// RecordedProof returns the credential that was presented with an earlier attempt of the call's command, or nil.
+func (k *Checks) RecordedProof(c *replica.Call, way chat.Way) *proofs.Proof {
 	return k.presentedProofs[proofKeyOf(c, way)]
 }
 
@@ -142,7 +144,7 @@ func (s *signInCheck) require(holds bool, format string, args ...any) {
 	}
 }
 
-func (s *signInCheck) applied(a Applied) {
+func (s *signInCheck) applied(a AppliedCommand) {
 	if a.Outcome.Result.Code != chat.OK || s.k.findings.Failed() {
 		return
 	}
@@ -161,7 +163,7 @@ func (s *signInCheck) applied(a Applied) {
 		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
 			p = s.k.presentedProofs[proofKey{commandOf(&req), way}]
 			if way == chat.ByFreshProof { // the leader also requires this of an account with 2FA that sends its password
-				p = &proofs.Proof{Way: way}
+				p = &proofs.Proof{Method: way}
 			}
 		}
 		s.require(p != nil, "a command succeeded with a credential that nobody presented")
@@ -210,7 +212,7 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 	case chat.Prove:
 		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: s.verifyProof(d, p), until: until}
 	case chat.Passwd, chat.DeleteAccount:
-		if p.Way != chat.ByPassword {
+		if p.Method != chat.ByPassword {
 			s.checkFreshProof(d, true)
 		}
 	case chat.LinkProvider:
@@ -253,16 +255,16 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 // checkSignIn checks a command that has signed a device in.
 func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) {
 	_, passwordless := cmd.(chat.SignIn)
-	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Way)
+	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Method)
 	s.require(alone == passwordless,
 		"a device was signed in with an authentication method that its command did not use")
-	if c := s.credentialsOf(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
+	if c := s.credentialsOf(d.UID); p.Method == chat.ByProvider && !s.isLinked(c) {
 		s.checkFirstSSOSignIn(d.UID, p.Grant)
 	}
 	has := s.verifyProof(d, p)
 	s.checkStrength(d.UID, has, true)
-	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword &&
-		(p.Way != chat.ByApproval || len(d.Decisions) > 1) {
+	if p.Method != chat.ByPassword && p.Method != chat.BySinglePassword &&
+		(p.Method != chat.ByApproval || len(d.Decisions) > 1) {
 		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has, until: int64(s.entry.Time) + permitLifetime}
 	}
 }
@@ -274,7 +276,7 @@ func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings b
 	c := s.credentialsOf(uid)
 	needs := has
 	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {
-	case has == byRescueLink, a.IsProgram(), !s.k.w.Plan().Password:
+	case has == byRescueLink, a.IsIntegration(), !s.k.w.Plan().Password:
 	case s.isLinked(c), bySettings && m.Setting("company-sign-in") == "required" && !a.WasGuest(uint64(s.entry.Index)):
 		needs = companySSO
 	case len(c.factors) > 0, bySettings && m.Setting("second-factor") == "required":
@@ -297,7 +299,7 @@ func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
 // strength. The "accounts" checker verifies passwords.
 func (s *signInCheck) verifyProof(d *Device, p *proofs.Proof) authStrength {
 	c := s.credentialsOf(d.UID)
-	switch p.Way {
+	switch p.Method {
 	case chat.ByPassword:
 		return passwordOnly
 	case chat.ByProvider:
@@ -315,14 +317,14 @@ func (s *signInCheck) verifyProof(d *Device, p *proofs.Proof) authStrength {
 		s.require(own && !p.Mistyped, "a code or passkey was accepted that is not the account's")
 		s.spendFactor(p)
 	default:
-		given := c.permits[p.Way]
+		given := c.permits[p.Method]
 		secret := p.Secret
-		if p.Way == chat.ByApproval {
+		if p.Method == chat.ByApproval {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}
 		s.require(given.secret == secret && int64(s.entry.Time) < given.until,
 			"an approval, single-use password or rescue link was accepted that is wrong, used or expired")
-		c.permits[p.Way] = timedAuthorization{}
+		c.permits[p.Method] = timedAuthorization{}
 		return given.authStrength
 	}
 	return secondFactor
@@ -343,7 +345,7 @@ func (s *signInCheck) spendFactor(p *proofs.Proof) {
 }
 
 func (s *signInCheck) enrolSecondFactor(c *credentials, p *proofs.Proof) {
-	s.require(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
+	s.require(p.Method == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
 		"a second factor was added without a valid code, or to an SSO-linked account")
 	if p.Recovery != "" {
 		c.recovery = p.Recovery

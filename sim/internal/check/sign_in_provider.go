@@ -64,7 +64,7 @@ func (s *signInCheck) rulesExclude(c chat.Claims) bool {
 }
 
 func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
-	confirmed := g != nil && len(g.Told) > 0 && g.Issuer == s.provider.Issuer
+	confirmed := g != nil && len(g.SentClaims) > 0 && g.Issuer == s.provider.Issuer
 	s.require(confirmed, "an SSO sign-in succeeded without confirmation from the current provider")
 	return confirmed
 }
@@ -81,14 +81,14 @@ func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
 	evidence, _ := replica.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
-		s.require(evidence.Invite != chat.InviteHash{} || s.rulesAdmit(g.Told[0]),
+		s.require(evidence.Invite != chat.InviteHash{} || s.rulesAdmit(g.SentClaims[0]),
 			"an account was created for somebody whom no SSO rule or invite admits")
 	case a.HadReset(evidence.Invite, at-1):
 		s.checkStrength(uid, passwordOnly, false)
-		s.require(!s.rulesExclude(g.Told[0]),
+		s.require(!s.rulesExclude(g.SentClaims[0]),
 			"a reset link linked an SSO identity that the rules exclude")
 	default:
-		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
+		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.SentClaims[0].Address,
 			"an SSO sign-in claimed another person's account")
 	}
 	s.link(c, g)
@@ -106,13 +106,13 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	}
 	s.require(s.isLinked(c) && c.subject == g.Person.Subject,
 		"an SSO sign-in succeeded for an account that is linked to a different identity")
-	s.require(!c.admittedByRule || !s.rulesExclude(g.Told[0]),
+	s.require(!c.admittedByRule || !s.rulesExclude(g.SentClaims[0]),
 		"somebody signed in who is no longer in an allowed domain or group")
 	s.markProofUsed("an authorization code", g.Session)
-	c.admittedByRule = c.admittedByRule || s.rulesAdmit(g.Told[0])
+	c.admittedByRule = c.admittedByRule || s.rulesAdmit(g.SentClaims[0])
 	c.lastSSOSignIn = s.entry.Index
-	if g.Told[0].RefreshToken != "" {
-		s.recordHeldToken(g, c, g.Told[0])
+	if g.SentClaims[0].RefreshToken != "" {
+		s.recordHeldToken(g, c, g.SentClaims[0])
 	}
 }
 

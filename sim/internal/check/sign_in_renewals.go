@@ -103,7 +103,7 @@ func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome)
 	if t == nil {
 		return
 	}
-	told := t.grant.Told
+	told := t.grant.SentClaims
 	next := cmd.Claims.RefreshToken
 	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
 		s.tokenReplacedInTerm[told[i-1].RefreshToken] = s.entry.Term
@@ -138,14 +138,14 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	if s.unconfirmedSince(t) == 0 {
 		t.firstFailureIndex = s.entry.Index
 	}
-	s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
+	s.require(t.grant.UserRemoved || !s.offersOffboarding(out, cmd.Account),
 		"the SSO provider's rejection was reported as the user leaving, although it gave no such reason")
 	if len(out.Closed) == 0 {
 		return
 	}
 	outages := t.grant.Outages()
 	expired := t.expires != 0 && now >= t.expires
-	alone := t.wasOnlyToken && cmd.Failure != chat.TokenRefused
+	alone := t.wasOnlyToken && cmd.Failure != chat.TokenRejected
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
 	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the SSO provider signed out devices")
 	if !t.grant.Denied && !overdue {
@@ -170,7 +170,7 @@ func (s *signInCheck) interval() int64 {
 	return cmp.Or(s.provider.RefreshSec*int64(time.Second), defaultRefreshInterval)
 }
 
-// checkOutageWaitedOut checks the decision to give up a valid token. An unspecific error (chat.TokenRefused) may be
+// checkOutageWaitedOut checks the decision to give up a valid token. An unspecific error (chat.TokenRejected) may be
 // trusted only after it has persisted for a refresh interval. The same applies to any error if the leader has just seen
 // all accounts rejected. A token that is about to expire is exempt.
 func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailure) {
@@ -179,7 +179,7 @@ func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailu
 		return
 	}
 	lasted := now-t.grant.RefusedSince() >= t.interval
-	s.require(lasted || failure != chat.TokenRefused,
+	s.require(lasted || failure != chat.TokenRejected,
 		"an SSO provider error signed out devices before it had lasted for a full interval")
 	s.require(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
 		"devices were signed out only because the SSO provider recovered later for them than for others")
@@ -230,7 +230,7 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 			return strings.Contains(text, " "+a.Name+",") || strings.Contains(text, " "+a.Name+".")
 		}
 		isBack := c.lastSSOSignIn >= loss.at || a.HasRefreshToken()
-		isOut := a.Lives() && !a.Suspended && s.isLinked(c) && !isBack
+		isOut := a.Exists() && !a.Suspended && s.isLinked(c) && !isBack
 		if isOut && names(warning) {
 			s.require(names(absent) || strings.Contains(absent, " more."),
 				"a warning was cleared without mentioning %q, who has not signed in again",
@@ -269,7 +269,7 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 		}
 		g := t.grant
 		fewAreDead := good > 0 && (dead < 3 || dead <= good)
-		canTell := fewAreDead || (good+dead == 1 && g.Person.Refusal != chat.TokenRefused)
+		canTell := fewAreDead || (good+dead == 1 && g.Person.Refusal != chat.TokenRejected)
 		switch {
 		case s.isOverdue(t, now):
 			return fmt.Sprintf("a user has remained unconfirmed for longer than unconfirmed-max\nthe user is %q",

@@ -45,7 +45,7 @@ func (k *Checks) ExportFailed(s *view.Server, err error) {
 
 // SaveFailed fails the run if a save failed because the replica tried to install an invalid snapshot.
 func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
-	if save.Install == nil || disk.IsTrouble(err) || disk.IsDamage(err) {
+	if save.Install == nil || disk.IsTrouble(err) || disk.IsCorruption(err) {
 		return
 	}
 	k.Looked(ofSnapshots)

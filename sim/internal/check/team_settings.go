@@ -33,7 +33,7 @@ type teamSettings struct {
 	want teamValues
 }
 
-func (t *teamSettings) applied(a Applied) {
+func (t *teamSettings) applied(a AppliedCommand) {
 	set, ok := unwrapOperatorCommand(a.Command).(chat.Set)
 	if !ok {
 		return

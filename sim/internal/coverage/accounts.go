@@ -5,7 +5,7 @@ import "parley/sim/plan"
 // Coverage marks for administration.
 const (
 	OperatedOnFollower   plan.Mark = "operator's command done through a follower"
-	OperatorInDoubt      plan.Mark = "operator's command left in doubt"
+	OperatorUnconfirmed  plan.Mark = "operator's command left in doubt"
 	OperatorCopyLate     plan.Mark = "late copy of an operator's command"
 	InviteUsed           plan.Mark = "signed up with an invite"
 	InviteRefused        plan.Mark = "invite refused"
@@ -32,7 +32,7 @@ const (
 const SearchHit plan.Mark = "message found by a search"
 
 var accountMarks = []plan.Mark{
-	OperatedOnFollower, OperatorInDoubt, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
+	OperatedOnFollower, OperatorUnconfirmed, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
 	PasswordReset, AdministratorsWarned, WarningsRepeated, NamesakeWarned, UnusedDeviceReplaced,
 	IdlestDeviceReplaced, GuestRemovedByInviter, GuestOverDailyFiles,
 	SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,

@@ -20,13 +20,13 @@ const (
 
 // Coverage marks for mentions and message lists.
 const (
-	QuoteMentioned plan.Mark = "quoted reply mentions whom it answers"
-	AbsentSpared   plan.Mark = "@here spares a member who is not online"
-	MentionListed  plan.Mark = "mention listed"
-	ManyMentioned  plan.Mark = "mentions listed after one of many members"
-	ThreadListed   plan.Mark = "followed thread listed"
-	PinListed      plan.Mark = "pin listed"
-	ListContinues  plan.Mark = "list of messages goes on"
+	QuoteMentioned   plan.Mark = "quoted reply mentions whom it answers"
+	HereSkipsOffline plan.Mark = "@here spares a member who is not online"
+	MentionListed    plan.Mark = "mention listed"
+	ManyMentioned    plan.Mark = "mentions listed after one of many members"
+	ThreadListed     plan.Mark = "followed thread listed"
+	PinListed        plan.Mark = "pin listed"
+	ListContinues    plan.Mark = "list of messages goes on"
 )
 
 // Coverage marks for profiles, guests, group DMs and room settings.
@@ -49,7 +49,7 @@ var conversationMarks = []plan.Mark{
 	ActivityContended, ActivityAcrossTerms, ActivityOvertook, ReactionLimitReached, ThreadOnReply,
 	StoppedBeforeReply, FollowerTold,
 	RepliesUnread, RepliesLeftOut, ThreadContinues, RootHidden, PinHidden,
-	QuoteMentioned, AbsentSpared, MentionListed, ManyMentioned, ThreadListed, PinListed, ListContinues,
+	QuoteMentioned, HereSkipsOffline, MentionListed, ManyMentioned, ThreadListed, PinListed, ListContinues,
 	ProfileShown, TypingRelayed, GuestSignedUp, PersonHidden, RoomHidden, GuestSearched, GroupFoundAgain,
 	GroupArchived, GroupAsText,
 	OldNameUsed, RoomReopened, SharedPastRead,

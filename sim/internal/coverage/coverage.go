@@ -24,9 +24,9 @@ func Marks() []plan.Mark {
 func IsRare(m plan.Mark) bool {
 	return slices.Contains([]plan.Mark{
 		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,
-		FeedSkipped, HigherLeads, OldOrder, PeerNotBelieved, PersonCame, ReplicasDiffer,
+		FeedSkipped, HigherLeads, StaleTimeoutNow, PeerNotBelieved, OperatorInspectedDisk, ReplicasDiffer,
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
-		DoubtTooLong, SpareTookOver,
+		UnconfirmedMaxExceeded, SpareTookOver,
 		// TestRules requires all the remaining marks.
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated,
 		GroupLeft, GroupNameSpared, GroupMemberHidden,
@@ -50,7 +50,7 @@ func NewWatcher(mark func(plan.Mark, plan.Target)) *Watcher { return &Watcher{ma
 func (w *Watcher) Stepped(step view.Step) {
 	s := step.Server
 	in := step.In
-	was := step.Was
+	was := step.Before
 	w.now = step.Now
 	w.watchElection(s, in, was)
 	w.watchLog(s, in, was)

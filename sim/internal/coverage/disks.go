@@ -21,42 +21,42 @@ const (
 	EntriesDeclined   plan.Mark = "entries declined for space"
 	FullHandOver      plan.Mark = "leader without space hands over"
 
-	CommandRefusedForSpace plan.Mark = "command refused for space"
-	RefusedUnreadable      plan.Mark = "start refused: disk unreadable"
-	RefusedForFiles        plan.Mark = "start refused: no file can be opened"
-	DamageUnconfirmed      plan.Mark = "damage not found again at a second look"
-	PersonCame             plan.Mark = "a person came to look at a disk"
-	AsideReleased          plan.Mark = "set-aside data released"
-	RefusedDamaged         plan.Mark = "refused to start: damaged"
-	HaltedForDamage        plan.Mark = "halted for damage"
-	StoppedForDamage       plan.Mark = "stopped for damaged rows"
-	StartedDamaged         plan.Mark = "started with damaged rows"
-	StartedWithHoles       plan.Mark = "started with damaged entries"
-	RotScrubbed            plan.Mark = "rot found while running"
-	EntriesMissed          plan.Mark = "damaged entries asked of others"
-	EntriesMended          plan.Mark = "log mended with entries of others"
-	RowAstray              plan.Mark = "row wrong, and nothing to tell"
-	MendedBySnapshot       plan.Mark = "log mended with a snapshot"
-	MendedAnotherLog       plan.Mark = "log mended with other entries than it had"
-	QuarantineBegins       plan.Mark = "rows differ: quarantined"
-	QuarantineEnds         plan.Mark = "quarantined replica refilled"
-	ReplicasDiffer         plan.Mark = "replicas differ, and nobody is right"
-	SnapshotSpoiled        plan.Mark = "snapshot came off the disk changed"
-	StageLost              plan.Mark = "staged snapshot lost, or found to be bad"
-	DamageForbidden        plan.Mark = "damage refused by the atlas"
-	RolledBackRejoined     plan.Mark = "rolled-back server rejoined"
-	RollbackUndetectable   plan.Mark = "rollback that no reachable server could detect"
-	PeerNotBelieved        plan.Mark = "peer with an older life not listened to"
-	BeyondExcused          plan.Mark = "no majority left, liveness excused"
+	CommandRefusedForSpace    plan.Mark = "command refused for space"
+	RefusedUnreadable         plan.Mark = "start refused: disk unreadable"
+	RefusedForFiles           plan.Mark = "start refused: no file can be opened"
+	DamageUnconfirmed         plan.Mark = "damage not found again at a second look"
+	OperatorInspectedDisk     plan.Mark = "a person came to look at a disk"
+	QuarantinedDataReleased   plan.Mark = "set-aside data released"
+	RefusedDamaged            plan.Mark = "refused to start: damaged"
+	HaltedForDamage           plan.Mark = "halted for damage"
+	StoppedForDamage          plan.Mark = "stopped for damaged rows"
+	StartedDamaged            plan.Mark = "started with damaged rows"
+	StartedWithCorruptEntries plan.Mark = "started with damaged entries"
+	RotScrubbed               plan.Mark = "rot found while running"
+	EntriesMissed             plan.Mark = "damaged entries asked of others"
+	EntriesMended             plan.Mark = "log mended with entries of others"
+	RowSilentlyCorrupt        plan.Mark = "row wrong, and nothing to tell"
+	RepairedBySnapshot        plan.Mark = "log mended with a snapshot"
+	RepairedWithOtherEntries  plan.Mark = "log mended with other entries than it had"
+	QuarantineBegins          plan.Mark = "rows differ: quarantined"
+	QuarantineEnds            plan.Mark = "quarantined replica refilled"
+	ReplicasDiffer            plan.Mark = "replicas differ, and nobody is right"
+	SnapshotSpoiled           plan.Mark = "snapshot came off the disk changed"
+	StageLost                 plan.Mark = "staged snapshot lost, or found to be bad"
+	DamageForbidden           plan.Mark = "damage refused by the atlas"
+	RolledBackRejoined        plan.Mark = "rolled-back server rejoined"
+	RollbackUndetectable      plan.Mark = "rollback that no reachable server could detect"
+	PeerNotBelieved           plan.Mark = "peer with an older life not listened to"
+	BeyondExcused             plan.Mark = "no majority left, liveness excused"
 )
 
 var diskMarks = []plan.Mark{
 	SaveFailed, SaveOverdue, StallOutlasted, StallOver, TornDropped, VisibleNotDurable, VisibleLost,
 	OutOfSpace, RefusedForSpace, EntriesDeclined, FullHandOver, CommandRefusedForSpace, RefusedUnreadable,
-	RefusedForFiles, DamageUnconfirmed, PersonCame, AsideReleased, RefusedDamaged, HaltedForDamage,
-	StoppedForDamage, StartedDamaged, StartedWithHoles, RotScrubbed, EntriesMissed, EntriesMended,
-	MendedBySnapshot, MendedAnotherLog,
-	RowAstray, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StageLost,
+	RefusedForFiles, DamageUnconfirmed, OperatorInspectedDisk, QuarantinedDataReleased, RefusedDamaged, HaltedForDamage,
+	StoppedForDamage, StartedDamaged, StartedWithCorruptEntries, RotScrubbed, EntriesMissed, EntriesMended,
+	RepairedBySnapshot, RepairedWithOtherEntries,
+	RowSilentlyCorrupt, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StageLost,
 	DamageForbidden, PeerNotBelieved, BeyondExcused, RolledBackRejoined, RollbackUndetectable,
 }
 

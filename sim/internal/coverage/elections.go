@@ -10,45 +10,45 @@ import (
 
 // Coverage marks for elections and leadership transfer.
 const (
-	ElectionWon        plan.Mark = "election won"
-	LeaderUnsaved      plan.Mark = "election won, first entry not yet saved"
-	LeaderDeposed      plan.Mark = "leader deposed"
-	LeaderCommitted    plan.Mark = "first commit of a leader"
-	PreVoteAsked       plan.Mark = "pre-vote asked for"
-	PreVoteGranted     plan.Mark = "pre-vote granted"
-	PreVoteRefused     plan.Mark = "pre-vote refused"
-	PreVoteBeside      plan.Mark = "pre-vote refused beside a live leader"
-	VoteRefused        plan.Mark = "vote refused"
-	VoteRefusedStale   plan.Mark = "vote refused for an older log"
-	VoteRefusedTaken   plan.Mark = "vote refused, it was given to another"
-	VoteIgnored        plan.Mark = "vote request ignored beside a live leader"
-	VoteRepeated       plan.Mark = "vote told again"
-	ElectionLost       plan.Mark = "election lost to another"
-	ElectionSplit      plan.Mark = "election without a winner"
-	CandidateOvertaken plan.Mark = "candidate overtaken by a later term"
-	QuorumLost         plan.Mark = "leader steps down for lack of a quorum"
-	LeaderOvertaken    plan.Mark = "leader overtaken by a later term"
-	TermLearned        plan.Mark = "later term learned by a follower"
-	LeaderFound        plan.Mark = "leader found"
-	LeaderAlone        plan.Mark = "leader of one voter"
-	ContactEnded       plan.Mark = "leader lost from sight"
-	TransferOpened     plan.Mark = "transfer begun"
-	TransferObeyed     plan.Mark = "order to stand obeyed"
-	TransferDone       plan.Mark = "transfer finished"
-	TransferTimedOut   plan.Mark = "transfer given up"
-	OldOrder           plan.Mark = "order to stand of another term"
-	SuccessionHeard    plan.Mark = "succession heard"
-	DiskHungHandOver   plan.Mark = "leader with a hanging disk hands over"
-	ResignAsked        plan.Mark = "leader asked to resign"
-	ResignIdle         plan.Mark = "resigned replica owes nothing"
+	ElectionWon              plan.Mark = "election won"
+	LeaderUnsaved            plan.Mark = "election won, first entry not yet saved"
+	LeaderDeposed            plan.Mark = "leader deposed"
+	LeaderCommitted          plan.Mark = "first commit of a leader"
+	PreVoteAsked             plan.Mark = "pre-vote asked for"
+	PreVoteGranted           plan.Mark = "pre-vote granted"
+	PreVoteRefused           plan.Mark = "pre-vote refused"
+	PreVoteRefusedLiveLeader plan.Mark = "pre-vote refused beside a live leader"
+	VoteRefused              plan.Mark = "vote refused"
+	VoteRefusedStale         plan.Mark = "vote refused for an older log"
+	VoteRefusedTaken         plan.Mark = "vote refused, it was given to another"
+	VoteIgnored              plan.Mark = "vote request ignored beside a live leader"
+	VoteRepeated             plan.Mark = "vote told again"
+	ElectionLost             plan.Mark = "election lost to another"
+	ElectionSplit            plan.Mark = "election without a winner"
+	CandidateOvertaken       plan.Mark = "candidate overtaken by a later term"
+	QuorumLost               plan.Mark = "leader steps down for lack of a quorum"
+	LeaderOvertaken          plan.Mark = "leader overtaken by a later term"
+	TermLearned              plan.Mark = "later term learned by a follower"
+	LeaderFound              plan.Mark = "leader found"
+	LeaderAlone              plan.Mark = "leader of one voter"
+	ContactEnded             plan.Mark = "leader lost from sight"
+	TransferOpened           plan.Mark = "transfer begun"
+	TimeoutNowAccepted       plan.Mark = "order to stand obeyed"
+	TransferDone             plan.Mark = "transfer finished"
+	TransferTimedOut         plan.Mark = "transfer given up"
+	StaleTimeoutNow          plan.Mark = "order to stand of another term"
+	SuccessionHeard          plan.Mark = "succession heard"
+	DiskHungHandOver         plan.Mark = "leader with a hanging disk hands over"
+	ResignAsked              plan.Mark = "leader asked to resign"
+	ResignIdle               plan.Mark = "resigned replica owes nothing"
 )
 
 var electionMarks = []plan.Mark{
 	ElectionWon, LeaderUnsaved, LeaderDeposed, LeaderCommitted, PreVoteAsked, PreVoteGranted,
-	PreVoteRefused, PreVoteBeside, VoteRefused, VoteRefusedStale, VoteRefusedTaken, VoteIgnored,
+	PreVoteRefused, PreVoteRefusedLiveLeader, VoteRefused, VoteRefusedStale, VoteRefusedTaken, VoteIgnored,
 	VoteRepeated, ElectionLost, ElectionSplit, CandidateOvertaken, QuorumLost, LeaderOvertaken,
-	TermLearned, LeaderFound, LeaderAlone, ContactEnded, TransferOpened, TransferObeyed,
-	TransferDone, TransferTimedOut, OldOrder, SuccessionHeard, DiskHungHandOver, ResignAsked,
+	TermLearned, LeaderFound, LeaderAlone, ContactEnded, TransferOpened, TimeoutNowAccepted,
+	TransferDone, TransferTimedOut, StaleTimeoutNow, SuccessionHeard, DiskHungHandOver, ResignAsked,
 	ResignIdle,
 }
 
@@ -92,9 +92,9 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	case m.Kind == raft.Vote && m.Term > was.Role.Term && m.Term > term:
 		w.mark(VoteIgnored, s.Name)
 	case m.Kind == raft.TimeoutNow && later:
-		w.mark(TransferObeyed, s.Name)
+		w.mark(TimeoutNowAccepted, s.Name)
 	case m.Kind == raft.TimeoutNow && m.Term != was.Role.Term:
-		w.mark(OldOrder, s.Name)
+		w.mark(StaleTimeoutNow, s.Name)
 	case m.Kind == raft.Successors:
 		w.mark(SuccessionHeard, s.Name)
 	}
@@ -127,7 +127,7 @@ func (w *Watcher) watchRole(s *view.Server, was *raft.Status) {
 		w.mark(TermLearned, s.Name)
 	}
 	switch {
-	case to.Kind == raft.Leader && s.InForce().Alone(s.ID):
+	case to.Kind == raft.Leader && s.InForce().IsSoleVoter(s.ID):
 		w.mark(LeaderAlone, s.Name)
 	case to.Kind == raft.Follower && to.Leader != 0 && from.Leader == 0:
 		w.mark(LeaderFound, s.Name)
@@ -143,7 +143,7 @@ func (w *Watcher) watchVotesSent(s *view.Server, m *raft.Message) {
 	case m.Kind == raft.PreVoteReply && m.Reject:
 		w.mark(PreVoteRefused, s.Name)
 		if s.Status.Raft.Role.Leader != 0 {
-			w.mark(PreVoteBeside, s.Name)
+			w.mark(PreVoteRefusedLiveLeader, s.Name)
 		}
 	case m.Kind == raft.PreVoteReply:
 		w.mark(PreVoteGranted, s.Name)

@@ -10,7 +10,7 @@ const (
 	ReportDismissed       plan.Mark = "report dismissed"
 	ReportErased          plan.Mark = "report closed by an erasure"
 	ReportListed          plan.Mark = "report listed"
-	TakenBackLate         plan.Mark = "message taken back after more than a day"
+	MessageDeletedLate    plan.Mark = "message taken back after more than a day"
 	RoomDeleted           plan.Mark = "room deleted"
 	AccountErased         plan.Mark = "living account erased"
 	DeletedAccountErased  plan.Mark = "deleted account erased"
@@ -32,7 +32,7 @@ const (
 )
 
 var erasureMarks = []plan.Mark{
-	MessageRemoved, RemovedForReport, MessageReported, ReportDismissed, ReportErased, ReportListed, TakenBackLate,
+	MessageRemoved, RemovedForReport, MessageReported, ReportDismissed, ReportErased, ReportListed, MessageDeletedLate,
 	RoomDeleted, AccountErased,
 	DeletedAccountErased, ReactionErased, MessagesExpired, ExpiryOvertaken, ReplyOutlivesRoot, AlertErased, FileErased,
 	RowsSwept, TextBlanked,

@@ -11,8 +11,8 @@ import (
 const (
 	CampaignBegun      plan.Mark = "votes asked for"
 	VoteUnsaved        plan.Mark = "vote granted, not yet saved"
-	VoteTold           plan.Mark = "vote told"
-	SaveUntold         plan.Mark = "save durable, not yet told"
+	VoteSent           plan.Mark = "vote told"
+	SaveUnreported     plan.Mark = "save durable, not yet told"
 	TransferBegun      plan.Mark = "successor told to stand"
 	ReadWaiting        plan.Mark = "read waiting for its round"
 	SnapshotSending    plan.Mark = "snapshot begun to be sent"
@@ -27,7 +27,7 @@ const (
 )
 
 var faultPointMarks = []plan.Mark{
-	CampaignBegun, VoteUnsaved, VoteTold, SaveUntold, TransferBegun, ReadWaiting,
+	CampaignBegun, VoteUnsaved, VoteSent, SaveUnreported, TransferBegun, ReadWaiting,
 	SnapshotSending, SnapshotHalf, SnapshotInstalling, DiedMidway, CommandProposed, SnapshotWritten,
 	SnapshotStaged, CallersAtInstall, DamagedRowRead,
 }
@@ -56,7 +56,7 @@ func (w *Watcher) watchFaultPoints(s *view.Server, in replica.Input) {
 		case m.Kind == raft.Vote:
 			campaign = true
 		case m.Kind == raft.VoteReply && !m.Reject:
-			w.mark(VoteTold, s.Name)
+			w.mark(VoteSent, s.Name)
 		case m.Kind == raft.TimeoutNow:
 			w.mark(TransferBegun, s.Name)
 		}

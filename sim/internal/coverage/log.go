@@ -26,18 +26,18 @@ const (
 	SaveCutAppend      plan.Mark = "save with cut and append"
 	SaveGathers        plan.Mark = "save out while more arrives"
 	SaveLong           plan.Mark = "save of sixteen entries"
-	SavePromise        plan.Mark = "save of a term or vote alone"
+	SaveHardStateOnly  plan.Mark = "save of a term or vote alone"
 	SaveRows           plan.Mark = "save of rows alone"
 	SaveBoth           plan.Mark = "save of entries and rows"
-	LogShort           plan.Mark = "log compacted"
+	LogCompacted       plan.Mark = "log compacted"
 	ReplayedAtStart    plan.Mark = "committed log replayed at a start"
 )
 
 var logMarks = []plan.Mark{
 	AppendRefused, AppendGap, AppendKnown, AppendOldLeader, LogConflict, LogConflictUnsaved,
 	OldTermCommitted, EntriesResent, AckLate, RejectLate, CommitUnsaved, ApplyHeld,
-	AppendLong, CommitLong, SaveCutAppend, SaveGathers, SaveLong, SavePromise,
-	SaveRows, SaveBoth, LogShort, ReplayedAtStart,
+	AppendLong, CommitLong, SaveCutAppend, SaveGathers, SaveLong, SaveHardStateOnly,
+	SaveRows, SaveBoth, LogCompacted, ReplayedAtStart,
 }
 
 // watchLog records a step's marks for log replication and persistence.
@@ -56,7 +56,7 @@ func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 	}
 	for i := range s.Out.Notes {
 		if s.Out.Notes[i].Kind == replica.LogCompacted {
-			w.mark(LogShort, s.Name)
+			w.mark(LogCompacted, s.Name)
 		}
 	}
 	for i := range s.Out.Sends {
@@ -94,7 +94,7 @@ func (w *Watcher) watchSave(s *view.Server, save *replica.Save) {
 	case save.Applied > 0:
 		w.mark(SaveRows, s.Name)
 	case save.Hard != nil && len(save.Append) == 0 && save.Install == nil:
-		w.mark(SavePromise, s.Name)
+		w.mark(SaveHardStateOnly, s.Name)
 	}
 	if len(save.Append) >= 16 {
 		w.mark(SaveLong, s.Name)

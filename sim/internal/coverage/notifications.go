@@ -13,13 +13,13 @@ const (
 	SubscriberFenced    plan.Mark = "device is fenced while messages wait for its subscription"
 	AlertRaised         plan.Mark = "message waits to be notified"
 	AlertRead           plan.Mark = "message read before it is notified"
-	AlertTakenBack      plan.Mark = "message taken back before it is notified"
+	AlertMessageDeleted plan.Mark = "message taken back before it is notified"
 	AlertUnwanted       plan.Mark = "message blocked, muted or left before it is notified"
-	AlertCrowdedOut     plan.Mark = "more messages wait to be notified than a conversation keeps"
+	AlertQueueOverflow  plan.Mark = "more messages wait to be notified than a conversation keeps"
 )
 
 var notificationMarks = []plan.Mark{
 	Subscribed, SubscriptionRefused, SubscriptionRenewed, EndpointTaken, PushHostDropped,
 	SubscriberEnded, SubscriberFenced,
-	AlertRaised, AlertRead, AlertTakenBack, AlertUnwanted, AlertCrowdedOut,
+	AlertRaised, AlertRead, AlertMessageDeleted, AlertUnwanted, AlertQueueOverflow,
 }

@@ -11,35 +11,35 @@ import (
 
 // Coverage marks for calls and sessions.
 const (
-	CallElsewhere   plan.Mark = "answered with another leader"
-	CallLeaderless  plan.Mark = "answered that nobody leads"
-	CallHeld        plan.Mark = "call held until a leader is there"
-	CallReplayed    plan.Mark = "answered from the table"
-	CallGap         plan.Mark = "answered with a gap in the numbers"
-	CallReused      plan.Mark = "number used for another command"
-	CallForgotten   plan.Mark = "number behind the window"
-	CallUnknown     plan.Mark = "device not known"
-	CallFenced      plan.Mark = "answered that the device is fenced"
-	CallQueueFull   plan.Mark = "answered that a queue is full"
-	CallNameTaken   plan.Mark = "name taken"
-	CallElsewhereOn plan.Mark = "logged in elsewhere"
-	CallNobody      plan.Mark = "no such user"
-	CallPassword    plan.Mark = "password refused"
-	CallRetry       plan.Mark = "credential changed under a login"
-	CallBusy        plan.Mark = "asked to come again"
-	ConnectionCut   plan.Mark = "connection ended for answers that nobody takes"
-	AccountOpened   plan.Mark = "account made"
-	AccountClosed   plan.Mark = "account ended"
-	DeviceOpened    plan.Mark = "device opened"
-	LeaseOver       plan.Mark = "lease ended"
-	AnswerOwed      plan.Mark = "answered by one who leads no more"
+	CallRedirected        plan.Mark = "answered with another leader"
+	CallLeaderless        plan.Mark = "answered that nobody leads"
+	CallHeld              plan.Mark = "call held until a leader is there"
+	CallReplayed          plan.Mark = "answered from the table"
+	CallGap               plan.Mark = "answered with a gap in the numbers"
+	CallReused            plan.Mark = "number used for another command"
+	CallForgotten         plan.Mark = "number behind the window"
+	CallUnknown           plan.Mark = "device not known"
+	CallFenced            plan.Mark = "answered that the device is fenced"
+	CallQueueFull         plan.Mark = "answered that a queue is full"
+	CallNameTaken         plan.Mark = "name taken"
+	CallSignedInElsewhere plan.Mark = "logged in elsewhere"
+	CallUnknownUser       plan.Mark = "no such user"
+	CallPassword          plan.Mark = "password refused"
+	CallRetry             plan.Mark = "credential changed under a login"
+	CallBusy              plan.Mark = "asked to come again"
+	ConnectionCut         plan.Mark = "connection ended for answers that nobody takes"
+	AccountOpened         plan.Mark = "account made"
+	AccountClosed         plan.Mark = "account ended"
+	DeviceOpened          plan.Mark = "device opened"
+	LeaseOver             plan.Mark = "lease ended"
+	FormerLeaderResponded plan.Mark = "answered by one who leads no more"
 )
 
 var sessionMarks = []plan.Mark{
-	CallElsewhere, CallLeaderless, CallHeld, CallReplayed, CallGap, CallReused,
-	CallForgotten, CallUnknown, CallFenced, CallQueueFull, CallNameTaken, CallElsewhereOn,
-	CallNobody, CallPassword, CallRetry, CallBusy, ConnectionCut, AccountOpened,
-	AccountClosed, DeviceOpened, LeaseOver, AnswerOwed,
+	CallRedirected, CallLeaderless, CallHeld, CallReplayed, CallGap, CallReused,
+	CallForgotten, CallUnknown, CallFenced, CallQueueFull, CallNameTaken, CallSignedInElsewhere,
+	CallUnknownUser, CallPassword, CallRetry, CallBusy, ConnectionCut, AccountOpened,
+	AccountClosed, DeviceOpened, LeaseOver, FormerLeaderResponded,
 }
 
 // watchCalls records a step's marks for calls and sessions.
@@ -53,7 +53,7 @@ func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 			w.mark(CallReplayed, s.Name)
 		}
 		if r.Code == "" && r.Result.Seq != 0 && s.Status.Raft.Role.Kind != raft.Leader {
-			w.mark(AnswerOwed, s.Name)
+			w.mark(FormerLeaderResponded, s.Name)
 		}
 	}
 	for i := range s.Out.Notes {
@@ -79,7 +79,7 @@ func codeMark(code string) plan.Mark {
 	switch code {
 	case "":
 	case string(replica.NotLeader):
-		return CallElsewhere
+		return CallRedirected
 	case string(replica.Unavailable):
 		return CallLeaderless
 	case string(replica.BadPassword):
@@ -99,9 +99,9 @@ func codeMark(code string) plan.Mark {
 	case string(chat.NameTaken):
 		return CallNameTaken
 	case string(chat.LoggedInElsewhere):
-		return CallElsewhereOn
+		return CallSignedInElsewhere
 	case string(chat.NoSuchUser):
-		return CallNobody
+		return CallUnknownUser
 	case string(chat.Retry):
 		return CallRetry
 	case string(replica.Busy):

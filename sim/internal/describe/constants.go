@@ -44,7 +44,7 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.Mention]():
 		return []string{chat.MentionUntold: "untold", chat.NotMentioned: "not mentioned", chat.Mentioned: "mentioned"}
 	case reflect.TypeFor[chat.ScheduledKind]():
-		return []string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusEnd: "status end"}
+		return []string{chat.ScheduledMessage: "message", chat.Reminder: "reminder", chat.StatusExpiry: "status end"}
 	case reflect.TypeFor[chat.ScheduledState]():
 		return []string{chat.Pending: "pending", chat.Failed: "failed", chat.Held: "held", chat.Reminded: "reminded",
 			chat.SentLate: "sent late"}
@@ -56,15 +56,15 @@ func constantNames(t reflect.Type) []string {
 		return []string{chat.SkipReminder: "skip", chat.CancelReminder: "cancel", chat.TakeOverReminder: "take over"}
 	case reflect.TypeFor[chat.ScheduledParts]():
 		return combinations("text", "time")
-	case reflect.TypeFor[chat.Reach]():
-		return []string{chat.ReachesNamed: "named", chat.ReachesOnline: "online", chat.ReachesEveryone: "everyone"}
+	case reflect.TypeFor[chat.MentionScope]():
+		return []string{chat.ScopeNamed: "named", chat.ScopeOnline: "online", chat.ScopeEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():
 		return []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything",
 			chat.NotifyMentions: "mentions",
 			chat.NotifyNothing:  "nothing"}
 	case reflect.TypeFor[chat.TokenFailure]():
-		return []string{chat.TokenUnanswered: "unanswered", chat.TokenRefused: "refused", chat.TokenInvalid: "invalid",
-			chat.TokenExpired: "expired", chat.TokenDisowned: "disowned"}
+		return []string{chat.TokenNoResponse: "unanswered", chat.TokenRejected: "refused", chat.TokenInvalid: "invalid",
+			chat.TokenExpired: "expired", chat.TokenAccountDisabled: "disowned"}
 	case reflect.TypeFor[chat.Placement]():
 		return []string{chat.InConversation: "in conversation", chat.InThread: "in thread", chat.InBoth: "in both"}
 	case reflect.TypeFor[chat.RoomOption]():
@@ -90,7 +90,7 @@ func constantNames(t reflect.Type) []string {
 		return []string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads", replica.Pins: "pins",
 			replica.Files: "files"}
 	case reflect.TypeFor[replica.ContentKind]():
-		return []string{replica.OfMessage: "message", replica.OfSummary: "summary", replica.OfTest: "test"}
+		return []string{replica.MessageContent: "message", replica.SummaryContent: "summary", replica.TestContent: "test"}
 	case reflect.TypeFor[replica.NoteKind]():
 		return []string{replica.SpaceShort: "space short", replica.SpaceGone: "space gone",
 			replica.SpaceBack:   "space back",
@@ -100,7 +100,7 @@ func constantNames(t reflect.Type) []string {
 			replica.WrongGuess: "wrong guess", replica.GuessRefused: "guess refused",
 			replica.WrongCode: "wrong code"}
 	case reflect.TypeFor[replica.Why]():
-		return Closings[:]
+		return CloseReasons[:]
 	case reflect.TypeFor[chat.ProfileParts]():
 		return combinations("name", "title", "status")
 	case reflect.TypeFor[chat.NotifyParts]():

@@ -55,7 +55,7 @@ func schedule(c chat.Schedule) string {
 		about := ifElse(c.AboutSeq == 0, "", fmt.Sprintf(" about message %d of %s", c.AboutSeq, where(c.About)))
 		return fmt.Sprintf("remind %s%s with %q, at %s",
 			ifElse(c.To == "", "oneself", fmt.Sprintf("%q", c.To)), about, c.Body, at)
-	case chat.StatusEnd:
+	case chat.StatusExpiry:
 		return fmt.Sprintf("set the status %.30q until %s", c.Body, at)
 	}
 	return Typed(c)

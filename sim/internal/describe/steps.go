@@ -131,7 +131,7 @@ func DiskWrite(s *replica.Save) string {
 // FileJob describes a file job that a replica requests.
 func FileJob(j *replica.FileJob) string {
 	switch id := j.Key.ID; j.Kind {
-	case replica.KeepFile:
+	case replica.StoreUpload:
 		return fmt.Sprintf("keep an upload as file %d", id)
 	case replica.PullFile:
 		return fmt.Sprintf("fetch file %d from %s", id, ifElse(j.From == 0, j.Bucket, j.From.String()))
@@ -152,9 +152,9 @@ func Notification(n *replica.Notification) string {
 	c := &n.Content
 	what := "a test"
 	switch c.Kind {
-	case replica.OfMessage:
+	case replica.MessageContent:
 		what = fmt.Sprintf("message %d of conversation %d (entry %d), %q", c.Seq, c.Conversation, c.Index, c.Text)
-	case replica.OfSummary:
+	case replica.SummaryContent:
 		what = fmt.Sprintf("a summary of %s, up to entry %d", Count(c.Conversations, "conversation"), c.Index)
 	}
 	return fmt.Sprintf("notification %d to device %s at %s: %s",
@@ -250,8 +250,8 @@ func Note(n replica.Note) string {
 	return "logs: " + Value(n.Kind)
 }
 
-// Closings describes each reason for closing a feed.
-var Closings = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
+// CloseReasons describes each reason for closing a feed.
+var CloseReasons = [...]string{replica.Resume: "resume", replica.LoggedOut: "logged out", replica.TakenOver: "taken over",
 	replica.AccountDeleted: "account deleted", replica.DeviceClosed: "device closed", replica.NoSession: "no session",
 	replica.Fenced: "fenced", replica.OtherHistory: "other history"}
 
@@ -261,8 +261,8 @@ func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEnd
 // ShortDevice returns a short prefix of a device ID, which is enough to tell devices apart.
 func ShortDevice(d session.DeviceID) string { return Hex(d[:2]) }
 
-// Remark returns a parenthesised note on a packet's contents, or "" if its kind says enough.
-func Remark(m *replica.PeerMessage) string {
+// PacketNote returns a parenthesised note on a packet's contents, or "" if its kind says enough.
+func PacketNote(m *replica.PeerMessage) string {
 	switch a, e := m.ChunkAck, m.Entries; {
 	case a != nil && a.Refused:
 		return " (rejects the snapshot)"

@@ -29,8 +29,8 @@ type corruptionError struct{ text string }
 
 func (d corruptionError) Error() string { return d.text }
 
-// IsDamage reports whether an error is about corrupt data.
-func IsDamage(err error) bool { return errors.As(err, new(corruptionError)) }
+// IsCorruption reports whether an error is about corrupt data.
+func IsCorruption(err error) bool { return errors.As(err, new(corruptionError)) }
 
 // check returns the errors that prevent the store from being opened at all.
 func (d *Disk) check() error {
@@ -173,10 +173,10 @@ func (d *Disk) AddScar(s Scar) {
 
 // Rot is one kind of silent data corruption.
 type Rot struct {
-	Name    string
-	Spoil   func(d *Disk, r *plan.Roll) bool // corrupts the disk; returns false if it has no such data
-	Says    string                           // text in the error when the data is read
-	Outcome string
+	Name      string
+	Spoil     func(d *Disk, r *plan.Roll) bool // corrupts the disk; returns false if it has no such data
+	ErrorText string                           // text in the error when the data is read
+	Outcome   string
 }
 
 // Heals describes the outcome for corrupt rows.

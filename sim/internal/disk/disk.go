@@ -33,22 +33,22 @@ type Disk struct {
 	Image                 // the visible contents
 
 	InFlight *replica.Save
-	poison   error        // the failure after which the store rejects all operations
-	Unsynced *Unsynced    // nil if all visible data is durable
-	Torn     bool         // the last save is half written
-	Wiped    bool         // the directory is empty
-	Foreign  raft.ID      // if not 0, the directory is a copy of that server's
-	Staged   replica.Held // the snapshot that is being received
+	poison   error          // the failure after which the store rejects all operations
+	Unsynced *UnsyncedState // nil if all visible data is durable
+	Torn     bool           // the last save is half written
+	Wiped    bool           // the directory is empty
+	Foreign  raft.ID        // if not 0, the directory is a copy of that server's
+	Staged   replica.Held   // the snapshot that is being received
 	Trouble  Troubles
-	Freed    Freed // deleted data that has not been purged
+	Freed    FreedData // deleted data that has not been purged
 
-	// Lies makes the disk acknowledge saves that it doesn't keep, Hasty makes it open without a sync, and Tidy makes it
+	// DropsSaves makes the disk acknowledge saves that it doesn't keep, OpensWithoutSync makes it open without a sync, and WritesOnClose makes it
 	// write when it is closed. No seed enables them. They exist to show that the checkers would detect such bugs.
-	Lies, Hasty, Tidy bool
+	DropsSaves, OpensWithoutSync, WritesOnClose bool
 }
 
-// Unsynced holds the contents that were durable before a sync failed, and the undo log that restores them.
-type Unsynced struct {
+// UnsyncedState holds the contents that were durable before a sync failed, and the undo log that restores them.
+type UnsyncedState struct {
 	durable Image
 	undo    undo
 }
@@ -121,7 +121,7 @@ func (d *Disk) Reopen() error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	found, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.inspect()) })
+	found, err := replica.ConfirmCorruption(func() replica.Look { return d.Trouble.look(d.inspect()) })
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (d *Disk) Reopen() error {
 		d.Condemned = d.Condemned || (found.Verdict == replica.StateDamaged && d.RowDamage() == "")
 	}
 	d.Torn = false
-	if !d.Hasty {
+	if !d.OpensWithoutSync {
 		d.Unsynced = nil
 	}
 	d.Boot++
@@ -234,7 +234,7 @@ func (d *Disk) Begin(s *replica.Save) error {
 func (d *Disk) Finish() (replica.Saved, error) {
 	s := d.InFlight
 	d.InFlight = nil
-	if d.Lies {
+	if d.DropsSaves {
 		d.Seq = s.Seq
 		return replica.Saved{Seq: s.Seq, Digest: d.Digest}, nil
 	}
@@ -265,7 +265,7 @@ func (d *Disk) applySave(s *replica.Save, visible bool) error {
 		return err
 	}
 	if visible && d.Unsynced == nil {
-		d.Unsynced = &Unsynced{durable: was}
+		d.Unsynced = &UnsyncedState{durable: was}
 	}
 	if d.Unsynced != nil {
 		d.Unsynced.undo = append(d.Unsynced.undo, undo...)
@@ -313,7 +313,7 @@ func (d *Disk) Crash(there bool) error {
 	}
 	if there {
 		_, err := d.Finish()
-		if IsTrouble(err) || IsDamage(err) {
+		if IsTrouble(err) || IsCorruption(err) {
 			return nil // the save is simply lost
 		}
 		return err
@@ -430,7 +430,7 @@ func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 	if d.poison != nil {
 		return found, d.poison
 	}
-	seen, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.inspect()) })
+	seen, err := replica.ConfirmCorruption(func() replica.Look { return d.Trouble.look(d.inspect()) })
 	if err = errors.Join(err, d.checkRowChecksums()); err != nil || seen.Verdict == replica.Clean {
 		return found, err
 	}
@@ -443,7 +443,7 @@ func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 
 // Close writes nothing, so a graceful shutdown leaves the same data as a crash.
 func (d *Disk) Close() error {
-	if d.Tidy {
+	if d.WritesOnClose {
 		d.Unsynced = nil
 	}
 	return d.poison

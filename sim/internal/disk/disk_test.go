@@ -119,7 +119,7 @@ func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
 		{"the store is opened without a sync", true, true, 1},
 	} {
 		d := New(chain, nil)
-		d.Hasty = c.hasty
+		d.OpensWithoutSync = c.hasty
 		seq := uint64(0)
 		last := raft.Mark{Chain: chain}
 		next := func() replica.Save {

@@ -54,56 +54,56 @@ func (list Copies) Without(key chat.FileKey) Copies {
 // Folder is a server's directory of attachments. A change is visible immediately and survives a crash, but survives a
 // power cut only after a sync. A Folder can be copied by assignment.
 type Folder struct {
-	Seen    Copies // the copies that are visible to the server
+	Visible Copies // the copies that are visible to the server
 	Durable Copies
-	// Ruined lists the files whose good copy a fault has destroyed, and that the server has not deleted since.
-	Ruined []chat.FileKey
+	// Corrupted lists the files whose good copy a fault has destroyed, and that the server has not deleted since.
+	Corrupted []chat.FileKey
 }
 
 // Kept reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed it.
 func (f *Folder) Kept(key chat.FileKey) bool {
-	return f.Durable.HasGood(key) || slices.Contains(f.Ruined, key)
+	return f.Durable.HasGood(key) || slices.Contains(f.Corrupted, key)
 }
 
 // Write stores a copy without syncing it.
-func (f *Folder) Write(c Copy) { f.Seen = f.Seen.With(c) }
+func (f *Folder) Write(c Copy) { f.Visible = f.Visible.With(c) }
 
 // Remove deletes a copy without syncing the deletion.
 func (f *Folder) Remove(key chat.FileKey) {
-	f.Seen = f.Seen.Without(key)
-	f.Ruined = slices.DeleteFunc(slices.Clone(f.Ruined), func(k chat.FileKey) bool { return k == key })
+	f.Visible = f.Visible.Without(key)
+	f.Corrupted = slices.DeleteFunc(slices.Clone(f.Corrupted), func(k chat.FileKey) bool { return k == key })
 }
 
-// Ruin corrupts a byte of an intact copy, or deletes the copy if vanish is true. It returns false if there is no intact
+// Corrupt corrupts a byte of an intact copy, or deletes the copy if vanish is true. It returns false if there is no intact
 // copy.
-func (f *Folder) Ruin(key chat.FileKey, vanish bool) bool {
-	c, _ := f.Seen.Find(key)
-	if !f.Seen.HasGood(key) {
+func (f *Folder) Corrupt(key chat.FileKey, vanish bool) bool {
+	c, _ := f.Visible.Find(key)
+	if !f.Visible.HasGood(key) {
 		return false
 	}
 	c.Bytes = "?" + c.Bytes[1:]
 	if vanish {
-		f.Seen = f.Seen.Without(key)
+		f.Visible = f.Visible.Without(key)
 	} else {
 		f.Write(c)
 	}
 	f.Sync(key)
-	f.Ruined = append(slices.Clip(f.Ruined), key)
+	f.Corrupted = append(slices.Clip(f.Corrupted), key)
 	return true
 }
 
-// PutBack is a fault that rolls the folder back to the given copies.
-func (f *Folder) PutBack(old Copies) {
+// RollBack is a fault that rolls the folder back to the given copies.
+func (f *Folder) RollBack(old Copies) {
 	for _, c := range f.Durable {
-		f.Ruined = append(slices.Clip(f.Ruined), c.Key)
+		f.Corrupted = append(slices.Clip(f.Corrupted), c.Key)
 	}
-	f.Seen = old
+	f.Visible = old
 	f.Durable = old
 }
 
 // Sync makes the changes to one file durable.
 func (f *Folder) Sync(key chat.FileKey) {
-	if c, there := f.Seen.Find(key); there {
+	if c, there := f.Visible.Find(key); there {
 		f.Durable = f.Durable.With(c)
 	} else {
 		f.Durable = f.Durable.Without(key)
@@ -112,9 +112,9 @@ func (f *Folder) Sync(key chat.FileKey) {
 
 // LosePower undoes the unsynced changes, and reports whether there were any.
 func (f *Folder) LosePower() bool {
-	lost := len(f.Seen) != len(f.Durable) || slices.ContainsFunc(f.Seen, func(c Copy) bool {
+	lost := len(f.Visible) != len(f.Durable) || slices.ContainsFunc(f.Visible, func(c Copy) bool {
 		return !slices.Contains(f.Durable, c)
 	})
-	f.Seen = f.Durable
+	f.Visible = f.Durable
 	return lost
 }

@@ -9,21 +9,21 @@ import (
 	"parley/core/row"
 )
 
-// Freed holds the data that a store has deleted or overwritten. Like data in SQLite's free pages and WAL, it remains
+// FreedData holds the data that a store has deleted or overwritten. Like data in SQLite's free pages and WAL, it remains
 // readable until a purge.
-type Freed struct {
+type FreedData struct {
 	Kept    bool // if false, freed data is discarded, because no checker will search it
 	Rows    []row.Row
 	Entries []raft.Entry
 }
 
-func (f *Freed) row(r row.Row) {
+func (f *FreedData) row(r row.Row) {
 	if f.Kept {
 		f.Rows = append(f.Rows, r)
 	}
 }
 
-func (f *Freed) entries(list []raft.Entry) {
+func (f *FreedData) entries(list []raft.Entry) {
 	if f.Kept {
 		f.Entries = append(f.Entries, list...)
 	}

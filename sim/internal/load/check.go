@@ -31,8 +31,8 @@ type checker struct {
 	reconnections   reconnectStats
 }
 
-// absence is a period in which a browser tab has no event feed at a healthy server.
-type absence struct {
+// feedOutage is a period in which a browser tab has no event feed at a healthy server.
+type feedOutage struct {
 	// since is when the absence began, and due is the deadline for reconnecting. Both are 0 while the tab is connected.
 	since, due  time.Duration
 	connections int // connections that the tab has opened in this period
@@ -90,7 +90,7 @@ func (k *checker) faultEnding(s *server) {
 	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
 	for _, p := range k.tabs {
 		if p.feedServer == s {
-			p.absence = absence{}
+			p.absence = feedOutage{}
 		}
 	}
 	if k.majorityLostAt == 0 || k.countHealthy()+1 < k.quorum() {
@@ -132,7 +132,7 @@ func (k *checker) majorityOutageIsLong() bool {
 // extendDeadline gives a browser tab at least the given time, from now, to get an event feed at a healthy server.
 func (k *checker) extendDeadline(p *browserTab, within time.Duration) {
 	if p.absence.due == 0 {
-		p.absence = absence{since: k.now()}
+		p.absence = feedOutage{since: k.now()}
 	}
 	p.absence.due = max(p.absence.due, k.now()+within)
 }
@@ -163,7 +163,7 @@ func (k *checker) recordReconnection(p *browserTab) {
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
 	r.tabs++
-	p.absence = absence{}
+	p.absence = feedOutage{}
 	switch {
 	case p.latency == phoneLatency:
 	case p.visible:
@@ -241,7 +241,7 @@ func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
 
 // checkDeadlines checks the deadlines periodically, until the cluster has been stable for requiredStablePeriod.
 func (k *checker) checkDeadlines() {
-	k.host.Looked(check.Availability)
+	k.host.CountCheck(check.Availability)
 	if stopping := k.watchServers(); k.majorityLostAt != 0 || k.checkTabDeadlines() > 0 || stopping {
 		k.calmSince = k.now()
 	} else if r := k.reconnections; r.tabs > 0 {

@@ -47,7 +47,7 @@ func (c *Cluster) faultTarget(f plan.Fault) *server {
 func (s *server) injectFault(f plan.Fault) {
 	p := s.process
 	f.On = plan.Target(tape.Node(s.id).String())
-	s.host.Struck(f)
+	s.host.FaultInjected(f)
 	s.narrate("fault: %s of n%d for %v (a %v that serves %d tabs)",
 		f.Kind, s.id, time.Duration(f.For).Round(time.Millisecond), p.role.Kind, p.feeds)
 	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), affectedTabs: p.feeds}

@@ -50,7 +50,7 @@ type frame struct {
 	attached *replica.Attached
 	events   []chat.Event
 	replies  []reply
-	probe    webfailover.Verdict
+	probe    webfailover.Readiness
 	beat     *heartbeat
 	ended    bool // the frame closes the feed, with a reason
 	last     bool // the socket closes after this frame
@@ -134,11 +134,11 @@ func (p *process) listen(c *connection) {
 // became the first.
 func (p *process) accept(since time.Duration) {
 	p.work(&p.acceptor, 0, func() {
-		pressure := replica.Pressure{
+		pressure := replica.LoadSample{
 			Sessions: len(p.byID), Runnable: len(p.cpu.runnable), Processors: p.plan.Load.Processors,
 			Queued: len(p.fromClients),
 		}
-		pause := replica.AcceptPause(pressure, p.now()-since)
+		pause := replica.AcceptDelay(pressure, p.now()-since)
 		if pause > 0 && p.phase != settingUp && !p.backlog[0].closed {
 			p.after(pause, func() { p.accept(since) })
 			return

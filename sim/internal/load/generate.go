@@ -11,8 +11,8 @@ import (
 func Generate(p plan.Plan) plan.Plan {
 	r := plan.Dice(p.Seed).Roll(forPlans, 0)
 	p.Voters = oneOf(r, 3, 3, 3, 3, 5)
-	p.Knobs = plan.PlainKnobs()
-	p.Network = plan.PlainNetwork()
+	p.Knobs = plan.DefaultKnobs()
+	p.Network = plan.ReliableNetwork()
 	p.Knobs.SaveMax = plan.Span(oneOf(r, time.Millisecond, 5*time.Millisecond))
 	pages := oneOf(r, 200, 500, 500, 1000, 1000, 2000, 2000, 5000)
 	p.Load = &plan.Load{

@@ -10,7 +10,7 @@ import (
 )
 
 // heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's
-// heartbeats and transport.Freshness.
+// heartbeats and transport.ProbeCoalescer.
 type heartbeatState struct {
 	ticks      int
 	current    bool      // a probe has succeeded since the last tick
@@ -20,7 +20,7 @@ type heartbeatState struct {
 }
 
 type heartbeat struct {
-	webfailover.Beat
+	webfailover.Heartbeat
 	lost []raft.ID
 }
 
@@ -71,7 +71,7 @@ func (p *process) tickHeartbeats() {
 			hasTurn := (p.ticks+c.tab.number)%c.heartbeatTicks == 0
 			// During setup, every tab gets every heartbeat, so that the tabs start out like tabs that have been open
 			// for a long time.
-			if c.idleTicks >= c.heartbeatTicks || p.phase == settingUp || (hasTurn && c.lastHeartbeat.Beat != beat.Beat) {
+			if c.idleTicks >= c.heartbeatTicks || p.phase == settingUp || (hasTurn && c.lastHeartbeat.Heartbeat != beat.Heartbeat) {
 				p.sendHeartbeat(c, beat)
 			}
 		}
@@ -83,7 +83,7 @@ func (p *process) tickHeartbeats() {
 // announceLosses immediately reports a newly unreachable member to the tabs without a feed, which have connected to ask
 // about another server.
 func (p *process) announceLosses() {
-	lost := p.machine.Lost(p.now())
+	lost := p.machine.DownMembers(p.now())
 	more := slices.ContainsFunc(lost, func(id raft.ID) bool { return !slices.Contains(p.lost, id) })
 	p.lost = lost
 	if !more {
@@ -98,8 +98,8 @@ func (p *process) announceLosses() {
 }
 
 func (p *process) newHeartbeat(current bool) *heartbeat {
-	lost := p.machine.Lost(p.now())
-	return &heartbeat{webfailover.Beat{Current: current, Return: replica.ReturnWindow(len(p.byID)), Lost: len(lost)}, lost}
+	lost := p.machine.DownMembers(p.now())
+	return &heartbeat{webfailover.Heartbeat{Current: current, Return: replica.ReconnectWindow(len(p.byID)), Lost: len(lost)}, lost}
 }
 
 func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
@@ -109,7 +109,7 @@ func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
 	}
 }
 
-func verdict(ready bool) webfailover.Verdict {
+func verdict(ready bool) webfailover.Readiness {
 	if ready {
 		return webfailover.Ready
 	}

@@ -26,14 +26,14 @@ import (
 
 // Host is the simulation run that provides a Cluster with its clock and event queue, and receives its failures.
 type Host struct {
-	Now      func() time.Duration
-	After    func(d time.Duration, name string, who uint64, do func())
-	RunUntil func(limit time.Duration, done func() bool) bool
-	Fail     func(checker, format string, args ...any)
-	Looked   func(checker string)
-	Struck   func(plan.Fault)
-	Tape     *tape.Tape // nil if the run is not recorded
-	Stats    *result.Stats
+	Now           func() time.Duration
+	After         func(d time.Duration, name string, who uint64, do func())
+	RunUntil      func(limit time.Duration, done func() bool) bool
+	Fail          func(checker, format string, args ...any)
+	CountCheck    func(checker string)
+	FaultInjected func(plan.Fault)
+	Tape          *tape.Tape // nil if the run is not recorded
+	Stats         *result.Stats
 }
 
 // Cluster holds the servers and browser tabs of one plan.
@@ -61,7 +61,7 @@ const (
 
 // The purposes of random draws, each of which has its own stream.
 const (
-	forServers plan.Purpose = 100 + iota
+	forServers plan.RandomStream = 100 + iota
 	forPages
 	forWorkload
 	forPlans
@@ -116,7 +116,7 @@ func (c *Cluster) newID() uint64 {
 	return c.lastID
 }
 
-func (c *Cluster) roll(purpose plan.Purpose, actor int) *plan.Roll {
+func (c *Cluster) roll(purpose plan.RandomStream, actor int) *plan.Roll {
 	return plan.DiceOf(c.plan).Roll(purpose, uint64(actor))
 }
 

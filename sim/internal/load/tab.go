@@ -25,14 +25,14 @@ type browserTab struct {
 	uid     chat.UID
 	rooms   [len(roomKinds)]*room
 
-	failoverRules *webfailover.Page
+	failoverRules *webfailover.Tab
 	timer         alarm
 	socket        *connection
 	// inquiry is a second connection, which asks another server whether the tab's current server is down.
 	inquiry    *connection
 	requests   []*connection
 	feedServer *server // the server of its feed; nil if the tab knows that it has no feed
-	absence    absence
+	absence    feedOutage
 
 	chatState
 }
@@ -113,8 +113,8 @@ func (p *browserTab) useConnections(out *webfailover.Output) {
 		p.inquiry = nil
 		p.identify()
 	}
-	if out.Beats != 0 && p.socket != nil {
-		p.requestHeartbeats(p.socket, out.Beats)
+	if out.HeartbeatInterval != 0 && p.socket != nil {
+		p.requestHeartbeats(p.socket, out.HeartbeatInterval)
 	}
 	if out.Probe {
 		c := p.socket
@@ -138,7 +138,7 @@ func (p *browserTab) dial(place int, request *webfailover.Request) *connection {
 
 func (p *browserTab) opened(c *connection) {
 	if c == p.inquiry {
-		p.requestHeartbeats(c, webfailover.VisibleBeat)
+		p.requestHeartbeats(c, webfailover.VisibleHeartbeat)
 		return
 	}
 	p.step(webfailover.Opened{})
@@ -153,7 +153,7 @@ func (p *browserTab) closed(c *connection) {
 	c.leave()
 	switch {
 	case c.request != nil:
-		p.step(webfailover.Answered{Request: *c.request})
+		p.step(webfailover.SearchResponse{Request: *c.request})
 	case c == p.socket:
 		p.step(webfailover.Closed{})
 	}
@@ -163,15 +163,15 @@ func (p *browserTab) receive(c *connection, f *frame) {
 	switch {
 	case c.request != nil:
 		c.leave()
-		p.step(webfailover.Answered{Request: *c.request, Verdict: verdict(f.replies[0].code == "")})
+		p.step(webfailover.SearchResponse{Request: *c.request, Readiness: verdict(f.replies[0].code == "")})
 	case c == p.inquiry:
 		if slices.Contains(f.beat.lost, p.servers[p.failoverRules.Server()].id) {
-			p.step(webfailover.Lost{})
+			p.step(webfailover.ServerLost{})
 		}
 	default:
 		refused := slices.ContainsFunc(f.replies, func(r reply) bool { return r.id == p.whoami && r.code != "" })
 		if f.beat != nil {
-			p.step(f.beat.Beat)
+			p.step(f.beat.Heartbeat)
 		}
 		p.read(f)
 		p.step(webfailover.Frame{Attached: f.attached != nil, Ended: f.ended || refused, Probe: f.probe})

@@ -64,7 +64,7 @@ func (p *browserTab) noteBusy() {
 	if len(p.calls) > 0 {
 		since = p.calls[0].since
 	}
-	p.step(webfailover.Busy{Since: since})
+	p.step(webfailover.PendingCalls{Since: since})
 }
 
 func (p *browserTab) tell(in replica.Input) {
@@ -108,7 +108,7 @@ func (p *browserTab) attached(a *replica.Attached) {
 	p.query(replica.ShowNotify{})
 	p.sendCommand()
 	if p.phase != settingUp {
-		yield := p.random.Between(p.failoverRules.Yield()/2, 3*p.failoverRules.Yield()/2)
+		yield := p.random.Between(p.failoverRules.HiddenDelay()/2, 3*p.failoverRules.HiddenDelay()/2)
 		p.after(yield, func() { p.scroll(p.openRoomKind()) })
 		p.after(yield+p.random.Between(0, recountWithin), p.fetchUnread)
 	}

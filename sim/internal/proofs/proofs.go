@@ -13,7 +13,7 @@ import (
 
 // Proof is a credential that a user presents with a command, in addition to the password or instead of it.
 type Proof struct {
-	Way    chat.Way
+	Method chat.Way
 	Grant  *Grant          // the SSO grant of the authorization code; nil for a code that was never issued
 	Secret chat.InviteHash // the secret of a rescue link or a single-use password
 
@@ -28,7 +28,7 @@ type Proof struct {
 // Next returns an account's next valid proof for an authentication method other than SSO. If the account doesn't have
 // that method, the proof is invalid. pos is the end of the committed log, and nth selects one of several credentials.
 func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
-	p := &Proof{Way: way, Secret: a.Grant(way)}
+	p := &Proof{Method: way, Secret: a.Grant(way)}
 	own := a.Factors()
 	switch {
 	case way == chat.ByCode:
@@ -48,7 +48,7 @@ func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
 // Enrolment returns a proof that enrols a new authenticator app or passkey, with recovery codes. Its secrets are
 // derived from the number unique.
 func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
-	p := &Proof{Way: chat.ByNewFactor, Counter: 1}
+	p := &Proof{Method: chat.ByNewFactor, Counter: 1}
 	for i := range 10 {
 		p.Recovery += fmt.Sprintf("%030d.%d", unique, i)
 	}

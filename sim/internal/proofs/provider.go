@@ -44,14 +44,14 @@ type Person struct {
 
 // Grant is one sign-in at the provider, with its authorization code and its refresh tokens.
 type Grant struct {
-	Person   *Person
-	Issuer   string
-	Session  string
-	IssuedAt int64
-	Revoked  bool
-	Denied   bool          // a refresh was correctly rejected
-	Disowned bool          // such a rejection has said that the user was removed
-	Told     []chat.Claims // the claims sent to servers, for the code and then for each refresh
+	Person      *Person
+	Issuer      string
+	Session     string
+	IssuedAt    int64
+	Revoked     bool
+	Denied      bool          // a refresh was correctly rejected
+	UserRemoved bool          // such a rejection has said that the user was removed
+	SentClaims  []chat.Claims // the claims sent to servers, for the code and then for each refresh
 
 	OldSession bool // the user was not asked to authenticate again
 
@@ -80,7 +80,7 @@ func (p *Provider) Authorize(who *Person, issuer string) *Proof {
 	n := len(p.grants)
 	p.grants = append(p.grants,
 		&Grant{Person: who, Issuer: issuer, Session: fmt.Sprint("s", n), IssuedAt: int64(n + 1)})
-	return &Proof{Way: chat.ByProvider, Grant: p.grants[n]}
+	return &Proof{Method: chat.ByProvider, Grant: p.grants[n]}
 }
 
 // Remove revokes all of a user's codes and tokens. A later Authorize simulates rehiring the user.
@@ -102,7 +102,7 @@ func (g *Grant) Exchange(issuer string) chat.Proof {
 	switch {
 	case g == nil || g.Issuer != issuer:
 		return chat.Proof{Refusal: chat.ProofSpent}
-	case g.Revoked || len(g.Told) > 0:
+	case g.Revoked || len(g.SentClaims) > 0:
 		g.Revoked = true
 		return chat.Proof{Refusal: chat.ProofSpent}
 	}
@@ -123,7 +123,7 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) re
 		g.Revoked = true
 		g.Denied = true
 		failure := cmp.Or(outage, g.Person.Refusal, chat.TokenInvalid)
-		g.Disowned = g.Disowned || failure == chat.TokenDisowned
+		g.UserRemoved = g.UserRemoved || failure == chat.TokenAccountDisabled
 		return replica.RefreshDone{Failure: failure, Trouble: "it is dead"}
 	case outage != 0:
 		g.noteOutage(p.renewals, now)
@@ -181,10 +181,10 @@ func (g *Grant) issueClaims(newToken bool) chat.Claims {
 		c.Session = g.Person.Subject
 	}
 	if newToken {
-		g.token = fmt.Sprint(g.Session, ".", len(g.Told))
+		g.token = fmt.Sprint(g.Session, ".", len(g.SentClaims))
 		c.RefreshToken = g.token
 	}
-	g.Told = append(g.Told, c)
+	g.SentClaims = append(g.SentClaims, c)
 	c.Groups = slices.Clone(c.Groups) // the replica takes ownership of the claims
 	return c
 }

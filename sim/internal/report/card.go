@@ -17,19 +17,19 @@ const cardWidth = 260
 // cardLines is the maximum number of lines in a failure report.
 const cardLines = 45
 
-// cardText builds a section of a failure report.
-type cardText struct {
+// reportSection builds a section of a failure report.
+type reportSection struct {
 	c     *Case
 	lines []string
 }
 
-func (t *cardText) line(label, format string, args ...any) {
+func (t *reportSection) line(label, format string, args ...any) {
 	text := t.c.withNames(describe.OneLine(fmt.Sprintf(format, args...)))
 	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, cardWidth)))
 }
 
 // lastLines appends the last items of list, one per line, as long as the section doesn't exceed the line limit most.
-func (t *cardText) lastLines(label string, list []string, most int) {
+func (t *reportSection) lastLines(label string, list []string, most int) {
 	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
 		t.line(label, "%s", text)
 	}
@@ -40,7 +40,7 @@ func (t *cardText) lastLines(label string, list []string, most int) {
 func Card(c *Case) string {
 	f := c.Result.Failure
 	head, rest := c.shownFailure()
-	top := cardText{c,
+	top := reportSection{c,
 		[]string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
 	impactFirst := c.leadsWithImpact()
 	if impactFirst {
@@ -96,7 +96,7 @@ func isLabel(word string) bool {
 
 // cardEnd returns the last section of a failure report, which consists of the story and the lines after it.
 func (c *Case) cardEnd(withImpact bool) []string {
-	end := cardText{c: c}
+	end := reportSection{c: c}
 	story := c.Story()
 	if len(story) > 0 {
 		end.line("events", "that led to the failure, with their simulated time in seconds:")

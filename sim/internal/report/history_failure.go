@@ -42,7 +42,7 @@ func historyFailure(r *result.Result, lines []string) (head string, details []st
 	rule := r.Failure.Rule
 	lines[0] = strings.TrimPrefix(lines[0], rule+": ")
 	if len(r.Report.Findings) > 0 {
-		lines = append([]string{result.Gravest(&r.Report).Text}, result.Explanation(&r.Report)...)
+		lines = append([]string{result.MostSevere(&r.Report).Text}, result.Explanation(&r.Report)...)
 	}
 	return cmp.Or(historyViolations[rule], `the clients' history violates the rule "`+rule+`"`), lines
 }

@@ -15,8 +15,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Opinion is Porcupine's verdict on a run.
-type Opinion struct {
+// PorcupineVerdict is Porcupine's verdict on a run.
+type PorcupineVerdict struct {
 	Word string // Pass, Fail, Unknown or Skipped
 	Why  string
 }
@@ -53,18 +53,18 @@ func (c *Case) crosschecked() (crosscheck.Report, bool) {
 	if c.Result.History == nil || c.Result.Plan.Load != nil {
 		return crosscheck.Report{}, false
 	}
-	return crosscheck.Check(c.withFaultTimes(), crosscheck.Options{Budget: check.PorcupineBudget, Whole: true}), true
+	return crosscheck.Check(c.withFaultTimes(), crosscheck.Options{Budget: check.PorcupineBudget, AssumeComplete: true}), true
 }
 
 // Porcupine returns Porcupine's verdict on any case, including one that a checker has stopped.
-func Porcupine(c *Case) Opinion {
+func Porcupine(c *Case) PorcupineVerdict {
 	seen := c.seenByClients()
 	report, ok := seen.crosschecked()
 	if !ok {
-		return Opinion{"Skipped", notRun}
+		return PorcupineVerdict{"Skipped", notRun}
 	}
 	if slices.ContainsFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }) {
-		return Opinion{"Fail", tape.Named(seen.Tape, report.WithNames(simnames.Replace).Explanation())}
+		return PorcupineVerdict{"Fail", tape.Named(seen.Tape, report.WithNames(simnames.Replace).Explanation())}
 	}
 	return opinionOf(report.Counts)
 }

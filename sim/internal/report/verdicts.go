@@ -76,25 +76,25 @@ func linearizabilityVerdict(r *result.Result) verdict {
 		"Parley's checker found a valid order for all " + describe.Count(s.Operations, "client operation")}
 }
 
-func porcupineVerdict(r *result.Result) Opinion {
+func porcupineVerdict(r *result.Result) PorcupineVerdict {
 	switch {
 	case failedBy(r, check.Porcupine):
-		return Opinion{"Fail", "no order of the operations explains their responses"}
+		return PorcupineVerdict{"Fail", "no order of the operations explains their responses"}
 	case r.Stats.Checks.Of(check.Porcupine) == 0:
-		return Opinion{"Skipped", notRun}
+		return PorcupineVerdict{"Skipped", notRun}
 	}
 	return opinionOf(r.Stats.Porcupine)
 }
 
 // opinionOf returns Porcupine's verdict for a history in which it has found no violation.
-func opinionOf(c crosscheck.Counts) Opinion {
+func opinionOf(c crosscheck.Counts) PorcupineVerdict {
 	switch {
 	case c.Unknown > 0:
-		return Opinion{"Unknown", fmt.Sprintf("%d operations are linearizable, and the search gave up on %d",
+		return PorcupineVerdict{"Unknown", fmt.Sprintf("%d operations are linearizable, and the search gave up on %d",
 			c.Checked, c.Unknown)}
 	case c.Checked == 0:
-		return Opinion{"Unknown", "no operation on names or messages completed"}
+		return PorcupineVerdict{"Unknown", "no operation on names or messages completed"}
 	}
-	return Opinion{"Pass",
+	return PorcupineVerdict{"Pass",
 		"this independent checker found " + describe.Count(c.Checked, "operation") + " linearizable"}
 }

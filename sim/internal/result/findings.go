@@ -6,9 +6,9 @@ import (
 	lin "parley/linearizability"
 )
 
-// Gravest returns the finding to report first, which is the first one with the worst verdict. A finding that too little
+// MostSevere returns the finding to report first, which is the first one with the worst verdict. A finding that too little
 // was observed is chosen only if there is no other. The report must have at least one finding.
-func Gravest(r *lin.Report) lin.Finding {
+func MostSevere(r *lin.Report) lin.Finding {
 	gravest := r.Findings[0]
 	for _, f := range r.Findings {
 		if f.Verdict > gravest.Verdict || (gravest.Rule == lin.RuleVacuous && f.Rule != lin.RuleVacuous) {
@@ -20,7 +20,7 @@ func Gravest(r *lin.Report) lin.Finding {
 
 // IsVacuous reports whether the linearizability checker has observed too little, and has found nothing else.
 func IsVacuous(r *lin.Report) bool {
-	return r.Verdict == lin.Unknown && Gravest(r).Rule == lin.RuleVacuous
+	return r.Verdict == lin.Unknown && MostSevere(r).Rule == lin.RuleVacuous
 }
 
 // Explanation returns the linearizability checker's explanation of a violation as lines of the form "label: text".

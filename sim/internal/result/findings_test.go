@@ -24,7 +24,7 @@ func TestGravestFindingLeads(t *testing.T) {
 		{[]lin.Finding{vacuous, replay, lost, hole, budget}, lost},
 	} {
 		r := &lin.Report{Verdict: c.want.Verdict, Findings: c.findings}
-		if got := Gravest(r); got.Rule != c.want.Rule || IsVacuous(r) != (got.Rule == lin.RuleVacuous) {
+		if got := MostSevere(r); got.Rule != c.want.Rule || IsVacuous(r) != (got.Rule == lin.RuleVacuous) {
 			t.Errorf("of %v, %q leads, and vacuous is %t", c.findings, got.Rule, IsVacuous(r))
 		}
 	}

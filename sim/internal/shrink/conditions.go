@@ -34,14 +34,14 @@ func (s *shrinker) resetKnobs() {
 	for n := 0; n < s.plan().Spares; n++ {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}
-	plain := plan.PlainKnobs()
+	plain := plan.DefaultKnobs()
 	// Without a survey, that fault could roll back a majority, which generated plans never do.
 	if s.plan().Has(plan.OldImage) {
 		plain.SurveyWait = s.plan().Knobs.SurveyWait
 	}
 	all := *s.plan()
 	all.Knobs = plain
-	all.Network = plan.PlainNetwork()
+	all.Network = plan.ReliableNetwork()
 	all.Multi = false
 	all.Password = false
 	all.Search = false
@@ -50,7 +50,7 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Multi = false })
 		s.reset(func(p *plan.Plan) { p.Password = false })
 		s.reset(func(p *plan.Plan) { p.Older = nil })
-		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.PlainNetwork())
+		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.ReliableNetwork())
 		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plain)
 		resetFields(s, func(p *plan.Plan) *chat.Sizes { return &p.Knobs.Sizes }, chat.Sizes{})
 	}

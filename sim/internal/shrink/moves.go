@@ -12,10 +12,10 @@ func (s *shrinker) thinMoves() {
 	if !s.listMoves() {
 		return
 	}
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Turn: m.Turn}, true })
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Segment: m.Segment}, true })
 	s.listMoves()
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Do: m.Do}, !m.IsTurn() })
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return m, !m.IsTurn() })
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Do: m.Do}, !m.IsSegment() })
+	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return m, !m.IsSegment() })
 }
 
 // listMoves records the run's moves in the plan, and reports whether there are any.

@@ -21,7 +21,7 @@ func Calm(seed uint64) plan.Plan {
 	p.Faults = nil
 	p.Password = false
 	p.Multi = false
-	p.Network = plan.PlainNetwork()
+	p.Network = plan.ReliableNetwork()
 	p.Knobs.KeepEntries = 1 << 20
 	p.Knobs.MaxQueue = 10_000
 	p.Knobs.DriftPpm = 0
@@ -40,10 +40,10 @@ func RunPlanted(p plan.Plan, c world.Config) result.Result {
 	for _, feature := range c.Features {
 		for i, fault := range feature.Faults {
 			if fault.Spec.Kind == plan.Crash {
-				feature.Faults[i].Strike = func(w *world.World, f plan.Fault) {
-					fault.Strike(w, f)
+				feature.Faults[i].Inject = func(w *world.World, f plan.Fault) {
+					fault.Inject(w, f)
 					if f.On == "n2" {
-						w.Servers[1].Disk.Lies = true
+						w.Servers[1].Disk.DropsSaves = true
 					}
 				}
 			}

@@ -6,16 +6,16 @@ import "time"
 
 // The production timeouts. They are repeated here because core/raft and core/replica don't export them.
 const (
-	ElectionBase   = 200 * time.Millisecond // raft.Config.Base
-	Heartbeat      = ElectionBase / 4
-	LongestTimeout = 8 * ElectionBase       // the longest timeout for a peer that has recently been slow
-	SlowPeerMemory = 40 * ElectionBase      // how long a peer's slowness is remembered
-	SnapshotRetry  = 10 * ElectionBase      // delay before a leader requests the same snapshot again
-	ResendChunks   = 500 * time.Millisecond // delay before the chunks of a snapshot are resent
-	HoldCalls      = time.Second            // how long a replica holds a call that it cannot serve
-	ClientSilence  = 700 * time.Millisecond // how long a client waits for a silent server
-	HoldFeeds      = 12 * ElectionBase      // how long a leaderless server may keep feeds after its last contact
-	StopLimit      = 5 * time.Second        // the longest time that a graceful shutdown takes
+	ElectionBase    = 200 * time.Millisecond // raft.Config.Base
+	Heartbeat       = ElectionBase / 4
+	LongestTimeout  = 8 * ElectionBase       // the longest timeout for a peer that has recently been slow
+	SlowPeerMemory  = 40 * ElectionBase      // how long a peer's slowness is remembered
+	SnapshotRetry   = 10 * ElectionBase      // delay before a leader requests the same snapshot again
+	ResendChunks    = 500 * time.Millisecond // delay before the chunks of a snapshot are resent
+	HoldCalls       = time.Second            // how long a replica holds a call that it cannot serve
+	ClientSilence   = 700 * time.Millisecond // how long a client waits for a silent server
+	FeedGracePeriod = 12 * ElectionBase      // how long a leaderless server may keep feeds after its last contact
+	StopLimit       = 5 * time.Second        // the longest time that a graceful shutdown takes
 )
 
 // The upper bounds of adaptive timeouts (core/raft/adaptive.go), allowing for the slowest clock.

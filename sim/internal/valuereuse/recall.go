@@ -11,13 +11,13 @@ import (
 	"parley/core/chat"
 )
 
-// Memory holds previously used values by kind. Its zero value is empty and ready to use.
-type Memory struct {
+// Pool holds previously used values by kind. Its zero value is empty and ready to use.
+type Pool struct {
 	values map[string][]any // most recently used last; the map is never iterated
 }
 
 // Keep remembers the values in a command, a query, or a struct that contains one.
-func (m *Memory) Keep(call any) {
+func (m *Pool) Keep(call any) {
 	if m.values == nil {
 		m.values = map[string][]any{}
 	}
@@ -30,7 +30,7 @@ func (m *Memory) Keep(call any) {
 }
 
 // WithOldValue returns a copy of the call in which one value is replaced by a remembered value of the same kind.
-func WithOldValue[T any](m *Memory, call T, upTo func(int) int) T {
+func WithOldValue[T any](m *Pool, call T, upTo func(int) int) T {
 	places := 0
 	editFields(call, func(kind string, _ reflect.Value) { places += min(1, len(m.values[kind])) })
 	chosen := upTo(max(1, places))
@@ -80,7 +80,7 @@ const textKind = "text"
 func kindOf(in reflect.Type, f reflect.StructField) string {
 	switch reflect.Zero(f.Type).Interface().(type) {
 	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID,
-		chat.FileIDs, chat.Approval,
+		chat.FileIDs, chat.ApprovalCode,
 		chat.ScheduledID:
 		return f.Type.Name()
 	}

@@ -30,9 +30,9 @@ type World interface {
 	// servers follow one leader.
 	LivenessPhase() (nth int, settled bool)
 	// The server is in the minority that stays faulty during this phase.
-	KeptBroken(raft.ID) bool
-	LinkClear(from, to raft.ID, since time.Duration) bool // no packet was lost or delayed since then
-	AnswersUntaken(s *Server, since time.Duration) bool   // a client has left large responses unread
+	StaysFaulty(raft.ID) bool
+	LinkClear(from, to raft.ID, since time.Duration) bool   // no packet was lost or delayed since then
+	HasUnreadResponses(s *Server, since time.Duration) bool // a client has left large responses unread
 
 	// HoldsEntry reports whether a server has an entry durably, or had it until its disk was corrupted.
 	HoldsEntry(*Server, raft.Index, raft.Chain) bool
@@ -40,12 +40,12 @@ type World interface {
 	Damaged(*Server) bool // it is Broken, or its rows differ from the result of the log
 	MayHalt(*Server) bool // corruption gives it a reason to halt
 	// Corruption is so widespread that the cluster is no longer expected to work.
-	Excused() bool
+	LivenessWaived() bool
 	WrongRows() []row.Row // rows that faults have injected
 
-	Leapt() time.Duration             // the total time by which faults and scenarios have advanced monotonic clocks
+	TimeSkipped() time.Duration       // the total time by which faults and scenarios have advanced monotonic clocks
 	Exports(*Server) []*replica.Held  // the snapshots that a server still holds; nil for a failed export
-	Bucket(place string) *disk.Folder // the objects at a chat.Bucket.Place
+	Bucket(place string) *disk.Folder // the objects at a chat.Bucket.FolderURL
 
 	Config(*Server) replica.Config              // the configuration of the server's replica
 	FirstDisk() *disk.Disk                      // a fresh copy of the initial disk of this epoch
@@ -69,19 +69,19 @@ type Server struct {
 	Disk    *disk.Disk
 	Files   disk.Folder
 
-	Self       raft.Server     // its address and key
-	Moved      bool            // it has moved from its first address
-	Joined     *replica.Change // the request with which a spare server joined
-	RolledBack bool            // its disk was replaced by an older copy
-	Forgetful  bool            // it was rolled back, and its disk has not yet regained what it lost
+	Self        raft.Server     // its address and key
+	Moved       bool            // it has moved from its first address
+	Joined      *replica.Change // the request with which a spare server joined
+	RolledBack  bool            // its disk was replaced by an older copy
+	HasLostData bool            // it was rolled back, and its disk has not yet regained what it lost
 
 	Stalled    int           // number of active disk stalls
 	StallAfter time.Duration // see replica.Config.StallAfter
 	SaveAt     time.Duration // when its last save began
 	WokeAt     time.Duration // when its last pause ended
-	// Troubled is the time until which the server counts as disturbed by a slowdown or a role change. It may be in the
+	// DisturbedUntil is the time until which the server counts as disturbed by a slowdown or a role change. It may be in the
 	// future.
-	Troubled time.Duration
+	DisturbedUntil time.Duration
 	// FirstCommit is the last term in which this incarnation committed an entry as leader.
 	FirstCommit raft.Term
 }
@@ -105,5 +105,5 @@ type Step struct {
 	Now    time.Duration
 	Server *Server
 	In     replica.Input
-	Was    *raft.Status // the Raft status before the step
+	Before *raft.Status // the Raft status before the step
 }

@@ -58,7 +58,7 @@ func operate(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // requestUpgrade simulates parleyd upgrade on a random server.
 func requestUpgrade(w *world.World, r *plan.Roll) {
-	w.Servers[r.UpTo(len(w.Servers))].Require(r, w.WantedLevel())
+	w.Servers[r.UpTo(len(w.Servers))].RequestLevel(r, w.WantedLevel())
 }
 
 func drawInvite(w *world.World, r *plan.Roll) chat.CreateInvite {
@@ -144,5 +144,5 @@ func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 	default:
 		return
 	}
-	c.Visit(world.FirstGuest+r.UpTo(world.Guests), true, true)
+	c.SwitchAccount(world.FirstGuest+r.UpTo(world.Guests), true, true)
 }

@@ -48,7 +48,7 @@ func addBotOps(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = pick(r, doHook, doBot, doPost, doPost, doPost, doPost)
 		}
 	}
-	world.AimAtPosts(p, r)
+	world.AddPostFaults(p, r)
 }
 
 // drawToken returns the hash of a new token, or occasionally the zero hash.
@@ -72,7 +72,7 @@ func manageHook(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
 		c.Send(chat.RevokeHook{ID: h.Account.UID})
 	}
-	c.AskAside(r, replica.ListHooks{Room: pick(r, chat.Where{}, where(c, r, h.Room), where(c, r, h.Room))})
+	c.QueryAsync(r, replica.ListHooks{Room: pick(r, chat.Where{}, where(c, r, h.Room), where(c, r, h.Room))})
 }
 
 // createHook creates a webhook, usually in a room that the user manages. A user who manages none creates one first.
@@ -107,7 +107,7 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: where(c, r, someConversation(c, r, false)), User: name})
 		return
 	case kind < 4 && c.Account == c.Number:
-		c.Visit(number, false, true)
+		c.SwitchAccount(number, false, true)
 		return
 	case kind == 4:
 		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name},
@@ -159,12 +159,12 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	for _, bot := range model(c).Accounts() {
 		token := model(c).TokenOf(bot)
-		if !bot.Lives() || token == (chat.InviteHash{}) || v.IsDirect() {
+		if !bot.Exists() || token == (chat.InviteHash{}) || v.IsDirect() {
 			continue
 		}
 		switch {
 		case v.Member(bot, chatmodel.Now) != nil:
-		case c.World.Checks.Level() >= chat.SafeDefaults && r.UpTo(8) != 0:
+		case c.World.Checks.Level() >= chat.Level13 && r.UpTo(8) != 0:
 			// The notice that a bot has joined would end the part of the history that can be checked.
 			c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: bot.Name})
 		default:
@@ -193,7 +193,7 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
 			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
-	if n := len(v.Messages); n > 0 && !c.World.Collides() && !c.World.Recalls() { // see readByToken for the reason
+	if n := len(v.Messages); n > 0 && !c.World.SharesIdentifiers() && !c.World.ReusesValues() { // see readByToken for the reason
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
 	}
 }
@@ -211,7 +211,7 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	sum := r.Next()
 	for i := range 3 { // the texts differ, so that checkers can tell which is stored
 		send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
-		c.PostAsItIs(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
+		c.PostWithKey(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
 			Command: send})
 	}
 }
@@ -220,7 +220,7 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 // concurrently, as two sockets would.
 func noteDeliveries(c *world.Client, r *plan.Roll) {
 	for _, a := range model(c).Accounts() {
-		for i := 0; i < 2 && a.IsProgram() && len(a.Devices) > 0; i++ {
+		for i := 0; i < 2 && a.IsIntegration() && len(a.Devices) > 0; i++ {
 			c.World.AskServer(r, chatmodel.DrawDelivery(pick(r, a.Devices...), r.Next()))
 		}
 	}
@@ -229,7 +229,7 @@ func noteDeliveries(c *world.Client, r *plan.Roll) {
 // readByToken reads with the newest tokens, which may be revoked or belong to a webhook. It skips runs in which a token
 // can move to another bot during a read, because real tokens are random.
 func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
-	if c.World.Collides() || c.World.Recalls() {
+	if c.World.SharesIdentifiers() || c.World.ReusesValues() {
 		return
 	}
 	v, root := pickHotMessage(c, r)

@@ -139,7 +139,7 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 			c.Send(chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0})
 		}
 	}
-	c.AskAside(r, threadQuery(c, r, v, seq))
+	c.QueryAsync(r, threadQuery(c, r, v, seq))
 }
 
 func reply(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -157,12 +157,12 @@ func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 				Placement: pick(r, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)})
 		}
 	}
-	c.AskAside(r, replica.Typing{In: whereOrOld(c, r, v), Root: root})
+	c.QueryAsync(r, replica.Typing{In: whereOrOld(c, r, v), Root: root})
 }
 
 func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
 	v, root := pickHotMessage(c, r)
-	c.AskAside(r, threadQuery(c, r, v, root))
+	c.QueryAsync(r, threadQuery(c, r, v, root))
 	c.Read(threadQuery(c, r, v, root))
 }
 

@@ -8,30 +8,30 @@ import (
 )
 
 // doCrowd ends the run with simulated users who try edge cases; see package chatfuzz. Each such operation adds
-// crowdCommands commands, so that shrinking can reduce the number.
+// commandsPerFuzzOp commands, so that shrinking can reduce the number.
 const doCrowd plan.OpKind = "crowd"
 
-const crowdCommands = 150
+const commandsPerFuzzOp = 150
 
 func countOps(w *world.World, kind plan.OpKind) int {
 	return len(slices.DeleteFunc(slices.Clone(w.Plan.Ops), func(op plan.Op) bool { return op.Kind != kind }))
 }
 
-func crowdFeature() world.Feature {
+func chatFuzzFeature() world.Feature {
 	size := func(w *world.World) int { return countOps(w, doCrowd) }
 	return world.Feature{
 		Name: "crowd",
-		Mix:  addCrowd,
+		Mix:  addChatFuzz,
 		Ops:  []world.Operation{{Kind: doCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) {
-			w.RunCrowd(crowdCommands * size(w))
+			w.RunChatFuzzer(commandsPerFuzzOp * size(w))
 		}},
 	}
 }
 
-// addCrowd adds this epilogue to about a quarter of the larger plans and a few lite ones. It prefers runs that may end
+// addChatFuzz adds this epilogue to about a quarter of the larger plans and a few lite ones. It prefers runs that may end
 // below the newest feature level.
-func addCrowd(p *plan.Plan, r *plan.Roll) {
+func addChatFuzz(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(200_000)
 	if !p.Newest && len(p.Older) == 0 {
 		chance *= 2

@@ -88,7 +88,7 @@ func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 		changeEmojiRights(c, r, f)
 	}
 	c.Download(r, f.Key().ID)
-	c.AskAside(r, pick(r, replica.ListEmoji{}, replica.ListEmoji{After: name, Limit: 1},
+	c.QueryAsync(r, pick(r, replica.ListEmoji{}, replica.ListEmoji{After: name, Limit: 1},
 		replica.ListEmoji{Only: name + ",e1"}))
 }
 
@@ -97,7 +97,7 @@ func useEmoji(c *world.Client, r *plan.Roll, op plan.Op) {
 func addEmoji(c *world.Client, r *plan.Roll) {
 	c.Upload(r, []world.Upload{drawEmojiUpload(model(c), r)}, func(files []chat.File) {
 		for _, f := range files {
-			other := someFile(c, r, func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) })
+			other := someFile(c, r, func(f *chatmodel.File) bool { return f.IsPending(chatmodel.Now) })
 			if kind := r.UpTo(40); kind == 0 {
 				f.Name = drawEmojiName(model(c), r)
 			} else if kind == 1 && other != nil {

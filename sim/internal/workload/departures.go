@@ -27,15 +27,15 @@ func addDepartures(p *plan.Plan, r *plan.Roll) {
 
 func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	m := model(c)
-	var p *chatmodel.Program
+	var p *chatmodel.Integration
 	if tokens := m.Tokens(); len(tokens) > 0 {
-		p = m.Holder(pick(r, tokens...), chatmodel.Now)
+		p = m.TokenOwner(pick(r, tokens...), chatmodel.Now)
 	}
-	if p == nil || p.Maker() == nil {
+	if p == nil || p.TokenIssuer() == nil {
 		post(c, r, op)
 		return
 	}
-	a := p.Maker()
+	a := p.TokenIssuer()
 	cmd := chat.Offboard{Name: a.Name, UID: a.UID,
 		To:       pick(r, world.AccountName(op.To), world.AccountName(c.Account), ""),
 		EndHooks: r.UpTo(4) == 0, ArchiveRooms: r.UpTo(4) == 0, KeepTokens: r.UpTo(4) == 0}
@@ -49,5 +49,5 @@ func depart(c *world.Client, r *plan.Roll, op plan.Op) {
 	default:
 		c.World.AskServer(r, cmd)
 	}
-	c.AskAside(r, replica.ListBelongings{Name: a.Name})
+	c.QueryAsync(r, replica.ListBelongings{Name: a.Name})
 }

@@ -62,7 +62,7 @@ func listAll(c *world.Client, r *plan.Roll, op plan.Op) {
 	queries := []replica.Query{replica.ListDevices{}, replica.ListDevices{Name: world.AccountName(op.To)},
 		replica.ListDevices{Name: world.AccountName(op.To)},
 		replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListSettings{}}
-	c.ReadUnjudged(queries[r.UpTo(len(queries))], func(*replica.Reply) {})
+	c.ReadUnmodeled(queries[r.UpTo(len(queries))], func(*replica.Reply) {})
 }
 
 func endDevice(c *world.Client, r *plan.Roll, op plan.Op) {

@@ -22,7 +22,7 @@ func emailFeature() world.Feature {
 
 // emailDrillFeature is listed separately, because it must run before the jobs replace the cluster.
 func emailDrillFeature() world.Feature {
-	return world.Feature{Name: "email drill", Epilogue: world.EmailDrill()}
+	return world.Feature{Name: "email drill", Epilogue: world.EmailEpilogue()}
 }
 
 // addEmail replaces a quarter of the operations in a third of the plans with notifications, and adds faults between a
@@ -84,7 +84,7 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 		w.AskServer(r, chat.RequestReset{Account: a.UID, Address: e.Address, Link: link})
 	default:
 		c.Send(chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
-		c.AskAside(r, replica.ShowEmail{})
-		c.AskAside(r, replica.ListMailFailures{})
+		c.QueryAsync(r, replica.ShowEmail{})
+		c.QueryAsync(r, replica.ListMailFailures{})
 	}
 }

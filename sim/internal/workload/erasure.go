@@ -78,7 +78,7 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 		msg := pick(r, reported...)
 		in = chat.Where{ID: msg.Conversation}
 		seq = msg.Seq
-		c.AskAside(r, replica.ListReports{})
+		c.QueryAsync(r, replica.ListReports{})
 		c.Send(pick[chat.Command](c.Roll("verdict", msg.Index), chat.RemoveMessage{In: in, Seq: seq},
 			chat.DismissReport{In: in, Seq: seq}))
 	case kind < 5:
@@ -89,13 +89,13 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 	case (member(c, v) != nil && member(c, v).Owner()) || !maybeRequestAdmin(c, r):
 		c.Send(chat.RemoveMessage{In: in, Seq: seq})
 	}
-	c.AskAside(r, threadQuery(c, r, v, seq))
+	c.QueryAsync(r, threadQuery(c, r, v, seq))
 }
 
 // previewAndSend previews what a command would erase and then sends it, as an administrator or as an operator.
 func previewAndSend(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
 	if isAdmin(c) && r.UpTo(3) > 0 {
-		c.AskAside(r, q)
+		c.QueryAsync(r, q)
 		c.Send(cmd)
 		return
 	}
@@ -113,8 +113,8 @@ func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch a, kind := pick(r, accounts...), r.UpTo(8); {
 	case kind == 0:
 		c.Send(chat.DeleteAccount{Erase: true})
-	case kind == 1, kind < 6 && !a.Lives() && !a.Erased(chatmodel.Now):
-		previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Lives()},
+	case kind == 1, kind < 6 && !a.Exists() && !a.Erased(chatmodel.Now):
+		previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: a.Name, Deleted: !a.Exists()},
 			chat.EraseUser{Name: a.Name, UID: a.UID})
 	default:
 		v := someConversation(c, r, false)
@@ -144,9 +144,9 @@ func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 func readErased(c *world.Client, r *plan.Roll, _ plan.Op) {
 	past := r.UpTo(2) * r.UpTo(1+len(c.World.Checks.Log))
-	c.AskAside(r, replica.ListErased{After: raft.Index(past)})
+	c.QueryAsync(r, replica.ListErased{After: raft.Index(past)})
 	if isAdmin(c) {
-		c.AskAside(r, pick[replica.Query](r, replica.ListReports{},
+		c.QueryAsync(r, pick[replica.Query](r, replica.ListReports{},
 			replica.ListActions{Before: uint64(past), Limit: pick(r, 0, 2)}, replica.ListAllRooms{}))
 	}
 	if c.Placed {

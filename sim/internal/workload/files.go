@@ -45,7 +45,7 @@ func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
 	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name,
 		Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
-	if w := c.World; w.Collides() {
+	if w := c.World; w.SharesIdentifiers() {
 		u.Name = fmt.Sprint("f", byte(w.Identifier(r.Next())))
 		u.Bytes = fmt.Sprintf("%08x", uint32(w.Identifier(r.Next()))) + pick(r, "", "", "", " and more")
 	}
@@ -83,7 +83,7 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 			c.Send(chat.DropFile{File: files[0].ID})
 		case kind < 4:
 			c.Send(chat.SetPhoto{File: files[0].ID})
-			c.AskAside(r, replica.ListPeople{})
+			c.QueryAsync(r, replica.ListPeople{})
 		default:
 			c.Send(messageWithFiles(c, r, op, files))
 		}
@@ -101,7 +101,7 @@ func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.Fi
 	v, root := pickHotMessage(c, r)
 	cmd := chat.Send{To: conversationName(c, r, v), Body: chat.WithFiles(pick(r, "", uniqueText(c, r, op, 0)), names...),
 		Files: chat.FileIDsOf(ids...)}
-	if c.World.Collides() { // the names alone would not make the text unique
+	if c.World.SharesIdentifiers() { // the names alone would not make the text unique
 		cmd.Body = chat.WithFiles(uniqueText(c, r, op, 0), names...)
 	}
 	switch kind := r.UpTo(8); {
@@ -151,12 +151,12 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	c.Download(r, f.Key().ID)
 	if f.Message == nil {
-		c.AskAside(r, replica.ListPeople{})
-		c.World.Survey(r)
+		c.QueryAsync(r, replica.ListPeople{})
+		c.World.QueryMissingFiles(r)
 		return
 	}
 	in := chat.Where{ID: f.Message.Conversation}
-	c.AskAside(r, replica.History{Conversation: in.ID, After: f.Message.Seq - 1, Limit: 2})
+	c.QueryAsync(r, replica.History{Conversation: in.ID, After: f.Message.Seq - 1, Limit: 2})
 	c.Read(replica.ListMessages{Kind: replica.Files, In: in, Limit: pick(r, 0, 1, 2),
 		Before: pick(r, 0, 0, f.Message.Seq)})
 }

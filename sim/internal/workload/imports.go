@@ -49,7 +49,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = pick(r, doImport, doImport, doImportRead, doImportRead, doImportRead, doClaim)
 		}
 	}
-	world.AimAtImports(p, r)
+	world.AddImportFaults(p, r)
 }
 
 // isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
@@ -74,7 +74,7 @@ func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 // collide, two workspaces share users, a conversation may have the same source ID as a user, and all conversations use
 // the same message marks.
 func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
-	d := workspaceDraft{r: r, nth: nth, collides: w.Collides()}
+	d := workspaceDraft{r: r, nth: nth, collides: w.SharesIdentifiers()}
 	for n := range min(3, w.Plan.Clients) {
 		d.addPerson(n, chat.AsMember)
 	}
@@ -190,7 +190,7 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 	r := d.r
 	seq := uint64(len(ch.Messages) + 1)
 	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
-	x := chatmodel.Exported{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...),
+	x := chatmodel.ExportedMessage{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...),
 		Date: int64(1000 * d.serial)}}
 	x.Body = "imported " + x.Mark + ";" + pick(r, "", "", " @u0", " @u1", " @channel")
 	x.Edited = r.UpTo(5) == 0
@@ -244,8 +244,8 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 	v := list[len(list)-r.LogUpTo(len(list))]
 	in := chat.Where{ID: v.ID}
 	seq := pickActiveMessage(r, v)
-	c.AskAside(r, replica.History{Conversation: v.ID})
-	c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq),
+	c.QueryAsync(r, replica.History{Conversation: v.ID})
+	c.QueryAsync(r, pick[replica.Query](r, threadQuery(c, r, v, seq), threadQuery(c, r, v, seq),
 		replica.ListConversations{Groups: true}, replica.ListRooms{},
 		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{},
 		replica.ListAccounts{}, replica.ListPeople{},
@@ -271,6 +271,6 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 
 func claim(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if c.Account == c.Number {
-		c.Visit(firstImported+r.UpTo(importedNames), r.UpTo(3) == 0, true)
+		c.SwitchAccount(firstImported+r.UpTo(importedNames), r.UpTo(3) == 0, true)
 	}
 }

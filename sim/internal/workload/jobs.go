@@ -19,7 +19,7 @@ func jobsFeature() world.Feature {
 		Name:     "jobs",
 		Mix:      addJobs,
 		Marks:    world.JobMarks(),
-		Faults:   []world.FaultType{{Spec: spec, Strike: func(*world.World, plan.Fault) {}}},
+		Faults:   []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return len(w.JobsDue()) > 0 }, Run: runJobs},
 	}
 }

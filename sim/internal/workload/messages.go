@@ -23,7 +23,7 @@ func messagesFeature() world.Feature {
 		FinalReads: finalConversationReads,
 		Ops: []world.Operation{
 			{Kind: plan.DoSend, Do: sendSome},
-			{Kind: plan.DoHurry, Do: (*world.Client).Hurry},
+			{Kind: plan.DoHurry, Do: (*world.Client).SendWithShortTimeout},
 			{Kind: plan.DoBlock, Do: block},
 			{Kind: plan.DoList, Do: listAccounts},
 			{Kind: plan.DoHistory, Do: readHistory},
@@ -75,7 +75,7 @@ func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 	if q.Latest = r.UpTo(2) == 0; !q.Latest {
 		q.Before = 1 + r.Next()%8
 	}
-	c.ReadUnjudged(q, func(reply *replica.Reply) {
+	c.ReadUnmodeled(q, func(reply *replica.Reply) {
 		if reply.Thread != nil {
 			c.World.Mark(HistoryBackwards, c.Name)
 			c.World.MarkIf(q.With != "", HistoryByName, c.Name)

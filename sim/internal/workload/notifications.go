@@ -103,7 +103,7 @@ func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe 
 		c.World.AskServer(r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
 		host = world.PushHosts()[0]
 	}
-	if c.World.Collides() && r.UpTo(2) == 0 {
+	if c.World.SharesIdentifiers() && r.UpTo(2) == 0 {
 		return pooledSubscription(c.World, r)
 	}
 	return c.World.Subscription(host, fmt.Sprint("s", op.ID, pick(r, "", "", "", "", "-small")))
@@ -138,7 +138,7 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 		*pick(r, &cmd.PublicKey, &cmd.Auth, &cmd.ServerKey, &cmd.Page) = pick(r, "", "wrong")
 	}
 	c.Send(cmd)
-	c.AskAside(r, replica.ShowNotify{})
+	c.QueryAsync(r, replica.ShowNotify{})
 }
 
 // sendAlert messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
@@ -218,7 +218,7 @@ func retract(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 5:
 		for n := range c.World.Plan.Clients {
 			if world.AccountName(n) == reader.Name {
-				c.Visit(n, false, true)
+				c.SwitchAccount(n, false, true)
 			}
 		}
 	case kind < 12:
@@ -244,7 +244,7 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 		c.Send(chat.SetNotify{Parts: pick(r, chat.NotifyPause, chat.NotifyQuiet, chat.NotifyText,
 			chat.NotifyParts(r.UpTo(8))), Settings: drawNotifySettings(c.World, r)})
 	}
-	c.AskAside(r, pick[replica.Query](r, replica.ShowNotify{}, replica.ShowNotify{}, replica.TryNotify{}))
+	c.QueryAsync(r, pick[replica.Query](r, replica.ShowNotify{}, replica.ShowNotify{}, replica.TryNotify{}))
 }
 
 // drawNotifySettings returns settings with a pause that usually ends within seconds, and quiet hours that start or end

@@ -32,7 +32,7 @@ func setOption(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(8); {
 	case kind == 0:
 		c.Send(chat.SetChoice{Key: pick(r, "a", "b", "c"), Value: pick(r, "", "1", "2")})
-		c.AskAside(r, replica.ListChoices{})
+		c.QueryAsync(r, replica.ListChoices{})
 	case kind == 1:
 		n := drawNotifySettings(c.World, r)
 		n.QuietTo = n.QuietFrom

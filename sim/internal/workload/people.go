@@ -67,8 +67,8 @@ func talkInGroup(c *world.Client, r *plan.Roll, op plan.Op) {
 
 func showPresence(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, _ := pickHotMessage(c, r)
-	c.AskAside(r, replica.Typing{In: whereOrOld(c, r, v)})
-	c.AskAside(r, replica.ListPeople{Only: pick(r, "", "", drawGroup(c, r, op)), Limit: r.UpTo(4)})
+	c.QueryAsync(r, replica.Typing{In: whereOrOld(c, r, v)})
+	c.QueryAsync(r, replica.ListPeople{Only: pick(r, "", "", drawGroup(c, r, op)), Limit: r.UpTo(4)})
 	c.Send(chat.SetProfile{Parts: chat.ProfileParts(1 + r.UpTo(7)), DisplayName: pick(r, "", "Zoë Müller", "李"),
 		Title: fmt.Sprint("t", op.ID), Status: pick(r, "", "🎉 away")})
 }
@@ -124,7 +124,7 @@ func (g guestOps) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 	other := world.AccountName(op.To)
 	in := chat.Where{Name: conversationName(c, r, v)}
 	for range 3 {
-		c.AskAside(r, pick[replica.Query](r, threadQuery(c, r, v, pickActiveMessage(r, v)), replica.ListRooms{},
+		c.QueryAsync(r, pick[replica.Query](r, threadQuery(c, r, v, pickActiveMessage(r, v)), replica.ListRooms{},
 			replica.ListPeople{}, replica.List{},
 			replica.ListMembers{Room: in}, replica.History{With: other}, replica.Whoami{}, replica.Typing{In: in}))
 	}
@@ -133,7 +133,7 @@ func (g guestOps) probe(c *world.Client, r *plan.Roll, op plan.Op) {
 		q.Since = pick[int64](r, 0, timing.WallClockStart+2000)
 		q.Until = pick[int64](r, 0, 0, timing.WallClockStart+6000)
 	}
-	c.AskAside(r, q)
+	c.QueryAsync(r, q)
 	general, _ := model(c).Find(account(c), chat.Where{Name: chat.General}, chatmodel.Now)
 	switch kind := r.UpTo(6); {
 	case kind == 0:

@@ -12,11 +12,11 @@ func protocolFeature() world.Feature {
 		Name: "protocol",
 		Ops: []world.Operation{
 			{Kind: plan.DoRepeat, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Repeat(r) }},
-			{Kind: plan.DoDouble, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Double(r) }},
-			{Kind: plan.DoPeek, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Peek(r) }},
-			{Kind: plan.DoReadTwice, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.ReadTwice(r) }},
+			{Kind: plan.DoDouble, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.DuplicateOutbox(r) }},
+			{Kind: plan.DoPeek, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.StaleRead(r) }},
+			{Kind: plan.DoReadTwice, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.ToggleSecondFeed(r) }},
 			{Kind: plan.DoMoveFeed, Do: func(c *world.Client, _ *plan.Roll, _ plan.Op) { c.MoveFeed() }},
-			{Kind: plan.DoOverclaim, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.Overclaim(r) }},
+			{Kind: plan.DoOverclaim, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) { c.SendFalseClaim(r) }},
 		},
 	}
 }

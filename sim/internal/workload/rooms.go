@@ -275,7 +275,7 @@ func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 
 // hasLostAccess reports whether a reader received a message but may no longer see its edits.
 func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
-	if v.Member(reader, said.Index) == nil || !reader.Lives() {
+	if v.Member(reader, said.Index) == nil || !reader.Exists() {
 		return false
 	}
 	return said.Seq < v.FirstFor(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))

@@ -114,7 +114,7 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	if it := someItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
 		c.Post(r, replica.Post{Hash: token, Command: drawRevision(c, r, it, "e"+send.Body)}, true)
 	}
-	if !c.World.Collides() && !c.World.Recalls() { // see readByToken for the reason
+	if !c.World.SharesIdentifiers() && !c.World.ReusesValues() { // see readByToken for the reason
 		c.AskByToken(r, token, replica.ListScheduled{})
 	}
 }
@@ -127,9 +127,9 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	switch kind := r.UpTo(8); {
 	case kind == 0:
-		cmd.Kind = chat.StatusEnd
+		cmd.Kind = chat.StatusExpiry
 		cmd.Repeat = chat.Repeat{}
-		c.AskAside(r, replica.ListPeople{})
+		c.QueryAsync(r, replica.ListPeople{})
 	case kind < 3:
 		cmd.To = conversationName(c, r, v)
 	case kind < 6 && seq != 0:
@@ -142,10 +142,10 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // someItem usually returns one of the author's newest existing items, and occasionally any item that ever existed. It
 // may return nil.
-func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.Item {
-	list := model(c).EverItems()
+func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
+	list := model(c).AllItems()
 	if r.UpTo(10) > 0 {
-		list = slices.DeleteFunc(model(c).Items(), func(it *chatmodel.Item) bool { return it.Writer != writer })
+		list = slices.DeleteFunc(model(c).Items(), func(it *chatmodel.ScheduledItem) bool { return it.Writer != writer })
 	}
 	if len(list) == 0 {
 		return nil
@@ -154,7 +154,7 @@ func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmod
 }
 
 // drawRevision returns a command that modifies an item. A text change keeps the item's first attachment, or none.
-func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.Item, text string) chat.Command {
+func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
 	t := it.At(chatmodel.Now)
 	change := chat.ChangeScheduled{ID: it.ID,
 		Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
@@ -194,7 +194,7 @@ func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	t := it.At(chatmodel.Now)
 	cmd := drawRevision(c, r, it, uniqueText(c, r, op, 0))
-	c.AskAside(r, replica.ListScheduled{After: pick(r, 0, 0, it.ID-1), Limit: pick(r, 0, 0, 2)})
+	c.QueryAsync(r, replica.ListScheduled{After: pick(r, 0, 0, it.ID-1), Limit: pick(r, 0, 0, 2)})
 	if ids := t.Files.List(); len(ids) > 0 {
 		c.Download(r, ids[0])
 	}
@@ -244,7 +244,7 @@ func revokeItemPermission(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // holdItems makes an operator or the client hold an author's items. The client races with an item that is due soon.
-func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
+func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	cmd := chat.HoldScheduled{Name: it.Writer.Name}
 	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
 		c.SendAt(due-int64(r.LogUpTo(100)), cmd)
@@ -266,7 +266,7 @@ func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 // finalItemReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
 // produced.
 func finalItemReads(c *world.Client) []replica.Query {
-	if len(model(c).EverItems()) == 0 {
+	if len(model(c).AllItems()) == 0 {
 		return nil
 	}
 	return []replica.Query{replica.ListScheduled{}, replica.History{Members: [2]chat.UID{c.UID(), c.UID()}, Limit: 100}}

@@ -28,7 +28,7 @@ func drawAudience(c *world.Client, r *plan.Roll) string {
 }
 
 // changeAudience renames, changes or deletes a user group that an item mentions.
-func changeAudience(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
+func changeAudience(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	groups := model(c).UserGroups(chatmodel.Now)
 	c.World.AskServer(r, chat.ChangeUserGroup{
 		Op:   pick(r, chat.RenameUserGroup, chat.RenameUserGroup, chat.SetUserGroupMembers, chat.DeleteUserGroup),
@@ -39,7 +39,7 @@ func changeAudience(c *world.Client, r *plan.Roll, it *chatmodel.Item) {
 
 // manageReminder acts on any reminder that belongs to a room, and reports whether there is one.
 func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
-	items := slices.DeleteFunc(model(c).Items(), func(it *chatmodel.Item) bool {
+	items := slices.DeleteFunc(model(c).Items(), func(it *chatmodel.ScheduledItem) bool {
 		return !it.BelongsToRoom(chatmodel.Now)
 	})
 	if len(items) == 0 {
@@ -53,7 +53,7 @@ func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	case chat.TakeOverReminder:
 		cmd.Body = uniqueText(c, r, op, 0)
 	}
-	c.AskAside(r, replica.ListRoomReminders{})
+	c.QueryAsync(r, replica.ListRoomReminders{})
 	c.Send(cmd)
 	return true
 }

@@ -19,7 +19,7 @@ func sessionsFeature() world.Feature {
 			{Kind: plan.DoQuit, Do: quit},
 			{Kind: plan.DoDelete, Do: deleteAccount},
 			{Kind: plan.DoTakeover, Do: func(c *world.Client, _ *plan.Roll, op plan.Op) {
-				c.Visit(op.To, false, true)
+				c.SwitchAccount(op.To, false, true)
 			}},
 			{Kind: plan.DoSquat, Do: squat},
 			{Kind: plan.DoPasswd, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) {
@@ -57,7 +57,7 @@ func deleteAccount(c *world.Client, _ *plan.Roll, _ plan.Op) {
 
 func squat(c *world.Client, _ *plan.Roll, op plan.Op) {
 	if c.Account == c.Number && op.To != c.Number {
-		c.Visit(op.To, true, false)
+		c.SwitchAccount(op.To, true, false)
 	}
 }
 

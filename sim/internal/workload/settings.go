@@ -58,7 +58,7 @@ func manage(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	cmd := choices[r.UpTo(len(choices))]
 	c.World.AskServer(r, cmd)
-	if uid == 0 && c.World.Checks.Level() >= chat.SafeDefaults {
+	if uid == 0 && c.World.Checks.Level() >= chat.Level13 {
 		c.World.AskServer(r, chat.ReleaseName{Name: whom})
 	}
 	if r.UpTo(2) == 0 { // resend it, as if the response was lost

@@ -43,7 +43,7 @@ func changeSidebar(c *world.Client, r *plan.Roll, op plan.Op) {
 	sections := a.Sidebar(chatmodel.Now)
 	c.Send(chat.ChangeSidebar{Op: chat.SidebarOp(max(1, r.UpTo(8))), Section: pick(r, sections...).ID,
 		Name: pick(r, "Work", "Späße"), Before: pick(r, sections...).ID, Conversation: chat.ConversationID(r.UpTo(4))})
-	c.AskAside(r, replica.ListChoices{})
+	c.QueryAsync(r, replica.ListChoices{})
 }
 
 // editSection submits a change, followed by more changes to the same section. Independent changes rarely affect one
@@ -51,7 +51,7 @@ func changeSidebar(c *world.Client, r *plan.Roll, op plan.Op) {
 func editSection(c *world.Client, r *plan.Roll, change chat.ChangeSidebar, more int) {
 	c.Submit(change, false, func(reply *replica.Reply, code string) {
 		if code == "" && c.IsIdle() {
-			c.AskAside(r, replica.ListChoices{})
+			c.QueryAsync(r, replica.ListChoices{})
 			if change.Op == chat.CreateSection {
 				change.Section = chat.SectionID(reply.Result.Seq)
 			}

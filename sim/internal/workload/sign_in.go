@@ -25,7 +25,7 @@ func signInFeature() world.Feature {
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool {
 			return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0
 		},
-			Run: func(w *world.World) { w.RunSignIns(crowdCommands * countOps(w, world.DoSignInCrowd)) }},
+			Run: func(w *world.World) { w.RunSignIns(commandsPerFuzzOp * countOps(w, world.DoSignInCrowd)) }},
 	}
 }
 
@@ -49,20 +49,20 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 	for i := uint64(0); i == 0 || (i < 3 && p.Profile != plan.Lite); i++ {
 		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + 1<<20 + i, Kind: world.DoSignInCrowd})
 	}
-	world.AimAtSignIns(p, r)
+	world.AddSignInFaults(p, r)
 }
 
 func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	m := model(c)
 	a := account(c)
-	signInAgain := func() { c.Visit(c.Account, false, true) }
+	signInAgain := func() { c.SwitchAccount(c.Account, false, true) }
 	switch kind := r.UpTo(12); {
 	case m.Provider().Issuer == "": // configure no admission rules, so that a sign-in never creates an account
 		w.AskServer(r, chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example", ClientID: "clients",
 			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
-	case a == nil || a.IsProgram():
-	case m.Ways(a)[0] == chat.ByPassword && kind < 10, kind == 0:
+	case a == nil || a.IsIntegration():
+	case m.AuthMethods(a)[0] == chat.ByPassword && kind < 10, kind == 0:
 		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
 	case kind == 1 && isAdmin(c) && op.To != c.Account:
 		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)},
@@ -76,10 +76,10 @@ func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 4:
 		w.AskServer(r, chat.CreateRescue{Name: a.Name, Hash: chatmodel.HashOf(r.Next() | 1), LifeNs: int64(time.Hour)})
 	case kind >= 9:
-		afterProof(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalOf(c.NextToken())},
+		afterProof(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalCodeOf(c.NextToken())},
 			chat.CreateSinglePassword{Hash: chatmodel.HashOf(r.Next() | 1)}), signInAgain)
 	default:
-		c.AskAside(r, replica.ListFactors{})
+		c.QueryAsync(r, replica.ListFactors{})
 		signInAgain()
 	}
 }

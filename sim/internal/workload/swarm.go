@@ -14,7 +14,7 @@ func swarmFeature() world.Feature {
 	return world.Feature{
 		Name:   "swarm",
 		Mix:    addSwarm,
-		Faults: []world.FaultType{{Spec: spec, Strike: func(*world.World, plan.Fault) {}}},
+		Faults: []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return w.SwarmCommands() > 0 }, Run: func(w *world.World) {
 			w.RunSwarm(swarmSizes(w), func(c *world.JobCluster) chatfuzz.JobCluster { return jobCluster{c, w} })
 		}},

@@ -62,7 +62,7 @@ func drawGroupName(r *plan.Roll) string { return pick(r, "oncall", "OnCall", "de
 func drawPeople(c *world.Client, r *plan.Roll) string {
 	var names []string
 	for _, a := range model(c).Accounts() {
-		if a.Lives() && r.UpTo(2) == 0 {
+		if a.Exists() && r.UpTo(2) == 0 {
 			names = append(names, a.Name)
 		}
 	}
@@ -94,7 +94,7 @@ func changeUserGroup(c *world.Client, r *plan.Roll, _ plan.Op, g *chatmodel.User
 	} else {
 		c.World.AskServer(r, cmd)
 	}
-	c.AskAside(r, replica.ListUserGroups{})
+	c.QueryAsync(r, replica.ListUserGroups{})
 }
 
 // mentionUserGroup mentions a group in a new message, or edits or replies to a message that mentions one.
@@ -119,6 +119,6 @@ func mentionUserGroup(c *world.Client, r *plan.Roll, op plan.Op, g *chatmodel.Us
 	}
 	if v.ID != 0 {
 		page := replica.History{Conversation: v.ID, Latest: true, Limit: c.World.Plan.Knobs.Page}
-		c.AskAside(r, pick[replica.Query](r, page, page, replica.ListMessages{Kind: replica.Mentions}))
+		c.QueryAsync(r, pick[replica.Query](r, page, page, replica.ListMessages{Kind: replica.Mentions}))
 	}
 }

@@ -43,11 +43,11 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			f := follower(w)
 			// so that no rows are due
 			w.runUntil(time.Second, func() bool { return f.Status.Durable == f.Status.Applied })
-			f.Disk.Lies = true
+			f.Disk.DropsSaves = true
 		}},
 		{"a store is opened without a sync", "durable-ack", "before saving", func(w *World) {
 			f := follower(w)
-			f.Disk.Hasty = true
+			f.Disk.OpensWithoutSync = true
 			f.armedFaults.sync = []plan.Fault{{Kind: plan.FsyncError, Arg: 1}}
 		}},
 		{"a replica with nothing wrong halts for damage", "halt", "its data is intact", func(w *World) {
@@ -58,7 +58,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"an orderly end does more than a crash", "repair", "but a crash would have left", func(w *World) {
 			s := follower(w)
-			s.Disk.Tidy = true
+			s.Disk.WritesOnClose = true
 			w.strike(plan.Fault{ID: 1, Kind: plan.FsyncError, On: s.Name, Arg: 1})
 		}},
 		{"a row differs on one replica", "digest", "the first row that differs is message {", func(w *World) {

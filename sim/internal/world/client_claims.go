@@ -11,9 +11,9 @@ import (
 
 // This file makes clients falsely claim to have events, messages, responses, a log position or a device.
 
-// Overclaim makes the client tell a server one lie, such as acknowledging events that don't exist or presenting a wrong
+// SendFalseClaim makes the client tell a server one lie, such as acknowledging events that don't exist or presenting a wrong
 // token, to check that servers don't trust it.
-func (c *Client) Overclaim(r *plan.Roll) {
+func (c *Client) SendFalseClaim(r *plan.Roll) {
 	c.World.Mark(coverage.Overclaimed, c.Name)
 	switch place := r.UpTo(len(c.World.Servers)); r.UpTo(5) {
 	case 0, 1:

@@ -74,7 +74,7 @@ func (c *Client) startFeed() {
 			Reads: c.knowsRooms()}
 		// Some readers don't pass the anchor, a log checksum that detects rollbacks, and rely on the watch machine's
 		// own copy.
-		if c.feedAnchor != c.watcher.LastFed() || r.UpTo(2) == 0 {
+		if c.feedAnchor != c.watcher.LastAnchor() || r.UpTo(2) == 0 {
 			from.Anchor = c.feedAnchor
 		}
 		if c.knowsThreads() {
@@ -161,7 +161,7 @@ func (f *feedState) isCurrent(t *stream, sub uint64) bool {
 func (c *Client) failOver() {
 	t := c.feed.stream
 	t.detach(c.feed.lastAttach.Sub)
-	c.stepFeed(watch.Move{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
+	c.stepFeed(watch.Failover{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
 }
 
 // MoveFeed either makes the feed fail over, or closes and restarts it.
@@ -254,7 +254,7 @@ func (c *Client) handleFeedGranted(n *watch.Note) {
 		w.fail("feed", "c%d requested the events after %d, but its feed started after %d", c.Number, c.cursor, a.After)
 	}
 	c.feedAnchor = n.Anchor
-	w.Checks.OwnerTold(c.dev.id, a.UID, "attached")
+	w.Checks.CheckDeviceOwner(c.dev.id, a.UID, "attached")
 	w.Checks.FeedBegins(c.dev.id, a.After)
 	w.say(tape.Client(c.Number), "is attached to n%d after %d", s.ID, a.After)
 	c.feed.sub = w.history.sub(describe.Device(c.dev.id), a.After)
@@ -265,7 +265,7 @@ func (c *Client) handleFeedGranted(n *watch.Note) {
 // rollbacks (the anchor). It acknowledges the event a little later.
 func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	f := &c.feed
-	c.World.Checks.OwnerTold(c.dev.id, p.Event.Account, "event")
+	c.World.Checks.CheckDeviceOwner(c.dev.id, p.Event.Account, "event")
 	c.World.Checks.EventDelivered(c.dev.id, p)
 	c.World.Checks.EntryHeard(raftIndex(p.Event.Index))
 	c.cursor = p.Event.N
@@ -329,7 +329,7 @@ func (c *Client) handleFeedGap(gap *feed.Gap) {
 }
 
 func (c *Client) handleFeedEnded(e *replica.Closing) {
-	c.endFeed(describe.Closings[e.Why])
+	c.endFeed(describe.CloseReasons[e.Why])
 	switch {
 	case e.WentBack:
 		c.forgetCursor()
@@ -381,8 +381,8 @@ type secondFeed struct {
 
 const secondFeedBaseID = 1 << 62 // second feeds number their subscriptions from here
 
-// ReadTwice starts a second feed, or ends it if one is running.
-func (c *Client) ReadTwice(r *plan.Roll) {
+// ToggleSecondFeed starts a second feed, or ends it if one is running.
+func (c *Client) ToggleSecondFeed(r *plan.Roll) {
 	if c.second.stream != nil {
 		c.EndSecondFeed()
 	} else if c.member && c.Placed {

@@ -28,7 +28,7 @@ type sharedUserState struct {
 	operatorsStalledUntil time.Duration // operator commands are delayed until this time
 
 	reusesValues bool
-	values       valuereuse.Memory
+	values       valuereuse.Pool
 	commands     []sentCommand
 	queries      []replica.Query
 	draws        uint64
@@ -51,14 +51,16 @@ func OldValues() Feature {
 		}}
 }
 
-// Recalls reports whether users reuse old values.
-func (w *World) Recalls() bool { return w.userState.reusesValues }
+// ReusesValues reports whether users reuse old values.
+func (w *World) ReusesValues() bool { return w.userState.reusesValues }
 
-func (c *crowdCluster) Recalls() bool { return c.w.Recalls() }
+func (c *fuzzCluster) ReusesValues() bool { return c.w.ReusesValues() }
 
 // reusesValues reports whether this client reuses old values. The liveness probe never does, because it must make
 // progress.
-func (c *Client) reusesValues() bool { return c.World.Recalls() && c.Number < c.World.Plan.Clients }
+func (c *Client) reusesValues() bool {
+	return c.World.ReusesValues() && c.Number < c.World.Plan.Clients
+}
 
 // remember stores a command for later reuse. It skips commands that open or close the client's own device, which only
 // the script may send, and plain direct messages, which would outnumber everything else.
@@ -74,7 +76,7 @@ func (p *sharedUserState) remember(by *Client, cmd chat.Command) {
 
 // AskServer sends an operator command to a random server. Only the checkers observe the response.
 func (w *World) AskServer(r *plan.Roll, cmd chat.Command) {
-	if w.Recalls() {
+	if w.ReusesValues() {
 		w.userState.remember(nil, cmd)
 	}
 	s := w.Servers[r.UpTo(len(w.Servers))]

@@ -107,7 +107,7 @@ func (c *Client) ask(q replica.Query, after func(r *replica.Reply, code string))
 	id := c.lastID
 	c.World.countChaosRequest()
 	c.queries[id] = q
-	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, knownIndexAtStart: c.World.Checks.Told()}
+	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, knownIndexAtStart: c.World.Checks.ClientKnownIndex()}
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
@@ -229,7 +229,7 @@ func (c *Client) recordFinalResponse(e *pending, reply *replica.Reply) {
 	}
 	c.World.Checks.OutcomeHeard(c.dev.id, e.dseq, reply)
 	if check.IsLogin(e.cmd) && reply.Code == "" {
-		c.World.Checks.OwnerTold(c.dev.id, reply.Result.UID, "entrance")
+		c.World.Checks.CheckDeviceOwner(c.dev.id, reply.Result.UID, "entrance")
 	}
 	c.rememberSettled(settledCall{dev: c.dev, dseq: e.dseq, cmd: e.cmd})
 	if _, signup := e.cmd.(chat.Signup); signup && reply.Result.Recreated != 0 {
@@ -309,8 +309,8 @@ func (c *Client) retrySecrets() {
 // The following code simulates impatient users. They submit a command with a timeout. If its outcome is unknown, they
 // either retry it or void its sequence number, and both decide the outcome.
 
-// Hurry sends a message with a short timeout.
-func (c *Client) Hurry(r *plan.Roll, op plan.Op) {
+// SendWithShortTimeout sends a message with a short timeout.
+func (c *Client) SendWithShortTimeout(r *plan.Roll, op plan.Op) {
 	patience := time.Duration(r.LogUpTo(1500)) * time.Millisecond
 	burn := r.UpTo(3) > 0
 	var e *pending
@@ -436,9 +436,9 @@ func (c *Client) Repeat(r *plan.Roll) {
 	})
 }
 
-// Double sends the messages in the outbox to random servers as well. It starts with the last one, so that sequence
+// DuplicateOutbox sends the messages in the outbox to random servers as well. It starts with the last one, so that sequence
 // numbers arrive out of order.
-func (c *Client) Double(r *plan.Roll) {
+func (c *Client) DuplicateOutbox(r *plan.Roll) {
 	for i := len(c.box.Lines) - 1; i >= 0; i-- {
 		l := c.box.Lines[i]
 		cmd, err := chat.DecodeCommand(l.Command)
@@ -447,20 +447,20 @@ func (c *Client) Double(r *plan.Roll) {
 		}
 		in := replica.Call{Device: c.dev.id, Token: c.dev.token, DSeq: l.DSeq, Through: c.box.Through,
 			Pos: replica.Pos{Epoch: c.box.Pos.Epoch}, Command: cmd}
-		c.World.Mark(coverage.Doubled, c.Name)
+		c.World.Mark(coverage.CommandDuplicated, c.Name)
 		c.sendUnmanaged(r.UpTo(len(c.World.Servers)), in)
 	}
 }
 
-// Peek makes a stale read on a random server.
-func (c *Client) Peek(r *plan.Roll) {
+// StaleRead makes a stale read on a random server.
+func (c *Client) StaleRead(r *plan.Roll) {
 	in := replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: true, Query: replica.Whoami{}}
 	c.sendUnmanaged(r.UpTo(len(c.World.Servers)), in)
 }
 
-// AskAside sends a query, which may be a stale read, to a random server. Nothing waits for the response, and the
+// QueryAsync sends a query, which may be a stale read, to a random server. Nothing waits for the response, and the
 // linearizability checker doesn't see it.
-func (c *Client) AskAside(r *plan.Roll, q replica.Query) {
+func (c *Client) QueryAsync(r *plan.Roll, q replica.Query) {
 	c.sendUnmanaged(r.UpTo(len(c.World.Servers)),
 		replica.Call{Device: c.dev.id, Token: c.dev.token, Stale: r.UpTo(2) == 0, Query: q})
 }

@@ -132,8 +132,8 @@ func (c *Client) Send(cmd chat.Command) {
 	c.afterStall(func() { c.Submit(cmd, false, c.Answered) })
 }
 
-// Visit makes the client use another account for its next three operations. It signs up with that name or signs in.
-func (c *Client) Visit(account int, signup, takeover bool) {
+// SwitchAccount makes the client use another account for its next three operations. It signs up with that name or signs in.
+func (c *Client) SwitchAccount(account int, signup, takeover bool) {
 	c.Account = account
 	c.visitOpsLeft = 3
 	c.member = false
@@ -143,9 +143,9 @@ func (c *Client) Visit(account int, signup, takeover bool) {
 	c.Invite = c.maybeOldCode(c.Invite)
 }
 
-// UseReset is like Visit, but uses a password reset link. If the link fails, the client signs in normally.
+// UseReset is like SwitchAccount, but uses a password reset link. If the link fails, the client signs in normally.
 func (c *Client) UseReset(account int, code chat.InviteHash) {
-	c.Visit(account, false, true)
+	c.SwitchAccount(account, false, true)
 	c.resetCode = c.maybeOldCode(code)
 	c.usesReset = true
 }
@@ -158,8 +158,8 @@ func (c *Client) IsIdle() bool {
 // Device returns the ID and token of the client's current device.
 func (c *Client) Device() (session.DeviceID, session.Token) { return c.dev.id, c.dev.token }
 
-// ReadUnjudged sends a query that the linearizability checker doesn't model. If a reply arrives, it is passed to then.
-func (c *Client) ReadUnjudged(q replica.Query, then func(*replica.Reply)) {
+// ReadUnmodeled sends a query that the linearizability checker doesn't model. If a reply arrives, it is passed to then.
+func (c *Client) ReadUnmodeled(q replica.Query, then func(*replica.Reply)) {
 	c.asking = true
 	c.ask(q, func(reply *replica.Reply, code string) {
 		c.asking = false

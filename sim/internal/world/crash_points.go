@@ -28,21 +28,21 @@ func (s *Server) abandonInFlightSave(r plan.Remains) {
 		return
 	}
 	switch r {
-	case plan.NothingThere:
+	case plan.SaveLost:
 		d.InFlight = nil
-	case plan.AllThere:
-		if _, err := d.Finish(); err != nil && !disk.IsTrouble(err) && !disk.IsDamage(err) {
+	case plan.SaveDurable:
+		if _, err := d.Finish(); err != nil && !disk.IsTrouble(err) && !disk.IsCorruption(err) {
 			s.w.fail("disk", "n%d: %v", s.ID, err)
 		}
-	case plan.HalfThere:
+	case plan.SaveTorn:
 		d.Tear()
-	case plan.OnlyVisible:
+	case plan.SaveUnsynced:
 		_ = d.FailSync(true) // the crashed process never sees the error
 	}
 }
 
-// Points runs the fault phase and returns every moment just after a replica or its disk changed.
-func (w *World) Points() []plan.Point {
+// CrashPoints runs the fault phase and returns every moment just after a replica or its disk changed.
+func (w *World) CrashPoints() []plan.Point {
 	seen := make([]stepPosition, len(w.Servers))
 	var all []plan.Point
 	for len(w.queue.heap) > 0 && w.queue.heap[0].at <= time.Duration(w.Plan.Chaos) && w.failure == nil {
@@ -63,8 +63,8 @@ func (w *World) Points() []plan.Point {
 	return all
 }
 
-// ClientPoints is like Points, but returns the moments after each step of a client, its outbox or its cursor.
-func (w *World) ClientPoints() (all []plan.Point) {
+// ClientCrashPoints is like CrashPoints, but returns the moments after each step of a client, its outbox or its cursor.
+func (w *World) ClientCrashPoints() (all []plan.Point) {
 	seen := make([]uint64, len(w.Clients))
 	w.runUntil(time.Duration(w.Plan.Chaos), func() bool {
 		for i, c := range w.Clients {

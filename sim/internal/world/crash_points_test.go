@@ -10,7 +10,7 @@ import (
 // A disk is found as the death says, and the next life begins with what is legal.
 func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 	p := calm(1)
-	for _, at := range start(p).Points() {
+	for _, at := range start(p).CrashPoints() {
 		if !at.Saving {
 			continue
 		}
@@ -25,9 +25,9 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 			w.run(time.Duration(at.At))
 			d := s.Disk
 			there := d.Seq > before
-			want := r == plan.AllThere || r == plan.OnlyVisible
-			remainsFit := there == want && d.Torn == (r == plan.HalfThere) &&
-				(d.Unsynced != nil) == (r == plan.OnlyVisible)
+			want := r == plan.SaveDurable || r == plan.SaveUnsynced
+			remainsFit := there == want && d.Torn == (r == plan.SaveTorn) &&
+				(d.Unsynced != nil) == (r == plan.SaveUnsynced)
 			if s.Up || d.InFlight != nil || !remainsFit {
 				t.Fatalf("%+v, %v: up %t, save there %t, torn %t, not synced %t",
 					at, r, s.Up, there, d.Torn, d.Unsynced != nil)

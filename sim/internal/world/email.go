@@ -19,8 +19,8 @@ import (
 
 type mailRelay struct {
 	attempts  uint64
-	down      bool            // set during the email epilogue's relay outage
-	difficult *difficultRelay // if it is set, it responds instead
+	down      bool         // set during the email epilogue's relay outage
+	difficult *faultyRelay // if it is set, it responds instead
 }
 
 // SetMailRelay returns the command that turns email on for this cluster.
@@ -75,7 +75,7 @@ func (w *World) settleEmails() {
 	limit := time.Minute + min(w.now, 10*time.Minute)
 	began := w.leadersDate()
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused(); w.run(w.now + 100*time.Millisecond) {
-		owed := w.Checks.EmailOwed(began, w.leadersDate())
+		owed := w.Checks.PendingEmail(began, w.leadersDate())
 		if owed == "" {
 			break
 		}
@@ -94,9 +94,9 @@ func (w *World) queueBeforeConfirmation() {
 	}
 }
 
-// EmailDrill returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
+// EmailEpilogue returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
 // changes, and the leader then crashes or is suspended. A difficult relay follows (email_relays.go).
-func EmailDrill() *Epilogue {
+func EmailEpilogue() *Epilogue {
 	return &Epilogue{Run: (*World).runEmailScenario, Due: func(w *World) bool {
 		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })
 	}}
@@ -108,7 +108,7 @@ func (w *World) runEmailScenario() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Network.Streams = true
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.restartAll()
@@ -141,17 +141,17 @@ func (w *World) runEmailScenario() {
 
 // addEmailAddresses gives up to three accounts an address, and returns a device of each.
 func (w *World) addEmailAddresses() (devices []*chatmodel.Device) {
-	w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: w.SetMailRelay()}}})
+	w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: w.SetMailRelay()}}})
 	for _, a := range w.model().Accounts() {
 		i := slices.IndexFunc(a.Devices, func(d *chatmodel.Device) bool { return d.MayRead(chatmodel.Now) })
-		if i < 0 || a.IsProgram() || len(devices) == 3 {
+		if i < 0 || a.IsIntegration() || len(devices) == 3 {
 			continue
 		}
 		d := a.Devices[i]
 		link := chatfuzz.MailLink(1<<40 + uint64(a.UID))
-		w.commitOrders([]chatfuzz.Order{{Device: d.ID, Command: chat.Prove{}}})
+		w.commitOrders([]chatfuzz.Request{{Device: d.ID, Command: chat.Prove{}}})
 		w.run(w.now + 100*time.Millisecond) // wait for the password check
-		w.commitOrders([]chatfuzz.Order{
+		w.commitOrders([]chatfuzz.Request{
 			{Device: d.ID, Command: chat.SetEmail{Address: fmt.Sprintf("drill%d@example.org", a.UID), Link: link}},
 			{Device: d.ID, Command: chat.ConfirmEmail{Hash: link.Hash}},
 			{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}},
@@ -164,10 +164,10 @@ func (w *World) addEmailAddresses() (devices []*chatmodel.Device) {
 
 // sendMessagesInRing sends a direct message from each of the first few devices to the account of the next.
 func (w *World) sendMessagesInRing(devices []*chatmodel.Device, senders int) {
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for i, from := range devices[:senders] {
 		w.calls++
-		orders = append(orders, chatfuzz.Order{Device: from.ID,
+		orders = append(orders, chatfuzz.Request{Device: from.ID,
 			Command: chat.Send{To: devices[(i+1)%len(devices)].Account.Name, Body: fmt.Sprint("d", w.calls)}})
 	}
 	w.commitOrders(orders)
@@ -184,6 +184,6 @@ func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
 			chat.SetNotifyLevel{In: in, Level: chat.NotifyNothing},
 			chat.SetNotify{Parts: chat.NotifyPause, Settings: chat.NotifySettings{PausedUntil: w.leadersDate() + 6000}},
 		}
-		w.commitOrders([]chatfuzz.Order{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
+		w.commitOrders([]chatfuzz.Request{{Device: devices[0].ID, Command: changes[r.UpTo(len(changes))]}})
 	}
 }

@@ -16,8 +16,8 @@ import (
 // The email epilogue ends with one difficult relay. Nothing else fails meanwhile, so the run can require that every
 // email arrives, and that the queue drains at close to the relay's rate.
 
-// difficultRelay limits the rate or the connections, stalls, or rejects everyone.
-type difficultRelay struct {
+// faultyRelay limits the rate or the connections, stalls, or rejects everyone.
+type faultyRelay struct {
 	latency     time.Duration
 	burst       int // emails per period; 0: unlimited
 	period      time.Duration
@@ -36,7 +36,7 @@ type acceptedMail struct {
 	at    time.Duration
 }
 
-func (d *difficultRelay) respond(now time.Duration, mail *replica.Mail) (replica.MailOutcome, time.Duration) {
+func (d *faultyRelay) respond(now time.Duration, mail *replica.Mail) (replica.MailOutcome, time.Duration) {
 	d.busyUntil = slices.DeleteFunc(d.busyUntil, func(end time.Duration) bool { return end <= now })
 	n := len(d.accepted)
 	isTooFast := d.burst > 0 && n >= d.burst && now-d.accepted[n-d.burst].at < d.period
@@ -58,8 +58,8 @@ func (d *difficultRelay) respond(now time.Duration, mail *replica.Mail) (replica
 }
 
 // minimumTime returns how long the relay needs for a number of emails.
-func (d *difficultRelay) minimumTime(emails int) time.Duration {
-	least := time.Duration(emails) * d.latency / time.Duration(cmp.Or(d.connections, replica.MaxOpenMails))
+func (d *faultyRelay) minimumTime(emails int) time.Duration {
+	least := time.Duration(emails) * d.latency / time.Duration(cmp.Or(d.connections, replica.MaxMailsInFlight))
 	if d.burst > 0 {
 		least = max(least, time.Duration(emails)*d.period/time.Duration(d.burst))
 	}
@@ -67,13 +67,13 @@ func (d *difficultRelay) minimumTime(emails int) time.Duration {
 }
 
 // position returns how many emails the relay accepted before the one that an entry queued, or -1.
-func (d *difficultRelay) position(entry uint64) int {
+func (d *faultyRelay) position(entry uint64) int {
 	return slices.IndexFunc(d.accepted, func(a acceptedMail) bool { return a.entry == entry })
 }
 
 func (w *World) runDifficultRelay(devices []*chatmodel.Device, r *plan.Roll) {
 	const ms = time.Millisecond
-	d := &difficultRelay{latency: 40 * ms,
+	d := &faultyRelay{latency: 40 * ms,
 		refusal: []replica.MailOutcome{replica.MailThrottled, replica.MailFailed, replica.MailDeferred}[r.UpTo(3)]}
 	w.mail.difficult = d
 	defer func() { w.mail.difficult = nil }()
@@ -99,19 +99,19 @@ func (w *World) runDifficultRelay(devices []*chatmodel.Device, r *plan.Roll) {
 }
 
 // queueInvitations returns the emails that were queued, which may be none if registration is closed.
-func (w *World) queueInvitations(count int) []*chatmodel.Letter {
-	before := len(w.model().Letters())
+func (w *World) queueInvitations(count int) []*chatmodel.QueuedEmail {
+	before := len(w.model().QueuedEmails())
 	for i := range count { // the cluster takes one operator's command at a time
-		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: chat.MailInvite{
+		w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: chat.MailInvite{
 			Address: fmt.Sprintf("guest%d@example.org", i), LifeNs: int64(time.Hour),
 			Link: chatfuzz.MailLink(1<<42 + uint64(i)),
 		}}}})
 	}
-	return slices.Clone(w.model().Letters()[before:])
+	return slices.Clone(w.model().QueuedEmails()[before:])
 }
 
 // drainBatch requires a batch to take at most twice the relay's minimum, and a password reset to overtake the batch.
-func (w *World) drainBatch(d *difficultRelay, a *chatmodel.Account) {
+func (w *World) drainBatch(d *faultyRelay, a *chatmodel.Account) {
 	// grace allows for the time until a deferred email is retried, and until an attempt counts as stalled.
 	const grace = 3 * time.Second
 	stalled := min(int(d.stallsFor), 1)
@@ -120,12 +120,12 @@ func (w *World) drainBatch(d *difficultRelay, a *chatmodel.Account) {
 	began := w.now
 	acceptedBefore := len(d.accepted)
 	waiting := func() int {
-		return len(slices.DeleteFunc(slices.Clone(batch), func(l *chatmodel.Letter) bool { return d.position(l.Entry) >= 0 }))
+		return len(slices.DeleteFunc(slices.Clone(batch), func(l *chatmodel.QueuedEmail) bool { return d.position(l.Entry) >= 0 }))
 	}
 	limit := 2*d.minimumTime(waiting()+1) + grace
 
 	link := chatfuzz.MailLink(1 << 43)
-	w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{
+	w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{
 		Command: chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link}}}})
 	acceptedBeforeReset := len(d.accepted)
 	for w.failure == nil && waiting() > stalled && w.now < began+limit {
@@ -137,15 +137,15 @@ func (w *World) drainBatch(d *difficultRelay, a *chatmodel.Account) {
 	}
 	w.settleEmails()
 	w.requireAccepted(d, batch)
-	for _, l := range w.model().Letters() {
-		if overtaken := d.position(l.Entry) - acceptedBeforeReset; l.Link == link && overtaken > replica.MaxOpenMails {
+	for _, l := range w.model().QueuedEmails() {
+		if overtaken := d.position(l.Entry) - acceptedBeforeReset; l.Link == link && overtaken > replica.MaxMailsInFlight {
 			w.fail("email", "a password reset waited behind a batch\nthe relay accepted %d other emails first", overtaken)
 		}
 	}
 }
 
 // rejectEveryone requires a relay's temporary mistake to cost no invitation, and to stop no user's emails.
-func (w *World) rejectEveryone(d *difficultRelay, devices []*chatmodel.Device, r *plan.Roll) {
+func (w *World) rejectEveryone(d *faultyRelay, devices []*chatmodel.Device, r *plan.Roll) {
 	w.announce("the mail relay rejects everyone")
 	d.rejection = []replica.MailOutcome{
 		replica.MailBounced, replica.MailBounced, replica.MailUnrecognized, replica.MailRejected}[r.UpTo(4)]
@@ -175,7 +175,7 @@ func (w *World) rejectEveryone(d *difficultRelay, devices []*chatmodel.Device, r
 	}
 }
 
-func (w *World) requireAccepted(d *difficultRelay, batch []*chatmodel.Letter) {
+func (w *World) requireAccepted(d *faultyRelay, batch []*chatmodel.QueuedEmail) {
 	for _, l := range batch {
 		if w.failure == nil && d.position(l.Entry) < 0 && !w.atlas.excused() {
 			w.fail("email", "an invitation was lost to a relay that works again\nit is for %s, from entry %d", l.To, l.Entry)

@@ -68,7 +68,7 @@ func (w *World) hasNewLeader(old *Server) bool {
 // plainReplicaKnobs returns the default tuning parameters for replicas, but keeps the given values of those that must
 // not change during a run.
 func plainReplicaKnobs(k *plan.Knobs) plan.Knobs {
-	plain := plan.PlainKnobs()
+	plain := plan.DefaultKnobs()
 	plain.MaxQueue = k.MaxQueue
 	plain.Lease = k.Lease
 	plain.MaxDevices = k.MaxDevices

@@ -64,7 +64,7 @@ func (w *World) timeChanges() {
 		w.Plan = before
 		w.operators.timed = false
 	}()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&before.Knobs)
 	w.Plan.Network.Streams = true
 	w.operators.timed = true

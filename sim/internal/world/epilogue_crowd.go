@@ -18,9 +18,9 @@ import (
 
 const crowdConn = 2 * farAhead
 
-// crowdCluster adapts a run for package chatfuzz, whose simulated users try edge cases. To save time, only a majority of
+// fuzzCluster adapts a run for package chatfuzz, whose simulated users try edge cases. To save time, only a majority of
 // the voters runs, and the others rotate in.
-type crowdCluster struct {
+type fuzzCluster struct {
 	w         *World
 	r         *plan.Roll
 	slowReads bool // delay reads, so that commands overtake them
@@ -28,13 +28,13 @@ type crowdCluster struct {
 	comparesState bool // compare the state with the model after each round
 }
 
-// RunCrowd makes simulated users send the given number of commands to a cluster that has no other clients.
-func (w *World) RunCrowd(commands int) {
+// RunChatFuzzer makes simulated users send the given number of commands to a cluster that has no other clients.
+func (w *World) RunChatFuzzer(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
 		chatfuzz.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
-			chatfuzz.Interests{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
+			chatfuzz.RuleSets{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
 				All:   w.Plan.AllRules,
-				Later: HasLater(&w.Plan)})
+				Later: HasScheduledItems(&w.Plan)})
 		// Start all servers, because one whose rows came from a snapshot deletes no files until enough peers confirm
 		// them.
 		if w.Plan.HasErasure() && w.failure == nil {
@@ -60,7 +60,7 @@ func (w *World) withCrowd(deed string, run func()) {
 		w.crowd = nil
 	}()
 	w.Plan.Knobs = plainReplicaKnobs(&knobs)
-	w.crowd = &crowdCluster{w: w, r: w.Roll("crowd", 0)}
+	w.crowd = &fuzzCluster{w: w, r: w.Roll("crowd", 0)}
 	w.Plan.Knobs.KeepEntries = knobs.KeepEntries
 	w.Plan.Knobs.KeepAway = knobs.KeepAway
 	w.Plan.Knobs.Effects = knobs.Effects
@@ -75,10 +75,10 @@ func (w *World) withCrowd(deed string, run func()) {
 	run()
 }
 
-func (c *crowdCluster) Over() bool { return c.w.failure != nil }
+func (c *fuzzCluster) Failed() bool { return c.w.failure != nil }
 
 // runningServer returns the nth running server, wrapping around.
-func (c *crowdCluster) runningServer(nth int) *Server {
+func (c *fuzzCluster) runningServer(nth int) *Server {
 	up := slices.DeleteFunc(c.w.standing(), func(s *Server) bool { return !s.Up })
 	if len(up) == 0 {
 		return c.w.Servers[0]
@@ -87,7 +87,7 @@ func (c *crowdCluster) runningServer(nth int) *Server {
 }
 
 // leader waits for a leader that has committed an entry in its term. It returns nil if the run has failed.
-func (c *crowdCluster) leader() *Server {
+func (c *fuzzCluster) leader() *Server {
 	w := c.w
 	if !w.runUntil(time.Minute, func() bool { return w.hasNewLeader(nil) }) {
 		w.fail("liveness", "there is no leader, although a majority has run for a minute without faults")
@@ -98,13 +98,13 @@ func (c *crowdCluster) leader() *Server {
 
 // sendOrders converts the chat fuzzer's requests into calls and sends them to a server. Each device uses the sequence
 // number that the log expects next, and its account's current password.
-func (c *crowdCluster) sendOrders(s *Server, orders []chatfuzz.Order) ([]replica.Call, []passwords) {
+func (c *fuzzCluster) sendOrders(s *Server, orders []chatfuzz.Request) ([]replica.Call, []passwords) {
 	orders = c.allowed(orders)
 	w := c.w
 	calls := make([]replica.Call, len(orders))
 	typed := make([]passwords, len(orders))
 	given := map[chat.DeviceID]uint64{}
-	if len(orders) == 0 || !s.Up || c.Over() {
+	if len(orders) == 0 || !s.Up || c.Failed() {
 		return nil, nil
 	}
 	for i, o := range orders {
@@ -144,14 +144,14 @@ func (c *crowdCluster) sendOrders(s *Server, orders []chatfuzz.Order) ([]replica
 }
 
 // token returns the token with which a device was first used.
-func (c *crowdCluster) token(id chat.DeviceID) session.Token {
+func (c *fuzzCluster) token(id chat.DeviceID) session.Token {
 	if known := c.w.Checks.Ledger.Devices[session.DeviceID(id)]; known != nil {
 		return known.Token
 	}
 	return session.Token(chatfuzz.TokenOf(id))
 }
 
-func (c *crowdCluster) Commit(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
+func (c *fuzzCluster) Commit(orders []chatfuzz.Request, server int, queries []chatfuzz.Request) {
 	lead := c.leader()
 	if lead == nil {
 		return
@@ -163,7 +163,7 @@ func (c *crowdCluster) Commit(orders []chatfuzz.Order, server int, queries []cha
 }
 
 // await waits for a round's responses, and then checks the state.
-func (c *crowdCluster) await(lead *Server) {
+func (c *fuzzCluster) await(lead *Server) {
 	w := c.w
 	w.runUntil(time.Second, func() bool {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
@@ -171,16 +171,16 @@ func (c *crowdCluster) await(lead *Server) {
 	if c.r.UpTo(4) == 0 { // this check is expensive, because it hashes the whole state
 		w.Checks.AllFlushed()
 	}
-	if (w.Plan.AllRules || c.comparesState) && !c.Over() {
+	if (w.Plan.AllRules || c.comparesState) && !c.Failed() {
 		w.model().CompareState(w.Checks.Ledger.Chat)
 	}
 }
 
-func (c *crowdCluster) SubscriptionAt(path string) chat.Subscribe {
+func (c *fuzzCluster) SubscriptionAt(path string) chat.Subscribe {
 	return c.w.Subscription(PushHosts()[0], path)
 }
 
-func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input) {
+func (c *fuzzCluster) Attach(server int, in replica.Attach) func(replica.Input) {
 	if !c.mayMove("attach") {
 		return func(replica.Input) {}
 	}
@@ -195,7 +195,7 @@ func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input)
 			in.Conn = crowdConn
 			input = in
 		}
-		if s.Up && s.Life == life && !c.Over() {
+		if s.Up && s.Life == life && !c.Failed() {
 			s.take(input)
 		}
 	}
@@ -206,37 +206,37 @@ func (c *crowdCluster) Attach(server int, in replica.Attach) func(replica.Input)
 	return send
 }
 
-func (c *crowdCluster) Wait(until func() bool) {
+func (c *fuzzCluster) Wait(until func() bool) {
 	c.slowReads = false
 	c.w.runUntil(timing.Heartbeat, until)
 }
 
-func (c *crowdCluster) Settle() {
+func (c *fuzzCluster) Settle() {
 	w := c.w
 	owed := func() (first string) {
 		for _, s := range w.Servers {
 			if s.Up {
-				first = cmp.Or(first, w.Checks.Owed(&s.Server))
+				first = cmp.Or(first, w.Checks.PendingWork(&s.Server))
 			}
 		}
 		return first
 	}
 	c.slowReads = false
-	for end := w.now + time.Minute; !c.Over() && owed() != ""; w.run(w.now + timing.Heartbeat) {
+	for end := w.now + time.Minute; !c.Failed() && owed() != ""; w.run(w.now + timing.Heartbeat) {
 		if w.now > end {
 			w.fail("liveness", "work is still pending a minute after the chat fuzzer's last request: %s", owed())
 		}
 	}
 }
 
-func (c *crowdCluster) Restart(server int) {
+func (c *fuzzCluster) Restart(server int) {
 	if c.mayMove("restart") {
 		c.restartOrSwap(c.runningServer(server))
 	}
 }
 
 // restartOrSwap crashes a server, and then starts either it or a voter that was down.
-func (c *crowdCluster) restartOrSwap(s *Server) {
+func (c *fuzzCluster) restartOrSwap(s *Server) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
 	s.crash()
@@ -248,7 +248,7 @@ func (c *crowdCluster) restartOrSwap(s *Server) {
 	w.runUntil(time.Minute, func() bool { return !s.Up || s.Status.Applied >= committed })
 }
 
-func (c *crowdCluster) CatchUp(erase func()) {
+func (c *fuzzCluster) CatchUp(erase func()) {
 	w := c.w
 	away := slices.DeleteFunc(w.voting(w.standing()), func(s *Server) bool { return s.Up })
 	if len(away) == 0 || !c.mayMove("catch up") {
@@ -257,7 +257,7 @@ func (c *crowdCluster) CatchUp(erase func()) {
 	s := away[0]
 	end := w.now + time.Minute
 	s.start()
-	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Over() && s.Up && s.Status.Applied < goal; {
+	for goal, first := raft.Index(len(w.Checks.Log)), s.Status.Applied; !c.Failed() && s.Up && s.Status.Applied < goal; {
 		goal = raft.Index(len(w.Checks.Log))
 		if w.now > end {
 			w.fail("erasure",
@@ -272,7 +272,7 @@ func (c *crowdCluster) CatchUp(erase func()) {
 	s.crash()
 }
 
-func (c *crowdCluster) Leap(by time.Duration) {
+func (c *fuzzCluster) AdvanceTime(by time.Duration) {
 	if lead := c.leader(); lead != nil && c.mayMove("leap") {
 		lead.advanceClock(by)
 		c.w.run(c.w.now + timing.Heartbeat)

@@ -32,7 +32,7 @@ func (w *World) timeFailovers() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // discard the latencies that replicas have observed

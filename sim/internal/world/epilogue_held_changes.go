@@ -80,9 +80,9 @@ func (w *World) runHeldChanges() {
 
 func (h *changeHolder) signUp() {
 	w := h.w
-	w.commitOrders([]chatfuzz.Order{{Query: replica.Require{Level: chat.NewestLevel}}})
+	w.commitOrders([]chatfuzz.Request{{Query: replica.Require{Level: chat.NewestLevel}}})
 	w.runUntil(time.Minute, func() bool { return w.Checks.Level() == chat.NewestLevel })
-	w.commitOrders([]chatfuzz.Order{
+	w.commitOrders([]chatfuzz.Request{
 		{Device: h.device, Command: chat.Signup{Name: AccountName(0), Token: chatfuzz.TokenOf(h.device)}}})
 }
 
@@ -138,7 +138,7 @@ func (h *changeHolder) startUploads() {
 
 // startOrHold starts a file job, unless the job would complete an upload that is being held. h may be nil.
 func (h *changeHolder) startOrHold(j *fileJob) {
-	if h == nil || !h.holdsUploads || j.Kind != replica.KeepFile {
+	if h == nil || !h.holdsUploads || j.Kind != replica.StoreUpload {
 		j.start()
 		return
 	}
@@ -163,9 +163,9 @@ func (h *changeHolder) releaseUploads() {
 func (h *changeHolder) scheduleMessages() {
 	const messages = 12
 	h.w.commitOrders(nil) // waits for a stable leader, so that the dates are still ahead when they arrive
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for i := range int64(messages) {
-		orders = append(orders, chatfuzz.Order{Device: h.device, Command: chat.Schedule{Kind: chat.ScheduledMessage,
+		orders = append(orders, chatfuzz.Request{Device: h.device, Command: chat.Schedule{Kind: chat.ScheduledMessage,
 			To: AccountName(0), Body: fmt.Sprint("h", h.r.Next()), Due: h.w.Date() + (i+1)*timing.Heartbeat.Milliseconds()}})
 	}
 	h.w.commitOrders(orders)

@@ -40,7 +40,7 @@ func JobMarks() []plan.Mark {
 
 // JobCluster implements most of chatfuzz.JobCluster. Package workload adds the methods that choose requests.
 type JobCluster struct {
-	*crowdCluster
+	*fuzzCluster
 	stages
 	pendingJobs []plan.Fault // the jobs that have not started
 
@@ -65,8 +65,8 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 	}()
 	w.shutDown()
 	w.announce(tape.Founded)
-	w.crowd = &crowdCluster{w: w, r: w.Roll("jobs", 0)}
-	w.jobs = &JobCluster{crowdCluster: w.crowd, pendingJobs: w.JobsDue()}
+	w.crowd = &fuzzCluster{w: w, r: w.Roll("jobs", 0)}
+	w.jobs = &JobCluster{fuzzCluster: w.crowd, pendingJobs: w.JobsDue()}
 	w.foundCluster(planOfJobs(&before, w.crowd.r))
 	work(w.jobs)
 	w.settleErasure()
@@ -80,7 +80,7 @@ func (w *World) RunJobs(work func(*JobCluster)) {
 // many chunks. Its operations and faults serve only to enable their features.
 func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p := plan.Plan{Seed: old.Seed, Voters: min(3, old.Machines()), Clients: 4, Multi: true, Password: true,
-		Knobs: plan.PlainKnobs(), Network: plan.PlainNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}},
+		Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []plan.Op{{Kind: DoUpload}, {Kind: plan.DoAlert}},
 		Faults: []plan.Fault{{Kind: plan.ReplaceServer}}}
 	p.Spares = min(1, old.Machines()-p.Voters)
 	p.Network.Streams = true
@@ -112,7 +112,7 @@ func (w *World) foundCluster(p plan.Plan) {
 	w.importers = nil
 	w.posts = nil
 	w.installFeatures(w.features)
-	w.replaceLog(w.Checks.Founded)
+	w.replaceLog(w.Checks.ClusterCreated)
 	// An endpoint from the pool of subscriptions.
 	w.push.goneEndpoints = []string{w.Subscription(PushHosts()[0], "s1").Endpoint}
 	for i := range w.customChecks {
@@ -144,7 +144,7 @@ func (c *JobCluster) Caller(id chat.DeviceID) *Client {
 }
 
 // Propose sends the chat fuzzer's requests, and waits until the leader has appended an entry or responded.
-func (c *JobCluster) Propose(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
+func (c *JobCluster) Propose(orders []chatfuzz.Request, server int, queries []chatfuzz.Request) {
 	if lead := c.leader(); lead != nil {
 		last := lead.Status.Raft.Last.Index
 		calls := c.w.calls
@@ -158,7 +158,7 @@ func (c *JobCluster) Propose(orders []chatfuzz.Order, server int, queries []chat
 
 // Commit is like Propose, but also waits until the server with the held stage has applied the commands. It times out
 // quickly, because the commands may be blocked by that stage.
-func (c *JobCluster) Commit(orders []chatfuzz.Order, server int, queries []chatfuzz.Order) {
+func (c *JobCluster) Commit(orders []chatfuzz.Request, server int, queries []chatfuzz.Request) {
 	w := c.w
 	calls := c.w.calls
 	c.Propose(orders, server, queries)
@@ -179,7 +179,7 @@ func (c *JobCluster) hasOpenCalls(s *Server, after uint64) bool {
 func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	key := c.w.model().File(id).Key()
 	if s := c.runningServer(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
-		return o.Up && o.Files.Seen.HasGood(key)
+		return o.Up && o.Files.Visible.HasGood(key)
 	}).Size() > 1 {
 		s.destroyCopy(key, c.r.UpTo(2) == 0)
 		s.reportCorruptFile(key)
@@ -287,10 +287,10 @@ func (w *World) unfinishedJob(goal uint64) (checker, text string) {
 	if text = w.unfinishedChange(); text != "" {
 		return "liveness", "a membership change has not finished: " + text
 	}
-	if text = w.Checks.NotificationOwed(goal, "", w.Date()); text != "" {
+	if text = w.Checks.PendingNotification(goal, "", w.Date()); text != "" {
 		return "notifications", notificationOverdue + "\n" + text
 	}
-	if text = w.Checks.Unerased(goal); text != "" {
+	if text = w.Checks.PendingErasure(goal); text != "" {
 		return "erasure", text
 	}
 	return "files", w.misplacedFile(goal)

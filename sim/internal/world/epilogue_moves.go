@@ -9,67 +9,67 @@ import (
 	"parley/sim/plan"
 )
 
-// crowdMoves makes the actions of package chatfuzz shrinkable. A recording lists the moves that were made, and a plan that
+// fuzzMoves makes the actions of package chatfuzz shrinkable. A recording lists the moves that were made, and a plan that
 // lists moves allows only those.
-type crowdMoves struct {
-	listed map[moveName]plan.Move // if empty, all moves are allowed
-	turn   string
-	made   map[string]int // the number of moves in this turn, by kind
+type fuzzMoves struct {
+	listed  map[moveName]plan.Move // if empty, all moves are allowed
+	segment string
+	made    map[string]int // the number of moves in this turn, by kind
 }
 
 type moveName struct {
-	turn, do string
-	nth      int
+	segment, do string
+	nth         int
 }
 
-func newCrowdMoves(list []plan.Move) crowdMoves {
-	m := crowdMoves{listed: map[moveName]plan.Move{}, made: map[string]int{}}
+func newFuzzMoves(list []plan.Move) fuzzMoves {
+	m := fuzzMoves{listed: map[moveName]plan.Move{}, made: map[string]int{}}
 	for _, move := range list {
-		m.listed[moveName{move.Turn, move.Do, move.Nth}] = move
+		m.listed[moveName{move.Segment, move.Do, move.Nth}] = move
 	}
 	return m
 }
 
 // move reports whether the next move of kind do is allowed, and returns the argument to use for it.
-func (c *crowdCluster) move(do string, arg int) (int, bool) {
+func (c *fuzzCluster) move(do string, arg int) (int, bool) {
 	m := &c.w.moves
-	move := plan.Move{Turn: m.turn, Do: do, Nth: m.made[do], Drawn: c.r.Drawn(), Arg: arg}
+	move := plan.Move{Segment: m.segment, Do: do, Nth: m.made[do], RandomOffset: c.r.Drawn(), Arg: arg}
 	m.made[do]++
 	if len(m.listed) > 0 {
-		listed, ok := m.listed[moveName{m.turn, do, move.Nth}]
+		listed, ok := m.listed[moveName{m.segment, do, move.Nth}]
 		if !ok {
 			return arg, false
 		}
 		move = listed
-		c.r.Resume(move.Drawn)
+		c.r.Resume(move.RandomOffset)
 	}
-	if t := c.w.tape.Tape; t != nil && !c.Over() {
+	if t := c.w.tape.Tape; t != nil && !c.Failed() {
 		t.Moves = append(t.Moves, move)
 	}
 	return move.Arg, true
 }
 
-func (c *crowdCluster) mayMove(do string) bool {
+func (c *fuzzCluster) mayMove(do string) bool {
 	_, ok := c.move(do, 0)
-	return ok && !c.Over()
+	return ok && !c.Failed()
 }
 
-func (c *crowdCluster) Turn(name string, left int) (int, bool) {
-	c.w.moves.turn = name
+func (c *fuzzCluster) BeginSegment(name string, left int) (int, bool) {
+	c.w.moves.segment = name
 	clear(c.w.moves.made)
 	return c.move("turn", left)
 }
 
-func (c *crowdCluster) Story(drawn int) (int, bool) { return c.move("story", drawn) }
+func (c *fuzzCluster) PickScenario(drawn int) (int, bool) { return c.move("story", drawn) }
 
 // allowed returns the orders that the plan has not removed. Requests for a feature level are always kept, because the
 // checks rely on that level and could otherwise fail in the same way without a bug.
-func (c *crowdCluster) allowed(orders []chatfuzz.Order) []chatfuzz.Order {
+func (c *fuzzCluster) allowed(orders []chatfuzz.Request) []chatfuzz.Request {
 	isDrill := c.r == nil // a fixed scenario that only uses sendOrders; its orders aren't moves
 	if isDrill || (len(c.w.moves.listed) == 0 && c.w.tape.Tape == nil) {
 		return orders
 	}
-	return slices.DeleteFunc(slices.Clone(orders), func(o chatfuzz.Order) bool {
+	return slices.DeleteFunc(slices.Clone(orders), func(o chatfuzz.Request) bool {
 		_, needed := o.Query.(replica.Require)
 		return !needed && !c.mayMove(describe.Kind(o.Command, o.Query))
 	})

@@ -47,7 +47,7 @@ func (w *World) timeRestarts() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Network.Streams = true
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)

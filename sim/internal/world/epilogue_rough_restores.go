@@ -14,9 +14,9 @@ const roughRestores plan.FaultKind = "rough-restores"
 // total run time.
 const opsPerRoughRestores = 600
 
-// RoughRestores returns the feature that takes devices through several restores and rollbacks while old servers still
+// RepeatedRestores returns the feature that takes devices through several restores and rollbacks while old servers still
 // respond.
-func RoughRestores() Feature {
+func RepeatedRestores() Feature {
 	isRough := func(f plan.Fault) bool { return f.Kind == roughRestores }
 	return Feature{
 		Name: "rough restores",

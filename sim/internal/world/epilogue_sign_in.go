@@ -11,13 +11,13 @@ import (
 )
 
 // signInCluster implements chatfuzz.SignInCluster.
-type signInCluster struct{ *crowdCluster }
+type signInCluster struct{ *fuzzCluster }
 
 // RunSignIns makes simulated users send the given number of commands that exercise authentication.
 func (w *World) RunSignIns(commands int) {
 	w.withCrowd("a crowd tries all ways to sign in", func() {
 		chatfuzz.RunSignIns(signInCluster{w.crowd}, w.model(), w.crowd.r.UpTo, commands,
-			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.crowdBeginsOld(),
+			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.fuzzBeginsAtOldLevel(),
 				UnevenOutage: w.Plan.Expects(providerUneven)})
 	})
 }
@@ -42,7 +42,7 @@ func (c signInCluster) CutOffProvider(d time.Duration, loses bool) { c.w.cutOffP
 
 func (c signInCluster) SettleSignIns() { c.w.settleSignIns() }
 
-func (c signInCluster) Interrupt(orders []chatfuzz.Order, meanwhile func()) {
+func (c signInCluster) Interrupt(orders []chatfuzz.Request, meanwhile func()) {
 	w := c.w
 	lead := c.leader()
 	if lead == nil {
@@ -77,7 +77,7 @@ func (c signInCluster) Interrupt(orders []chatfuzz.Order, meanwhile func()) {
 	c.await(lead)
 }
 
-func (c signInCluster) Give(orders ...chatfuzz.Order) {
+func (c signInCluster) Send(orders ...chatfuzz.Request) {
 	if lead := c.leader(); lead != nil {
 		c.sendOrders(lead, orders)
 	}

@@ -16,13 +16,13 @@ import (
 // stages holds back one stage of a background job at a time, as a slow disk, service or link would. A stage is an I/O
 // operation that a server performs for its replica, or the delivery of its result.
 type stages struct {
-	watched   chatfuzz.Work
+	watched   chatfuzz.StageSet
 	held      *stage
 	heldCount map[string]int // how often each kind was held in this job; never iterated
 }
 
 type stage struct {
-	work   chatfuzz.Work
+	work   chatfuzz.StageSet
 	kind   string
 	text   string // the description for failure reports
 	resume func()
@@ -33,7 +33,7 @@ type stage struct {
 }
 
 // mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
-func (c *JobCluster) mayHold(work chatfuzz.Work) bool {
+func (c *JobCluster) mayHold(work chatfuzz.StageSet) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
@@ -53,7 +53,7 @@ func (c *JobCluster) holdOrResume(s *Server, st stage) {
 }
 
 // atStage calls do, either now or after the simulated users have interfered with this stage.
-func (s *Server) atStage(work chatfuzz.Work, kind string, do func()) {
+func (s *Server) atStage(work chatfuzz.StageSet, kind string, do func()) {
 	if s.w.jobs.mayHold(work) {
 		s.w.jobs.holdOrResume(s, stage{work: work, kind: kind, text: kind, resume: do})
 	} else {
@@ -114,7 +114,7 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 		case m.Files != nil && len(m.Files.Holds)+len(m.Files.Put)+len(m.Files.Lacks) > 0 && s.Leads() != 0:
 			st.work = chatfuzz.Copies
 			st.kind = fmt.Sprint(len(m.Files.Put) > 0)
-			st.text = "a report of files" + describe.Remark(m)
+			st.text = "a report of files" + describe.PacketNote(m)
 		case m.Reserve != nil, m.Relay != nil, m.Operator != nil:
 			st.work = chatfuzz.Forwards
 			st.kind = fmt.Sprint(m.Reserve != nil, m.Relay != nil)
@@ -142,7 +142,7 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 
 // Watch selects the work whose stages may be held. It releases the currently held stage, unless that server has
 // crashed.
-func (c *JobCluster) Watch(work chatfuzz.Work) {
+func (c *JobCluster) Watch(work chatfuzz.StageSet) {
 	st := c.held
 	c.watched = work
 	c.held = nil

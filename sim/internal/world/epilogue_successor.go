@@ -76,7 +76,7 @@ func (w *World) runSuccessorScenes(first uint64) {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	for i := uint64(0); i < scenesPerWorld && w.failure == nil; i++ {
@@ -103,7 +103,7 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 		sc.servers = slices.Insert(sc.servers, r.UpTo(i+1), &oldServer{server: s, scene: sc})
 	}
 	sc.signer = sc.servers[0]
-	sc.proof = successor.Proof{Of: oldCluster, By: "new", Signer: sc.signer.server.ID, Member: true}
+	sc.proof = successor.Proof{OldCluster: oldCluster, NewCluster: "new", Signer: sc.signer.server.ID, Member: true}
 	return sc
 }
 
@@ -194,7 +194,7 @@ func (sc *successorScene) startUnrelatedCluster() {
 		sc.startOtherCluster(false)
 		return
 	case 1:
-		sc.proof.Of = "another"
+		sc.proof.OldCluster = "another"
 	default:
 		sc.proof.Member = false
 	}
@@ -248,7 +248,7 @@ func (sc *successorScene) startOtherCluster(atAddress bool) {
 		sc.address = sc.signer
 	}
 	for _, o := range sc.servers {
-		sc.call(o, sc.roll.Between(0, successor.CallEvery))
+		sc.call(o, sc.roll.Between(0, successor.ContactInterval))
 	}
 }
 
@@ -257,7 +257,7 @@ func (sc *successorScene) call(o *oldServer, after time.Duration) {
 		if o.machine != nil && !o.cutOffFromSuccessor {
 			o.handleProof(false, func() {})
 		}
-		sc.call(o, successor.CallEvery+sc.delay())
+		sc.call(o, successor.ContactInterval+sc.delay())
 	})
 }
 

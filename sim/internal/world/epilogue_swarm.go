@@ -37,9 +37,9 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 	w.shutDown()
 	w.announce(tape.Founded)
 	w.absentAfter = 0
-	w.crowd = &crowdCluster{w: w, r: w.Roll("swarm", 0), comparesState: true}
+	w.crowd = &fuzzCluster{w: w, r: w.Roll("swarm", 0), comparesState: true}
 	w.foundCluster(planOfSwarm(&before, sizes, len(w.Servers), w.crowd.r))
-	chatfuzz.RunSwarm(swarmCluster{signInCluster{w.crowd}}, complete(&JobCluster{crowdCluster: w.crowd}), w.model(), w.crowd.r.UpTo,
+	chatfuzz.RunSwarm(swarmCluster{signInCluster{w.crowd}}, complete(&JobCluster{fuzzCluster: w.crowd}), w.model(), w.crowd.r.UpTo,
 		options)
 	w.crowd.slowReads = false
 	w.settleErasure()

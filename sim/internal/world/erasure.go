@@ -131,10 +131,10 @@ func (w *World) settleErasure() {
 	}
 	end := w.now + erasureLimit
 	for ; w.failure == nil && !w.atlas.excused() &&
-		w.Checks.Unerased(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
+		w.Checks.PendingErasure(chatmodel.Now) != ""; w.run(w.now + 200*time.Millisecond) {
 		if w.now > end {
 			w.fail("erasure", "%s\nthis is still the case %v after all faults healed",
-				w.Checks.Unerased(chatmodel.Now), erasureLimit)
+				w.Checks.PendingErasure(chatmodel.Now), erasureLimit)
 		}
 	}
 	if w.failure == nil && !w.atlas.excused() {

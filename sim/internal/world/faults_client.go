@@ -25,7 +25,7 @@ func ClientCrashes() Feature {
 			func(w *World, f plan.Fault) { w.killClient(w.clientOf(f), time.Duration(f.For)) }},
 		{plan.FaultSpec{Kind: plan.ClientDie, Aim: aimRandomClient, ByHand: true}, func(w *World, f plan.Fault) {
 			c := w.clientOf(f)
-			if c.up && c.saving != nil && plan.Remains(f.Arg) == plan.AllThere {
+			if c.up && c.saving != nil && plan.Remains(f.Arg) == plan.SaveDurable {
 				c.stored(*c.saving)
 			}
 			c.saving = nil

@@ -157,7 +157,7 @@ func (w *World) corruptEditedRoot(c *Client, f plan.Fault) {
 // read it. It reports whether it found a row to corrupt.
 func (w *World) corruptActivity(s *Server, c *Client, r *plan.Roll) bool {
 	l := &w.Checks.Ledger
-	active := l.Model.Active()
+	active := l.Model.MessagesWithActivity()
 	uid := l.Devices[c.dev.id].UID
 	if len(active) == 0 || r.UpTo(4) == 0 {
 		return false
@@ -173,7 +173,7 @@ func (w *World) corruptActivity(s *Server, c *Client, r *plan.Roll) bool {
 		{chat.ActivityRanges(id, root.Seq, root.Seq)[0], thread},
 		{chat.ActivityRanges(id, root.Seq, root.Seq)[r.UpTo(2)], thread},
 		{chat.ReplyRange(id, root.Seq, 1, last), thread},
-		{chat.Window{To: last, Last: true}.RunRanges(id)[0],
+		{chat.PageWindow{To: last, Last: true}.RunRanges(id)[0],
 			replica.History{Conversation: id, WithoutReplies: true, Latest: true}},
 		{chat.PinList(chat.Summary{ID: id}), replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: id}}},
 		{chat.FollowedList(uid), replica.ListMessages{Kind: replica.FollowedThreads}},

@@ -134,7 +134,7 @@ func (w *World) wipe(f plan.Fault) {
 	if s := w.serverOf(f); w.mayDamage(s) {
 		w.kill(s, time.Duration(f.For))
 		s.Disk.Wiped = true
-		s.Files.PutBack(nil)
+		s.Files.RollBack(nil)
 	}
 }
 
@@ -148,7 +148,7 @@ func (w *World) mayDamage(s *Server) bool {
 func LyingDisks() Feature {
 	return Feature{Name: "lying disks", Faults: []FaultType{
 		{plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: aimRandomServer}, func(w *World, f plan.Fault) {
-			w.serverOf(f).Disk.Lies = true
+			w.serverOf(f).Disk.DropsSaves = true
 		}},
 	}}
 }

@@ -129,7 +129,7 @@ func TestADiskThatDoesNotAnswerIsNotDamaged(t *testing.T) {
 		}
 		w.recover()
 		if marks = w.stats.Marks; w.failure != nil ||
-			marks[coverage.StartedDamaged]+marks[coverage.StartedWithHoles]+marks[coverage.HaltedForDamage] > 0 {
+			marks[coverage.StartedDamaged]+marks[coverage.StartedWithCorruptEntries]+marks[coverage.HaltedForDamage] > 0 {
 			t.Errorf("%x: %v, marks %v", c.answers, w.failure, marks)
 		}
 	}
@@ -162,8 +162,8 @@ func TestAPersonLooksAtADiskThatDoesNotAnswer(t *testing.T) {
 	w.strike(plan.Fault{ID: 1, Kind: plan.ReadError, On: s.Name, For: plan.Span(90 * time.Second), Arg: 0x55})
 	w.kill(s, 50*time.Millisecond)
 	w.run(w.now + 2*time.Minute)
-	if w.failure != nil || !s.Up || s.Halted != "" || w.stats.Marks[coverage.PersonCame] != 1 {
-		t.Errorf("%v; up: %t, halted: %q, persons: %d", w.failure, s.Up, s.Halted, w.stats.Marks[coverage.PersonCame])
+	if w.failure != nil || !s.Up || s.Halted != "" || w.stats.Marks[coverage.OperatorInspectedDisk] != 1 {
+		t.Errorf("%v; up: %t, halted: %q, persons: %d", w.failure, s.Up, s.Halted, w.stats.Marks[coverage.OperatorInspectedDisk])
 	}
 }
 
@@ -203,8 +203,8 @@ func TestRotIsFound(t *testing.T) {
 			found := map[string]bool{
 				disk.Heals: w.stats.Marks[coverage.StartedDamaged] == 1 &&
 					w.stats.Marks[coverage.QuarantineEnds] == 1,
-				disk.Refetched: w.stats.Marks[coverage.StartedWithHoles] == 1,
-				disk.Restored: w.stats.Marks[coverage.StartedWithHoles] == 1 &&
+				disk.Refetched: w.stats.Marks[coverage.StartedWithCorruptEntries] == 1,
+				disk.Restored: w.stats.Marks[coverage.StartedWithCorruptEntries] == 1 &&
 					w.stats.Marks[coverage.StartedDamaged] == 1,
 			}
 			mended, can := found[kind.Outcome]
@@ -212,8 +212,8 @@ func TestRotIsFound(t *testing.T) {
 			case can && (!mended || len(s.Disk.Scars) > 0 || s.Halted != ""):
 				t.Errorf("%s, seed %d: it has %d scars and halts for %q; marks %v",
 					kind.Name, seed, len(s.Disk.Scars), s.Halted, w.stats.Marks)
-			case !can && (s.Halted == "" || s.Up || !strings.Contains(s.Halted, kind.Says)):
-				t.Errorf("%s, seed %d: it halts for %q, want %q; up: %t", kind.Name, seed, s.Halted, kind.Says, s.Up)
+			case !can && (s.Halted == "" || s.Up || !strings.Contains(s.Halted, kind.ErrorText)):
+				t.Errorf("%s, seed %d: it halts for %q, want %q; up: %t", kind.Name, seed, s.Halted, kind.ErrorText, s.Up)
 			}
 		}
 	}

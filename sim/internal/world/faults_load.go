@@ -19,7 +19,7 @@ func StallsUnderLoad() Feature {
 			func(w *World, f plan.Fault) {
 				s := w.serverOf(f)
 				s.stall(f)
-				w.load(s, func() bool { return s.Stalled > 0 && !w.Checks.Members().Alone(s.ID) })
+				w.load(s, func() bool { return s.Stalled > 0 && !w.Checks.Members().IsSoleVoter(s.ID) })
 			}},
 	}}
 }

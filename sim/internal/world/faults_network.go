@@ -271,7 +271,7 @@ func (w *World) delayAcksToLeader(f plan.Fault) {
 		}
 		cut := f
 		cut.For = plan.Span(2 * lag)
-		w.Mark(coverage.HearsThePast, s.Name)
+		w.Mark(coverage.StaleLeaderIsolated, s.Name)
 		w.cutLinks(cut, func(from, _ raft.ID) bool { return from == s.ID })
 	})
 }

@@ -17,7 +17,7 @@ func Repairs() Feature {
 	aLog := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		if f.Arg = uint64(r.UpTo(8)); f.Arg&1 == 0 {
 			// At this trigger the server has just saved log entries, and cannot have applied them yet.
-			at(coverage.SaveUntold, 300)(r, p, f)
+			at(coverage.SaveUnreported, 300)(r, p, f)
 		} else {
 			at(coverage.CommandProposed, 20)(r, p, f)
 		}
@@ -104,7 +104,7 @@ func (w *World) describeUnfinishedRepair() string {
 			return fmt.Sprintf("n%d still has corrupt rows: %s", s.ID, d.RowDamage())
 		case d.Hole() != 0 && d.Hole() < d.Applied:
 			return fmt.Sprintf("n%d still has the corrupt entry %d, which it has applied", s.ID, d.Hole())
-		case k.KeepsAside(s.ID) && comparable:
+		case k.HasQuarantinedData(s.ID) && comparable:
 			return fmt.Sprintf("n%d still has its pre-repair copy, although all members have the same state", s.ID)
 		}
 	}

@@ -108,10 +108,10 @@ func (s *Server) snapshotDisk(whole bool) (rollBack func()) {
 		s.had = append(s.had, &had)
 		s.Disk.Image = image
 		s.Disk.Unsynced = nil
-		s.Files.PutBack(files)
+		s.Files.RollBack(files)
 		s.absent = absent
 		s.RolledBack = true
-		s.Forgetful = true
+		s.HasLostData = true
 		s.catchUpIndex = raft.Index(len(w.Checks.Log))
 		if whole {
 			s.rollback = rollback{had: &had, copiedIn: life, lostIn: s.Life}
@@ -129,11 +129,11 @@ func (s *Server) snapshotDisk(whole bool) (rollBack func()) {
 // noteCaughtUp ends the checkers' allowances for a rolled-back server once its disk has applied what was committed
 // before the rollback, and its term and log are as recent as those that it lost.
 func (s *Server) noteCaughtUp() {
-	if !s.Forgetful {
+	if !s.HasLostData {
 		return
 	}
 	d := s.Disk.Durable()
-	s.Forgetful = d.Applied < s.catchUpIndex || slices.ContainsFunc(s.had, func(had *disk.Image) bool {
+	s.HasLostData = d.Applied < s.catchUpIndex || slices.ContainsFunc(s.had, func(had *disk.Image) bool {
 		return d.Hard.Term < had.Hard.Term || endsBefore(d.MarkAt(d.Last()), had.MarkAt(had.Last()))
 	})
 }

@@ -43,7 +43,7 @@ func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
 				t.Errorf("rollback of the leader: %t, %s of the holder: %v", ofLeader, kind, w.failure)
 			}
 			for _, s := range w.Servers {
-				if s.Up && s.Forgetful {
+				if s.Up && s.HasLostData {
 					t.Errorf("rollback of the leader: %t, %s of the holder: n%d is still exempt", ofLeader, kind, s.ID)
 				}
 			}

@@ -37,14 +37,14 @@ func (w *World) splitAndRead(f plan.Fault) {
 
 // shortOfQuorum returns the leader s and as many other servers as possible without forming a quorum. It prefers the
 // departing servers, or the joining servers if f.Arg is 1.
-func (w *World) shortOfQuorum(s *Server, f plan.Fault) check.Group {
+func (w *World) shortOfQuorum(s *Server, f plan.Fault) check.ServerSet {
 	c := s.InForce()
 	side := check.GroupOf(s.ID)
 	first := ^check.GroupOf(c.Voters...)
 	if f.Arg == 1 && c.Joint() {
 		first = ^check.GroupOf(c.Old...)
 	}
-	for _, among := range []check.Group{first, ^first} {
+	for _, among := range []check.ServerSet{first, ^first} {
 		for _, o := range w.shuffled(f) {
 			if more := side | among&check.GroupOf(o.ID); !more.Decides(c) {
 				side = more
@@ -54,10 +54,12 @@ func (w *World) shortOfQuorum(s *Server, f plan.Fault) check.Group {
 	return side
 }
 
-func separates(side check.Group, a, b raft.ID) bool { return (side & check.GroupOf(a, b)).Size() == 1 }
+func separates(side check.ServerSet, a, b raft.ID) bool {
+	return (side & check.GroupOf(a, b)).Size() == 1
+}
 
 // readOnSide sends requests that need a quorum's confirmation to a leader and to the servers that it can reach.
-func (w *World) readOnSide(lead *Server, side check.Group) {
+func (w *World) readOnSide(lead *Server, side check.ServerSet) {
 	for _, id := range side.IDs() {
 		if o := w.server(id); o.Up {
 			o.ask(replica.Call{Query: replica.Barrier{}})

@@ -18,7 +18,7 @@ type trigger struct {
 func moments() []trigger {
 	return []trigger{{coverage.ElectionWon, 6}, {coverage.LeaderUnsaved, 4}, {coverage.LeaderCommitted, 4},
 		{coverage.LeaderDeposed, 4}, {coverage.CampaignBegun, 6}, {coverage.VoteUnsaved, 8},
-		{coverage.VoteTold, 8}, {coverage.SaveUntold, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60},
+		{coverage.VoteSent, 8}, {coverage.SaveUnreported, 300}, {coverage.TransferBegun, 2}, {coverage.ReadWaiting, 60},
 		{coverage.SnapshotSending, 4}, {coverage.SnapshotHalf, 4},
 		{coverage.SnapshotInstalling, 4}}
 }

@@ -31,7 +31,7 @@ func (w *World) injectWrongRow(f plan.Fault) {
 	s.Disk.Put(r, nil)
 	w.astray = append(w.astray, r)
 	w.say(tape.Node(s.ID), "a row goes astray")
-	w.Mark(coverage.RowAstray, s.Name)
+	w.Mark(coverage.RowSilentlyCorrupt, s.Name)
 }
 
 // digestTracker records the row digests that replicas sent and received. A snapshot can change a replica's rows after

@@ -34,7 +34,7 @@ type Operation struct {
 // FaultType defines a kind of fault: how the generator draws it, and how it is injected.
 type FaultType struct {
 	Spec   plan.FaultSpec
-	Strike func(*World, plan.Fault)
+	Inject func(*World, plan.Fault)
 }
 
 // Epilogue is a scenario at the end of a run, after the history is complete and the clients have stopped.
@@ -89,7 +89,7 @@ func (w *World) installFeatures(features []Feature) {
 			case t[0] == 'c':
 				victim, _ = t.Place()
 			}
-			w.faultHandlers[fault.Spec.Kind] = faultHandler{fault.Strike, victim, fault.Spec.Damage || fault.Spec.Changes ||
+			w.faultHandlers[fault.Spec.Kind] = faultHandler{fault.Inject, victim, fault.Spec.Damage || fault.Spec.Changes ||
 				fault.Spec.ByHand}
 		}
 	}

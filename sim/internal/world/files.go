@@ -148,8 +148,8 @@ func (s *Server) listFiles() {
 	}
 	s.transfers.unmounted = false
 	var found replica.FilesFound
-	s.Files.Durable = s.Files.Seen
-	for _, c := range s.Files.Seen {
+	s.Files.Durable = s.Files.Visible
+	for _, c := range s.Files.Visible {
 		found.List = append(found.List, replica.FoundFile{Key: c.Key, Size: int64(len(c.Bytes)), Damaged: c.Aside})
 	}
 	s.take(found)
@@ -205,7 +205,7 @@ func (j *fileJob) answer(done replica.FileDone) {
 func (j *fileJob) begin() {
 	s := j.s
 	switch j.Kind {
-	case replica.KeepFile:
+	case replica.StoreUpload:
 		if bytes, there := s.transfers.temps[j.Temp]; there {
 			delete(s.transfers.temps, j.Temp)
 			j.storeCopy(bytes)
@@ -214,7 +214,7 @@ func (j *fileJob) begin() {
 		}
 	case replica.PullFile:
 		if j.From == 0 {
-			j.askBucket(func(b *bucket) func() { return j.fetched(b.Seen) })
+			j.askBucket(func(b *bucket) func() { return j.fetched(b.Visible) })
 		} else {
 			j.fetchFromPeer(s.w.server(j.From))
 		}
@@ -243,7 +243,7 @@ func (j *fileJob) begin() {
 	case replica.ListBucket:
 		j.askBucket(func(b *bucket) func() {
 			done := replica.FileDone{ID: j.ID}
-			for _, c := range b.Seen {
+			for _, c := range b.Visible {
 				done.Listed = append(done.Listed, replica.FoundFile{Key: c.Key, Size: int64(len(c.Bytes))})
 			}
 			return func() { j.answer(done) }
@@ -256,7 +256,7 @@ func (j *fileJob) succeed() { j.end(0, "") }
 // read verifies the checksum of the local copy, and fails the job unless the copy is good. A corrupt copy is set aside.
 func (j *fileJob) read() (c disk.Copy, good bool) {
 	s := j.s
-	c, there := s.Files.Seen.Find(j.Key)
+	c, there := s.Files.Visible.Find(j.Key)
 	switch {
 	case s.Disk.Trouble.Read() != nil:
 		j.end(replica.FileFailed, "input/output error")
@@ -267,7 +267,7 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 		c.Aside = true
 		s.Files.Write(c)
 		s.Files.Sync(c.Key)
-		j.end(replica.FileWrong, "wrong sum")
+		j.end(replica.FileMismatch, "wrong sum")
 	default:
 		return c, true
 	}
@@ -281,7 +281,7 @@ func (j *fileJob) storeCopy(bytes string) {
 	if disk.SumOf(bytes) != j.Key.Sum {
 		s.w.fail("files", "n%d stored the bytes of one upload under the key of another\nit is file %d", s.ID, j.Key.ID)
 	}
-	s.w.MarkIf(slices.Contains(s.Files.Ruined, j.Key), badCopyReplaced, s.Name)
+	s.w.MarkIf(slices.Contains(s.Files.Corrupted, j.Key), badCopyReplaced, s.Name)
 	s.Files.Write(disk.Copy{Key: j.Key, Bytes: bytes})
 	s.w.Mark(copyUnsynced, s.Name)
 	j.sync()
@@ -303,7 +303,7 @@ func (j *fileJob) fetched(source disk.Copies) func() {
 		case !there:
 			j.end(replica.FileMissing, "the source has no such file")
 		case !c.Good():
-			j.end(replica.FileWrong, "the source has a bad copy")
+			j.end(replica.FileMismatch, "the source has a bad copy")
 		case s.Disk.Trouble.Full > 0 && j.r.UpTo(2) == 0:
 			s.w.Mark(noRoomForCopy, s.Name)
 			j.end(replica.FileNoSpace, "no space left on device")
@@ -335,10 +335,10 @@ func (j *fileJob) fetchFromPeer(peer *Server) {
 			j.timeOut(string(peer.Name) + " does not answer")
 			return
 		}
-		if c, there := peer.Files.Seen.Find(j.Key); there && !c.Aside && !c.Good() {
+		if c, there := peer.Files.Visible.Find(j.Key); there && !c.Aside && !c.Good() {
 			peer.reportCorruptFile(j.Key)
 		}
-		s.later(w.delay(back, j.r), "file-bytes", j.fetched(peer.Files.Seen))
+		s.later(w.delay(back, j.r), "file-bytes", j.fetched(peer.Files.Visible))
 	})
 }
 

@@ -141,7 +141,7 @@ func (c *Client) Download(r *plan.Roll, id chat.FileID) {
 // serveCopy reads a local copy for a download, and reports whether it was good. A real server verifies every byte
 // before sending it.
 func (s *Server) serveCopy(key chat.FileKey) bool {
-	good := s.Files.Seen.HasGood(key)
+	good := s.Files.Visible.HasGood(key)
 	if !good {
 		s.reportCorruptFile(key)
 	}

@@ -80,7 +80,7 @@ func fileFaultTypes() []FaultType {
 		}},
 		{plan.FaultSpec{Kind: badObject, Aim: after(bucketAsked, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
-				w.files.folderAt(w.model().BucketOf(file, chatmodel.Now).Place()).Ruin(file.Key(), f.Arg%4 > 0)
+				w.files.folderAt(w.model().BucketOf(file, chatmodel.Now).FolderURL()).Corrupt(file.Key(), f.Arg%4 > 0)
 			}
 		}},
 	}
@@ -171,7 +171,7 @@ func (w *World) operate(cmd chat.Command) {
 }
 
 func (s *Server) destroyCopy(key chat.FileKey, vanish bool) {
-	if s.Files.Ruin(key, vanish) {
+	if s.Files.Corrupt(key, vanish) {
 		s.w.say(tape.Node(s.ID), "its copy of file %d is destroyed", key.ID)
 	}
 }
@@ -180,7 +180,7 @@ func (s *Server) destroyCopy(key chat.FileKey, vanish bool) {
 func (w *World) destroyCopies(f plan.Fault) {
 	s := w.serverOf(f)
 	r := w.Roll("bad copies", f.ID)
-	for _, c := range s.Files.Seen {
+	for _, c := range s.Files.Visible {
 		if r.UpTo(1+int(f.Arg%3)) == 0 {
 			s.destroyCopy(c.Key, f.Arg%2 == 0)
 		}
@@ -203,8 +203,8 @@ func (w *World) destroyFile(f plan.Fault) {
 
 // verifyFiles simulates an operator who verifies the checksums of all the server's copies.
 func (s *Server) verifyFiles() {
-	for _, key := range s.Files.Ruined {
-		if !s.Files.Seen.HasGood(key) {
+	for _, key := range s.Files.Corrupted {
+		if !s.Files.Visible.HasGood(key) {
 			s.reportCorruptFile(key)
 		}
 	}
@@ -228,7 +228,7 @@ func (w *World) returnCopies(f plan.Fault) {
 	if !s.Up || s.Paused || !s.Status.Files.Scanned {
 		return
 	}
-	for _, key := range s.Files.Ruined {
+	for _, key := range s.Files.Corrupted {
 		s.Files.Write(disk.Copy{Key: key, Bytes: w.files.uploaded[key.Sum]})
 	}
 	s.listFiles()
@@ -250,8 +250,8 @@ func (w *World) chooseBucket(f plan.Fault) {
 	again()
 }
 
-// Survey asks a random server which members lack which files. Only the checkers observe the response.
-func (w *World) Survey(r *plan.Roll) {
+// QueryMissingFiles asks a random server which members lack which files. Only the checkers observe the response.
+func (w *World) QueryMissingFiles(r *plan.Roll) {
 	if w.files.enabled {
 		w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.SurveyFiles{}})
 	}
@@ -262,7 +262,7 @@ func (w *World) backUpFiles(f plan.Fault) {
 	r := w.Roll("backup of files", f.ID)
 	w.files.backup = nil
 	for _, file := range w.model().Files() {
-		onDisk := slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Files.Seen.HasGood(file.Key()) })
+		onDisk := slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Files.Visible.HasGood(file.Key()) })
 		if onDisk && r.UpTo(4) > 0 {
 			w.files.backup = w.files.backup.With(disk.Copy{Key: file.Key(), Bytes: w.files.uploaded[file.Key().Sum]})
 		}
@@ -273,17 +273,17 @@ func (w *World) backUpFiles(f plan.Fault) {
 // server's machine and still has its copies, whose IDs the new cluster will reuse.
 func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 	if old.ID == 1 {
-		f.Seen = old.Files.Seen
-		f.Ruined = slices.Clone(old.Files.Ruined)
+		f.Visible = old.Files.Visible
+		f.Corrupted = slices.Clone(old.Files.Corrupted)
 	}
 	for _, file := range w.model().Files() {
 		if c, there := w.files.backup.Find(file.Key()); there {
 			f.Write(c)
 		} else if file.State(chatmodel.Now) == chat.FileStored {
-			f.Ruined = append(f.Ruined, file.Key())
+			f.Corrupted = append(f.Corrupted, file.Key())
 		}
 	}
-	f.Durable = f.Seen
+	f.Durable = f.Visible
 	return f
 }
 
@@ -291,7 +291,7 @@ func (w *World) restoredFolder(old *Server) (f disk.Folder) {
 // deleted count as destroyed.
 func (f *worldFiles) forgetHistory() {
 	for _, b := range f.buckets {
-		b.Ruined = append(b.Ruined, b.deleted...)
+		b.Corrupted = append(b.Corrupted, b.deleted...)
 		b.deleted = nil
 	}
 }

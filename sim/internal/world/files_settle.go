@@ -48,8 +48,8 @@ func (w *World) healthyMembers() []*Server {
 
 // hasReachableCopy reports whether a healthy member or the file's bucket has a good copy.
 func (w *World) hasReachableCopy(f *chatmodel.File) bool {
-	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Seen.HasGood(f.Key()) }) ||
-		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).Place()).Seen.HasGood(f.Key())
+	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Visible.HasGood(f.Key()) }) ||
+		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).FolderURL()).Visible.HasGood(f.Key())
 }
 
 // giveUpFiles simulates an operator who declares unreachable files lost. If all members are healthy and a file was
@@ -77,7 +77,7 @@ func (w *World) settleFiles() {
 	w.Checks.Looked("files")
 	w.files.settling = true
 	for _, s := range w.healthyMembers() {
-		if len(s.Files.Seen) > maxScrubbedCopies {
+		if len(s.Files.Visible) > maxScrubbedCopies {
 			s.verifyFiles()
 		}
 	}
@@ -118,7 +118,7 @@ func (w *World) filesWork() {
 		w.requireFinalResponse(r, replica.Call{Device: d.ID, Token: d.Token,
 			Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) &&
-				!w.files.folderAt(m.Bucket(chatmodel.Now).Place()).Seen.HasGood(f.Key())
+				!w.files.folderAt(m.Bucket(chatmodel.Now).FolderURL()).Visible.HasGood(f.Key())
 			served := a.Class == session.Applied && s.serveCopy(f.Key())
 			return served || refused(a) || inCacheOnly || !w.hasReachableCopy(f)
 		})
@@ -205,13 +205,13 @@ func (w *World) describeMisplaced() string {
 		return text
 	}
 	for _, s := range w.healthyMembers() {
-		if text := w.describeLeftover(s.Files.Seen, true); text != "" && w.mayDelete(s) {
+		if text := w.describeLeftover(s.Files.Visible, true); text != "" && w.mayDelete(s) {
 			return fmt.Sprintf("n%d still has %s", s.ID, text)
 		}
 	}
 	if lead, b := w.leader(), w.model().Bucket(chatmodel.Now); b.URL != "" && b.Epoch == w.epoch &&
 		(lead == nil || w.mayDelete(lead)) {
-		if text := w.describeLeftover(w.files.folderAt(b.Place()).Seen, false); text != "" {
+		if text := w.describeLeftover(w.files.folderAt(b.FolderURL()).Visible, false); text != "" {
 			return "the bucket still has " + text
 		}
 	}
@@ -221,7 +221,7 @@ func (w *World) describeMisplaced() string {
 // mayDelete reports whether a server's rows are trusted enough for it to delete files.
 func (w *World) mayDelete(s *Server) bool {
 	k := w.Checks
-	return !k.RowsAreCopy(s.ID) && !k.KeepsAside(s.ID) && !k.WritesStopped(s.ID)
+	return !k.RowsAreCopy(s.ID) && !k.HasQuarantinedData(s.ID) && !k.WritesStopped(s.ID)
 }
 
 // describeLeftover describes a copy that should have been deleted, or returns "". A copy whose ID is beyond the end of

@@ -10,8 +10,8 @@ import (
 // Every cluster starts below chat.FloorLevel and raises itself as soon as it has a leader. That takes one commit and is
 // usually over before the first random fault, so this file aims faults at it.
 
-// FloorFaults returns the feature that interrupts a new cluster's first raise.
-func FloorFaults() Feature { return Feature{Name: "floor faults", Mix: interruptFirstRaise} }
+// MinLevelFaults returns the feature that interrupts a new cluster's first raise.
+func MinLevelFaults() Feature { return Feature{Name: "floor faults", Mix: interruptFirstRaise} }
 
 // interruptFirstRaise affects a fifth of the plans. It crashes, pauses or isolates the first one or two leaders that
 // propose the raise.

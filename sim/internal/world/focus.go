@@ -32,9 +32,9 @@ func Focuses() Feature {
 	return feature
 }
 
-// FocusedCrowd returns the epilogue for runs with a focus. It is a separate feature because it must run before the
+// FocusedFuzz returns the epilogue for runs with a focus. It is a separate feature because it must run before the
 // epilogues that replace the cluster.
-func FocusedCrowd() Feature {
+func FocusedFuzz() Feature {
 	return Feature{Name: "focused crowd", Epilogue: &Epilogue{
 		Due: func(w *World) bool { return w.userState.focusCommands > 0 },
 		Run: func(w *World) {

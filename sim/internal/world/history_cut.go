@@ -11,7 +11,7 @@ import (
 )
 
 // The linearizability checker has no rules for some effects, such as a new guest's removal from rooms
-// (check.Ledger.FirstBeyondJudge). It gets the clients' history up to the moment at which the first such entry commits. No
+// (check.Ledger.FirstUnmodeled). It gets the clients' history up to the moment at which the first such entry commits. No
 // client can have seen the entry by then, so that prefix must be linearizable. The chat model checks the whole run.
 
 // historyCut is the end of the part of a history that can be checked. The zero value means that all of it can.
@@ -26,11 +26,11 @@ func (r *recorder) operated(list []check.OperatorCommand) {
 		return
 	}
 	var end raft.Index
-	if i := slices.IndexFunc(list, func(c check.OperatorCommand) bool { return c.BeyondJudge }); i >= 0 && r.out == nil {
+	if i := slices.IndexFunc(list, func(c check.OperatorCommand) bool { return c.Unmodeled }); i >= 0 && r.out == nil {
 		end = list[i].At
 	}
 	for _, c := range list {
-		if !c.BeyondJudge && (end == 0 || c.At < end) {
+		if !c.Unmodeled && (end == 0 || c.At < end) {
 			r.procs++
 			r.answer(r.begin(r.procs, c.Call), &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: c.At}, Result: c.Result})
 		}

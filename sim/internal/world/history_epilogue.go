@@ -173,7 +173,7 @@ func (w *World) endRecording() {
 	r.addFromLog(k)
 	h.whole = r.history(k)
 	h.certifiable = h.whole
-	if end := uint64(k.Ledger.FirstBeyondJudge); end != 0 {
+	if end := uint64(k.Ledger.FirstUnmodeled); end != 0 {
 		h.certifiable = r.before(end, h.whole)
 		for _, c := range r.calls[:h.calls] {
 			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
@@ -197,7 +197,7 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 	}
 	for _, c := range k.OperatorCommands() {
 		// A webhook's post names its room only in the result.
-		if !c.BeyondJudge && !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
+		if !c.Unmodeled && !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
 			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}
@@ -281,7 +281,7 @@ func (w *World) certify(h *lin.History) {
 	if report.Verdict == lin.Pass || result.IsVacuous(&report) {
 		return
 	}
-	f := result.Gravest(&report)
+	f := result.MostSevere(&report)
 	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(result.Explanation(&report), "\n"))
 	w.failure.Rule = f.Rule
 }

@@ -17,8 +17,8 @@ import (
 func withCrowd(t *testing.T, faults ...plan.Fault) *World {
 	t.Helper()
 	w := start(plan.Plan{Seed: 1, Voters: 1, Clients: 2, Newest: true, Chaos: plan.Span(3 * time.Second),
-		Knobs:   plan.PlainKnobs(),
-		Network: plan.PlainNetwork(), Faults: faults,
+		Knobs:   plan.DefaultKnobs(),
+		Network: plan.ReliableNetwork(), Faults: faults,
 		Ops: []plan.Op{{ID: 1, Kind: plan.DoSend}, {ID: 2, Kind: "crowd"}, {ID: 3, Kind: "crowd"}}})
 	w.Live()
 	if w.failure != nil {

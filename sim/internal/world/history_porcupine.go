@@ -16,7 +16,7 @@ func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 		return crosscheck.Counts{}
 	}
 	w.Checks.Looked(check.Porcupine)
-	report := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget, Whole: true})
+	report := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget, AssumeComplete: true})
 	if i := slices.IndexFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }); i >= 0 {
 		f := report.Findings[i]
 		// Split the message, because failure reports truncate long lines.

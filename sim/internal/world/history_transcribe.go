@@ -70,7 +70,7 @@ func inWarningRoom(k *check.Checks, call *lin.Event) bool {
 
 // implicitlyClosedDevices returns the devices that an entry closed by a rule that the checker doesn't model: their age
 // or their authentication method.
-func implicitlyClosedDevices(e *check.Executed) []chat.DeviceID {
+func implicitlyClosedDevices(e *check.ExecutedCommand) []chat.DeviceID {
 	switch c := e.Command.(type) {
 	case chat.SignIn:
 		if !e.Claims {

@@ -21,13 +21,13 @@ func Collisions() Feature {
 	}
 }
 
-// Collides reports whether callers share a pool of identifiers.
-func (w *World) Collides() bool { return w.identifierPoolSize > 0 }
+// SharesIdentifiers reports whether callers share a pool of identifiers.
+func (w *World) SharesIdentifiers() bool { return w.identifierPoolSize > 0 }
 
 // Identifier maps a unique value to one from the shared pool, if there is a pool. A quarter of the values stay unique,
 // so that callers still make progress when the pool is exhausted.
 func (w *World) Identifier(unique uint64) uint64 {
-	if x := plan.Mix(unique); w.Collides() && x%4 > 0 {
+	if x := plan.Mix(unique); w.SharesIdentifiers() && x%4 > 0 {
 		return (1 + x/4%w.identifierPoolSize) * (1<<56 + 1) // vary the first byte too, because failure reports show only a prefix
 	}
 	return unique

@@ -29,9 +29,9 @@ const (
 // ImportMarks returns the importer's coverage points.
 func ImportMarks() []plan.Mark { return []plan.Mark{importerKilled, importResumed, importRestarted} }
 
-// AimAtImports adds faults that crash or isolate the leader during a batch of messages, and when an imported
+// AddImportFaults adds faults that crash or isolate the leader during a batch of messages, and when an imported
 // conversation appears.
-func AimAtImports(p *plan.Plan, r *plan.Roll) {
+func AddImportFaults(p *plan.Plan, r *plan.Roll) {
 	addLeaderFaultsAt(p, r, coverage.MessageImported, coverage.MessageImported, coverage.RoomImported)
 }
 
@@ -152,7 +152,7 @@ func (im *importer) readImportState() {
 			return
 		}
 		im.site = t.s.Machine.Chat().ImportSite()
-		w.Checks.SiteRead(&t.s.Server, &im.site)
+		w.Checks.CheckImportState(&t.s.Server, &im.site)
 		if im.running = im.site.MaxBody >= longestText; im.running {
 			im.planAttempt()
 			im.next()
@@ -186,7 +186,7 @@ func (im *importer) planAttempt() {
 
 func (ch *importedChannel) sent() int { return int(ch.ImportedConversation.Messages) }
 
-func (ch *importedChannel) unsent() []chatmodel.Exported {
+func (ch *importedChannel) unsent() []chatmodel.ExportedMessage {
 	return ch.Channel.Messages[min(ch.sent(), len(ch.Channel.Messages)):]
 }
 
@@ -238,7 +238,7 @@ func (im *importer) importPerson(place int) {
 	cmd := im.ws.People[place-1]
 	if i := slices.IndexFunc(
 		im.site.Living, func(a chat.Account) bool { return chat.Key(a.Name) == chat.Key(cmd.Name) },
-	); i >= 0 && cmd.Role.Lives() {
+	); i >= 0 && cmd.Role.IsRealAccount() {
 		cmd.Existing = im.site.Living[i].UID
 	}
 	im.operate(cmd, func(r chat.Result) { im.uids[place] = r.UID }, nil)
@@ -266,7 +266,7 @@ func (im *importer) sendBatch() {
 	}, nil)
 }
 
-func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.ImportMessage {
+func (im *importer) message(ch *importedChannel, x chatmodel.ExportedMessage) chat.ImportMessage {
 	msg := x.ImportMessage
 	msg.Conversation = ch.ID
 	msg.Author = im.uids[x.Author]
@@ -285,7 +285,7 @@ func (im *importer) message(ch *importedChannel, x chatmodel.Exported) chat.Impo
 }
 
 // upload uploads a message's attachment, and skips it if it is rejected. The upload key is the same in every attempt.
-func (im *importer) upload(ch *importedChannel, x chatmodel.Exported) {
+func (im *importer) upload(ch *importedChannel, x chatmodel.ExportedMessage) {
 	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes),
 		Name: x.FileName, Type: "text/plain", ByOperator: true}
 	im.c.World.files.uploaded[q.Sum] = x.FileBytes
@@ -352,7 +352,7 @@ func (c *Client) awaitsCredential() bool {
 	switch {
 	case a == nil || m.HasCredential(a) || c.signup:
 		return false
-	case a.IsProgram() || a.Suspended:
+	case a.IsIntegration() || a.Suspended:
 		c.relogin = false
 		c.handleLockout()
 	case w.Checks.Ledger.Chat.HasReset(name, code, int64(w.Checks.Log[len(w.Checks.Log)-1].Time)):

@@ -120,7 +120,7 @@ func (d *degradedScenario) run() {
 func (d *degradedScenario) configure() {
 	p := &d.w.Plan
 	p.Still = false
-	p.Network = plan.PlainNetwork()
+	p.Network = plan.ReliableNetwork()
 	p.Network.Streams = true
 	p.Knobs = plainReplicaKnobs(&p.Knobs)
 	p.Knobs.Effects = plan.Span(500 * time.Millisecond)

@@ -16,19 +16,19 @@ import (
 // clock, so that the exile usually loses the leadership. See moveFarOffLeader for the exception.
 const farOff = timing.LongestTimeout*(1_000_000+timing.MaxDriftPpm)/1_000_000 + 50*time.Millisecond
 
-// exiles records which servers stay faulty throughout the current liveness phase, and how. The remaining majority must
+// faultyMinority records which servers stay faulty throughout the current liveness phase, and how. The remaining majority must
 // make progress without them.
-type exiles struct {
+type faultyMinority struct {
 	how  [plan.MaxMachines + 1]plan.Wrong
 	cut  [plan.MaxMachines + 1][plan.MaxMachines + 1]bool // indexed by sender, then receiver
 	lags [plan.MaxMachines + 1]time.Duration
 }
 
 // holds reports whether a replica is an exile, and so outside the healthy majority.
-func (x *exiles) holds(id raft.ID) bool { return x.how[id] != "" }
+func (x *faultyMinority) holds(id raft.ID) bool { return x.how[id] != "" }
 
 // lag returns the extra delay of a packet between two replicas.
-func (x *exiles) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
+func (x *faultyMinority) lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
 // banish starts the lasting failures of the servers that stay outside the healthy majority (exiles), and
 // records them with their targets resolved. Corrupted replicas are exiled first, and planned exiles are skipped if they
@@ -136,7 +136,7 @@ func (w *World) moveFarOffLeader() {
 }
 
 // pardon ends the lasting failures of the servers outside the healthy majority, and restores their links.
-func (w *World) pardon() { w.exiles = exiles{} }
+func (w *World) pardon() { w.exiles = faultyMinority{} }
 
 // The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable
 // fact about the run and the server responsible, or returns "" if it doesn't apply.

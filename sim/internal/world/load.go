@@ -14,8 +14,8 @@ import (
 func (w *World) newLoad() *load.Cluster {
 	return load.New(&w.Plan, load.Host{
 		Now: func() time.Duration { return w.now }, After: w.After, RunUntil: w.runUntil,
-		Fail: w.failUnderLoad, Looked: w.Checks.Looked, Tape: w.tape.Tape, Stats: &w.stats,
-		Struck: func(f plan.Fault) {
+		Fail: w.failUnderLoad, CountCheck: w.Checks.Looked, Tape: w.tape.Tape, Stats: &w.stats,
+		FaultInjected: func(f plan.Fault) {
 			w.pinned = append(w.pinned, f)
 			w.stats.Faults[f.Kind]++
 			w.tape.fault(f)

@@ -54,7 +54,7 @@ func (w *World) markCrash(s *Server) {
 		w.Mark(coverage.DiedSaving, s.Name)
 	}
 	if s.saveUnreported {
-		w.Mark(coverage.DiedUntold, s.Name)
+		w.Mark(coverage.CrashedBeforeSaveReported, s.Name)
 	}
 	if w.now-s.startedAt < 200*time.Millisecond {
 		w.Mark(coverage.ShortLife, s.Name)
@@ -75,7 +75,7 @@ func (w *World) markRestart(s *Server) {
 // markResume records coverage points for the state in which a paused server resumes.
 func (w *World) markResume(s *Server, inbox int) {
 	if inbox > 50 {
-		w.Mark(coverage.WokeBusy, s.Name)
+		w.Mark(coverage.ResumedWithBacklog, s.Name)
 	}
 	if l := w.leader(); s.pausedTerm != 0 && l != nil && l != s && l.Status.Raft.Role.Term > s.pausedTerm {
 		w.Mark(coverage.WokeDeposed, s.Name)
@@ -92,10 +92,10 @@ func (w *World) arrived(s *Server, l *link, p *packet) {
 		w.lastHeldUp = w.now
 	}
 	if p.from != w.server(l.from).Life {
-		w.Mark(coverage.DeadSender, s.Name)
+		w.Mark(coverage.PacketFromOldIncarnation, s.Name)
 	}
 	if p.to != s.Life {
-		w.Mark(coverage.ForDeadLife, s.Name)
+		w.Mark(coverage.PacketForOldIncarnation, s.Name)
 	}
 	if p.which == tape.Late {
 		w.Mark(coverage.LateCopy, s.Name)
@@ -133,7 +133,7 @@ func (w *World) markStep(s *Server, step view.Step) {
 			coverage.CallersAtInstall, s.Name)
 	}
 	now := &s.Status.Raft
-	was := step.Was
+	was := step.Before
 	on := s.Name
 	leads := now.Role.Kind == raft.Leader
 	led := was.Role.Kind == raft.Leader && was.Role.Term == now.Role.Term

@@ -27,7 +27,7 @@ const notificationOverdue = "a message is due and unread, and not handed to its 
 func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 	w.Checks.Looked("notifications")
 	began := w.leadersDate() // a quiet period that ends during the wait leaves less than the full limit
-	owed := func() string { return w.Checks.NotificationOwed(chatmodel.Now, except, began, w.leadersDate()) }
+	owed := func() string { return w.Checks.PendingNotification(chatmodel.Now, except, began, w.leadersDate()) }
 	logged := len(w.Checks.Log)
 	for end := w.now + limit; w.failure == nil && !w.atlas.excused() &&
 		owed() != ""; w.run(w.now + 100*time.Millisecond) {
@@ -101,7 +101,7 @@ func (w *World) runNotificationScenarios() {
 		w.Plan = saved
 		w.push.outages = nil
 	}()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	w.restartAll() // discard any backoff from earlier failures
@@ -122,12 +122,12 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.writeToAll(devices[:1], 1)
 	w.push.outages = []pushServiceOutage{{how: pushFails, until: w.now + 1400*time.Millisecond, survivesHealing: true}}
 	w.run(w.push.outages[0].until)
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for _, d := range devices[1:] {
 		for _, alert := range d.Account.WaitingAlerts() {
 			w.calls++
 			if alert.Author == devices[0].Account.UID {
-				orders = append(orders, chatfuzz.Order{Device: devices[0].ID,
+				orders = append(orders, chatfuzz.Request{Device: devices[0].ID,
 					Command: chat.Edit{In: chat.Where{ID: alert.Conversation}, Seq: alert.Seq,
 						Body: fmt.Sprint("e", w.calls)}})
 			}
@@ -163,9 +163,9 @@ func (w *World) killBeforeNotifying(devices []*chatmodel.Device) {
 // oversleepBeforeNotifying pauses the leader with notifications pending. It hides message text first, so that the
 // leader could send without reading its store.
 func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for _, d := range devices {
-		orders = append(orders, chatfuzz.Order{Device: d.ID,
+		orders = append(orders, chatfuzz.Request{Device: d.ID,
 			Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
 	w.commitOrders(orders)
@@ -183,14 +183,14 @@ func (w *World) oversleepBeforeNotifying(devices []*chatmodel.Device) {
 // pauses.
 func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 	for _, set := range []chat.Set{{Name: "push", Value: "on"}, {Name: "push-delay", Value: "1s"}} {
-		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: set}}})
+		w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: set}}})
 	}
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for _, open := range w.Checks.Ledger.Open(0) {
 		if d := w.model().Device(chat.DeviceID(open.ID)); d.MayRead(chatmodel.Now) && len(devices) < 4 {
-			orders = append(orders, chatfuzz.Order{Device: d.ID,
+			orders = append(orders, chatfuzz.Request{Device: d.ID,
 				Command: w.Subscription(PushHosts()[len(devices)%2], fmt.Sprint("drill", len(devices)))},
-				chatfuzz.Order{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}})
+				chatfuzz.Request{Device: d.ID, Command: chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet}})
 			devices = append(devices, d)
 		}
 	}
@@ -200,13 +200,13 @@ func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 
 // writeToAll makes each device send the given number of messages to the accounts of the last four subscriptions.
 func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for _, from := range devices {
 		list := w.model().Subscriptions()
 		for _, sub := range list[max(0, len(list)-4):] {
 			for range messages {
 				w.calls++
-				orders = append(orders, chatfuzz.Order{Device: from.ID,
+				orders = append(orders, chatfuzz.Request{Device: from.ID,
 					Command: chat.Send{To: sub.Device.Account.Name, Body: fmt.Sprint("d", w.calls)}})
 			}
 		}
@@ -215,10 +215,10 @@ func (w *World) writeToAll(devices []*chatmodel.Device, messages int) {
 }
 
 // commitOrders waits for a stable leader, sends it the orders and waits for its responses.
-func (w *World) commitOrders(orders []chatfuzz.Order) {
+func (w *World) commitOrders(orders []chatfuzz.Request) {
 	w.runUntil(time.Minute, func() bool { s := w.leader(); return s != nil && w.now > s.won+timing.PreferWithin })
 	if w.waitUntilCaughtUp() {
-		(&crowdCluster{w: w}).sendOrders(w.leader(), orders)
+		(&fuzzCluster{w: w}).sendOrders(w.leader(), orders)
 		w.waitUntilCaughtUp()
 	}
 }

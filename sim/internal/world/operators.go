@@ -304,7 +304,7 @@ func (w *World) unfinishedChange() string {
 		if s.Halted == notJoined && s.ID < c.Next {
 			return fmt.Sprintf("n%d was admitted, but has not started", s.ID)
 		}
-		if s.Up && !s.member() && w.exiles == (exiles{}) && slices.ContainsFunc(working, s.canDial) {
+		if s.Up && !s.member() && w.exiles == (faultyMinority{}) && slices.ContainsFunc(working, s.canDial) {
 			return fmt.Sprintf("n%d was removed, but is still running", s.ID)
 		}
 	}

@@ -63,7 +63,7 @@ func (w *World) runBucketScenario() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Network.Streams = saved.Network.Streams
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.restartAll()

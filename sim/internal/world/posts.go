@@ -23,8 +23,8 @@ const (
 // PostMarks returns the coverage points for webhook senders and bots.
 func PostMarks() []plan.Mark { return []plan.Mark{postMoved, postDouble} }
 
-// AimAtPosts adds faults that crash or isolate the leader just after a post commits, before all servers know that.
-func AimAtPosts(p *plan.Plan, r *plan.Roll) {
+// AddPostFaults adds faults that crash or isolate the leader just after a post commits, before all servers know that.
+func AddPostFaults(p *plan.Plan, r *plan.Roll) {
 	addLeaderFaultsAt(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
@@ -68,8 +68,8 @@ func (c *Client) Post(r *plan.Roll, q replica.Post, hasKey bool) {
 	c.post(r, q, hasKey)
 }
 
-// PostAsItIs sends a webhook or bot post that already has its idempotency key, without waiting for the response.
-func (c *Client) PostAsItIs(r *plan.Roll, q replica.Post) { c.post(r, q, true) }
+// PostWithKey sends a webhook or bot post that already has its idempotency key, without waiting for the response.
+func (c *Client) PostWithKey(r *plan.Roll, q replica.Post) { c.post(r, q, true) }
 
 // PostAgain resends a post that has a key, preferring recent ones that may still be in flight. It reports whether there
 // was one.

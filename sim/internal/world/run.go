@@ -65,7 +65,7 @@ func (w *World) statistics() result.Stats {
 	c := w.Checks.Counts
 	s.Virtual = w.now
 	s.Committed += uint64(len(w.Checks.Log))
-	s.Checks = check.Evaluations(c.Looks)
+	s.Checks = check.Evaluations(c.Evaluations)
 	s.Elections = c.Elections
 	s.LatencyHeat = c.LatencyHeat
 	s.HungHeat = c.HungHeat
@@ -361,7 +361,7 @@ func (w *World) checkHistory(r *result.Result) *lin.History {
 	r.Vacuous = result.IsVacuous(&r.Report)
 	if r.Report.Verdict != lin.Pass && !r.Vacuous && !slices.Contains(w.without, "history") {
 		w.fail("history", "%v", r.Report)
-		w.failure.Rule = result.Gravest(&r.Report).Rule
+		w.failure.Rule = result.MostSevere(&r.Report).Rule
 	}
 	return h
 }
@@ -429,6 +429,6 @@ func (w *World) checkHistoryAfterHalt(h *lin.History) {
 	if report := lin.Check(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
 		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
 		f.Checker = "history"
-		f.Rule = result.Gravest(&report).Rule
+		f.Rule = result.MostSevere(&report).Rule
 	}
 }

@@ -32,26 +32,26 @@ const (
 // reminder.
 const longOutage plan.FaultKind = "long-outage"
 
-// HasLater reports whether the plan schedules messages or reminders.
-func HasLater(p *plan.Plan) bool {
+// HasScheduledItems reports whether the plan schedules messages or reminders.
+func HasScheduledItems(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoSchedule || op.Kind == DoRemind })
 }
 
-// LaterFaults returns the feature that injects faults while scheduled items are pending. Only plans with such items get
+// ScheduledItemFaults returns the feature that injects faults while scheduled items are pending. Only plans with such items get
 // them.
-func LaterFaults() Feature {
+func ScheduledItemFaults() Feature {
 	return Feature{Name: "later faults", Mix: addScheduledFaults,
 		Faults: []FaultType{
 			{plan.FaultSpec{Kind: longOutage, Aim: nobody, ByHand: true, Mixed: true}, (*World).injectLongOutage},
 		},
-		Epilogue: &Epilogue{Due: func(w *World) bool { return HasLater(&w.Plan) }, Run: (*World).runScheduledScenarios}}
+		Epilogue: &Epilogue{Due: func(w *World) bool { return HasScheduledItems(&w.Plan) }, Run: (*World).runScheduledScenarios}}
 }
 
 // addScheduledFaults adds clock faults, and faults that are triggered at each stage of a delivery. A delivery needs a
 // briefly stable leader, so half of the plans lose most of their other faults.
 func addScheduledFaults(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<21
-	if !HasLater(p) {
+	if !HasScheduledItems(p) {
 		return
 	}
 	if r.UpTo(2) == 0 {
@@ -91,7 +91,7 @@ func (w *World) injectLongOutage(f plan.Fault) {
 }
 
 // nextRepeating returns the repeating reminder that is due next, or nil.
-func (w *World) nextRepeating() (next *chatmodel.Item) {
+func (w *World) nextRepeating() (next *chatmodel.ScheduledItem) {
 	for _, it := range w.model().Items() {
 		t := it.At(chatmodel.Now)
 		if t.Repeats() && t.Due > w.Date() && (next == nil || t.Due < next.At(chatmodel.Now).Due) {
@@ -141,7 +141,7 @@ func (s *Server) flagUnknownZones(in replica.Input) {
 // withScheduledItems replaces a third of an epilogue's operations with operations on scheduled items, if the run has
 // any.
 func (w *World) withScheduledItems(op plan.Op) plan.Op {
-	if r := w.Roll("with later", op.ID<<8|uint64(op.Client)); HasLater(&w.Plan) && r.UpTo(3) == 0 {
+	if r := w.Roll("with later", op.ID<<8|uint64(op.Client)); HasScheduledItems(&w.Plan) && r.UpTo(3) == 0 {
 		op.Kind = []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoRevisit}[r.UpTo(4)]
 	}
 	return op
@@ -158,9 +158,9 @@ func (c *Client) SendAt(date int64, cmd chat.Command) {
 // HasFiles reports whether users upload files in this run.
 func (w *World) HasFiles() bool { return w.files.enabled }
 
-func (c *crowdCluster) Date() int64 { return c.runningServer(0).date() }
+func (c *fuzzCluster) Date() int64 { return c.runningServer(0).date() }
 
-func (c *crowdCluster) AwaitDate(date int64) {
+func (c *fuzzCluster) AwaitDate(date int64) {
 	w := c.w
 	if !c.mayMove("await date") {
 		return

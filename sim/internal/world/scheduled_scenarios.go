@@ -22,7 +22,7 @@ const (
 	// settleLimit allows for a clock jump, the backoff after a failure, and an election.
 	settleLimit = 30 * time.Second
 	// deliveryLimit is the time within which a leader must propose a due item, plus a commit on a reliable network.
-	deliveryLimit = check.ProposedWithin + 20*time.Millisecond
+	deliveryLimit = check.ProposalTimeout + 20*time.Millisecond
 	// failoverLimit also allows for an election and a leadership transfer to a lower voter.
 	failoverLimit = 2*deliveryLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
@@ -32,12 +32,12 @@ const (
 func (w *World) awaitItems(within, limit time.Duration, since string) {
 	const pace = 20 * time.Millisecond
 	m := w.model()
-	var waits *chatmodel.Item
+	var waits *chatmodel.ScheduledItem
 	for began := w.now; w.failure == nil && !w.atlas.excused(); w.run(w.now + pace) {
 		w.Checks.Looked("later")
 		date := w.Checks.MajorityDate()
-		switch due := m.Awaiting(date); {
-		case m.Awaiting(date+within.Milliseconds()) == nil:
+		switch due := m.NextDueItem(date); {
+		case m.NextDueItem(date+within.Milliseconds()) == nil:
 			return
 		case due == nil || due != waits:
 			waits = due
@@ -69,7 +69,7 @@ func (w *World) runItemsAfterRestore() {
 	w.stopClients()
 	if r.UpTo(2) == 0 {
 		w.announce("an operator confirms the restore")
-		w.commitOrders([]chatfuzz.Order{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
+		w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: chat.ConfirmRestore{Epoch: w.epoch}}}})
 	}
 	w.stayDownUntil(w.Date() + r.Between(time.Hour, 10*check.Day).Milliseconds())
 	w.awaitItems(0, settleLimit, "the restored cluster started")
@@ -107,17 +107,17 @@ func (w *World) runScheduledScenarios() {
 	}
 	saved := w.Plan
 	defer func() { w.Plan = saved }()
-	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
 	w.Plan.Network.Streams = true
 	d.setClocksRight()
 	w.restartAll()
-	var orders []chatfuzz.Order
+	var orders []chatfuzz.Request
 	for _, c := range []chat.Set{
 		{Name: "max-scheduled", Value: "1000"}, {Name: "cluster-scheduled", Value: "1000"},
 		{Name: "send-rate", Value: "0"},
 	} {
-		orders = append(orders, chatfuzz.Order{Query: replica.Operate{Command: c}})
+		orders = append(orders, chatfuzz.Request{Query: replica.Operate{Command: c}})
 	}
 	w.commitOrders(orders)
 	w.awaitItems(0, settleLimit, "the clocks are set right")
@@ -134,21 +134,21 @@ func (d scheduledScenarios) setClocksRight() {
 }
 
 // schedule makes the author schedule an item for the near future. It returns nil if the command is rejected.
-func (d scheduledScenarios) schedule(c chat.Schedule) *chatmodel.Item {
+func (d scheduledScenarios) schedule(c chat.Schedule) *chatmodel.ScheduledItem {
 	const ahead = 200 * time.Millisecond
 	d.commitOrders(nil)
-	before := len(d.model().EverItems())
+	before := len(d.model().AllItems())
 	d.calls++
 	c.Body = fmt.Sprint("d", d.calls)
 	c.Due = d.Date() + ahead.Milliseconds()
-	d.commitOrders([]chatfuzz.Order{{Device: d.author.ID, Command: c}})
-	if all := d.model().EverItems(); len(all) > before && d.failure == nil {
+	d.commitOrders([]chatfuzz.Request{{Device: d.author.ID, Command: c}})
+	if all := d.model().AllItems(); len(all) > before && d.failure == nil {
 		return all[before]
 	}
 	return nil
 }
 
-func (d scheduledScenarios) scheduleNote() *chatmodel.Item {
+func (d scheduledScenarios) scheduleNote() *chatmodel.ScheduledItem {
 	return d.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: d.author.Account.Name})
 }
 
@@ -226,8 +226,8 @@ func (d scheduledScenarios) changeWhenDue() {
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: fmt.Sprint("e", d.calls)},
 			chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledTime, Due: d.Date() + 300},
 		}
-		(&crowdCluster{w: d.World}).sendOrders(d.leader(),
-			[]chatfuzz.Order{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
+		(&fuzzCluster{w: d.World}).sendOrders(d.leader(),
+			[]chatfuzz.Request{{Device: d.author.ID, Command: commands[d.r.UpTo(len(commands))]}})
 		d.awaitItems(time.Second, deliveryLimit, "its author returned to it")
 	}
 }

@@ -47,7 +47,7 @@ type Server struct {
 	slowDiskFaults int         // the number of active slow-disk faults
 	stalledDiskOps []func()    // disk operations that are waiting for a stall to end
 	armedFaults    armedDiskFaults
-	restarts       replica.Restarts
+	restarts       replica.RestartBackoff
 	// releasedBallast is how many bytes of its reserved disk space the server has freed since the disk began to fill.
 	releasedBallast int64
 	monitorsSpace   bool          // the server is polling its free disk space
@@ -127,7 +127,7 @@ func (s *Server) start() {
 		return
 	}
 	w.MarkIf(rec.Condemned, coverage.StartedDamaged, s.Name)
-	w.MarkIf(rec.Verdict == replica.EntryDamaged, coverage.StartedWithHoles, s.Name)
+	w.MarkIf(rec.Verdict == replica.EntryDamaged, coverage.StartedWithCorruptEntries, s.Name)
 	w.MarkIf(machine.Status().Mending != "", coverage.EntriesMissed, s.Name)
 	s.Machine = machine
 	s.Up = true
@@ -147,7 +147,7 @@ func (s *Server) start() {
 	s.Status = replica.Status{}
 	s.FirstCommit = 0
 	s.tickAt = noTick
-	w.Checks.Born(&s.Server)
+	w.Checks.ServerStarted(&s.Server)
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.ID), N: uint64(s.Life), M: uint64(s.Disk.Last())})
 	s.noteVersion()
 	w.markRestart(s)
@@ -273,7 +273,7 @@ func (s *Server) step(in replica.Input) {
 	s.steps++
 	applied := s.Status.Applied
 	s.previousRaftStatus = s.Status.Raft
-	step := view.Step{Now: w.now, Server: &s.Server, In: in, Was: &s.previousRaftStatus}
+	step := view.Step{Now: w.now, Server: &s.Server, In: in, Before: &s.previousRaftStatus}
 	w.Checks.Calling(&s.Server, in)
 	w.steppingServer = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
@@ -281,7 +281,7 @@ func (s *Server) step(in replica.Input) {
 	s.Status = s.Machine.Status()
 	s.deadline = s.Machine.Deadline()
 	w.trace.step(s)
-	w.tape.stepped(s, in, step.Was, applied)
+	w.tape.stepped(s, in, step.Before, applied)
 	s.noteInstalls(applied)
 	s.releaseBallast()
 	s.noteCaughtUp()
@@ -505,11 +505,11 @@ func (s *Server) saveContact() {
 	c := &s.contact
 	c.diedAt = s.clock.local(s.w.now)
 	c.downSince = s.w.now
-	c.kept = s.Machine.CutOff(c.diedAt)
+	c.kept = s.Machine.TimeWithoutQuorum(c.diedAt)
 }
 
 // markImpaired tells the checkers that the server is impaired for the next d.
-func (s *Server) markImpaired(d time.Duration) { s.Troubled = max(s.Troubled, s.w.now+d) }
+func (s *Server) markImpaired(d time.Duration) { s.DisturbedUntil = max(s.DisturbedUntil, s.w.now+d) }
 
 // ask passes a call to the server immediately. Only the checkers observe the response.
 func (s *Server) ask(c replica.Call) {

@@ -95,7 +95,7 @@ func (s *Server) handleSaveResult(save *replica.Save, saved replica.Saved, err e
 		s.w.trace.saved(&saved)
 		s.w.Checks.Saved(&s.Server, saved)
 		s.saveUnreported = true
-		s.w.Mark(coverage.SaveUntold, s.Name)
+		s.w.Mark(coverage.SaveUnreported, s.Name)
 	}
 	in, stop := replica.SaveAnswer(save, saved, err)
 	// The delay lets a crash occur after the save is durable but before the replica knows it.
@@ -222,7 +222,7 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 	w.say(tape.Node(s.ID), "stops: %v", stop)
 	s.closeStore()
 	switch {
-	case disk.IsDamage(stop):
+	case disk.IsCorruption(stop):
 		s.stopForCorruption(stop.Error())
 	case replica.EndingOf(stop) != replica.StayOff:
 		w.kill(s, s.restartDelay(stop, w.now-s.startedAt))
@@ -254,7 +254,7 @@ func (s *Server) openStore() (replica.Recovered, bool) {
 	}
 	var t disk.Trouble
 	switch {
-	case disk.IsDamage(err):
+	case disk.IsCorruption(err):
 		w.Mark(coverage.RefusedDamaged, s.Name)
 		s.halt(err.Error())
 	case replica.EndingOf(err) != replica.StayOff:
@@ -281,9 +281,9 @@ const operatorRestartDelay = 20 * time.Second
 func (s *Server) restartDelay(err error, took time.Duration) time.Duration {
 	pause, again := s.restarts.Next(err, took)
 	if !again {
-		s.w.Mark(coverage.PersonCame, s.Name)
+		s.w.Mark(coverage.OperatorInspectedDisk, s.Name)
 		pause = operatorRestartDelay
-		s.restarts = replica.Restarts{}
+		s.restarts = replica.RestartBackoff{}
 	}
 	return pause
 }
@@ -327,7 +327,7 @@ func (s *Server) clearDiskFaults() {
 	s.Disk.Trouble = disk.Troubles{}
 	s.armedFaults = armedDiskFaults{}
 	s.slowDiskFaults = 0
-	s.restarts = replica.Restarts{}
+	s.restarts = replica.RestartBackoff{}
 	if s.Stalled > 0 {
 		s.Stalled = 1
 		s.endStall()

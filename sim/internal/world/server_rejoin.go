@@ -51,8 +51,8 @@ type dialResults [plan.MaxMachines + 1]replica.DialResult
 type peerContacts struct {
 	first time.Duration // when the first message arrived, which starts the documented waits; 0 if none has
 
-	accepted check.Group // peers that accepted a connection and can respond to a survey
-	reported check.Group // peers that have described their logs
+	accepted check.ServerSet // peers that accepted a connection and can respond to a survey
+	reported check.ServerSet // peers that have described their logs
 
 	logEnds [plan.MaxMachines + 1]raft.Mark // where each peer's log really ended when its first report arrived
 }

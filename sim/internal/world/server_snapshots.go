@@ -34,7 +34,7 @@ func (s *Server) export(id uint64) {
 		held, err := s.Disk.Snapshot()
 		s.w.MarkIf(spoiled && err == nil, coverage.SnapshotSpoiled, s.Name)
 		s.w.stats.Snapshots++
-		if disk.IsDamage(err) && !s.w.atlas.broken(s) && !s.Disk.Condemned {
+		if disk.IsCorruption(err) && !s.w.atlas.broken(s) && !s.Disk.Condemned {
 			s.w.Checks.ExportFailed(&s.Server, err)
 			return
 		}

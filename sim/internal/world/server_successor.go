@@ -53,7 +53,7 @@ func (o *oldServer) step(in successor.Input) (out successor.Output) {
 	o.machine.Step(sc.w.now, in, &out)
 	if out.Dismiss {
 		sc.w.say(tape.Node(o.server.ID), "takes the other cluster for a drill")
-		o.dismissed = append(o.dismissed, sc.proof.By)
+		o.dismissed = append(o.dismissed, sc.proof.NewCluster)
 	}
 	if out.Begin {
 		sc.checkBegin(o)
@@ -78,9 +78,9 @@ func (o *oldServer) tick() {
 	s := o.server
 	peers := o.peers()
 	known := slices.ContainsFunc(peers, func(p *oldServer) bool { return s.knows(p.server.ID).Boot != 0 })
-	if o.step(successor.Tick{Peers: len(peers), Known: known}).Look {
+	if o.step(successor.Tick{Peers: len(peers), WasConnected: known}).Probe {
 		if s.Up {
-			o.step(successor.Leader{Known: s.Machine.Role().Leader != 0})
+			o.step(successor.LeaderStatus{Known: s.Machine.Role().Leader != 0})
 		}
 		for _, p := range peers {
 			if !(s.Up && p.server.Up) && !o.asking[p.server.ID] {
@@ -93,7 +93,7 @@ func (o *oldServer) tick() {
 
 // probePeer checks which server is at a peer's address.
 func (o *oldServer) probePeer(p *oldServer) {
-	met := successor.Met{Member: p.server.ID}
+	met := successor.ProbeResult{Member: p.server.ID}
 	done := func() {
 		o.asking[met.Member] = false
 		o.step(met)
@@ -128,7 +128,7 @@ func (o *oldServer) proof(atMember bool) successor.Proof {
 // handleProof passes the successor's proof to the machine, and performs the poll of peers that it requests. It calls
 // then unless the server has stopped.
 func (o *oldServer) handleProof(atMember bool, then func()) {
-	in := successor.Polled{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
+	in := successor.PollResult{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
 	if in.Poll == 0 {
 		then()
 		return
@@ -138,8 +138,8 @@ func (o *oldServer) handleProof(atMember bool, then func()) {
 		d := p.answerDelay()
 		longest = max(longest, d)
 		p.later(d, func() {
-			objects := p.step(successor.Asked(p.proof(atMember))).Objects
-			in.Answers = append(in.Answers, successor.Answer{Member: p.server.ID, Objects: objects})
+			objects := p.step(successor.ObjectionRequest(p.proof(atMember))).Objects
+			in.Responses = append(in.Responses, successor.ObjectionResponse{Member: p.server.ID, Objects: objects})
 		})
 	}
 	o.later(longest+o.scene.delay(), func() {

@@ -56,14 +56,14 @@ func ProviderFaults() Feature {
 			w.cutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
 		}},
 		{plan.FaultSpec{Kind: providerRefuses, Aim: nobody, ByHand: true, Mixed: true}, func(w *World, f plan.Fault) {
-			w.rejectAllTokens(time.Duration(f.For), chat.TokenRefused+chat.TokenFailure(f.Arg%2))
+			w.rejectAllTokens(time.Duration(f.For), chat.TokenRejected+chat.TokenFailure(f.Arg%2))
 		}},
 	}}
 }
 
-// AimAtSignIns adds identity provider outages, and faults that crash or isolate the leader between the provider's
+// AddSignInFaults adds identity provider outages, and faults that crash or isolate the leader between the provider's
 // response and the commit.
-func AimAtSignIns(p *plan.Plan, r *plan.Roll) {
+func AddSignInFaults(p *plan.Plan, r *plan.Roll) {
 	for range r.UpTo(3) {
 		p.Faults = append(p.Faults, plan.Fault{Kind: providerAway, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
 			For: plan.Span(r.Between(100*time.Millisecond, 2*time.Second)), Arg: uint64(r.UpTo(3))})
@@ -94,7 +94,7 @@ func (w *World) outageFor(subject string) chat.TokenFailure {
 	if w.now < w.signIns.rejectsUntil {
 		return w.signIns.rejection
 	}
-	ways := []chat.TokenFailure{chat.TokenUnanswered, chat.TokenRefused, chat.TokenInvalid}
+	ways := []chat.TokenFailure{chat.TokenNoResponse, chat.TokenRejected, chat.TokenInvalid}
 	if way, fails := w.partialOutageFor(providerUneven, providerServesSome, uint64(len(ways)), subject); fails {
 		return ways[way]
 	}
@@ -114,12 +114,12 @@ func (s *Server) askProvider(
 		delay := timing.ProviderTimeout
 		w.signIns.checked++
 		outage := w.outageFor(subject)
-		if w.now >= w.signIns.unreachableUntil && outage != chat.TokenUnanswered {
+		if w.now >= w.signIns.unreachableUntil && outage != chat.TokenNoResponse {
 			answer = request(outage)
 			delay = time.Duration(w.Roll("provider", w.signIns.checked).LogUpTo(300)) * time.Millisecond
 		} else {
 			w.Mark(providerSilent, s.Name)
-			if w.signIns.losesResponses && outage != chat.TokenUnanswered {
+			if w.signIns.losesResponses && outage != chat.TokenNoResponse {
 				request(outage)
 			}
 		}
@@ -146,7 +146,7 @@ func (s *Server) checkProofs(out *replica.Output) {
 		}
 		timedOut := replica.ProofChecked{ID: ask.ID, Proof: chat.Proof{Refusal: chat.ProviderAway}}
 		s.askProvider(subject, timedOut, func(chat.TokenFailure) replica.Input {
-			w.MarkIf(p.Grant != nil && len(p.Grant.Told) > 0, codeSpent, s.Name)
+			w.MarkIf(p.Grant != nil && len(p.Grant.SentClaims) > 0, codeSpent, s.Name)
 			w.Mark(codeExchanged, s.Name)
 			return replica.ProofChecked{ID: ask.ID, Proof: p.Grant.Exchange(ask.Provider.Issuer)}
 		})
@@ -169,14 +169,14 @@ func (s *Server) checkProofs(out *replica.Output) {
 // show adds a credential other than the account's password, such as a 2FA code or an SSO grant, to a call
 // and to the call's secrets.
 func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
-	if p == nil || p.Way == chat.ByPassword {
+	if p == nil || p.Method == chat.ByPassword {
 		return
 	}
-	w.Checks.Show(in, p)
+	w.Checks.RecordProof(in, p)
 	in.Secret = true
-	in.Way = p.Way
+	in.Way = p.Method
 	typed.proof = p
-	switch p.Way {
+	switch p.Method {
 	case chat.BySinglePassword:
 		in.Way = chat.ByPassword
 		typed.old = check.TokenText(p.Secret)
@@ -193,16 +193,16 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	m := w.model()
 	unique := plan.HashText(string(in.Device[:]))>>40<<16 + in.DSeq
 	a := m.AccountFor(chat.DeviceID(in.Device), in.Command)
-	way := m.UsualWay(a, in.Command, unique>>16%3 == 0)
+	way := m.UsualAuthMethod(a, in.Command, unique>>16%3 == 0)
 	pos := uint64(len(w.Checks.Log))
 	if way == chat.ByPassword {
 		return nil
 	}
-	switch p := w.Checks.Shown(in, way); {
+	switch p := w.Checks.RecordedProof(in, way); {
 	case p != nil && p.Secret == a.Grant(way):
 		return p
 	case p != nil:
-		return &proofs.Proof{Way: chat.ByFreshProof} // the cluster rejects this proof, and the client starts again
+		return &proofs.Proof{Method: chat.ByFreshProof} // the cluster rejects this proof, and the client starts again
 	case way == chat.ByProvider:
 		return w.Provider().Authorize(w.PersonOf(a), m.Provider().Issuer)
 	case way == chat.ByNewFactor:
@@ -216,7 +216,7 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	who := w.Provider().Person(fmt.Sprint("p", a.UID))
 	who.OneSession = true
-	who.Refusal = chat.TokenRefused + chat.TokenFailure(a.UID%2)
+	who.Refusal = chat.TokenRejected + chat.TokenFailure(a.UID%2)
 	return who
 }
 

@@ -40,7 +40,7 @@ func (t tapeRecorder) sent(m *replica.PeerMessage, id tape.PacketID, which tape.
 	if t.Tape != nil {
 		f := t.packet(tape.FactSent, m, id, which)
 		f.M = uint64(d)
-		f.Text = describe.Remark(m)
+		f.Text = describe.PacketNote(m)
 		t.Tell(f)
 	}
 }
@@ -146,7 +146,7 @@ func (t tapeRecorder) recordOutput(s *Server) {
 	}
 	for _, e := range s.Out.Closings {
 		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, To: to(e.Conn),
-			Text: "closes an event stream: " + describe.Closings[e.Why]})
+			Text: "closes an event stream: " + describe.CloseReasons[e.Why]})
 	}
 	for _, n := range s.Out.Notes {
 		t.Tell(tape.Fact{Kind: tape.FactNote, On: on, Text: describe.Note(n)})

@@ -77,7 +77,7 @@ func (w *World) raiseToOldRelease(nth uint64) {
 	w.After(100*time.Millisecond, "raise", 0, func() {
 		if !w.healed && w.Checks.Level() < w.release.level {
 			r := w.Roll("old release", nth)
-			w.Servers[r.UpTo(w.Plan.Voters)].Require(r, w.release.level)
+			w.Servers[r.UpTo(w.Plan.Voters)].RequestLevel(r, w.release.level)
 			w.raiseToOldRelease(nth + 1)
 		}
 	})
@@ -128,13 +128,13 @@ func (w *World) upgradeNext(f plan.Fault) {
 
 func (w *World) requestLevelNow(f plan.Fault) {
 	if lead := w.leader(); lead != nil && !w.healed {
-		lead.Require(w.Roll("upgrade", f.ID), chat.NewestLevel)
+		lead.RequestLevel(w.Roll("upgrade", f.ID), chat.NewestLevel)
 	}
 }
 
-// crowdBeginsOld reports whether the sign-in epilogue starts at the old release's level, which it then raises partway
+// fuzzBeginsAtOldLevel reports whether the sign-in epilogue starts at the old release's level, which it then raises partway
 // through.
-func (w *World) crowdBeginsOld() bool {
+func (w *World) fuzzBeginsAtOldLevel() bool {
 	old := w.release.level != 0 && w.Checks.Level() == w.release.level
 	w.MarkIf(old, crowdUpgrades, "")
 	return old

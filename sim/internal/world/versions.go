@@ -140,8 +140,8 @@ func (s *Server) restoreKnownLevels() {
 	}
 }
 
-// Require asks the server for a feature level, as parleyd upgrade does.
-func (s *Server) Require(r *plan.Roll, level uint8) {
+// RequestLevel asks the server for a feature level, as parleyd upgrade does.
+func (s *Server) RequestLevel(r *plan.Roll, level uint8) {
 	s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
 }
 
@@ -180,7 +180,7 @@ func (w *World) raiseAtBirth(nth uint64) {
 			nth < uint64(founder.UpTo(200)) {
 			level = previousLevel
 		}
-		w.Servers[r.UpTo(w.Plan.Voters)].Require(r, level)
+		w.Servers[r.UpTo(w.Plan.Voters)].RequestLevel(r, level)
 		w.raiseAtBirth(nth + 1)
 	})
 }

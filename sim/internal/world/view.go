@@ -26,18 +26,18 @@ func (o checkerView) Healed() bool                           { return o.w.healed
 func (o checkerView) Epoch() uint64                          { return o.w.epoch }
 func (o checkerView) Servers() []*view.Server                { return o.w.views[:len(o.w.Servers)] }
 func (o checkerView) MembersMayChange() bool                 { return o.w.operators.active }
-func (o checkerView) KeptBroken(id raft.ID) bool             { return o.w.exiles.holds(id) }
+func (o checkerView) StaysFaulty(id raft.ID) bool            { return o.w.exiles.holds(id) }
 func (o checkerView) Broken(s *view.Server) bool             { return o.w.atlas.broken(o.server(s)) }
 func (o checkerView) Damaged(s *view.Server) bool            { return o.w.atlas.damaged(o.server(s)) }
 func (o checkerView) MayHalt(s *view.Server) bool            { return o.w.atlas.excuses(o.server(s)) }
-func (o checkerView) Excused() bool                          { return o.w.atlas.excused() }
+func (o checkerView) LivenessWaived() bool                   { return o.w.atlas.excused() }
 func (o checkerView) WrongRows() []row.Row                   { return o.w.astray }
 func (o checkerView) Config(s *view.Server) replica.Config   { return o.w.config(o.server(s)) }
 func (o checkerView) LocalTime(s *view.Server) time.Duration { return o.server(s).clock.local(o.w.now) }
 
-func (o checkerView) Leapt() time.Duration      { return o.w.totalClockLeaps }
-func (o checkerView) Fork() uint64              { return o.w.forkIndex() }
-func (o checkerView) Date(s *view.Server) int64 { return o.server(s).date() }
+func (o checkerView) TimeSkipped() time.Duration { return o.w.totalClockLeaps }
+func (o checkerView) Fork() uint64               { return o.w.forkIndex() }
+func (o checkerView) Date(s *view.Server) int64  { return o.server(s).date() }
 
 func (o checkerView) Exports(s *view.Server) (list []*replica.Held) {
 	spools := o.server(s).spools
@@ -71,7 +71,7 @@ func (o checkerView) LinkClear(from, to raft.ID, since time.Duration) bool {
 	return o.w.clear(from, to, since)
 }
 
-func (o checkerView) AnswersUntaken(v *view.Server, since time.Duration) bool {
+func (o checkerView) HasUnreadResponses(v *view.Server, since time.Duration) bool {
 	s := o.server(v)
 	return o.w.now < o.w.greedyUntil || s.untaken >= since ||
 		slices.ContainsFunc(s.conns, func(t *stream) bool { return t.untaken > 0 })

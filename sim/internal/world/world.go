@@ -98,7 +98,7 @@ type World struct {
 	epilogues            []epilogueHistory
 	logGeneration        int // incremented when a restore, a rollback or a new cluster replaces the log
 	checkedLogGeneration int // the logGeneration of the history that is being checked
-	moves                crowdMoves
+	moves                fuzzMoves
 
 	features           []Feature
 	ops                map[plan.OpKind]func(*Client, *plan.Roll, plan.Op)
@@ -111,13 +111,13 @@ type World struct {
 	healed             bool
 	unattended         bool          // the faults have ended, but no operator upgrades or restarts servers yet
 	hasRooms           bool          // caches Plan.HasRooms
-	crowd              *crowdCluster // non-nil while the epilogue's simulated users are active
+	crowd              *fuzzCluster  // non-nil while the epilogue's simulated users are active
 	jobs               *JobCluster   // non-nil during the jobs epilogue
 	changeHolder       *changeHolder // nil outside its epilogue
 	identifierPoolSize uint64        // the number of shared identifiers; 0 means that identifiers are unique
 	astray             []row.Row     // injected rows that no log entry produced
 	living             *living       // non-nil during a liveness phase
-	exiles             exiles
+	exiles             faultyMinority
 	// exiled lists the servers that stay faulty in the current liveness phase, with their targets resolved.
 	exiled         []plan.Exile
 	exilesByPhase  [][]plan.Exile // the resolved exiles of each liveness phase so far
@@ -213,7 +213,7 @@ func New(p plan.Plan, o Config) *World {
 	w.watcher = coverage.NewWatcher(w.Mark)
 	w.atlas = atlas{w}
 	w.still.load(p.Deviations)
-	w.moves = newCrowdMoves(p.Moves)
+	w.moves = newFuzzMoves(p.Moves)
 	w.beginStep("begin", -1)
 	w.outliner = newOutliner(w)
 	if p.Load != nil {
@@ -362,7 +362,7 @@ func (w *World) roleOfNamedServer(checker, text string) string {
 }
 
 // those returns the set of servers that satisfy a predicate.
-func (w *World) those(holds func(*Server) bool) (g check.Group) {
+func (w *World) those(holds func(*Server) bool) (g check.ServerSet) {
 	for _, s := range w.Servers {
 		if holds(s) {
 			g |= 1 << s.ID

@@ -39,7 +39,7 @@ func TestAttentionCases(t *testing.T) {
 		m.step(resumed{w.Ada.Name})
 		return sitter{t, w, m}
 	}
-	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
+	attentiontest.Run(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // deviceLink has only the methods of the device.
@@ -123,15 +123,15 @@ func (s sitter) PressKey() {
 	s.settle()
 }
 
-func (s sitter) Sign() attentiontest.Sign {
+func (s sitter) Sign() attentiontest.Badge {
 	c, err := s.m.SummaryOf(s.t.Context(), s.Conversation)
 	s.must(err)
-	signs, err := s.m.Signs(s.t.Context(), []chat.Summary{c}, s.m.dialogue.ShownReplies())
+	signs, err := s.m.Badges(s.t.Context(), []chat.Summary{c}, s.m.dialogue.ShownReplies())
 	s.must(err)
 	got := signs[0]
-	return attentiontest.Sign{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads,
+	return attentiontest.Badge{Unread: got.Unread, Mentions: got.Mentions, Threads: got.Threads,
 		Personal: got.Personal, Added: got.Added,
-		Starred: got.Starred, Unlisted: got.HiddenIfRead && !got.Waits()}
+		Starred: got.Starred, Unlisted: got.HiddenIfRead && !got.IsUnread()}
 }
 
 // printedMarks are those that a script's run would move in #ops, and in its thread of message 2.
@@ -147,10 +147,10 @@ func TestStoppedMarkIsExplained(t *testing.T) {
 	d.reading.Show(inOps(2, 5, "hi"))
 	batch := d.reading.Take()
 	at := attention.Place{Conversation: opsRoom.ID}
-	unread := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 3, Left: 30}}}
-	far := marksMoved{batch: batch, stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 1, Left: maxHistoryMessages + 1}}}
+	unread := marksMoved{batch: batch, stops: []attention.ReadStop{{Place: at, Name: "#ops", Seq: 3, Left: 30}}}
+	far := marksMoved{batch: batch, stops: []attention.ReadStop{{Place: at, Name: "#ops", Seq: 1, Left: maxHistoryMessages + 1}}}
 	mention := marksMoved{batch: batch,
-		stops: []attention.Stop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
+		stops: []attention.ReadStop{{Place: at, Name: "#ops", Seq: 4, Mention: 2, Clear: 5}}}
 	play(t, d, []exchange{
 		{unread, `-- #ops stays unread from message 3; \history #ops 30 shows it, \mark read #ops skips it`, ""},
 		{unread, "", ""},
@@ -173,7 +173,7 @@ func TestLeftOutMessagesStayUnread(t *testing.T) {
 	d.step(came{inOps(2, 20, "hi")})
 	v := d.reading.Take().Visits[attention.Place{Conversation: opsRoom.ID}]
 	for _, read := range []uint64{4, 9} {
-		if to := v.Passes(read); to != read {
+		if to := v.AdvanceLimit(read); to != read {
 			t.Errorf("the mark goes from %d to %d", read, to)
 		}
 	}
@@ -203,7 +203,7 @@ func TestCountingReadsFewHistories(t *testing.T) {
 	for _, failure := range []error{nil, io.EOF} {
 		link := withoutHistory{asked: new(atomic.Int64), err: failure}
 		s := &cluster.Session{App: &app.App{}, Profile: &profile.Profile{Device: &profile.Device{}}, Link: link}
-		signs, err := s.Signs(t.Context(), list, nil)
+		signs, err := s.Badges(t.Context(), list, nil)
 		if err != nil || signs[0].Unread != 3 || signs[1999].Unread != 3 {
 			t.Errorf("with the failure %v, the counts are wrong: %v", failure, err)
 		}
@@ -233,7 +233,7 @@ func TestThreadForgetsRootThatIsTakenBack(t *testing.T) {
 	root.Edited = true
 	root.Body = ""
 	d.step(came{root})
-	if line := sendLine(d.paint.ForPeople(), d.step(typed{"hi"})[0].(send).letter); strings.Contains(line, "secret") {
+	if line := sendLine(d.paint.ForHumans(), d.step(typed{"hi"})[0].(send).letter); strings.Contains(line, "secret") {
 		t.Errorf("the reply is shown as %q", line)
 	}
 }

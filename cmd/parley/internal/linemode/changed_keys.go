@@ -23,8 +23,8 @@ func (m *shell) noteKeys(n client.Note) (hint string) {
 		m.keysAtOutage = nil
 	case client.NoMajority:
 		m.keysAtOutage = m.StoredKeys()
-		if problem.IsOtherKey(n.Cause) || slices.ContainsFunc(n.Unreachable, func(u client.Unreachable) bool {
-			return problem.IsOtherKey(u.Err)
+		if problem.IsKeyMismatch(n.Cause) || slices.ContainsFunc(n.Unreachable, func(u client.Unreachable) bool {
+			return problem.IsKeyMismatch(u.Err)
 		}) {
 			return m.Complete(joinForKeys)
 		}

@@ -75,7 +75,7 @@ func (d *Dialogue) prove(password string, p cluster.Proof, then Step) []Action {
 	var q *cluster.CodeQuestion
 	job := runJob{
 		func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			err := s.Prove(ctx, password, p)
+			err := s.Reauthenticate(ctx, password, p)
 			if q = s.NextQuestion(ctx, cluster.Login{Proof: p}, err); q != nil && canAsk {
 				return r, nil
 			}

@@ -181,7 +181,7 @@ func (m *shell) question() editor.Question {
 		announce(line)
 	}
 	q.Complete = m.completer(d, link)
-	q.Explain = func(word string) string { return m.userGroups.known().About(word) }
+	q.Explain = func(word string) string { return m.userGroups.known().DescribeMention(word) }
 	return q
 }
 
@@ -190,7 +190,7 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 	d.emojiOnTab = func(prefix string) []string {
 		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))
 		defer cancel()
-		return cluster.EmojiOnTab(ctx, link, prefix)
+		return cluster.CompleteEmoji(ctx, link, prefix)
 	}
 	return func(line string, pos int) []string {
 		if d.pathFollows(line[:pos]) {
@@ -200,7 +200,7 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 			ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))
 			defer cancel()
 			if chat.IsRoom(prefix) {
-				return cluster.RoomsOnTab(ctx, link, prefix)
+				return cluster.CompleteRooms(ctx, link, prefix)
 			}
 			return membersFirst(completePeople(ctx, link, prefix), cluster.MemberNames(ctx, link, d.to))
 		})
@@ -211,11 +211,11 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 // matching word in their display name, as far as the server responds in time. Combining both sets would leave no common
 // prefix for Tab to insert.
 func completePeople(ctx context.Context, link app.Link, prefix string) (names []string) {
-	reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPage}, true)
+	reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPageSize}, true)
 	if err == nil && reply.Page != nil && len(reply.Page.Names) > 0 {
 		return reply.Page.Names
 	}
-	begun := accountname.Plain(prefix)
+	begun := accountname.Fold(prefix)
 	if !strings.ContainsFunc(prefix, func(r rune) bool { return unicode.In(r, unicode.Han, unicode.Hangul) }) {
 		// Match only at the start of a word, except in Han and Hangul, where names often contain no spaces.
 		begun = " " + begun
@@ -226,7 +226,7 @@ func completePeople(ctx context.Context, link app.Link, prefix string) (names []
 		}
 		for _, p := range reply.People.List {
 			q.After = p.Name
-			if strings.Contains(" "+accountname.Plain(p.Name+" "+p.DisplayName), begun) {
+			if strings.Contains(" "+accountname.Fold(p.Name+" "+p.DisplayName), begun) {
 				names = append(names, p.Name)
 			}
 		}

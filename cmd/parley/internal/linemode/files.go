@@ -62,7 +62,7 @@ func (m *shell) startTransfer(a runJob) {
 		width = screenColumns
 	}
 	if width > 0 {
-		ctx = progress.With(ctx, progress.New(statusLine{m, width - statusMargin}))
+		ctx = progress.NewContext(ctx, progress.New(statusLine{m, width - statusMargin}))
 	}
 	do := a.do
 	a.do = func(_ context.Context, s *cluster.Session) (cluster.JobResult, error) {

@@ -26,8 +26,8 @@ func (d *Dialogue) CheckRecipients(line string) error {
 	return problem.OfRecipients(strings.TrimLeft(line, " "), d.me)
 }
 
-// Whole returns the full name of the conversation that a typed word refers to.
-func (d *Dialogue) Whole(word string) string { return d.whole(word) }
+// ResolveName returns the full name of the conversation that a typed word refers to.
+func (d *Dialogue) ResolveName(word string) string { return d.whole(word) }
 
 // TransferAndRun runs an upload, followed by a job that Ctrl+C can't cancel.
 func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {

@@ -64,7 +64,7 @@ func (m *shell) showChange(ctx context.Context, c *replica.ActivityChange) {
 	switch e, found := m.reader.Changed(ctx, c); {
 	case !found || e.Unsent():
 	case known:
-		m.tell(d.paint.ActivityNews(&e, before)...)
+		m.tell(d.paint.ActivityChanges(&e, before)...)
 	default:
 		m.tell(d.paint.ActivityNow(&e))
 	}

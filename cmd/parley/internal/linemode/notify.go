@@ -17,15 +17,15 @@ import (
 // alertSettingFile is the file in the profile that stores the alert method.
 const alertSettingFile = "notify"
 
-// ChosenNotice returns a profile's saved alert method: one of app.NotifyChoices, or "".
-func ChosenNotice(p *profile.Profile) string {
+// SavedAlertMethod returns a profile's saved alert method: one of app.NotifyChoices, or "".
+func SavedAlertMethod(p *profile.Profile) string {
 	data, _ := os.ReadFile(p.Path(alertSettingFile)) // a missing file means no choice
 	return strings.TrimSpace(string(data))
 }
 
 // chooseNotice sets and saves the alert method. If how is empty, it uses the saved method.
 func (m *shell) chooseNotice(how string) error {
-	last := ChosenNotice(m.Profile)
+	last := SavedAlertMethod(m.Profile)
 	m.notice = how
 	if how == "" {
 		m.notice = last
@@ -56,7 +56,7 @@ func (d *Dialogue) alertFor(e *event.Event) []Action {
 	if !d.terminal || !d.notify.Notifies(e, d.now) {
 		return nil
 	}
-	a := alert{e.Author(), render.InPlainWords(e, format.Now().Location())}
+	a := alert{e.Author(), render.ReadableBody(e, format.Now().Location())}
 	if e.InRoom() {
 		a.from += " in " + format.WithoutMe(e.Peer(), d.me)
 	}

@@ -103,11 +103,11 @@ func (m *shell) serverName(server string) string {
 
 // heard handles a connection event from the client, such as a lost server or a restore, and tells the user about it.
 func (m *shell) heard(n client.Note) {
-	if m.reconnections.IsFirstAttempt(n) || m.TellScheduled(n) || m.TellOutdated(n) {
+	if m.reconnections.IsFirstAttempt(n) || m.ReportScheduled(n) || m.WarnOutdated(n) {
 		return
 	}
 	if n.Kind == client.WentBack {
-		m.WentBack()
+		m.HandleRollback()
 	}
 	if n.Kind == client.Restored || n.Kind == client.WentBack {
 		m.restored()

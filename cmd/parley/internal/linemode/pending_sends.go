@@ -151,7 +151,7 @@ func (d *Dialogue) answered(in sendDone) []Action {
 	l.to = render.NameIn(l.to, &in.reply)
 	d.noteConversationShown(event.MembersOf(r.Members, r.Conversation))
 	var acts []Action
-	if news := d.paint.Recreated(l.to, r.Recreated); news != "" {
+	if news := d.paint.ReusedNameWarning(l.to, r.Recreated); news != "" {
 		acts = []Action{note{news}}
 	}
 	switch {
@@ -167,7 +167,7 @@ func (d *Dialogue) answered(in sendDone) []Action {
 			d.offlineHint(l.to, r.Sent || r.Label != ""))
 	}
 	if r.Label != "" {
-		acts = append(acts, note{render.Suspended(r.Label)})
+		acts = append(acts, note{render.SuspendedNote(r.Label)})
 	}
 	return append(acts, d.shown(others)...)
 }

@@ -69,7 +69,7 @@ func (m *shell) markShown() <-chan struct{} {
 // marksMoved is the outcome of advancing the read markers for a user at a terminal.
 type marksMoved struct {
 	batch attention.Batch
-	stops []attention.Stop
+	stops []attention.ReadStop
 	err   error
 }
 
@@ -97,7 +97,7 @@ func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
 	return acts
 }
 
-func (d *Dialogue) explainUnread(stop attention.Stop) []Action {
+func (d *Dialogue) explainUnread(stop attention.ReadStop) []Action {
 	in := d.address(stop.Name)
 	if stop.Mention != 0 {
 		return d.hint(`a reply in %s mentions you; \thread %[1]s %d shows its thread`, in, stop.Mention)
@@ -128,6 +128,6 @@ func (m *shell) keyPressed() {
 func (m *shell) awaitMarks(marked <-chan struct{}) {
 	select {
 	case <-marked:
-	case <-time.After(m.Settings.Scaled(cluster.SettleWithin)):
+	case <-time.After(m.Settings.Scaled(cluster.FinalAckTimeout)):
 	}
 }

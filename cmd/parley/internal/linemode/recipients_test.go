@@ -78,7 +78,7 @@ func TestUnclearRecipientIsRejected(t *testing.T) {
 			_, failed := a.(fail)
 			return failed
 		}
-		if !slices.ContainsFunc(acts, isFailure) || d.mode != atWork || d.Unanswered() {
+		if !slices.ContainsFunc(acts, isFailure) || d.mode != atWork || d.HasPendingSends() {
 			t.Errorf("%s: %s", line, told(acts))
 		}
 	}

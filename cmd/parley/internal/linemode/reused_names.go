@@ -49,7 +49,7 @@ func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	}
 	d.mode = atQuestion
 	d.question = &q
-	return []Action{note{d.paint.Recreated(p.Name, p.Namesake)}}
+	return []Action{note{d.paint.ReusedNameWarning(p.Name, p.Namesake)}}
 }
 
 // answerQuestion handles the response to a yes/no prompt. Only "y" or "yes" confirms, so a line that was typed ahead is

@@ -76,7 +76,7 @@ func (r readState) isRead(e *event.Event) bool {
 func (m *shell) howFarRead(ctx context.Context, missed bool) (_ readState, roots []event.Event) {
 	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(missedWithin))
 	defer cancel()
-	roots, err := m.ThreadsWithNews(ctx, 0)
+	roots, err := m.UnreadThreadRoots(ctx, 0)
 	if err != nil || !missed {
 		return readState{}, roots
 	}

@@ -40,9 +40,9 @@ type Screen struct {
 	// The following fields are owned by the shell's goroutine.
 	queue      []Command // commands not yet started
 	running    *Command
-	printed    Printed // output not yet sent to the view
-	state      State   // the state last sent to the view
-	outageText string  // describes the current outage, if any
+	printed    CommandOutput // output not yet sent to the view
+	state      State         // the state last sent to the view
+	outageText string        // describes the current outage, if any
 	// inheritedOutbox holds the commands that were in the outbox at startup and are still pending.
 	inheritedOutbox []client.PendingLine
 	// backlog is the number of the last event that arrived while the user was away. Those events don't trigger alerts.
@@ -64,28 +64,28 @@ type Command struct {
 	ReplyTo uint64 // message quoted by an upload or scheduled message, or 0
 }
 
-// A Screen passes these types to View.Tell. It also passes cluster.UserGroups whenever it has fetched them.
+// A Screen passes these types to View.Announcement. It also passes cluster.UserGroups whenever it has fetched them.
 type (
-	// Received holds new events and live updates from the feed.
-	Received struct {
+	// FeedUpdate holds new events and live updates from the feed.
+	FeedUpdate struct {
 		Events []event.Event
 		Live   []replica.Push
 	}
-	// Sending is a message that a verb or an earlier process added to the outbox.
-	Sending struct {
+	// QueuedMessage is a message that a verb or an earlier process added to the outbox.
+	QueuedMessage struct {
 		ID uint64
 		chat.Send
 	}
-	// Answered is the outcome of a message.
-	Answered struct {
+	// SendResult is the outcome of a message.
+	SendResult struct {
 		ID     uint64
 		Result chat.Result
 		Err    error
 	}
-	// Printed is the output that line mode would have printed. Its lines are sanitised for a terminal.
-	Printed struct {
+	// CommandOutput is the output that line mode would have printed. Its lines are sanitised for a terminal.
+	CommandOutput struct {
 		Lines  []string
-		Quoted []Quoted // messages whose text appears in Lines
+		Quoted []MessageRef // messages whose text appears in Lines
 		Failed bool
 		Ends   *Command // the command that has just finished
 		Moves  *Place   // the conversation or thread that it switched to
@@ -97,15 +97,15 @@ type (
 		// UnreadFrom is the first message that the command marked as unread, or zero if there is none.
 		UnreadFrom event.MessageID
 	}
-	// Quoted identifies a message. In is a conversation address, such as @bob or #ops.
-	Quoted struct {
+	// MessageRef identifies a message. In is a conversation address, such as @bob or #ops.
+	MessageRef struct {
 		In  string
 		Seq uint64
 	}
 	// State is the status of the connection and of pending commands.
 	State struct {
 		Server   string
-		Trouble  string // describes an outage; empty if there is none
+		Outage   string // describes an outage; empty if there is none
 		Busy     string // the running command, or its progress
 		Transfer bool   // Interrupt can cancel the running command
 		// Waiting lists the pending operations other than messages, one sanitised line each.
@@ -117,9 +117,9 @@ type (
 	Alert string
 	// Attached reports that the feed has started. Data fetched earlier may have changed without an event.
 	Attached struct{}
-	// Restored reports that the cluster was restored, so sequence numbers and conversation IDs may now refer to
+	// ClusterRestored reports that the cluster was restored, so sequence numbers and conversation IDs may now refer to
 	// different things.
-	Restored struct{}
+	ClusterRestored struct{}
 )
 
 // OpenScreen opens the feed of a signed-in profile without waiting for a server. The caller must then call Run.
@@ -185,7 +185,7 @@ func (s *Screen) Send(c chat.Send) (id uint64) {
 // post submits a message that a command or an earlier process created, and tells the view that it is being sent.
 func (s *Screen) post(l pendingSend, r client.Request) {
 	id := s.lastID.Add(1)
-	s.tell(Sending{id, l.command()})
+	s.tell(QueuedMessage{id, l.command()})
 	s.start(id, &l, r)
 }
 
@@ -194,7 +194,7 @@ func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	m := s.shell
 	r.Done = func(o client.Outcome) {
 		m.tasks.post(func() {
-			s.tell(Answered{id, o.Reply.Result, problem.OfOutcome(o, problem.Details{Name: l.to})})
+			s.tell(SendResult{id, o.Reply.Result, problem.OfOutcome(o, problem.Details{Name: l.to})})
 			m.keepIfEnded(s.Session.Profile.Device, *l, o)
 			m.answered(*l, o)
 		})
@@ -277,7 +277,7 @@ func (s *Screen) advance() {
 		m.step(typed{c.Line})
 		s.report()
 	}
-	state := State{Server: m.serverName(s.Session.Link.Server()), Trouble: s.outageText, Transfer: m.cancelTransfer != nil}
+	state := State{Server: m.serverName(s.Session.Link.Server()), Outage: s.outageText, Transfer: m.cancelTransfer != nil}
 	if d.mode == busy && s.running != nil {
 		state.Busy = cmp.Or(m.progress, safe.Line(s.running.Line, 40))
 	}
@@ -312,7 +312,7 @@ func (s *Screen) report() {
 	case len(p.Lines) == 0:
 		return
 	}
-	s.printed = Printed{}
+	s.printed = CommandOutput{}
 	s.tell(p)
 }
 
@@ -321,7 +321,7 @@ func (s *Screen) report() {
 func (s *Screen) show(events []event.Event) {
 	m := s.shell
 	d := &s.shell.dialogue
-	s.tell(Received{slices.Clone(events), m.reader.TakeLive()})
+	s.tell(FeedUpdate{slices.Clone(events), m.reader.TakeLive()})
 	m.prepareAlerts(events)
 	d.now = format.Now()
 	for i := range events {
@@ -342,7 +342,7 @@ func (s *Screen) show(events []event.Event) {
 // noteQuoted records which messages a printed line shows, so that the view can remove the line if one is erased.
 func (s *Screen) noteQuoted(object any) {
 	if m, isMessage := object.(render.MessageJSON); isMessage {
-		s.printed.Quoted = append(s.printed.Quoted, Quoted{m.Conv, m.Seq}, Quoted{m.Conv, m.Reply})
+		s.printed.Quoted = append(s.printed.Quoted, MessageRef{m.Conv, m.Seq}, MessageRef{m.Conv, m.Reply})
 	}
 }
 
@@ -384,5 +384,5 @@ func (s *Screen) restored() {
 	}
 	s.queue = nil
 	s.backlog = 0
-	s.tell(Restored{})
+	s.tell(ClusterRestored{})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Withdraw cancels a message that is still in the outbox. later is the number of identical messages that were sent
-// after it. The view receives the outcome as Answered.
+// after it. The view receives the outcome as SendResult.
 func (s *Screen) Withdraw(c chat.Send, later int) {
 	s.Session.Warn("if you quit before the servers are back, the message will still be sent",
 		s.Session.Withdraw(c, later))
@@ -30,7 +30,7 @@ func (s *Screen) withWaiting(state State) State {
 		lines = append(lines, text)
 	}
 	commands := s.queue
-	if state.Busy != "" && state.Trouble != "" { // otherwise the view shows it as running
+	if state.Busy != "" && state.Outage != "" { // otherwise the view shows it as running
 		commands = append([]Command{*s.running}, commands...)
 	}
 	for _, c := range commands {
@@ -42,7 +42,7 @@ func (s *Screen) withWaiting(state State) State {
 }
 
 // stillWaiting returns the commands that an earlier process left in the outbox, except read marks and the messages
-// reported as Sending.
+// reported as QueuedMessage.
 func (s *Screen) stillWaiting() []client.PendingLine {
 	s.inheritedOutbox = slices.DeleteFunc(s.inheritedOutbox, func(line client.PendingLine) bool {
 		_, isMessage := line.Command.(chat.Send)

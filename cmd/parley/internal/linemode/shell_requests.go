@@ -54,7 +54,7 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 	}
 	m.step(sendDone{l.id, o.Reply, err})
 	if o.Reply.Result.UnreachedCount > 0 && !m.Settings.JSON {
-		m.tell(render.Unreached(render.NameIn(l.to, &o.Reply), o.Reply.Result))
+		m.tell(render.NotNotifiedNote(render.NameIn(l.to, &o.Reply), o.Reply.Result))
 	}
 	var p *problem.Error
 	if errors.As(err, &p) && m.dialogue.me != "" {
@@ -98,7 +98,7 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 		for _, line := range m.Link.Pending() {
 			add(render.OutboxLine(line), render.PendingObject(line, "pending"))
 		}
-		var unsent []profile.Unsent
+		var unsent []profile.UnsentMessage
 		unsent, err = m.Profile.Unsent(m.Profile.Device.UID)
 		for _, u := range unsent {
 			line := cluster.UnsentLine(u, "unsent")
@@ -127,7 +127,7 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	case err != nil:
 		if p := problem.From(err); p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(name) {
 			var others []string
-			_ = m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPage, func(other string) error {
+			_ = m.Names(ctx, replica.List{Prefix: name[:1]}, cluster.NamesPageSize, func(other string) error {
 				others = append(others, other)
 				return nil
 			})

@@ -64,7 +64,7 @@ func TestGroupAndRenameAtTerminal(t *testing.T) {
 	renamed := inOps(2, 2, "hi")
 	renamed.Names[0] = "#ärger"
 	d := atTerminal()
-	d.paint = d.paint.ForPeople()
+	d.paint = d.paint.ForHumans()
 	play(t, d, []exchange{
 		{came{inGroup}, "09:00 R[bob,cy cy] lunch\n<alert cy in bob,cy>", ""},
 		{typed{"@cy,bob yes"}, "meet {ada,bob,cy}>", "busy"},
@@ -82,9 +82,9 @@ func TestFollowedThreadRings(t *testing.T) {
 		root.Activity = &chat.Activity{Following: following}
 		reply.ReplyTo = 2
 		reply.Placement = chat.InThread
-		reply.Answers(&root)
+		reply.SetReplyTo(&root)
 		d := atTerminal()
-		d.paint = d.paint.ForPeople()
+		d.paint = d.paint.ForHumans()
 		play(t, d, []exchange{{came{reply}, `09:00 R[#ops bob] (thread 2, bob: "deploy?") now` + want, ""}})
 		if _, got := printedMarks(d); got != 3 {
 			t.Errorf("the thread is seen up to message %d, want 3", got)

@@ -52,7 +52,7 @@ func (d *Dialogue) line(e *event.Event) []Action {
 // which makes senders easy to distinguish.
 func (d *Dialogue) own() render.Painter {
 	if d.terminal {
-		return d.paint.ForPeople().WithoutNameColours()
+		return d.paint.ForHumans().WithoutNameColours()
 	}
 	return d.paint
 }

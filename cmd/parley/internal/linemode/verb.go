@@ -143,8 +143,8 @@ S[NAME] marks a message you sent to NAME, and R[NAME] a message you received.`
 // if there is none.
 func (d *Dialogue) Conversation() string { return d.to }
 
-// Unanswered reports whether any message is still awaiting a response.
-func (d *Dialogue) Unanswered() bool { return len(d.sent.under) > 0 }
+// HasPendingSends reports whether any message is still awaiting a response.
+func (d *Dialogue) HasPendingSends() bool { return len(d.sent.under) > 0 }
 
 // Refuse reports the error that prevents a verb from running.
 func (d *Dialogue) Refuse(err error) []Action { return d.failure(err, "") }

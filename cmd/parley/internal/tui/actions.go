@@ -101,7 +101,7 @@ func actionTable() []action {
 
 		{name: "unsent", keys: "alt+w", scopes: inPanes, help: "show drafts, or withdraw pending messages",
 			do: (*model).showUnsent, hint: hintIf(func(m *model) bool {
-				return m.state.Trouble != "" && m.countPending() > 0
+				return m.state.Outage != "" && m.countPending() > 0
 			}, "not sent")},
 		{name: "next-hit", keys: "alt+n f3", scopes: inPanes, help: "go to the next search or list result",
 			pairedWith: "previous-hit",

@@ -36,7 +36,7 @@ func TestAttentionCases(t *testing.T) {
 		screen := &team{TB: t, m: newModel(b, w.Ada.Name, "", noon)}
 		return watcher{screen.start(60, 24), w, b}
 	}
-	attentiontest.Play(t, c.Addresses(), realnettest.NewPerson, startClient)
+	attentiontest.Run(t, c.Addresses(), realnettest.NewPerson, startClient)
 }
 
 // deviceLink has only the methods of the device.
@@ -76,7 +76,7 @@ func (w watcher) message(seq uint64) event.Event {
 
 func (w watcher) Hear(seq uint64, changed bool) {
 	id := w.world.Conversation
-	news := linemode.Received{Live: []replica.Push{{Read: &chat.Summary{ID: id}}}}
+	news := linemode.FeedUpdate{Live: []replica.Push{{Read: &chat.Summary{ID: id}}}}
 	if seq != 0 {
 		news.Events = []event.Event{w.message(seq)}
 	} else {
@@ -106,21 +106,21 @@ func (w watcher) MarkUnread(seq uint64) {
 	); err != nil {
 		w.Fatal(err)
 	}
-	w.tell(linemode.Printed{UnreadFrom: event.MessageID{Conversation: id, Seq: seq}})
+	w.tell(linemode.CommandOutput{UnreadFrom: event.MessageID{Conversation: id, Seq: seq}})
 	w.Hear(0, false)
 }
 
 func (w watcher) PressKey() { w.press("left") }
 func (w watcher) WalkAway() { w.walkAway() }
 
-func (w watcher) Sign() attentiontest.Sign {
+func (w watcher) Sign() attentiontest.Badge {
 	s := w.in().indicator
-	return attentiontest.Sign{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads,
+	return attentiontest.Badge{Unread: s.Unread, Mentions: s.Mentions, Threads: s.Threads,
 		Personal: s.Personal, Added: s.Added,
 		Starred: s.Starred, Unlisted: !slices.Contains(w.m.sidebarConversations(), w.in())}
 }
 
-func (w *team) walkAway() { w.tell(tick(w.m.now.Add(attention.PresentFor + time.Second))) }
+func (w *team) walkAway() { w.tell(tick(w.m.now.Add(attention.PresenceTimeout + time.Second))) }
 
 func (w *team) hasRead(id chat.ConversationID, want uint64) {
 	w.Helper()
@@ -155,7 +155,7 @@ func TestViewFollowsWhatIsReadElsewhere(t *testing.T) {
 	w.chatter(general, 50)
 	w.tell()
 	w.room(general).Read = 50
-	w.tell(linemode.Received{Live: []replica.Push{{Read: &chat.Summary{ID: general}}}})
+	w.tell(linemode.FeedUpdate{Live: []replica.Push{{Read: &chat.Summary{ID: general}}}})
 	w.sees("line 50.", 1)
 }
 

@@ -37,7 +37,7 @@ type backend interface {
 	directory() ([]directoryEntry, error)
 	page(replica.History) (cluster.Page, error)
 	list(replica.ListKind) ([]event.Event, error)
-	search(text string, before uint64) (Found, error)
+	search(text string, before uint64) (SearchResult, error)
 	mentionNotes(to, body string) []string
 	revise(in string, seq uint64, body string) error
 	react(in string, seq uint64, emoji string, remove bool) error
@@ -49,7 +49,7 @@ type backend interface {
 	roomReminders() ([]chat.Scheduled, error)
 	people(names []string) ([]chat.Person, error)
 	facts([]attention.MentionCheck, []attention.Gap) (unreadDetails, error)
-	markShown(attention.Batch) ([]attention.Stop, error)
+	markShown(attention.Batch) ([]attention.ReadStop, error)
 	choose(chat.SetChoice) error
 	changeSidebar(chat.ChangeSidebar) error
 	typing(replica.Typing) error
@@ -58,15 +58,15 @@ type backend interface {
 
 // Jobs provides the verb implementations that the terminal UI binds to keys.
 type Jobs struct {
-	Revise func(in string, seq uint64, body string) cluster.Job // an empty body deletes the message
+	Edit   func(in string, seq uint64, body string) cluster.Job // an empty body deletes the message
 	React  func(in string, seq uint64, emoji string, remove bool) cluster.Job
-	Search func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (Found, error)
+	Search func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (SearchResult, error)
 	// Zone returns the time zone in which verbs parse times. On error, it returns UTC.
 	Zone func(getenv func(string) string) (*time.Location, error)
 }
 
-// Found is the result of a search.
-type Found struct {
+// SearchResult is the result of a search.
+type SearchResult struct {
 	Hits []event.Event
 	// Query is the search as it was sent to the server, after display names were resolved to accounts.
 	Query  replica.Search
@@ -90,8 +90,8 @@ type listUpdate struct {
 	conversations []chat.Summary
 	// rules holds the notification settings. It and the next two fields are set only if the preferences were stale.
 	rules     cluster.NotifyRules
-	choices   attention.Choices // stars, closed conversations and saved messages
-	scheduled []chat.Scheduled  // scheduled messages and reminders
+	choices   attention.Preferences // stars, closed conversations and saved messages
+	scheduled []chat.Scheduled      // scheduled messages and reminders
 	// unreadThreadRoots holds the root messages of threads with unread replies. It is set only if the threads were
 	// stale.
 	unreadThreadRoots []event.Event
@@ -113,7 +113,7 @@ func (b clusterBackend) overview(due staleParts) (o listUpdate, _ error) {
 			return err
 		})
 		add(func() (err error) {
-			o.choices, err = s.ChoicesInBackground(b.ctx)
+			o.choices, err = s.PreferencesInBackground(b.ctx)
 			return err
 		})
 		add(func() (err error) {
@@ -125,7 +125,7 @@ func (b clusterBackend) overview(due staleParts) (o listUpdate, _ error) {
 		o.conversations, err = b.conversations(due)
 		return err
 	})
-	err := cluster.Together(len(parts), func(i int) error { return parts[i]() })
+	err := cluster.RunConcurrently(len(parts), func(i int) error { return parts[i]() })
 	return o, err
 }
 
@@ -173,7 +173,7 @@ func (b clusterBackend) choose(c chat.SetChoice) error {
 }
 
 func (b clusterBackend) changeSidebar(c chat.ChangeSidebar) error {
-	_, err := b.Session.Decide(b.ctx, c, problem.Details{})
+	_, err := b.Session.SubmitAndWait(b.ctx, c, problem.Details{})
 	return err
 }
 
@@ -217,7 +217,7 @@ func (b clusterBackend) list(kind replica.ListKind) ([]event.Event, error) {
 	return b.Session.ListMessages(b.ctx, replica.ListMessages{Kind: kind}, maxHits, nil)
 }
 
-func (b clusterBackend) search(text string, before uint64) (Found, error) {
+func (b clusterBackend) search(text string, before uint64) (SearchResult, error) {
 	return b.jobs.Search(b.ctx, b.Session, text, before, maxHits)
 }
 
@@ -226,7 +226,7 @@ func (b clusterBackend) mentionNotes(to, body string) []string {
 }
 
 func (b clusterBackend) revise(in string, seq uint64, body string) error {
-	_, err := b.jobs.Revise(in, seq, body)(b.ctx, b.Session)
+	_, err := b.jobs.Edit(in, seq, body)(b.ctx, b.Session)
 	return err
 }
 
@@ -240,7 +240,7 @@ func (b clusterBackend) customEmoji() ([]chat.CustomEmoji, error) {
 	return all.List, err
 }
 
-func (b clusterBackend) markShown(batch attention.Batch) ([]attention.Stop, error) {
+func (b clusterBackend) markShown(batch attention.Batch) ([]attention.ReadStop, error) {
 	return b.Session.MarkShown(b.ctx, batch)
 }
 

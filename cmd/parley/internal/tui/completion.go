@@ -104,7 +104,7 @@ func (c *completion) view(groups cluster.UserGroups) string {
 		parts = append(parts, part)
 	}
 	parts[0] = reversed(" " + parts[0] + " ")
-	if about := groups.About(c.words[first]); about != "" {
+	if about := groups.DescribeMention(c.words[first]); about != "" {
 		parts[0] += " " + faint(about)
 	}
 	return faint("Tab ") + strings.Join(parts, "  ")

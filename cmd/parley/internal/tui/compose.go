@@ -148,7 +148,7 @@ func (m *model) confirmReusedName(yes func()) {
 		yes()
 		return
 	}
-	m.confirm(m.paint.Recreated(c.Name, c.nameReusedSince)+". Message the new account?", func() {
+	m.confirm(m.paint.ReusedNameWarning(c.Name, c.nameReusedSince)+". Message the new account?", func() {
 		c.reusedNameConfirmed = true
 		yes()
 	})
@@ -258,7 +258,7 @@ func (m *model) outgoingIn(p *pane) (list []*outgoingMessage) {
 	return list
 }
 
-func (m *model) handleSendOutcome(a linemode.Answered) {
+func (m *model) handleSendOutcome(a linemode.SendResult) {
 	i := slices.IndexFunc(m.outgoing, func(o *outgoingMessage) bool { return o.id == a.ID })
 	o := m.outgoing[i]
 	if a.Err != nil { // line mode prints the error and the text
@@ -325,7 +325,7 @@ func (m *model) openEditor() {
 	m.active.selected = 0
 	at := m.active.place
 	before := d.Text()
-	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.textBeforeEdit), before, func(e profile.Edited, err error) tea.Msg {
+	m.cmds = append(m.cmds, m.backend.runEditor(at.saved(d.textBeforeEdit), before, func(e profile.ExternalDraft, err error) tea.Msg {
 		return asyncResult(func() {
 			m.saving.adoptEdited(e)
 			outcome := "your draft is unchanged"

@@ -28,7 +28,7 @@ type conversation struct {
 	savedRecipient chat.UID
 
 	// indicator describes what is unread in the conversation, for its sidebar badge. It is set by recountUnread.
-	indicator attention.Sign
+	indicator attention.Badge
 	// section is the index of the sidebar section that lists the conversation. It is set by recountUnread.
 	section int
 	// addedBadgeCleared is set once the user has opened a room that they were added to.
@@ -53,7 +53,7 @@ func (c *conversation) recipient() chat.UID {
 type conversationList struct {
 	all       []*conversation // rooms first, then the others, each sorted by name
 	rules     cluster.NotifyRules
-	facts     attention.Facts
+	facts     attention.UnreadState
 	directory []directoryEntry
 	loaded    bool
 	unreadState
@@ -117,7 +117,7 @@ func (m *model) applyOverview(due staleParts, o listUpdate) {
 	}
 	if due.preferences {
 		l.rules = o.rules
-		l.facts.Choices = o.choices
+		l.facts.Preferences = o.choices
 		l.changed = true
 		m.applyScheduled(o.scheduled)
 	}
@@ -136,7 +136,7 @@ func (m *model) applyOverview(due staleParts, o listUpdate) {
 }
 
 // startsOffline reports whether an outage is preventing the initial load of the list.
-func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble != "" }
+func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Outage != "" }
 
 // applySummaries merges fetched summaries, and detects conversations that the account lost access to without an event.
 // all means that list is complete.
@@ -229,7 +229,7 @@ func (m *model) sidebarConversations() []*conversation {
 	m.recountUnread()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
 		isHiddenIfRead := !c.Member || c.Archived || c.indicator.HiddenIfRead || m.isCollapsed(c)
-		isLeftOut := isHiddenIfRead && !c.indicator.Waits()
+		isLeftOut := isHiddenIfRead && !c.indicator.IsUnread()
 		return isLeftOut && c != m.main.in && !m.hasDraft(c)
 	})
 }
@@ -293,10 +293,10 @@ func (m *model) openThread(root uint64, a *chat.Activity) {
 	c := m.main.in
 	m.thread = &pane{place: place{c, root}}
 	a = cmp.Or(a, m.list.facts.Thread(m.thread.toAttentionPlace()), &chat.Activity{})
-	if i := slices.IndexFunc(c.indicator.Leads, func(lead attention.Lead) bool {
+	if i := slices.IndexFunc(c.indicator.UnreadThreads, func(lead attention.UnreadThread) bool {
 		return lead.Root == root && lead.Seq != 0
 	}); i >= 0 {
-		m.thread.enter(c.indicator.Leads[i].Seq-1, true)
+		m.thread.enter(c.indicator.UnreadThreads[i].Seq-1, true)
 	} else {
 		m.thread.enter(max(a.Read, root), a.Unread > 0)
 	}

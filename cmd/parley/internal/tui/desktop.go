@@ -30,14 +30,14 @@ type desktop interface {
 	areFiles(paths []string) bool
 	// runEditor hands the terminal to the user's external editor. If parley exits in the meantime, the next run appends
 	// the editor's saved text to the draft.
-	runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd
+	runEditor(at profile.SavedPlace, text string, done func(profile.ExternalDraft, error) tea.Msg) tea.Cmd
 
 	// These methods block.
 	openLink(uri string) error
 	openFile(event.File) error
 }
 
-func (b clusterBackend) runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd {
+func (b clusterBackend) runEditor(at profile.SavedPlace, text string, done func(profile.ExternalDraft, error) tea.Msg) tea.Cmd {
 	getenv := b.Session.Getenv
 	words, _, _ := linemode.CutPaths(cmp.Or(getenv("VISUAL"), getenv("EDITOR")))
 	if len(words) == 0 {
@@ -94,7 +94,7 @@ func (b clusterBackend) openFile(f event.File) error {
 	if err != nil {
 		return err
 	}
-	file, err := localfile.NewPrivateDraft(dir)
+	file, err := localfile.NewPrivateTempFile(dir)
 	if err != nil {
 		return err
 	}

@@ -25,8 +25,8 @@ func (w *team) areFiles(paths []string) bool {
 	return !slices.ContainsFunc(paths, func(path string) bool { return !slices.Contains(w.files, path) })
 }
 
-func (w *team) runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd {
-	return func() tea.Msg { return done(profile.Edited{Place: at, Text: text + "\nmore\n"}, w.editorErr) }
+func (w *team) runEditor(at profile.SavedPlace, text string, done func(profile.ExternalDraft, error) tea.Msg) tea.Cmd {
+	return func() tea.Msg { return done(profile.ExternalDraft{Place: at, Text: text + "\nmore\n"}, w.editorErr) }
 }
 
 func (w *team) openLink(uri string) error {
@@ -43,7 +43,7 @@ func (w *team) Withdraw(c chat.Send, later int) {
 		}
 		if later == 0 {
 			voided := &problem.Error{Code: "E_VOIDED", Class: "not applied"}
-			w.answers = append(w.answers, linemode.Answered{ID: s.ID, Err: voided})
+			w.answers = append(w.answers, linemode.SendResult{ID: s.ID, Err: voided})
 			w.outbox = slices.Delete(w.outbox, i, i+1)
 			return
 		}

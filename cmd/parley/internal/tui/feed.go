@@ -36,7 +36,7 @@ func (m *model) forEachPaneOf(id chat.ConversationID, do func(*pane)) {
 	}
 }
 
-func (m *model) handleReceived(r linemode.Received) {
+func (m *model) handleReceived(r linemode.FeedUpdate) {
 	// Apply typing indicators first, so that a message clears its author's indicator.
 	for _, push := range r.Live {
 		if t := push.Typist; t != nil {
@@ -61,7 +61,7 @@ func (m *model) clearTyping(name string) {
 func (m *model) applyEvent(e event.Event) {
 	l := &m.list
 	l.stale.add(e.Conversation)
-	l.facts.Follow(&e)
+	l.facts.ApplyEvent(&e)
 	switch e.Kind {
 	case event.KindMessage:
 		m.clearTyping(e.Author())
@@ -197,7 +197,7 @@ func (m *model) resetAfterRestore() {
 	m.scheduling.items = nil
 	m.list.requests = throttle{}
 	m.list.unreadState = unreadState{changed: true}
-	m.list.facts = attention.Facts{}
+	m.list.facts = attention.UnreadState{}
 	m.peopleCache.requests = throttle{}
 	m.open(m.main.in)
 	m.reloadAll()

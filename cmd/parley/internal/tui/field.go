@@ -17,7 +17,7 @@ type fieldRow struct{ begin, end int }
 
 // nextTyped measures the first character of typed or pasted text, which has not been sanitised. An unsafe character is
 // shown as an escape.
-func (r ruler) nextTyped(text string) (shown string, size, width int) {
+func (r textMeasurer) nextTyped(text string) (shown string, size, width int) {
 	if c, size := utf8.DecodeRuneInString(text); c != '\t' && !safe.Harmless(c) {
 		return safe.Escape(c), size, len(safe.Escape(c))
 	}
@@ -25,7 +25,7 @@ func (r ruler) nextTyped(text string) (shown string, size, width int) {
 }
 
 // fieldRows wraps a field and returns the index of the cursor's row. One column is reserved for the cursor.
-func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor int) {
+func (r textMeasurer) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor int) {
 	begin := 0
 	for line := range strings.SplitSeq(f.Text(), "\n") {
 		for more := true; more; more = line != "" {
@@ -43,7 +43,7 @@ func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor in
 }
 
 // drawField returns at most height rows around the cursor, and the cursor's position within them.
-func (r ruler) drawField(f *editor.Field, width, height int) (lines []string, cursor tea.Position) {
+func (r textMeasurer) drawField(f *editor.Field, width, height int) (lines []string, cursor tea.Position) {
 	rows, at := r.fieldRows(f, width)
 	first := max(0, at-height+1)
 	for _, row := range rows[first:min(len(rows), first+height)] {
@@ -53,7 +53,7 @@ func (r ruler) drawField(f *editor.Field, width, height int) (lines []string, cu
 }
 
 // moveInField moves the cursor a row up or down, and reports whether there is such a row.
-func (r ruler) moveInField(f *editor.Field, width, step int) bool {
+func (r textMeasurer) moveInField(f *editor.Field, width, step int) bool {
 	rows, at := r.fieldRows(f, width)
 	if at+step < 0 || at+step >= len(rows) {
 		return false

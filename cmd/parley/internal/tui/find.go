@@ -102,7 +102,7 @@ func (m *model) destinations(unsent string) (all []destination) {
 
 func searchable(text string) string {
 	if !safe.PlainASCII(text) {
-		text = accountname.Plain(text)
+		text = accountname.Fold(text)
 	}
 	return strings.ToLower(strings.ReplaceAll(text, ", ", ","))
 }
@@ -205,7 +205,7 @@ func (m *model) loadMessageList(d *dialog, h *resultList, empty string, request 
 	find := func() (rows []hitRow, _ error) {
 		list, err := request()
 		for _, e := range list {
-			rows = append(rows, hitRow{e, h.excerpt(r, paint.Excerpt(render.InPlainWords(&e, zone)), lead)})
+			rows = append(rows, hitRow{e, h.excerpt(r, paint.Excerpt(render.ReadableBody(&e, zone)), lead)})
 		}
 		return rows, err
 	}

@@ -73,7 +73,7 @@ func (b clusterBackend) site() (s clusterAddress, err error) {
 
 func (b clusterBackend) originals(ids []event.MessageID) ([]event.Event, error) {
 	list := make([]event.Event, len(ids))
-	err := cluster.Together(len(ids), func(i int) (err error) {
+	err := cluster.RunConcurrently(len(ids), func(i int) (err error) {
 		list[i], err = b.Session.Message(b.ctx, ids[i])
 		return err
 	})
@@ -303,10 +303,10 @@ func (m *model) followOriginals(msg tea.Msg) {
 	case linemode.Attached:
 		f.siteStale = true
 		m.invalidateOriginals(true, all)
-	case linemode.Restored:
+	case linemode.ClusterRestored:
 		m.redrawOriginals()
 		m.forwards = linkedMessageCache{}
-	case linemode.Received:
+	case linemode.FeedUpdate:
 		for _, e := range msg.Events {
 			m.applyToOriginals(e)
 		}

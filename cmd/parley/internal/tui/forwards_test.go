@@ -86,14 +86,14 @@ func TestForwardFollowsItsOriginal(t *testing.T) {
 	w.sees("another idea", 1)
 
 	w.down = true
-	w.tell(linemode.Received{Live: []replica.Push{{Erased: true}}})
+	w.tell(linemode.FeedUpdate{Live: []replica.Push{{Erased: true}}})
 	w.sees("another idea", 0)
 	w.down = false
 	w.tell(tick(w.m.now.Add(originalsPoll)))
 	w.sees("another idea", 1)
 
 	w.room(ops).refusal = errors.New("there is no such room")
-	w.tell(linemode.Received{
+	w.tell(linemode.FeedUpdate{
 		Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.RemovedEvent}},
 	})
 	w.sees("another idea", 0)
@@ -109,7 +109,7 @@ func TestForwardFollowsItsOriginal(t *testing.T) {
 // An answer that was on its way does not bring back a text that was taken back meanwhile.
 func TestLateOriginalIsDropped(t *testing.T) {
 	w := withForward(t, forwardOfPlan)
-	w.update(linemode.Received{Events: []event.Event{{Kind: event.KindSkipped, Conversation: ops}}})
+	w.update(linemode.FeedUpdate{Events: []event.Event{{Kind: event.KindSkipped, Conversation: ops}}})
 	for len(w.requests) > 0 {
 		w.answers = append(w.answers, take(&w.requests, 0)())
 	}

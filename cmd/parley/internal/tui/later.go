@@ -39,8 +39,8 @@ type scheduledState struct {
 // other users' room reminders.
 func (l *scheduledState) listed() []chat.Scheduled { return slices.Concat(l.items, l.roomReminders) }
 
-func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
-	return render.Scheduled{Scheduled: item, Zone: m.scheduling.displayZone, HidesNumbers: true}
+func (m *model) scheduled(item chat.Scheduled) render.ScheduledItem {
+	return render.ScheduledItem{Scheduled: item, Zone: m.scheduling.displayZone, HidesNumbers: true}
 }
 
 // applyScheduled stores the fetched scheduled messages and reminders. If their list is open, the selection stays on the
@@ -71,7 +71,7 @@ func (m *model) commandWithText(c linemode.Command, giveBack func()) {
 
 // restoreTextOnFailure is called with the output of every command. If one started by commandWithText has failed, it
 // restores the text.
-func (m *model) restoreTextOnFailure(p linemode.Printed) {
+func (m *model) restoreTextOnFailure(p linemode.CommandOutput) {
 	if p.Ends == nil {
 		return
 	}
@@ -141,7 +141,7 @@ func (m *model) sendFileLater() {
 func (m *model) commandFromDraft(p *pane, line string) {
 	// A command reaches the outbox only after the previous command and its own uploads have finished. Offline, that
 	// could take a long time, during which a crash would lose the text.
-	isAway := m.state.Trouble != ""
+	isAway := m.state.Outage != ""
 	if isAway && (m.state.Busy != "" || strings.Contains(line, " --file ")) {
 		m.print("You cannot schedule while offline. Your draft was kept.")
 		return
@@ -312,12 +312,12 @@ func (m *model) offerScheduledActions(one chat.Scheduled) {
 	offer(!isOver, "change the time", func() {
 		offers := timesToSend
 		if s.Repeats() {
-			offers = []string{when.Every(s.Repeat), "every day 9:00", "every weekday 9:00"}
+			offers = []string{when.FormatRecurrence(s.Repeat), "every day 9:00", "every weekday 9:00"}
 		}
 		m.askForTime("New time", offers, one, func(at string) { verb("move", at) })
 	})
-	offer(!isOver && s.Kind != chat.StatusEnd, "change the text", func() { m.askForText(one, s.Text()) })
-	offer(!hasCome && s.Kind != chat.StatusEnd, "send it now", func() { verb("send", "") })
+	offer(!isOver && s.Kind != chat.StatusExpiry, "change the text", func() { m.askForText(one, s.Text()) })
+	offer(!hasCome && s.Kind != chat.StatusExpiry, "send it now", func() { verb("send", "") })
 	offer(s.Repeats() && s.Due != 0, "skip the next time", func() { verb("skip", "") })
 	offer(!isOver, "cancel it", func() {
 		m.confirm("Delete it, including its text and files?", func() { verb("cancel", "") })

@@ -23,7 +23,7 @@ func (w *team) hasDone(want ...string) {
 
 func (w *team) hasScheduled(list ...chat.Scheduled) {
 	w.scheduled = list
-	w.tell(linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
+	w.tell(linemode.FeedUpdate{Live: []replica.Push{{NotifyChanged: true}}})
 }
 
 var tomorrow = noon.Add(24 * time.Hour).UnixMilli()
@@ -48,7 +48,7 @@ func TestSendDraftLater(t *testing.T) {
 	const line = "/schedule 2026-03-16T14:00:00Z -- one\ntwo"
 	w.hasDone("quote 1", "#general 0 "+line)
 	w.sees("two", 0)
-	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true, Lines: []string{"refused"}})
+	w.tell(linemode.CommandOutput{Ends: &linemode.Command{Line: line}, Failed: true, Lines: []string{"refused"}})
 	w.press("esc enter")
 	if len(w.sent) != 1 || w.sent[0].Body != "one\ntwo" || w.sent[0].ReplyTo != 1 {
 		t.Errorf("sent %+v", w.sent)
@@ -77,10 +77,10 @@ func TestScheduledTextIsKept(t *testing.T) {
 	w.press("enter")
 	w.hasDone("#general 0 " + line)
 	w.sees(line, 0)
-	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true, Lines: []string{"refused"}})
+	w.tell(linemode.CommandOutput{Ends: &linemode.Command{Line: line}, Failed: true, Lines: []string{"refused"}})
 	w.sees(line, 1)
 
-	w.tell(linemode.State{Trouble: "no majority", Busy: "/schedule 1h -- first"})
+	w.tell(linemode.State{Outage: "no majority", Busy: "/schedule 1h -- first"})
 	w.press("^u second alt+e enter")
 	w.hasDone()
 	w.sees("second", 1)
@@ -105,7 +105,7 @@ func TestListOfScheduled(t *testing.T) {
 	w.press("enter down enter ^j c up left x enter")
 	const line = "/later edit 7 -- a\nxb\nc"
 	w.hasDone("#general 0 " + line)
-	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true})
+	w.tell(linemode.CommandOutput{Ends: &linemode.Command{Line: line}, Failed: true})
 	w.sees("xb", 1)
 
 	w.press("esc alt+a enter")

@@ -28,12 +28,12 @@ func (m *model) askForTime(title string, offers []string, of chat.Scheduled, the
 		texts := []string{typed}
 		if strings.TrimSpace(typed) == "" {
 			texts = offers
-		} else if readings := when.Readings(typed, m.now); readings != nil {
+		} else if readings := when.Interpretations(typed, m.now); readings != nil {
 			texts = []string{readings[1], readings[0]} // list pm first, as the more likely
 		}
 		d.note = ""
 		for _, text := range texts {
-			if of.Kind == chat.StatusEnd {
+			if of.Kind == chat.StatusExpiry {
 				text = when.OfStatusEnd(text)
 			}
 			if due, refusal := m.readTime(text, of); refusal == "" {

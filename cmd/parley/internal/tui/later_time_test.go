@@ -41,7 +41,7 @@ func TestMessageIsSentWhileBeingEdited(t *testing.T) {
 	w.press("enter")
 	const line = "/later edit 7 -- 100"
 	w.hasDone("#general 0 " + line)
-	w.tell(linemode.Printed{Ends: &linemode.Command{Line: line}, Failed: true})
+	w.tell(linemode.CommandOutput{Ends: &linemode.Command{Line: line}, Failed: true})
 	w.sees("Edit the sent message?", 1)
 	w.press("enter")
 	w.hasDone("revise #general 1 100")

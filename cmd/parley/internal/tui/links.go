@@ -241,7 +241,7 @@ var safeFileExtensions = strings.Fields(
 
 func (m *model) openFile(f event.File) {
 	name := render.FileName(f)
-	if ending := strings.ToLower(path.Ext(safename.Of(f.Name))); !slices.Contains(safeFileExtensions, ending) {
+	if ending := strings.ToLower(path.Ext(safename.Sanitize(f.Name))); !slices.Contains(safeFileExtensions, ending) {
 		m.print(name + " was not opened, because this type of file can run code. " +
 			m.keys.keyName("save-files") + " saves it.")
 		return

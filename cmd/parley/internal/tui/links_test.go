@@ -59,7 +59,7 @@ func TestLinksOutsideMessages(t *testing.T) {
 	w := newTeam(t)
 	topic := "https://topic.example/" + strings.Repeat("x", 80)
 	w.room(general).Topic = topic
-	w.start(80, 24).tell(linemode.Printed{Lines: []string{"give them " + longLink}})
+	w.start(80, 24).tell(linemode.CommandOutput{Lines: []string{"give them " + longLink}})
 	if got := w.hyperlinks(); got[longLink] != longLink || got[topic] == "" {
 		t.Errorf("the hyperlinks are %q", got)
 	}
@@ -68,7 +68,7 @@ func TestLinksOutsideMessages(t *testing.T) {
 		t.Errorf("copied %q, and did %q", got, w.did)
 	}
 	const reset = "parley://chat.example:7400/reset#0123456789"
-	w.tell(linemode.Printed{Lines: []string{reset}})
+	w.tell(linemode.CommandOutput{Lines: []string{reset}})
 	w.press("alt+u")
 	w.sees("open parley", 0)
 	if got := w.copied("enter"); got != reset {

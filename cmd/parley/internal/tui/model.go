@@ -20,7 +20,7 @@ import (
 type model struct {
 	backend      backend
 	paint        render.Painter
-	ruler        ruler
+	ruler        textMeasurer
 	keys         keymap
 	now          time.Time // time of the last tick
 	cmds         []tea.Cmd // commands returned by the current Update
@@ -132,7 +132,7 @@ func (m *model) handleTerminalMsg(msg tea.Msg) {
 		// The terminal supports grapheme clusters. Bubble Tea enables that mode on the same responses, so measure text
 		// accordingly.
 		if msg.Mode == ansi.ModeUnicodeCore && (msg.Value.IsSet() || msg.Value == ansi.ModeReset) {
-			m.ruler = ruler{ansi.GraphemeWidth}
+			m.ruler = textMeasurer{ansi.GraphemeWidth}
 		}
 	case tea.FocusMsg:
 		m.presence.Blurred = false
@@ -155,13 +155,13 @@ func (m *model) handleBackendMsg(msg tea.Msg) {
 		msg()
 	case tick:
 		m.tick(time.Time(msg))
-	case linemode.Received:
+	case linemode.FeedUpdate:
 		m.handleReceived(msg)
-	case linemode.Sending:
+	case linemode.QueuedMessage:
 		m.outgoing = append(m.outgoing, &outgoingMessage{id: msg.ID, Send: msg.Send})
-	case linemode.Answered:
+	case linemode.SendResult:
 		m.handleSendOutcome(msg)
-	case linemode.Printed:
+	case linemode.CommandOutput:
 		m.handlePrinted(msg)
 		m.noteQuoted(msg.Quoted)
 		m.leaveClosed(msg)
@@ -178,7 +178,7 @@ func (m *model) handleBackendMsg(msg tea.Msg) {
 	case linemode.Attached:
 		m.loadDirectory(func() {})
 		m.reloadAll()
-	case linemode.Restored:
+	case linemode.ClusterRestored:
 		m.resetAfterRestore()
 	}
 }

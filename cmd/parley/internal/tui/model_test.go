@@ -58,7 +58,7 @@ func TestGoldenScreens(t *testing.T) {
 	} {
 		w := sampleTeam(t).start(c.width, c.height)
 		w.press(c.keys)
-		w.tell(linemode.Received{Live: []replica.Push{{Typist: &replica.Typist{Conversation: general, Name: "bob"}}}})
+		w.tell(linemode.FeedUpdate{Live: []replica.Push{{Typist: &replica.Typist{Conversation: general, Name: "bob"}}}})
 		fmt.Fprintf(&got, "== %d × %d: %s\n", c.width, c.height, c.keys)
 		for line := range strings.SplitSeq(w.screen(), "\n") {
 			got.WriteString(strings.TrimRight(line, " ") + "\n")
@@ -239,7 +239,7 @@ func TestHistoryLoadsWhileScrolling(t *testing.T) {
 func TestRestoreLeavesThread(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
 	w.press("up up up enter begun")
-	w.tell(linemode.Restored{})
+	w.tell(linemode.ClusterRestored{})
 	w.press("rest enter")
 	w.sees("may have changed: begun", 1)
 	if len(w.sent) > 0 {

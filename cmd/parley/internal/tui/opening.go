@@ -140,7 +140,7 @@ func (m *model) runSwitchingCommand(line string) {
 
 // finishSwitch opens the conversation that a command has switched to, and reports whether it did. If the user has
 // cancelled the dialog, it does nothing, because a late result must not redirect their input.
-func (m *model) finishSwitch(p linemode.Printed) (moved bool) {
+func (m *model) finishSwitch(p linemode.CommandOutput) (moved bool) {
 	i := slices.IndexFunc(m.dialogs, func(d *dialog) bool {
 		return p.Ends != nil && d.awaits != "" && d.awaits == p.Ends.Line[1:]
 	})

@@ -36,7 +36,7 @@ func TestTypingWhileOpening(t *testing.T) {
 		w.start(100, 24).typeAhead(line, "one", "two")
 		w.sees("isn't open yet", 1)
 		if moves {
-			w.update(linemode.Printed{Ends: ended("/" + w.m.dialog().awaits), Moves: &linemode.Place{Name: "#ops"}})
+			w.update(linemode.CommandOutput{Ends: ended("/" + w.m.dialog().awaits), Moves: &linemode.Place{Name: "#ops"}})
 		}
 		w.tell()
 		w.hasDraft("#ops", "one\ntwo")
@@ -48,7 +48,7 @@ func TestTextForAConversationThatCannotBeOpened(t *testing.T) {
 	for _, line := range []string{"/join #opps", "/dm #opps"} {
 		w := newTeam(t).start(100, 24)
 		w.typeAhead(line, "secret")
-		w.tell(linemode.Printed{Ends: ended(line), Failed: true})
+		w.tell(linemode.CommandOutput{Ends: ended(line), Failed: true})
 		w.sees("Cannot open #opps", 1)
 		w.press("more enter")
 		w.sees("unsent text: secret more", 1)
@@ -63,7 +63,7 @@ func TestCancelOpening(t *testing.T) {
 	w.typeAhead("/join #ops", "secret")
 	w.press("esc")
 	w.sees("restores the text): secret", 1)
-	w.tell(linemode.Printed{Ends: ended("/join #ops"), Moves: &linemode.Place{Name: "#ops"}})
+	w.tell(linemode.CommandOutput{Ends: ended("/join #ops"), Moves: &linemode.Place{Name: "#ops"}})
 	w.hasDraft("#general", "")
 	w.press("^p")
 	w.hasDraft("#general", "secret")

@@ -42,7 +42,7 @@ func (m *model) flash(line string) {
 	const serverColumns = 16
 	m.print(line)
 	fits := m.ruler.width(line) <= m.width-serverColumns && !strings.Contains(line, "\n")
-	m.output.transient = fits && len(m.output.lines) == 1 && m.state.Trouble == ""
+	m.output.transient = fits && len(m.output.lines) == 1 && m.state.Outage == ""
 	m.output.since = m.now
 }
 
@@ -54,7 +54,7 @@ func (m *model) showError(err error) {
 	}
 }
 
-func (m *model) handlePrinted(p linemode.Printed) {
+func (m *model) handlePrinted(p linemode.CommandOutput) {
 	switch moved := m.finishSwitch(p); {
 	case moved:
 	case p.Ends != nil && !p.Failed && len(p.Lines) == 1:
@@ -74,7 +74,7 @@ func (m *model) handlePrinted(p linemode.Printed) {
 }
 
 // showVerbPrompt opens a dialog for a prompt from a line-mode verb.
-func (m *model) showVerbPrompt(p linemode.Printed) {
+func (m *model) showVerbPrompt(p linemode.CommandOutput) {
 	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), onCancel: m.backend.Interrupt}
 	if m.ruler.width(d.title) > m.width/2 {
 		d.note = d.title

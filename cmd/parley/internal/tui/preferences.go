@@ -22,7 +22,7 @@ func (m *model) toggleStar() {
 	}
 }
 
-func (m *model) isClosed(c *conversation) bool { return m.list.facts.Choices.Closed(&c.Summary) }
+func (m *model) isClosed(c *conversation) bool { return m.list.facts.Preferences.Closed(&c.Summary) }
 
 func (m *model) toggleClosed() {
 	if m.isClosed(m.main.in) {
@@ -35,7 +35,7 @@ func (m *model) toggleClosed() {
 // leaveClosed switches conversation after /close. It picks one with nothing unread, so that nothing is marked as read
 // unintentionally. It does nothing if the user has moved on or started typing, because a late result must not redirect
 // their input.
-func (m *model) leaveClosed(p linemode.Printed) {
+func (m *model) leaveClosed(p linemode.CommandOutput) {
 	isClose := p.Ends != nil && !p.Failed && strings.TrimSpace(p.Ends.Line[1:]) == "close"
 	if !isClose || p.Ends.Place != m.active.toLineModePlace() || m.hasTyped() || m.dialog() != nil {
 		return
@@ -47,13 +47,13 @@ func (m *model) leaveClosed(p linemode.Printed) {
 	shown := m.sidebarConversations()
 	others = append(others, shown...)
 	if i := slices.IndexFunc(others, func(c *conversation) bool {
-		return c != m.main.in && !c.indicator.Waits() && slices.Contains(shown, c)
+		return c != m.main.in && !c.indicator.IsUnread() && slices.Contains(shown, c)
 	}); i >= 0 {
 		m.open(others[i])
 	}
 }
 
-func (m *model) isSaved(e *event.Event) bool { return m.list.facts.Choices.IsSaved(idOf(e)) }
+func (m *model) isSaved(e *event.Event) bool { return m.list.facts.Preferences.IsSaved(idOf(e)) }
 
 func (m *model) toggleSaved(e event.Event) {
 	if m.isSaved(&e) {

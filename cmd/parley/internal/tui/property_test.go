@@ -126,9 +126,9 @@ func (s session) happen() {
 	case 6:
 		s.down = s.IntN(4) == 0
 	case 7:
-		news := []tea.Msg{tea.BlurMsg{}, tea.FocusMsg{}, linemode.Attached{}, linemode.Restored{},
-			linemode.Printed{Lines: []string{safe.Text(s.text())}},
-			linemode.Printed{Prompt: "Password: ", Secret: true}}
+		news := []tea.Msg{tea.BlurMsg{}, tea.FocusMsg{}, linemode.Attached{}, linemode.ClusterRestored{},
+			linemode.CommandOutput{Lines: []string{safe.Text(s.text())}},
+			linemode.CommandOutput{Prompt: "Password: ", Secret: true}}
 		s.update(news[s.IntN(len(news))])
 	default:
 		s.update(tick(s.m.now.Add(time.Second)))

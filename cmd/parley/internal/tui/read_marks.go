@@ -174,8 +174,8 @@ func (m *model) sendMarks() {
 	}
 	batch := r.Take()
 	r.inFlight = batch
-	queryAsync(m, func() ([]attention.Stop, error) { return m.backend.markShown(batch) }, func(
-		stops []attention.Stop, err error,
+	queryAsync(m, func() ([]attention.ReadStop, error) { return m.backend.markShown(batch) }, func(
+		stops []attention.ReadStop, err error,
 	) {
 		r.requests.running = false
 		r.inFlight = attention.Batch{}

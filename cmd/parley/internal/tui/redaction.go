@@ -120,7 +120,7 @@ func (m *model) updateQuote(d *draft, now event.Event) {
 }
 
 // noteQuoted records the messages whose text appears in command output.
-func (m *model) noteQuoted(list []linemode.Quoted) {
+func (m *model) noteQuoted(list []linemode.MessageRef) {
 	if len(list) == 0 {
 		return
 	}

@@ -18,13 +18,13 @@ func (w *team) loseOps(deleted, told bool) {
 		w.down = true // the event is enough
 		removal := event.Event{Kind: event.KindMembership, Conversation: ops,
 			Change: chat.RemovedEvent, Erased: deleted}
-		w.tell(linemode.Received{Events: []event.Event{removal}})
+		w.tell(linemode.FeedUpdate{Events: []event.Event{removal}})
 	}
 }
 
 // However a text is lost, it leaves each place on the screen, and the reason is the true one.
 func TestLostTextLeavesTheScreen(t *testing.T) {
-	erasure := linemode.Received{Live: []replica.Push{{Erased: true}}}
+	erasure := linemode.FeedUpdate{Live: []replica.Push{{Erased: true}}}
 	losses := map[string]struct {
 		happen func(*team)
 		reason string
@@ -54,8 +54,8 @@ func TestLostTextLeavesTheScreen(t *testing.T) {
 		"list":         func(w *team) { w.press("^g") },
 		"earlier pane": func(w *team) { w.press("^k gen enter") },
 		"output": func(w *team) {
-			w.tell(linemode.Printed{Lines: []string{"R[#ops bob] secret", ""},
-				Quoted: []linemode.Quoted{{In: "#ops", Seq: 1}}})
+			w.tell(linemode.CommandOutput{Lines: []string{"R[#ops bob] secret", ""},
+				Quoted: []linemode.MessageRef{{In: "#ops", Seq: 1}}})
 		},
 	}
 	for lossName, loss := range losses {
@@ -100,7 +100,7 @@ func TestPreviewNoticesThatItIsLost(t *testing.T) {
 	w.sees("line 1.", 0)
 	w.room(ops).refusal = nil
 	w.room(ops).Member = true
-	w.tell(linemode.Received{
+	w.tell(linemode.FeedUpdate{
 		Events: []event.Event{{Kind: event.KindMembership, Conversation: ops, Change: chat.JoinedEvent}},
 	})
 	w.sees("line 1.", 1)

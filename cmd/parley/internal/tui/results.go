@@ -126,7 +126,7 @@ func (h *resultList) highlight(text string) string {
 }
 
 // excerpt returns a one-line excerpt of a result, starting at most lead columns before the first match.
-func (h *resultList) excerpt(r ruler, text string, lead int) string {
+func (h *resultList) excerpt(r textMeasurer, text string, lead int) string {
 	const mostRunes = 300
 	text = strings.Join(strings.Fields(text), " ")
 	matches := client.SearchMatches(h.query, text)

@@ -54,7 +54,7 @@ func TestKeysLeadThroughHits(t *testing.T) {
 	w.sees("ship one", 1)
 	w.press("^f new")
 	w.sees("› new ", 1)
-	w.tell(linemode.Restored{})
+	w.tell(linemode.ClusterRestored{})
 	w.press("esc alt+n")
 	w.sees("ship two", 0)
 }
@@ -69,7 +69,7 @@ func TestSearchWithoutHitsGivesAdvice(t *testing.T) {
 // slowSearch finds one message, stops, and finds another when it is continued.
 type slowSearch struct{ *team }
 
-func (w slowSearch) search(_ string, before uint64) (found Found, err error) {
+func (w slowSearch) search(_ string, before uint64) (found SearchResult, err error) {
 	found, err = w.team.search("", 0)
 	found.Hits = found.Hits[:1]
 	found.Hits[0].Body = "older hit"

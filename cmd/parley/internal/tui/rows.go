@@ -22,7 +22,7 @@ type message struct {
 
 // renderKey holds everything that a message's rendering depends on, apart from the message itself.
 type renderKey struct {
-	ruler    ruler
+	ruler    textMeasurer
 	width    int
 	heading  bool
 	inThread bool
@@ -87,7 +87,7 @@ func (m *model) historyHeader(p *pane) string {
 		return m.keys.keyName("go-to") + " finds people and rooms."
 	case p.in.Name == "" && m.startsOffline():
 		return m.keys.keyName("go-to") + " opens a conversation by its full name, such as #general."
-	case !p.loaded && m.state.Trouble != "":
+	case !p.loaded && m.state.Outage != "":
 		return "Messages will load when you reconnect. You can keep writing."
 	case !p.loaded || p.hasOlder:
 		return "Loading…"
@@ -205,7 +205,7 @@ func (m *model) quote(q *event.Quote) string {
 	case q == nil:
 		return "an earlier message"
 	case q.Body == "":
-		return oneLine(q.From) + ": (" + render.Fate(q) + ")"
+		return oneLine(q.From) + ": (" + render.RemovalReason(q) + ")"
 	}
 	return oneLine(q.From) + ": " + oneLine(m.paint.Excerpt(q.Body))
 }
@@ -213,12 +213,12 @@ func (m *model) quote(q *event.Quote) string {
 func (m *model) body(e *event.Event) string {
 	switch {
 	case e.Unsent():
-		return faint("(" + render.Fate(e.AsQuote()) + ")")
+		return faint("(" + render.RemovalReason(e.AsQuote()) + ")")
 	case e.Notice:
 		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+render.CurrentWording(e))))
 	}
 	var lines []string
-	if text, _ := event.CutFiles(render.InPlainWords(e, m.now.Location()), e.Files); text != "" {
+	if text, _ := event.CutFiles(render.ReadableBody(e, m.now.Location()), e.Files); text != "" {
 		lines = append(lines, m.formatted(text))
 	}
 	for _, f := range e.Files {
@@ -275,7 +275,7 @@ func (m *model) outgoingLines(o *outgoingMessage, width int) (lines []string) {
 		lines = append(lines, "")
 	}
 	state := o.state()
-	if o.isPending() && !o.withdrawn && m.state.Trouble != "" {
+	if o.isPending() && !o.withdrawn && m.state.Outage != "" {
 		state += " · " + m.keys.keyName("unsent") + " withdraws"
 	}
 	lines = append(lines, bold(m.paint.Name(m.paint.Me))+"  "+faint(state))

@@ -53,7 +53,7 @@ func Check(a *app.App, first string) error {
 // newPainter returns a painter that always emits styles. If colours are disabled, Bubble Tea strips them and keeps
 // attributes such as bold.
 func newPainter(getenv func(string) string) render.Painter {
-	return render.NewPainter("always", true, getenv).ForPeople()
+	return render.NewPainter("always", true, getenv).ForHumans()
 }
 
 // Run runs the terminal UI for a signed-in profile until the user quits.
@@ -109,7 +109,7 @@ func (m *model) readProfile(p *profile.Profile) {
 	m.showError(p.DropOpened())
 	saved, err := p.SavedPlaces()
 	m.showError(err)
-	edited, rescued, err := p.LeftInEditors()
+	edited, rescued, err := p.AbandonedDrafts()
 	m.showError(err)
 	m.restoreSavedState(m.mergeEditorText(saved, edited, rescued))
 }

@@ -24,17 +24,17 @@ type saveState struct {
 	failure error // error from the last attempt
 
 	// edited lists the editor files whose text is now in a draft. Each is deleted once the drafts are saved.
-	edited []profile.Edited
+	edited []profile.ExternalDraft
 }
 
-func (s *saveState) adoptEdited(e profile.Edited) {
+func (s *saveState) adoptEdited(e profile.ExternalDraft) {
 	s.edited = append(s.edited, e)
 	s.due = true
 }
 
 // mergeEditorText merges the text that an earlier run left in external editors into its saved drafts. A later entry for
 // the same draft replaces an earlier one.
-func (m *model) mergeEditorText(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
+func (m *model) mergeEditorText(saved []profile.SavedPlace, edited []profile.ExternalDraft, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
 		m.saving.adoptEdited(e)
 		s := e.Place
@@ -144,7 +144,7 @@ func (m *model) save() {
 	})
 }
 
-func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlace, edited []profile.Edited) error {
+func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlace, edited []profile.ExternalDraft) error {
 	err := save(list)
 	for i := 0; err == nil && i < len(edited); i++ {
 		err = edited[i].Drop()

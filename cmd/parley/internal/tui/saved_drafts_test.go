@@ -71,7 +71,7 @@ func TestStartWithoutMajority(t *testing.T) {
 	w.saved = nil
 	w.sent = nil
 	w.down = true
-	w.restart("#ops").tell(linemode.State{Trouble: "no majority"})
+	w.restart("#ops").tell(linemode.State{Outage: "no majority"})
 	w.press("three enter")
 	w.hasSent(chat.Send{To: "#ops", Body: "three"})
 }

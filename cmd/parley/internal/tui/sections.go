@@ -36,7 +36,7 @@ func (s *section) title() string {
 // take more than mostHeadings rows, all conversations share one heading.
 func (m *model) sectionsOf(shown []*conversation, mostHeadings int) []section {
 	var sections []section
-	for _, s := range m.list.facts.Choices.Sections() {
+	for _, s := range m.list.facts.Preferences.Sections() {
 		sections = append(sections, section{Section: s})
 	}
 	for _, c := range shown {
@@ -52,13 +52,13 @@ func (m *model) sectionsOf(shown []*conversation, mostHeadings int) []section {
 }
 
 func (m *model) isCollapsed(c *conversation) bool {
-	return m.list.facts.Choices.Sections()[c.section].Collapsed
+	return m.list.facts.Preferences.Sections()[c.section].Collapsed
 }
 
 // toggleOpenSection collapses or expands the section of the open conversation.
 func (m *model) toggleOpenSection() {
 	m.recountUnread()
-	m.toggleSection(m.list.facts.Choices.Sections()[m.main.in.section])
+	m.toggleSection(m.list.facts.Preferences.Sections()[m.main.in.section])
 }
 
 func (m *model) toggleSection(s chat.Section) {

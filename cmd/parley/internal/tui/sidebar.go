@@ -73,11 +73,11 @@ func (m *model) sidebarEntries(height int) []item {
 func (m *model) messageListEntries() []item {
 	l := &m.list
 	entries := []item{countedItem("Mentions", l.mentions, m.showMentions), countedItem("Threads", l.threads, m.showThreads)}
-	if n := len(l.facts.Choices.Saved); n > 0 {
+	if n := len(l.facts.Preferences.Saved); n > 0 {
 		entries = append(entries, item{"Saved", faint(strconv.Itoa(n)), m.showSaved})
 	}
 	entries = append(entries, m.scheduledSidebarEntry()...)
-	if l.facts.Choices.OnlyUnread {
+	if l.facts.Preferences.OnlyUnread {
 		entries = append(entries, item{faint("/only-unread"), faint("on"), func() { m.runCommand("/only-unread off") }})
 	}
 	return entries
@@ -111,7 +111,7 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 	}
 	reserve(m.list.withUnread, most, isUrgent)
 	reserve(shown, len(reserved)+(most-len(reserved))/3, func(c *conversation) bool { return c.indicator.Starred })
-	reserve(m.list.withUnread, most, func(c *conversation) bool { return c.indicator.Waits() })
+	reserve(m.list.withUnread, most, func(c *conversation) bool { return c.indicator.IsUnread() })
 	reserve(shown, most, m.hasDraft)
 	return reserved
 }
@@ -187,7 +187,7 @@ func (m *model) entryOf(c *conversation) item {
 	case c == m.main.in:
 	case c.indicator.Muted:
 		it.left = faint(it.left)
-	case c.indicator.Waits():
+	case c.indicator.IsUnread():
 		it.left = bold(it.left)
 	}
 	it.left += sign

@@ -85,7 +85,7 @@ func TestListFollowsChoices(t *testing.T) {
 	}
 	w.press("^k bob enter")
 	w.lists("bob")
-	w.tell(linemode.Printed{Lines: []string{"closed"},
+	w.tell(linemode.CommandOutput{Lines: []string{"closed"},
 		Ends: &linemode.Command{Place: w.m.active.toLineModePlace(), Line: "/close"}})
 	w.sees("Message #general", 1)
 }

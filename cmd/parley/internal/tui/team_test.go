@@ -31,7 +31,7 @@ type team struct {
 	requests []tea.Cmd
 	answers  []tea.Msg
 	feed     []tea.Msg
-	outbox   []linemode.Sending
+	outbox   []linemode.QueuedMessage
 	sent     []chat.Send
 	did      []string // the other commands
 	down     bool
@@ -99,7 +99,7 @@ func (w *team) post(id chat.ConversationID, author string, e event.Event) uint64
 		e.From = adaUID
 	}
 	r.messages = append(r.messages, e)
-	w.feed = append(w.feed, linemode.Received{Events: []event.Event{e}})
+	w.feed = append(w.feed, linemode.FeedUpdate{Events: []event.Event{e}})
 	return e.Seq
 }
 
@@ -116,7 +116,7 @@ func (w *team) edit(id chat.ConversationID, seq uint64, body string) {
 	e.Edited = true
 	edit := *e
 	edit.Kind = event.KindEdit
-	w.feed = append(w.feed, linemode.Received{Events: []event.Event{edit}})
+	w.feed = append(w.feed, linemode.FeedUpdate{Events: []event.Event{edit}})
 }
 
 // commit applies the outbox.
@@ -124,7 +124,7 @@ func (w *team) commit() {
 	for _, c := range w.outbox {
 		room, _ := w.summary(c.To)
 		seq := w.post(room.ID, "ada", event.Event{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
-		w.answers = append(w.answers, linemode.Answered{ID: c.ID, Result: chat.Result{Conversation: room.ID, Seq: seq}})
+		w.answers = append(w.answers, linemode.SendResult{ID: c.ID, Result: chat.Result{Conversation: room.ID, Seq: seq}})
 	}
 	w.outbox = nil
 }
@@ -200,7 +200,7 @@ func (w *team) sees(text string, times int) {
 
 func (w *team) Send(c chat.Send) uint64 {
 	w.sent = append(w.sent, c)
-	w.outbox = append(w.outbox, linemode.Sending{ID: uint64(len(w.sent)), Send: c})
+	w.outbox = append(w.outbox, linemode.QueuedMessage{ID: uint64(len(w.sent)), Send: c})
 	return uint64(len(w.sent))
 }
 
@@ -263,9 +263,9 @@ func (w *team) mentionNotes(_, body string) []string {
 }
 
 // search finds the mentions, and knows nq as Nora.
-func (w *team) search(text string, _ uint64) (Found, error) {
+func (w *team) search(text string, _ uint64) (SearchResult, error) {
 	list, err := w.list(replica.Mentions)
-	return Found{Hits: list, Query: replica.Search{Words: text, Forgiving: true, Aliases: "nq Nora"},
+	return SearchResult{Hits: list, Query: replica.Search{Words: text, Forgiving: true, Aliases: "nq Nora"},
 		Advice: "try fewer"}, err
 }
 
@@ -297,7 +297,7 @@ func (w *team) overview(due staleParts) (o listUpdate, _ error) {
 	if w.down {
 		return o, context.DeadlineExceeded
 	}
-	o.choices = attention.ChoicesOf(w.choices).WithSections(slices.Clone(w.sections))
+	o.choices = attention.PreferencesOf(w.choices).WithSections(slices.Clone(w.sections))
 	o.scheduled = w.scheduled
 	for _, r := range w.rooms {
 		switch s, _ := w.summary(r.Name); {
@@ -343,11 +343,11 @@ func (w *team) page(q replica.History) (cluster.Page, error) {
 
 // markShown moves only the marks of conversations, and only over their own messages. TestAttentionCases
 // has a real server.
-func (w *team) markShown(b attention.Batch) ([]attention.Stop, error) {
+func (w *team) markShown(b attention.Batch) ([]attention.ReadStop, error) {
 	for at, v := range b.Visits {
 		r := w.room(at.Conversation)
-		if at.Root == 0 && v.FirstUnseen(r.history(0, v.Passes(r.Read), r.Last+1)) == 0 {
-			r.Read = max(r.Read, v.Passes(r.Read), v.Here)
+		if at.Root == 0 && v.FirstUnseen(r.history(0, v.AdvanceLimit(r.Read), r.Last+1)) == 0 {
+			r.Read = max(r.Read, v.AdvanceLimit(r.Read), v.Here)
 		}
 	}
 	return nil, nil
@@ -372,7 +372,7 @@ func (w *team) message(id event.MessageID) (event.Event, error) {
 func (w *team) roomReminders() ([]chat.Scheduled, error) { return slices.Clone(w.ofRooms), nil }
 
 func (w *team) savedMessages() (list []event.Event, _ error) {
-	for _, id := range attention.ChoicesOf(w.choices).Saved {
+	for _, id := range attention.PreferencesOf(w.choices).Saved {
 		list = append(list, w.room(id.Conversation).messages[id.Seq-1])
 	}
 	return list, nil
@@ -386,7 +386,7 @@ func (w *team) people(names []string) ([]chat.Person, error) {
 
 func (w *team) choose(c chat.SetChoice) error {
 	w.choices = append(w.choices, chat.Choice(c))
-	w.feed = append(w.feed, linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
+	w.feed = append(w.feed, linemode.FeedUpdate{Live: []replica.Push{{NotifyChanged: true}}})
 	return nil
 }
 
@@ -396,6 +396,6 @@ func (w *team) changeSidebar(c chat.ChangeSidebar) error {
 			w.sections[i].Collapsed = c.Op == chat.CollapseSection
 		}
 	}
-	w.feed = append(w.feed, linemode.Received{Live: []replica.Push{{NotifyChanged: true}}})
+	w.feed = append(w.feed, linemode.FeedUpdate{Live: []replica.Push{{NotifyChanged: true}}})
 	return nil
 }

@@ -46,12 +46,12 @@ const tabSpaces = "    "
 // oneLine sanitises untrusted text for display in a single row.
 func oneLine(text string) string { return safe.Line(text, 1000) }
 
-// ruler measures text as the terminal does: by code point, or by grapheme cluster if the terminal has reported support
+// textMeasurer measures text as the terminal does: by code point, or by grapheme cluster if the terminal has reported support
 // for that. Its input must be sanitised, and may contain styles and hyperlinks.
-type ruler struct{ method ansi.Method }
+type textMeasurer struct{ method ansi.Method }
 
 // next returns the first escape sequence or character of text. shown is what to send to the terminal for it.
-func (r ruler) next(text string) (shown string, size, width int) {
+func (r textMeasurer) next(text string) (shown string, size, width int) {
 	switch c := text[0]; {
 	case c == '\x1b':
 		size = sequenceSize(text)
@@ -120,7 +120,7 @@ func plainEmoji(character string) string {
 }
 
 // take returns the longest prefix of text that fits in limit columns, and its width.
-func (r ruler) take(text string, limit int) (shown string, width int, whole bool) {
+func (r textMeasurer) take(text string, limit int) (shown string, width int, whole bool) {
 	var b strings.Builder
 	b.Grow(len(text))
 	for text != "" {
@@ -138,7 +138,7 @@ func (r ruler) take(text string, limit int) (shown string, width int, whole bool
 	return b.String(), width, text == ""
 }
 
-func (r ruler) width(text string) (width int) {
+func (r textMeasurer) width(text string) (width int) {
 	for text != "" {
 		_, size, w := r.next(text)
 		text = text[size:]
@@ -148,7 +148,7 @@ func (r ruler) width(text string) (width int) {
 }
 
 // cut truncates text with an ellipsis if it is wider than limit.
-func (r ruler) cut(text string, limit int) string {
+func (r textMeasurer) cut(text string, limit int) string {
 	shown, _, whole := r.take(text, limit)
 	if whole || limit <= 0 {
 		return shown
@@ -161,7 +161,7 @@ func (r ruler) cut(text string, limit int) string {
 }
 
 // fit truncates or pads text to exactly width columns.
-func (r ruler) fit(text string, width int) string {
+func (r textMeasurer) fit(text string, width int) string {
 	shown, used, whole := r.take(text, width)
 	if !whole {
 		shown = r.cut(text, width)
@@ -171,7 +171,7 @@ func (r ruler) fit(text string, width int) string {
 }
 
 // justify aligns two texts with the ends of a row, truncating the left one if necessary.
-func (r ruler) justify(left, right string, width int) string {
+func (r textMeasurer) justify(left, right string, width int) string {
 	right = r.cut(right, width)
 	return r.fit(left, width-r.width(right)) + right
 }
@@ -202,7 +202,7 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 
 // wrap breaks text into rows. Each row opens and closes its own styles and hyperlinks, because other panes are drawn
 // between the rows.
-func (r ruler) wrap(text string, width int) (rows []string) {
+func (r textMeasurer) wrap(text string, width int) (rows []string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		hang := hangingIndent(line, width)
 		style := ""
@@ -257,7 +257,7 @@ func openStyle(text string) string {
 const boxMargin = 2
 
 // box draws a border around lines. It avoids Lip Gloss, which measures by grapheme cluster regardless of the terminal.
-func (r ruler) box(title string, lines []string, width int, paint func(string) string) []string {
+func (r textMeasurer) box(title string, lines []string, width int, paint func(string) string) []string {
 	b := lipgloss.RoundedBorder()
 	if title != "" {
 		title = " " + r.cut(title, width-6) + " "

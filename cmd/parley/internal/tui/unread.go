@@ -39,23 +39,23 @@ func (m *model) recountUnread() {
 		return
 	}
 	l.unreadState = unreadState{lastChecked: l.lastChecked, factRequests: l.factRequests}
-	sections := make([][]*conversation, len(l.facts.Choices.Sections()))
+	sections := make([][]*conversation, len(l.facts.Preferences.Sections()))
 	for _, c := range l.all {
-		c.indicator = l.facts.SignOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
+		c.indicator = l.facts.BadgeOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
 		c.addedBadgeCleared = c.addedBadgeCleared && c.Added
 		c.indicator.Added = c.indicator.Added && !c.addedBadgeCleared
 		l.mentions += c.indicator.Mentions
 		l.threads += c.indicator.Threads
-		c.section = l.facts.Choices.SectionOf(&c.Summary)
+		c.section = l.facts.Preferences.SectionOf(&c.Summary)
 		sections[c.section] = append(sections[c.section], c)
-		if c.indicator.Waits() || len(c.indicator.Leads) > 0 {
+		if c.indicator.IsUnread() || len(c.indicator.UnreadThreads) > 0 {
 			l.withUnread = append(l.withUnread, c)
 		}
 		if check, needed := l.facts.MentionCheckFor(&c.Summary); needed {
 			l.checks = append(l.checks, check)
 		}
 	}
-	for i, s := range l.facts.Choices.Sections() {
+	for i, s := range l.facts.Preferences.Sections() {
 		if s.ID == chat.DirectSection {
 			slices.SortStableFunc(sections[i], newestFirst)
 		}
@@ -83,7 +83,7 @@ const (
 
 func (m *model) urgency(c *conversation) int {
 	switch {
-	case !c.indicator.Waits():
+	case !c.indicator.IsUnread():
 		return urgencyNone
 	case c.indicator.Personal:
 		return urgencyPersonal
@@ -133,7 +133,7 @@ func (m *model) refreshFacts() {
 // forgetFacts discards the cached details of a conversation whose events may have been missed, or of all conversations
 // if id is 0.
 func (l *conversationList) forgetFacts(id chat.ConversationID) {
-	l.facts.Forget(id)
+	l.facts.Invalidate(id)
 	l.lastChecked = nil
 	l.changed = true
 }
@@ -141,7 +141,7 @@ func (l *conversationList) forgetFacts(id chat.ConversationID) {
 // unreadTarget is a destination for the "next unread" key.
 type unreadTarget struct {
 	in   *conversation
-	lead attention.Lead // the thread to open; zero for the conversation itself
+	lead attention.UnreadThread // the thread to open; zero for the conversation itself
 	rank int
 }
 
@@ -164,7 +164,7 @@ func (m *model) nextUnreadTarget() (best unreadTarget, found bool) {
 		if c.indicator.Here && c != m.main.in {
 			offer(unreadTarget{in: c, rank: m.rankOf(c)})
 		}
-		for _, lead := range c.indicator.Leads {
+		for _, lead := range c.indicator.UnreadThreads {
 			if !m.isThreadOpenAt(c, lead) {
 				offer(unreadTarget{c, lead, rankOfLead(c, lead)})
 			}
@@ -180,7 +180,7 @@ func (m *model) rankOf(c *conversation) int {
 	return m.urgency(c)
 }
 
-func rankOfLead(c *conversation, lead attention.Lead) int {
+func rankOfLead(c *conversation, lead attention.UnreadThread) int {
 	switch {
 	case lead.Mentioned && c.indicator.Muted:
 		return urgencyUnread
@@ -194,7 +194,7 @@ func rankOfLead(c *conversation, lead attention.Lead) int {
 
 // isThreadOpenAt reports whether the given unread thread is already open, at the message that the "next unread" key
 // would jump to.
-func (m *model) isThreadOpenAt(c *conversation, lead attention.Lead) bool {
+func (m *model) isThreadOpenAt(c *conversation, lead attention.UnreadThread) bool {
 	t := m.thread
 	return t != nil && t.place == place{c, lead.Root} && (lead.Seq == 0 || t.newDividerAfter == lead.Seq-1)
 }
@@ -219,7 +219,7 @@ func (m *model) openNextUnread() {
 
 // threadIndicator returns a notice of unread replies in the open conversation, whose root may be far off screen, or "".
 func (m *model) threadIndicator(p *pane) string {
-	i := slices.IndexFunc(p.in.indicator.Leads, func(lead attention.Lead) bool { return !m.isThreadOpenAt(p.in, lead) })
+	i := slices.IndexFunc(p.in.indicator.UnreadThreads, func(lead attention.UnreadThread) bool { return !m.isThreadOpenAt(p.in, lead) })
 	if p.root != 0 || i < 0 || m.dialog() != nil {
 		return ""
 	}
@@ -228,7 +228,7 @@ func (m *model) threadIndicator(p *pane) string {
 		key = faint(" " + m.keys.keyName("next-unread") + " ")
 	}
 	switch {
-	case p.in.indicator.Leads[i].Mentioned:
+	case p.in.indicator.UnreadThreads[i].Mentioned:
 		return urgent("mention in a thread") + key
 	case !chat.IsRoom(p.in.Name) && !p.in.indicator.Muted:
 		return accent("new replies") + key

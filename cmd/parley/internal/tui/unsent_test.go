@@ -17,7 +17,7 @@ import (
 // Messages, changes and commands that wait are counted, and each is shown. Leaving asks first.
 func TestAllThatWaitsIsShown(t *testing.T) {
 	w := sampleTeam(t).start(120, 36)
-	w.tell(linemode.State{Trouble: "no majority", Waiting: "/topic soon"})
+	w.tell(linemode.State{Outage: "no majority", Waiting: "/topic soon"})
 	for key := range strings.FieldsSeq("hello enter up + tada enter up ^e ! enter up ^d y") {
 		w.update(keyOf(key)) // no request gets an answer
 	}
@@ -79,9 +79,9 @@ func TestTextOfTheEditorIsKept(t *testing.T) {
 	w.hasSent(chat.Send{To: "#general", ToUID: 1, Body: "begun"})
 
 	old := profile.SavedPlace{Name: "bob", Recipient: otherUID, Draft: "older"}
-	left := profile.Edited{Place: profile.SavedPlace{Name: "bob", Recipient: otherUID}, Text: "newer\n"}
+	left := profile.ExternalDraft{Place: profile.SavedPlace{Name: "bob", Recipient: otherUID}, Text: "newer\n"}
 	w.m = newModel(w, "ada", "bob", noon)
-	w.m.restoreSavedState(w.m.mergeEditorText([]profile.SavedPlace{old}, []profile.Edited{left}, nil))
+	w.m.restoreSavedState(w.m.mergeEditorText([]profile.SavedPlace{old}, []profile.ExternalDraft{left}, nil))
 	w.start(120, 36).sees("saved as a draft in bob", 1)
 	if last := w.saved[len(w.saved)-1]; last.Draft != "newer" || len(w.m.saving.edited) > 0 {
 		t.Errorf("saved %+v, and still holds %+v", last, w.m.saving.edited)
@@ -157,7 +157,7 @@ func TestReturnedTextIsNoCommand(t *testing.T) {
 	}
 	w := sampleTeam(t).start(80, 24)
 	w.press("up up ^r //send enter")
-	w.tell(linemode.Answered{ID: w.outbox[0].ID, Err: &problem.Error{Code: "E_BLOCKED", Class: "rejected"}})
+	w.tell(linemode.SendResult{ID: w.outbox[0].ID, Err: &problem.Error{Code: "E_BLOCKED", Class: "rejected"}})
 	w.press("enter")
 	reply := chat.Send{To: "#general", ToUID: 1, Body: "/send", ReplyTo: 3}
 	w.hasSent(reply, reply)

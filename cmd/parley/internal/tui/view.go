@@ -254,8 +254,8 @@ func (m *model) paneFooter(p *pane) string {
 func (m *model) statusLine() string {
 	connection := good("●") + " " + faint(oneLine(m.paint.Me+" on "+m.state.Server))
 	switch {
-	case m.state.Trouble != "":
-		connection = urgent("○ " + m.state.Trouble)
+	case m.state.Outage != "":
+		connection = urgent("○ " + m.state.Outage)
 	case !m.list.loaded:
 		connection = faint("○ connecting to " + oneLine(m.state.Server))
 	}
@@ -264,7 +264,7 @@ func (m *model) statusLine() string {
 		parts = append(parts, fmt.Sprintf("%d pending", n))
 	}
 	switch unread := m.unreadElsewhere(); {
-	case m.state.Trouble != "":
+	case m.state.Outage != "":
 	case m.state.Busy != "":
 		parts = append(parts, m.state.Busy)
 	case m.output.transient:

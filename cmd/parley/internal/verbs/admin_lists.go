@@ -55,7 +55,7 @@ type userJSON struct {
 
 	Email string `json:"email,omitempty"`
 
-	Paused chat.Pause `json:"paused,omitempty"`
+	Paused chat.PauseReason `json:"paused,omitempty"`
 }
 
 type roomOverviewJSON struct {
@@ -100,7 +100,7 @@ func listAccounts(
 					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
 					a.LastRefusal, a.GivenUp, a.Email, a.Paused}
-				remark := overview.Remark(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
+				remark := overview.AccountDetails(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
 				if s.StdoutIsTerminal() && a.Email != "" {
 					remark = a.Email + "  " + remark
 				}
@@ -172,7 +172,7 @@ func settingsJob(words []string) cluster.Job {
 		}
 		if len(words) == 0 {
 			for _, v := range list.Settings {
-				v.Meaning = settingtext.Meaning(v.Name, v.Meaning)
+				v.Meaning = settingtext.Description(v.Name, v.Meaning)
 				r.Add(settingJSON{1, "setting", v},
 					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
 			}
@@ -186,7 +186,7 @@ func settingsJob(words []string) cluster.Job {
 			return changeSetting(ctx, s, list.Settings[i], words[1])
 		}
 		v := list.Settings[i]
-		v.Meaning = settingtext.Meaning(v.Name, v.Meaning)
+		v.Meaning = settingtext.Description(v.Name, v.Meaning)
 		r.Add(settingJSON{1, "setting", v}, safe.Text(v.Value))
 		return r, nil
 	}
@@ -203,10 +203,10 @@ func changeSetting(ctx context.Context, s *cluster.Session, v chat.Setting, valu
 	if err := set.Check(); err != nil {
 		return cluster.JobResult{}, badSetting(err)
 	}
-	reply, err := s.Decide(ctx, set, problem.Details{Setting: v.Name})
+	reply, err := s.SubmitAndWait(ctx, set, problem.Details{Setting: v.Name})
 	was := v.Value
 	v.Value = value
-	r := cluster.Decided(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+cmp.Or(value, "empty")))
+	r := cluster.CommittedResult(reply, settingJSON{1, "setting", v}, safe.Text(v.Name+" is "+cmp.Or(value, "empty")))
 	if v.Name == "login-policy" && value == "exclusive" && was != value {
 		r.Notes = []string{"Users who were signed in on several devices must sign in again."}
 	}

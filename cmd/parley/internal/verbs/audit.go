@@ -57,7 +57,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 	s.Note("%v", f)
 	s.Warn("this warning will be repeated", s.Profile.SetAudited(f.Epoch))
 	var failed error
-	resent := cluster.Resent{}
+	resent := cluster.ResentSeqs{}
 	for _, r := range f.Missing {
 		if resend {
 			err = resendMessage(ctx, s, r, resent)
@@ -81,7 +81,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 }
 
 // resendMessage resends a lost message. An idempotency key prevents a duplicate, even after a crash.
-func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.Resent) error {
+func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, resent cluster.ResentSeqs) error {
 	if r.Body == "" {
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "the message was sent by an older version that did not save its text",
 			Hint: "run parley audit --dismiss to ignore it"}
@@ -90,7 +90,7 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 		return &problem.Error{Exit: exit.No, Class: "rejected", Text: "attachments cannot be resent automatically",
 			Hint: "send them again with parley send TO --file FILE; then run parley audit --dismiss"}
 	}
-	cmd, err := s.Again(ctx, r, resent)
+	cmd, err := s.ResendCommand(ctx, r, resent)
 	if err != nil {
 		return err
 	}

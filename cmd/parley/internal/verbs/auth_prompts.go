@@ -122,7 +122,7 @@ func (p *reauthenticator) retryWithReauth(ctx context.Context, s *cluster.Sessio
 	c := cluster.Login{Proof: p.proof}
 	password, err := p.orBrowser(ctx, s, &c.Proof)
 	if err == nil {
-		err = withCodes(ctx, s, &c, func() error { return s.Prove(ctx, password, c.Proof) })
+		err = withCodes(ctx, s, &c, func() error { return s.Reauthenticate(ctx, password, c.Proof) })
 	}
 	if err != nil {
 		return err
@@ -137,7 +137,7 @@ func withSecondFactor(ctx context.Context, s *cluster.Session, password string, 
 		return err
 	}
 	c := cluster.Login{Proof: p}
-	if err := withCodes(ctx, s, &c, func() error { return s.Prove(ctx, password, c.Proof) }); err != nil {
+	if err := withCodes(ctx, s, &c, func() error { return s.Reauthenticate(ctx, password, c.Proof) }); err != nil {
 		return err
 	}
 	return do()

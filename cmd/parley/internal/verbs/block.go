@@ -62,7 +62,7 @@ func changeBlock(ctx context.Context, s *cluster.Session, name string, cmd chat.
 	if !format.ValidName(name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
 	}
-	reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
+	reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: name})
 	if err != nil {
 		return err
 	}

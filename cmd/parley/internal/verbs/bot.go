@@ -110,7 +110,7 @@ func setBot(bot, setting, value string) (cluster.Job, error) {
 			reply, err := administer(ctx, s, cmd, problem.Details{Name: name, Bot: true})
 			set := botJSON{V: 1, T: "bot", State: "set", Name: name, UID: reply.Result.UID,
 				Pos: uint64(reply.Pos.Index)}
-			return cluster.Decided(reply, set, overview.BotSettingIs(cmd)), err
+			return cluster.CommittedResult(reply, set, overview.BotSettingMessage(cmd)), err
 		}
 	}), err
 }
@@ -198,7 +198,7 @@ func revokeToken(name string) revoker {
 			reply, err := administer(ctx, s, chat.SetBotToken{Name: name, Keep: keep}, problem.Details{Name: name, Bot: true})
 			revoked := botJSON{V: 1, T: "bot", State: "revoked", Name: name, UID: reply.Result.UID,
 				Pos: uint64(reply.Pos.Index)}
-			return cluster.Decided(reply, revoked, "Revoked "+name+"'s token and signed the bot out everywhere."),
+			return cluster.CommittedResult(reply, revoked, "Revoked "+name+"'s token and signed the bot out everywhere."),
 				err
 		}
 	}
@@ -216,6 +216,6 @@ func resumeBot(name string) cluster.Job {
 		}
 		reply, err := administer(ctx, s, chat.ResumeProgram{ID: page.List[0].UID}, d)
 		resumed := botJSON{V: 1, T: "bot", State: "resumed", Name: name, UID: page.List[0].UID, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, resumed, "Resumed the bot "+name+" with its old token."), err
+		return cluster.CommittedResult(reply, resumed, "Resumed the bot "+name+" with its old token."), err
 	}
 }

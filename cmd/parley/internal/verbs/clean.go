@@ -48,7 +48,7 @@ For a departing colleague, use parley user offboard instead.`,
 					Hint: "add --yes to confirm"}
 			}
 			return runSingle(cmd.Context(), a, repeatUntilUnchanged(chat.CleanRooms{Name: name, Deleted: deleted,
-				Spam: spam}, name, overview.SparedNote, func(did cleanedJSON) string {
+				Spam: spam}, name, overview.SkippedNote, func(did cleanedJSON) string {
 				return fmt.Sprintf("Archived %s and removed %s.",
 					format.Count(did.Rooms, "room"), format.Count(did.Memberships, "membership"))
 			}))
@@ -113,7 +113,7 @@ func repeatUntilUnchanged(cmd chat.Command, name string, spared func(uint64) str
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		did := cleanedJSON{V: 1, T: "cleaned"}
 		for {
-			reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
+			reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: name})
 			if err != nil {
 				return cluster.JobResult{}, err
 			}
@@ -123,7 +123,7 @@ func repeatUntilUnchanged(cmd chat.Command, name string, spared func(uint64) str
 			did.Pos = uint64(reply.Pos.Index)
 			did.Spared = r.Queued
 			if r.Seq+r.Discarded == 0 {
-				result := cluster.Decided(reply, did, words(did))
+				result := cluster.CommittedResult(reply, did, words(did))
 				if did.Spared > 0 {
 					result.Notes = []string{spared(did.Spared)}
 				}

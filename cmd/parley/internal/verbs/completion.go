@@ -62,7 +62,7 @@ func (a completer) completeEmoji(cmd *cobra.Command, begun string, withStandard 
 	prefix, colons := strings.CutPrefix(begun, ":")
 	if a.Configure(cmd.Flags()) == nil {
 		a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
-			names = cluster.EmojiOnTab(ctx, s.Link, prefix)
+			names = cluster.CompleteEmoji(ctx, s.Link, prefix)
 		})
 	}
 	if withStandard {
@@ -107,14 +107,14 @@ func (a completer) withSession(ctx context.Context, ask func(context.Context, *c
 
 func completeNames(ctx context.Context, s *cluster.Session, begun string) (names []string) {
 	if chat.IsRoom(begun) {
-		for _, room := range cluster.RoomsOnTab(ctx, s.Link, begun) {
+		for _, room := range cluster.CompleteRooms(ctx, s.Link, begun) {
 			names = append(names, begun+room[len(format.NormalRoom(begun)):])
 		}
 		return names
 	}
 	prefix := strings.TrimPrefix(begun[strings.LastIndexByte(begun, ',')+1:], "@")
 	at := begun[:len(begun)-len(prefix)]
-	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPage, func(name string) error {
+	_ = s.Names(ctx, replica.List{Prefix: prefix}, cluster.NamesPageSize, func(name string) error {
 		// Keep the typed prefix exactly, because shells discard candidates that don't start with it.
 		names = append(names, at+prefix+name[min(len(prefix), len(name)):])
 		return nil
@@ -133,7 +133,7 @@ func (a completer) completeUserGroups(cmd *cobra.Command, begun string) (names [
 		prefix := strings.TrimPrefix(begun, "@")
 		for _, name := range list.Names(prefix) {
 			names = append(names,
-				cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.About("@"+name)))
+				cobra.CompletionWithDesc(begun+name[min(len(prefix), len(name)):], list.DescribeMention("@"+name)))
 		}
 	})
 	return names

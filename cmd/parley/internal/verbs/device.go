@@ -183,8 +183,8 @@ func endDevicesKeeping(name, id string, keep chat.Keep) cluster.Job {
 			}
 			cmd.Device = d.ID
 		}
-		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name})
-		return cluster.Decided(reply, devicesEndedJSON{1, "devices", list.Name, reply.Result.Discarded},
-			overview.Ended(reply.Result.Discarded)), err
+		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: name})
+		return cluster.CommittedResult(reply, devicesEndedJSON{1, "devices", list.Name, reply.Result.Discarded},
+			overview.SignedOutMessage(reply.Result.Discarded)), err
 	}
 }

@@ -163,7 +163,7 @@ func messageWithFiles(ctx context.Context, s *cluster.Session, m messageRef) (e 
 	}
 	none.Text = fmt.Sprintf("message %d has no attachments", m.seq)
 	if e.Unsent() {
-		none.Text = fmt.Sprintf("message %d was %s", m.seq, render.Fate(e.AsQuote()))
+		none.Text = fmt.Sprintf("message %d was %s", m.seq, render.RemovalReason(e.AsQuote()))
 	}
 	return e, none
 }
@@ -213,8 +213,8 @@ func parseOutputPath(output string) (dir, name string, _ error) {
 // saveAttachment downloads an attachment into dir. If name is empty, it derives an unused file name from the
 // attachment's name.
 func saveAttachment(ctx context.Context, s *cluster.Session, f event.File, dir, name string) (path string, err error) {
-	path = filepath.Join(dir, cmp.Or(name, safename.Of(f.Name)))
-	draft, err := localfile.NewDraft(dir)
+	path = filepath.Join(dir, cmp.Or(name, safename.Sanitize(f.Name)))
+	draft, err := localfile.NewTempFile(dir)
 	if err != nil {
 		return "", writeError(path, err)
 	}
@@ -245,7 +245,7 @@ func fetchAttachment(ctx context.Context, s *cluster.Session, f event.File, to i
 
 func writeError(path string, err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q already exists", path),
+		return &problem.Error{Exit: exit.NameTaken, Text: fmt.Sprintf("%q already exists", path),
 			Hint: "remove it, or choose another path with --output"}
 	}
 	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("write %q: %s", path, problem.Cause(err))}

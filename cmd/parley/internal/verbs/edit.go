@@ -101,7 +101,7 @@ func handleMessageActionLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 			`you cannot quote in a thread: type only the text, or leave the thread with \thread`)
 	case c.Verb == "reply":
 		return d.Reply(seq, text)
-	case seq == cluster.LastMessage && d.Unanswered():
+	case seq == cluster.LastMessage && d.HasPendingSends():
 		// While a send is pending, "last" would select the message before it.
 		return d.Refuse(errLastMessagePending)
 	}
@@ -205,7 +205,7 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 			state = "unsent"
 			text = fmt.Sprintf("Deleted message %d in %s.", seq, where)
 		}
-		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: seq})
+		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: name, Seq: seq})
 		if err == nil {
 			s.DropReplaced(ctx, reply, e, body, "")
 		} else if problem.HasCode(err, string(chat.TooLate)) {
@@ -214,8 +214,8 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(name), Seq: seq}
 		receipt.UnreachedFields = render.UnreachedOf(reply.Result)
-		s.TellUnreached(name, reply.Result)
-		r := cluster.Decided(reply, receipt, text)
+		s.WarnNotNotified(name, reply.Result)
+		r := cluster.CommittedResult(reply, receipt, text)
 		r.Notes = notes
 		return r, err
 	}

@@ -105,12 +105,12 @@ const confirmHint = "open the emailed link within 24 hours, or paste it into par
 // of the JSON output.
 func changeEmail(cmd chat.Command, change emailChangeJSON, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, cmd, problem.Details{Name: change.Name})
+		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: change.Name})
 		change.V = 1
 		change.T = "email_change"
 		change.Name = cmp.Or(change.Name, s.Profile.Device.Account)
 		change.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, change, text), err
+		return cluster.CommittedResult(reply, change, text), err
 	}
 }
 

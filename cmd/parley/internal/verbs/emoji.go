@@ -159,14 +159,14 @@ func listEmoji(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ 
 
 func removeEmoji(word string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		name := emojiname.Typed(word)
+		name := emojiname.Normalize(word)
 		d := problem.Details{Emoji: cmp.Or(name, word)}
 		if !chat.ValidEmojiName(name) {
 			return r, problem.Refusal(0, string(chat.NoSuchEmoji), d).Local()
 		}
-		reply, err := s.Decide(ctx, chat.RemoveEmoji{Name: name}, d)
+		reply, err := s.SubmitAndWait(ctx, chat.RemoveEmoji{Name: name}, d)
 		object := emojiJSON{V: 1, T: "emoji", State: "removed", Name: name, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, object, "Removed "+emojiCode(name)+"."), err
+		return cluster.CommittedResult(reply, object, "Removed "+emojiCode(name)+"."), err
 	}
 }
 
@@ -176,12 +176,12 @@ func addEmoji(words []string) cluster.Job {
 		path := words[len(words)-1]
 		info, err := os.Stat(path)
 		isFolder := err == nil && info.IsDir() && path != "-"
-		name := emojiname.OfFile(filepath.Base(path))
+		name := emojiname.FromFileName(filepath.Base(path))
 		switch {
 		case len(words) == 2 && isFolder:
 			return cluster.JobResult{}, problem.Usage("omit NAME when adding a folder: each emoji is named after its file")
 		case len(words) == 2:
-			name = emojiname.Typed(words[0])
+			name = emojiname.Normalize(words[0])
 		case path == "-":
 			return cluster.JobResult{}, problem.Usage("standard input needs a name: parley emoji add NAME -")
 		}
@@ -227,14 +227,14 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 	defer line.Start("adding emoji", int64(len(paths)), progress.Items)()
 	var refusals []*problem.Error
 	for _, path := range paths {
-		name := emojiname.OfFile(filepath.Base(path))
+		name := emojiname.FromFileName(filepath.Base(path))
 		err := a.add(ctx, name, path)
 		line.Add(1)
 		if err == nil {
 			continue
 		}
 		p := problem.From(err)
-		if !slices.Contains([]int{exit.Data, exit.NoInput, exit.Taken}, p.Exit) {
+		if !slices.Contains([]int{exit.Data, exit.NoInput, exit.NameTaken}, p.Exit) {
 			a.result.Failed = err
 			break
 		}
@@ -356,7 +356,7 @@ func (a *emojiAdder) upload(ctx context.Context, picture []byte, d problem.Detai
 	if err != nil {
 		return emojiJSON{}, problem.OfEmojiUpload(err, d.File, d.Emoji)
 	}
-	reply, err := s.Decide(ctx, chat.AddEmoji{Name: d.Emoji, File: file.ID}, d)
+	reply, err := s.SubmitAndWait(ctx, chat.AddEmoji{Name: d.Emoji, File: file.ID}, d)
 	s.DropFiles(ctx, event.FilesOf(file), err)
 	if err != nil {
 		return emojiJSON{}, err

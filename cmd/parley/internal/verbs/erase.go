@@ -202,14 +202,14 @@ type roomDeletedJSON struct {
 
 func deleteRoom(p chat.Preview) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, chat.DeleteRoom{Room: p.Room, Name: p.Name}, problem.Details{Room: p.Name})
+		reply, err := s.SubmitAndWait(ctx, chat.DeleteRoom{Room: p.Room, Name: p.Name}, problem.Details{Room: p.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		s.DropErased(ctx)
 		out := roomDeletedJSON{render.RoomJSON{V: 1, T: "room", Conv: p.Name, ID: uint64(p.Room), State: "deleted",
 			Pos: uint64(reply.Pos.Index)}, reply.Result.Discarded}
-		return cluster.Decided(reply, out,
+		return cluster.CommittedResult(reply, out,
 			fmt.Sprintf("Deleted %s and its %s.", safe.Text(p.Name), overview.Count(out.Messages, "message"))), nil
 	}
 }
@@ -301,21 +301,21 @@ func eraseUser(p chat.Preview) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		watch := c.Watch(ctx, p.Name)
-		reply, err := s.Decide(ctx, chat.EraseUser{Name: p.Name, UID: p.UID}, problem.Details{Name: p.Name})
+		watch := c.TrackChange(ctx, p.Name)
+		reply, err := s.SubmitAndWait(ctx, chat.EraseUser{Name: p.Name, UID: p.UID}, problem.Details{Name: p.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
 		s.DropErased(ctx)
-		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
+		r := cluster.CommittedResult(reply, render.AccountJSON{V: 1, T: "account", Name: p.Name, UID: uint64(p.UID),
 			State: "erased"}, "Erased "+safe.Text(p.Name)+".")
 		if p.Deleted { // its access had already ended
 			return r, nil
 		}
 		if policy, _ := s.Policy(ctx); policy.InviteOnly || policy.ClosedRegistration {
-			r.Notes = []string{overview.NameReserved(safe.Text(p.Name), parleyCommandLine)}
+			r.Notes = []string{overview.NameReservedNote(safe.Text(p.Name), parleyCommandLine)}
 		}
-		stopped, err := watch.Departed(ctx)
+		stopped, err := watch.FinishDeparture(ctx)
 		return withStopped(s, r, stopped, err), nil
 	}
 }

@@ -75,7 +75,7 @@ func exportTo(file string) cluster.Job {
 		}
 		switch {
 		case errors.Is(err, fs.ErrExist):
-			return r, &problem.Error{Exit: exit.Taken, Text: fmt.Sprintf("%q already exists", file),
+			return r, &problem.Error{Exit: exit.NameTaken, Text: fmt.Sprintf("%q already exists", file),
 				Hint: "remove it, or choose another name"}
 		case errors.As(err, new(*problem.Error)):
 			return r, err
@@ -101,7 +101,7 @@ func saveExport(ctx context.Context, s *cluster.Session, file string) (sum expor
 		return sum, fs.ErrExist
 	}
 	dir, name := filepath.Split(file)
-	draft, err := localfile.NewPrivateDraft(cmp.Or(dir, "."))
+	draft, err := localfile.NewPrivateTempFile(cmp.Or(dir, "."))
 	if err != nil {
 		return sum, err
 	}
@@ -121,7 +121,7 @@ func writeExport(
 		return sum, err
 	}
 	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return fetchForExport(ctx, s, f, to) }
-	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
+	defer progress.From(ctx).Start("writing the export", messages, progress.Percent)()
 	if sum, err = exporter.Write(ctx, out, scratch, from); err != nil {
 		return sum, err
 	}
@@ -140,8 +140,8 @@ func fetchForExport(ctx context.Context, s *cluster.Session, f chat.File, to io.
 	if err == nil || ctx.Err() != nil || errors.As(err, new(*fs.PathError)) {
 		return "", err
 	}
-	if refused, is := errors.AsType[*client.FileError](err); is && exporter.Gone(chat.Code(refused.Code)) != "" {
-		return exporter.Gone(chat.Code(refused.Code)), nil
+	if refused, is := errors.AsType[*client.FileError](err); is && exporter.MissingReason(chat.Code(refused.Code)) != "" {
+		return exporter.MissingReason(chat.Code(refused.Code)), nil
 	}
 	if _, gone := s.Identity(ctx); gone != nil {
 		return "", gone

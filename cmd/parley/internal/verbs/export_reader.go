@@ -69,7 +69,7 @@ func (r *exportReader) buildSource() (from exporter.Source, messages int64, _ er
 	}
 	for uid, a := range r.accounts {
 		if a.Kind != exporter.Deleted {
-			from.Living = append(from.Living, uid)
+			from.ExistingAccounts = append(from.ExistingAccounts, uid)
 		}
 	}
 	from.Account = func(uid chat.UID) exporter.Account { return r.accounts[uid] }

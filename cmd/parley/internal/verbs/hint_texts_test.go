@@ -20,7 +20,7 @@ var typedVerb = regexp.MustCompile(`(?:^|\s)(\\[a-z][a-z-]+[a-z])`)
 
 // hintFaults adds the verbs of line mode to what hinttest checks.
 func hintFaults(texts []hinttest.Text) (faults []string, commands int) {
-	faults, commands = checkedProgram().Faults(texts)
+	faults, commands = checkedProgram().Problems(texts)
 	for _, t := range texts {
 		for _, m := range typedVerb.FindAllStringSubmatch(t.Text, -1) {
 			if !slices.ContainsFunc(table, func(v verb) bool { return strings.HasPrefix(v.line+" ", m[1]+" ") }) {

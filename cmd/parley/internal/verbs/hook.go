@@ -64,7 +64,7 @@ type hookJSON struct {
 	Pos    uint64   `json:"pos,omitempty"`
 	Why    string   `json:"why,omitempty"` // reason that the webhook is stopped
 
-	Paused chat.Pause `json:"paused,omitempty"`
+	Paused chat.PauseReason `json:"paused,omitempty"`
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
@@ -184,7 +184,7 @@ func createHook(room chat.Where, name string) cluster.Job {
 			if err != nil {
 				return r, err
 			}
-			reply, err := s.Decide(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash},
+			reply, err := s.SubmitAndWait(ctx, chat.CreateHook{Room: room, Name: name, Hash: hash},
 				problem.Details{Name: name, Room: room.Name})
 			made := hookJSON{V: 1, T: "hook", State: "created", ID: reply.Result.UID, Name: name, Conv: room.Name,
 				URL: address, Pos: uint64(reply.Pos.Index)}
@@ -227,7 +227,7 @@ func hookURLResult(made hookJSON, err error) (r cluster.JobResult, _ error) {
 // isOutcomeUnknown reports whether a failed command remains in the outbox and may still be applied. The outbox stores
 // only a token's hash, so the caller must print the token now.
 func isOutcomeUnknown(err error) bool {
-	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.Unsettled))
+	return errors.As(err, new(*client.UnknownError)) || errors.As(err, new(*app.UnconfirmedError))
 }
 
 // hookBaseURL returns the base URL at which a server accepts webhooks, preferring one that other machines can reach.
@@ -326,7 +326,7 @@ func whyStopped(h chat.Hook) string {
 	case h.MakerSuspended:
 		return "maker suspended"
 	case h.Paused != 0:
-		return "paused, because " + h.Paused.Reason()
+		return "paused, because " + h.Paused.Explanation()
 	}
 	return ""
 }
@@ -358,7 +358,7 @@ func takeHook(newURL bool) hookJob {
 					return r, err
 				}
 			}
-			reply, err := s.Decide(ctx, cmd, problem.Details{Room: room.Name})
+			reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Room: room.Name})
 			if problem.HasCode(err, string(chat.NotAllowed)) {
 				p := problem.From(err)
 				p.Text = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it"
@@ -370,7 +370,7 @@ func takeHook(newURL bool) hookJob {
 			if replacesURL {
 				return hookURLResult(taken, err)
 			}
-			return cluster.Decided(reply, taken,
+			return cluster.CommittedResult(reply, taken,
 				safe.Text(fmt.Sprintf("You now own the webhook %s in %s. Its URL is unchanged.", h.Name, h.RoomName))), err
 		}
 	}
@@ -382,10 +382,10 @@ func revokeHook(room chat.Where, which string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, chat.RevokeHook{ID: h.ID}, problem.Details{Room: room.Name})
+		reply, err := s.SubmitAndWait(ctx, chat.RevokeHook{ID: h.ID}, problem.Details{Room: room.Name})
 		revoked := hookObject(h, "revoked")
 		revoked.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, revoked,
+		return cluster.CommittedResult(reply, revoked,
 			safe.Text(fmt.Sprintf("Revoked the webhook %s in %s.", h.Name, h.RoomName))), err
 	}
 }

@@ -31,17 +31,17 @@ func resumeHook(room chat.Where, which string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, chat.ResumeProgram{ID: h.ID}, problem.Details{Room: room.Name})
+		reply, err := s.SubmitAndWait(ctx, chat.ResumeProgram{ID: h.ID}, problem.Details{Room: room.Name})
 		resumed := hookObject(h, "resumed")
 		resumed.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, resumed,
+		return cluster.CommittedResult(reply, resumed,
 			safe.Text(fmt.Sprintf("Resumed the webhook %s in %s with its old URL.", h.Name, h.RoomName))), err
 	}
 }
 
 // hooksOfLeaver returns the webhooks that a room change will pause: those of a member who leaves a private room. Call
 // it before the change, because a user who has left can no longer list them.
-func hooksOfLeaver(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) (stopped departure.Stopped) {
+func hooksOfLeaver(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) (stopped departure.RevocationEffects) {
 	if c.Op != chat.LeaveRoom && c.Op != chat.RemoveMember {
 		return stopped
 	}

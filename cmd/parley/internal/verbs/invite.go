@@ -107,7 +107,7 @@ type openInviteJSON struct {
 	V     int    `json:"v"`
 	T     string `json:"t"`
 	State string `json:"state"`
-	invites.Listed
+	invites.InviteJSON
 }
 
 func listInvitesCommand(a *app.App) *cobra.Command {
@@ -172,7 +172,7 @@ func listInvites(emailed bool) cluster.Job {
 			r.Notes = []string{"There are no active emailed invites."}
 		case len(open) == 0:
 			r.Notes = []string{"There are no open invites."}
-		case !s.Settings.JSON && (emailed || s.Painter().People):
+		case !s.Settings.JSON && (emailed || s.Painter().HumanReadable):
 			for _, line := range invites.Table(open) {
 				r.Add(nil, safe.Text(line))
 			}
@@ -202,13 +202,13 @@ func revokeInvite(name string) cluster.Job {
 			return r, noSuchInvite(err)
 		}
 		for _, v := range meant {
-			reply, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{})
+			reply, err := s.SubmitAndWait(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{})
 			if err != nil {
 				return r, err
 			}
 			listed := invites.Describe(v)
 			r.Pos = uint64(reply.Pos.Index)
-			r.Add(openInviteJSON{1, "invite", "revoked", listed}, safe.Text(invites.Revoked(v)))
+			r.Add(openInviteJSON{1, "invite", "revoked", listed}, safe.Text(invites.RevokedMessage(v)))
 		}
 		return r, nil
 	}
@@ -225,13 +225,13 @@ func resendInvite(name string) cluster.Job {
 			return r, noSuchInvite(err)
 		}
 		for _, v := range meant {
-			reply, err := s.Decide(ctx, chat.ResendInvite{Hash: v.Hash, Address: v.Address}, problem.Details{})
+			reply, err := s.SubmitAndWait(ctx, chat.ResendInvite{Hash: v.Hash, Address: v.Address}, problem.Details{})
 			if err != nil {
 				r.Failed = err
 				break
 			}
 			r.Pos = uint64(reply.Pos.Index)
-			r.Add(openInviteJSON{1, "invite", "replaced", invites.Describe(v)}, safe.Text(invites.Resent(v)))
+			r.Add(openInviteJSON{1, "invite", "replaced", invites.Describe(v)}, safe.Text(invites.ResentMessage(v)))
 		}
 		return r, nil
 	}
@@ -375,7 +375,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 			return err
 		}
 	}
-	if err := a.KeepServers(true, nil); err != nil {
+	if err := a.SaveServers(true, nil); err != nil {
 		return fmt.Errorf("remember the servers: %w", err)
 	}
 	if loggedIn {

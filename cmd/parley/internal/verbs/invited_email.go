@@ -35,13 +35,13 @@ func answerEmailOffer(ctx context.Context, s *cluster.Session, own string) {
 	if !accept {
 		brief, cancel := s.Briefly(ctx)
 		defer cancel()
-		_, _ = s.Decide(brief, chat.AnswerEmailOffer{}, problem.Details{}) // on failure, the offer expires
+		_, _ = s.SubmitAndWait(brief, chat.AnswerEmailOffer{}, problem.Details{}) // on failure, the offer expires
 		if own == "" && s.CanAsk() {
 			s.Note("The address was not saved. To add your own, run parley email set ADDRESS")
 		}
 		return
 	}
-	if _, err := s.Decide(ctx, chat.AnswerEmailOffer{Accept: true}, problem.Details{}); err != nil {
+	if _, err := s.SubmitAndWait(ctx, chat.AnswerEmailOffer{Accept: true}, problem.Details{}); err != nil {
 		if problem.HasCode(err, string(chat.NoSuchConfirmation)) {
 			err = errors.New("the question has expired")
 		}

@@ -55,7 +55,7 @@ type laterAction struct {
 // scheduledItemStep implements one "later" action on a scheduled message or reminder. It updates item to its state
 // after the action, and returns the command to submit and the state to print.
 type scheduledItemStep func(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, at typedTime,
 ) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
@@ -217,11 +217,11 @@ func listScheduled(at typedTime) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		items := make([]render.Scheduled, len(list))
+		items := make([]render.ScheduledItem, len(list))
 		for i := range list {
-			items[i] = render.Scheduled{Scheduled: list[i], Zone: zone}
+			items[i] = render.ScheduledItem{Scheduled: list[i], Zone: zone}
 		}
-		r.Failed = cluster.Together(len(items), func(i int) error { return addQuote(ctx, s, &items[i]) })
+		r.Failed = cluster.RunConcurrently(len(items), func(i int) error { return addQuote(ctx, s, &items[i]) })
 		for _, item := range items {
 			r.Add(item.Object(item.StateWord()), s.Painter().ScheduledLine(item, item.StateWord()))
 		}
@@ -233,7 +233,7 @@ func listScheduled(at typedTime) cluster.Job {
 }
 
 // addQuote fetches the current text of the message that a reminder refers to, subject to the user's permissions.
-func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) error {
+func addQuote(ctx context.Context, s *cluster.Session, item *render.ScheduledItem) error {
 	if item.About.Name == "" {
 		return nil
 	}
@@ -248,7 +248,7 @@ func addQuote(ctx context.Context, s *cluster.Session, item *render.Scheduled) e
 // print its text, but the cluster still decides whether the command arrived in time.
 func (step scheduledItemStep) job(id string, at typedTime) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		var item render.Scheduled
+		var item render.ScheduledItem
 		// The error is ignored here, because an action that parses a time reports an invalid time zone itself.
 		item.Zone, _ = at.location(s)
 		sameHistory := s.SameHistory()
@@ -262,8 +262,8 @@ func (step scheduledItemStep) job(id string, at typedTime) cluster.Job {
 		if err := cmp.Or(requireAuthor(item.Scheduled, c), sameHistory()); err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, c, problem.Details{Name: item.To})
-		s.TellUnreached(item.To, reply.Result)
+		reply, err := s.SubmitAndWait(ctx, c, problem.Details{Name: item.To})
+		s.WarnNotNotified(item.To, reply.Result)
 		if _, manages := c.(chat.ManageReminder); manages && err == nil { // a takeover changes the ID
 			item.ID = chat.ScheduledID(reply.Result.Seq)
 		}
@@ -304,7 +304,7 @@ func errReminderOver(id chat.ScheduledID) error {
 }
 
 func moveScheduled(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, at typedTime,
 ) (chat.Command, string, error) {
 	if item.IsOver() {
 		return snoozeReminder(ctx, s, item, at)
@@ -312,7 +312,7 @@ func moveScheduled(
 	at.mayRepeat = item.Kind == chat.Reminder
 	at.previousRepeat = item.Repeat
 	at.zone = cmp.Or(at.zone, item.Repeat.Zone)
-	if item.Kind == chat.StatusEnd {
+	if item.Kind == chat.StatusExpiry {
 		at.text = when.OfStatusEnd(at.text)
 	}
 	due, err := at.read(ctx, s, time.Now())
@@ -321,7 +321,7 @@ func moveScheduled(
 	}
 	if item.Repeats() && !due.Repeats() {
 		return nil, "", badTime("this reminder is recurring, so it needs a recurring schedule",
-			fmt.Sprintf("use a recurring schedule, such as %q", when.Every(item.Repeat)))
+			fmt.Sprintf("use a recurring schedule, such as %q", when.FormatRecurrence(item.Repeat)))
 	}
 	setDue(item, due)
 	item.Repeat = due.Every
@@ -330,7 +330,7 @@ func moveScheduled(
 }
 
 func snoozeReminder(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, at typedTime,
 ) (chat.Command, string, error) {
 	at.text = cmp.Or(strings.TrimSpace(at.text), "in 1 hour")
 	// Accept a recurrence here in order to reject it below with a more specific error.
@@ -346,13 +346,13 @@ func snoozeReminder(
 	return chat.ManageScheduled{ID: item.ID, Op: chat.PutOffReminder, Due: item.Due}, item.StateWord(), nil
 }
 
-func setDue(item *render.Scheduled, due when.Time) {
+func setDue(item *render.ScheduledItem, due when.Time) {
 	item.State = chat.Pending
 	item.Cause = ""
 	item.Due = due.DueMs()
 }
 
-func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime) (chat.Command, string, error) {
+func sendNow(_ context.Context, _ *cluster.Session, item *render.ScheduledItem, _ typedTime) (chat.Command, string, error) {
 	if item.IsOver() {
 		return nil, "", errReminderOver(item.ID)
 	}
@@ -366,7 +366,7 @@ func sendNow(_ context.Context, _ *cluster.Session, item *render.Scheduled, _ ty
 // cancelScheduled cancels a scheduled message or reminder. A delivered reminder can no longer be cancelled, so it is
 // marked as done instead.
 func cancelScheduled(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, at typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, at typedTime,
 ) (chat.Command, string, error) {
 	if item.IsOver() {
 		return markDone(ctx, s, item, at)
@@ -378,7 +378,7 @@ func cancelScheduled(
 }
 
 func markDone(
-	_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime,
+	_ context.Context, _ *cluster.Session, item *render.ScheduledItem, _ typedTime,
 ) (chat.Command, string, error) {
 	return chat.ManageScheduled{ID: item.ID, Op: chat.ReminderDone}, "done", nil
 }
@@ -391,7 +391,7 @@ func (a completer) scheduledIDs(cmd *cobra.Command) (ids []string, _ cobra.Shell
 	a.withSession(cmd.Context(), func(ctx context.Context, s *cluster.Session) {
 		list, _ := s.Scheduled(ctx)
 		for _, item := range list {
-			what := render.Scheduled{Scheduled: item}.What(s.Profile.Device.Account)
+			what := render.ScheduledItem{Scheduled: item}.What(s.Profile.Device.Account)
 			ids = append(ids, fmt.Sprintf("%d\t%s: %s", item.ID, what, safe.Line(item.Body, 40)))
 		}
 	})

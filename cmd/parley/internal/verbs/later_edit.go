@@ -140,7 +140,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		kept, err := e.keptFiles(render.Scheduled{Scheduled: item})
+		kept, err := e.keptFiles(render.ScheduledItem{Scheduled: item})
 		switch n := len(kept) + len(e.paths); {
 		case err != nil:
 			return r, err
@@ -159,7 +159,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 }
 
 // keptFiles returns the scheduled message's attachments, except those being removed.
-func (e *scheduledEdit) keptFiles(item render.Scheduled) ([]event.File, error) {
+func (e *scheduledEdit) keptFiles(item render.ScheduledItem) ([]event.File, error) {
 	files := item.FileList()
 	for _, name := range e.remove {
 		i := slices.IndexFunc(files, func(f event.File) bool { return f.Name == name })
@@ -179,7 +179,7 @@ func (e *scheduledEdit) job(ctx context.Context, s *cluster.Session) (cluster.Jo
 }
 
 func (e *scheduledEdit) change(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, _ typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, _ typedTime,
 ) (chat.Command, string, error) {
 	if item.IsOver() {
 		return nil, "", errReminderOver(item.ID)

@@ -50,14 +50,14 @@ func holdScheduledFor(words []string) cluster.Job {
 
 func holdScheduled(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, chat.HoldScheduled{Name: name}, problem.Details{Name: name})
+		reply, err := s.SubmitAndWait(ctx, chat.HoldScheduled{Name: name}, problem.Details{Name: name})
 		held := heldJSON{1, "hold", cmp.Or(name, s.Profile.Device.Account), reply.Result.Discarded}
-		return cluster.Decided(reply, held, overview.Held(held.Name, held.Held)), err
+		return cluster.CommittedResult(reply, held, overview.HeldMessage(held.Name, held.Held)), err
 	}
 }
 
 func resumeScheduled(
-	_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime,
+	_ context.Context, _ *cluster.Session, item *render.ScheduledItem, _ typedTime,
 ) (chat.Command, string, error) {
 	if !item.IsInReview() {
 		return nil, "", &problem.Error{Exit: exit.Data, Text: "that item is not held for review",
@@ -74,7 +74,7 @@ func resumeScheduled(
 
 // resumeTime returns the original due time of a scheduled message or reminder that is held for review. If that has
 // passed, a recurring reminder continues with its next occurrence.
-func resumeTime(item *render.Scheduled) (when.Time, error) {
+func resumeTime(item *render.ScheduledItem) (when.Time, error) {
 	switch due := time.UnixMilli(item.LastDue); {
 	case due.After(time.Now()):
 		return when.Time{At: due}, nil

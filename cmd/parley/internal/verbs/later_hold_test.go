@@ -27,7 +27,7 @@ func TestResumeTime(t *testing.T) {
 		{past, chat.Repeat{}, 0},
 		{past, chat.Repeat{Zone: "No/Where", Days: chat.EveryDay}, 0},
 	} {
-		item := render.Scheduled{Scheduled: chat.Scheduled{
+		item := render.ScheduledItem{Scheduled: chat.Scheduled{
 			ID: 57, State: chat.Held, Label: chat.ReviewLabel, LastDue: c.lastDue, Repeat: c.repeat,
 		}}
 		got, _, err := resumeScheduled(t.Context(), nil, &item, typedTime{})

@@ -221,7 +221,7 @@ func handleRemindLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
-		o.To = d.Whole(to)
+		o.To = d.ResolveName(to)
 	} else {
 		rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "me ")
 	}

@@ -44,7 +44,7 @@ func listRoomReminders(words []string, at typedTime) cluster.Job {
 		}
 		list, err := s.RoomReminders(ctx, room)
 		for _, one := range list {
-			item := render.Scheduled{Scheduled: one, Zone: zone}
+			item := render.ScheduledItem{Scheduled: one, Zone: zone}
 			r.Add(item.Object(item.StateWord()), s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 		if len(list) == 0 && err == nil {
@@ -81,7 +81,7 @@ func requireAuthor(item chat.Scheduled, c chat.Command) error {
 }
 
 // nextOccurrence returns a recurring reminder's first occurrence after both its current due time and now.
-func nextOccurrence(item *render.Scheduled) (when.Time, error) {
+func nextOccurrence(item *render.ScheduledItem) (when.Time, error) {
 	zone, known := cluster.LoadZone(item.Repeat.Zone)
 	if !known {
 		return when.Time{}, badTime(fmt.Sprintf("unknown time zone %.60q", item.Repeat.Zone),
@@ -95,7 +95,7 @@ func nextOccurrence(item *render.Scheduled) (when.Time, error) {
 }
 
 func skipOccurrence(
-	_ context.Context, _ *cluster.Session, item *render.Scheduled, _ typedTime,
+	_ context.Context, _ *cluster.Session, item *render.ScheduledItem, _ typedTime,
 ) (chat.Command, string, error) {
 	if !item.Repeats() || item.Due == 0 {
 		return nil, "", &problem.Error{Exit: exit.Data, Code: string(chat.BadSchedule),
@@ -109,7 +109,7 @@ func skipOccurrence(
 
 // takeOver transfers a room's recurring reminder to the user. rest.text holds the optional new text instead of a time.
 func takeOver(
-	ctx context.Context, s *cluster.Session, item *render.Scheduled, rest typedTime,
+	ctx context.Context, s *cluster.Session, item *render.ScheduledItem, rest typedTime,
 ) (chat.Command, string, error) {
 	text := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(rest.text)+" ", "-- "))
 	switch {

@@ -79,7 +79,7 @@ func (o *scheduleRequest) resolveAndWarn(ctx context.Context, s *cluster.Session
 		meant := lookUpBriefly(ctx, s, o.To)
 		o.ToUID = meant.UID
 		if meant.Namesake != 0 {
-			p.Question = s.Painter().Recreated(meant.Name, meant.Namesake) + ". Write to the new account?"
+			p.Question = s.Painter().ReusedNameWarning(meant.Name, meant.Namesake) + ". Write to the new account?"
 		}
 	}
 	if p.Question == "" {
@@ -119,7 +119,7 @@ func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 	}
 	to, rest := cutRecipient(c.Rest)
 	if to != "" {
-		o.Schedule = scheduledSend(chat.Send{To: d.Whole(to)})
+		o.Schedule = scheduledSend(chat.Send{To: d.ResolveName(to)})
 	}
 	o.at, o.Body = cutTime(rest)
 	var paths []string

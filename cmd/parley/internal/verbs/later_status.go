@@ -20,7 +20,7 @@ import (
 func statusUntil(at typedTime, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		at.text = when.OfStatusEnd(at.text)
-		o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
+		o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.StatusExpiry, Body: strings.TrimSpace(text)}, at: at}
 		if o.Body == "" {
 			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
 			if err != nil {
@@ -80,8 +80,8 @@ func statusExpiryNotes(ctx context.Context, s *cluster.Session, status string) (
 	list, _ := s.Scheduled(ctx)
 	zone, _ := localZone(s.Getenv)
 	for _, item := range list {
-		if item.Kind == chat.StatusEnd {
-			notes = append(notes, "the status expires on "+render.Scheduled{Scheduled: item, Zone: zone}.When())
+		if item.Kind == chat.StatusExpiry {
+			notes = append(notes, "the status expires on "+render.ScheduledItem{Scheduled: item, Zone: zone}.When())
 		}
 	}
 	return notes

@@ -79,7 +79,7 @@ func (t typedTime) amPmVariants() []string {
 	if t.splitErr != nil {
 		return nil
 	}
-	return when.Readings(strings.TrimSpace(t.text), format.Now())
+	return when.Interpretations(strings.TrimSpace(t.text), format.Now())
 }
 
 // askHalf asks the user at a terminal whether a time such as "friday at 4:30" is am or pm. It doesn't ask if the

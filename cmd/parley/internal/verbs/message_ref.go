@@ -129,7 +129,7 @@ func runOnMessage(
 		return d.Run(listNumberedMessages(d, how))
 	case !ok:
 		return d.Invalid(c.Line, how)
-	case m.seq == cluster.LastMessage && d.Unanswered():
+	case m.seq == cluster.LastMessage && d.HasPendingSends():
 		return d.Refuse(errLastMessagePending)
 	default:
 		return d.Run(job(m, rest))

@@ -64,7 +64,7 @@ func handleRemoveMessageLine(d *linemode.Dialogue, c linemode.Call) []linemode.A
 		return d.Run(listNumberedMessages(d, how))
 	case !ok, len(words) == 1 && strings.ContainsAny(words[0][:1], "#@"):
 		return d.Invalid(c.Line, how)
-	case m.seq == cluster.LastMessage && d.Unanswered():
+	case m.seq == cluster.LastMessage && d.HasPendingSends():
 		return d.Refuse(errLastMessagePending)
 	default:
 		return d.RunPlan(planRemoval(m), given)
@@ -99,12 +99,12 @@ func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.P
 	d := problem.Details{Name: name, Seq: e.Seq, Removes: true}
 	if e.Unsent() {
 		p := problem.Refusal(session.Rejected, string(chat.Unsent), d)
-		p.Text = fmt.Sprintf("message %d has already been %s", e.Seq, render.Fate(e.AsQuote()))
+		p.Text = fmt.Sprintf("message %d has already been %s", e.Seq, render.RemovalReason(e.AsQuote()))
 		p.Hint = ""
 		return cluster.Plan{}, p
 	}
 	do := func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, chat.RemoveMessage{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, d)
+		reply, err := s.SubmitAndWait(ctx, chat.RemoveMessage{In: chat.Where{ID: e.Conversation}, Seq: e.Seq}, d)
 		if err == nil {
 			s.DropReplaced(ctx, reply, *e, "", s.Profile.Device.Account)
 		}
@@ -122,7 +122,7 @@ func planRemoveEvent(s *cluster.Session, e *event.Event, name string) (cluster.P
 func messageResult(s *cluster.Session, reply replica.Reply, state, name string, seq uint64, text string) cluster.JobResult {
 	receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(name), Seq: seq}
-	return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(name)))
+	return cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(name)))
 }
 
 func reportCommand(a *app.App) *cobra.Command {
@@ -184,7 +184,7 @@ func reportMessage(m messageRef, reason string) cluster.Job {
 			cmd.In.ID = e.Conversation
 			cmd.Seq = e.Seq
 		}
-		reply, err := s.Decide(ctx, cmd, problem.Details{Name: name, Seq: cmd.Seq})
+		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: name, Seq: cmd.Seq})
 		if err != nil {
 			switch p := problem.From(err); chat.Code(p.Code) {
 			case chat.Yourself:
@@ -310,7 +310,7 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	}
 	body := s.Painter().Body(e.Body, e.Files)
 	if e.Unsent() {
-		body = "(" + render.Fate(e.AsQuote()) + ")"
+		body = "(" + render.RemovalReason(e.AsQuote()) + ")"
 	}
 	text += fmt.Sprintf("\n  %s wrote in %s at %s (message %d): %s",
 		safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), e.Seq, body)
@@ -351,7 +351,7 @@ func planResolveReport(id uint64, remove bool) cluster.Planner {
 			return p, err
 		}
 		return cluster.Plan{Do: func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-			reply, err := s.Decide(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq},
+			reply, err := s.SubmitAndWait(ctx, chat.DismissReport{In: chat.Where{ID: e.Conversation}, Seq: e.Seq},
 				problem.Details{})
 			return messageResult(s, reply, "dismissed", name, e.Seq, "Dismissed the reports on message %d in %s."), err
 		}}, nil
@@ -405,7 +405,7 @@ func listActions(limit int, all string) cluster.Job {
 		actions, more, err := fetchActions(ctx, s, limit)
 		var rows [][]string
 		for _, a := range actions {
-			a.Text = chat.Reworded(a.Text) // a 0.8 server sends the stored text
+			a.Text = chat.CurrentWording(a.Text) // a 0.8 server sends the stored text
 			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
 			by := cmp.Or(safe.Text(a.By), "an operator") // unambiguous: account names have no spaces
 			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})

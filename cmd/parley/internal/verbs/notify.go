@@ -76,7 +76,7 @@ func effectiveLevel(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
 	switch {
 	case level != chat.NotifyDefault:
 		return level
-	case level.Notifies(chat.Reasons{InRoom: chat.IsRoom(c.Name)}):
+	case level.Notifies(chat.NotifyReasons{InRoom: chat.IsRoom(c.Name)}):
 		return chat.NotifyEverything
 	}
 	return chat.NotifyMentions
@@ -242,7 +242,7 @@ func chooseLevel(typed string, choose levelChoice) cluster.Job {
 		level := cluster.NotifyRulesOf(state).Level(c.ID)
 		if choose != nil {
 			level = choose(level)
-			reply, err := s.Decide(ctx, chat.SetNotifyLevel{In: chat.ParseWhere(name), Level: level},
+			reply, err := s.SubmitAndWait(ctx, chat.SetNotifyLevel{In: chat.ParseWhere(name), Level: level},
 				problem.Details{Name: name, Notify: true})
 			if err != nil {
 				return r, err

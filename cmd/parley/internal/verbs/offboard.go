@@ -23,7 +23,7 @@ import (
 type belongingsJSON struct {
 	V int    `json:"v"`
 	T string `json:"t"` // always "belongings"
-	departure.Listed
+	departure.BelongingsJSON
 }
 
 type offboardedJSON struct {
@@ -57,7 +57,7 @@ type offboarding struct {
 	belongings *chat.Belongings
 	cmd        chat.Offboard
 	botHooks   departure.BotHooks
-	reentry    departure.WaysBack
+	reentry    departure.RejoinOptions
 	// nameWarning warns that the user who inherits the rooms and webhooks has a name that was reused.
 	nameWarning []string
 }
@@ -150,24 +150,24 @@ func checkHandover(ctx context.Context, s *cluster.Session, cmd chat.Offboard) (
 	}) {
 		return nil, problem.Refusal(0, string(chat.BadHandover), d).Local()
 	}
-	return warningLines(s.Painter().Recreated(cmd.To, lookUpBriefly(ctx, s, cmd.To).Namesake)), nil
+	return warningLines(s.Painter().ReusedNameWarning(cmd.To, lookUpBriefly(ctx, s, cmd.To).Namesake)), nil
 }
 
 func (f *offboarding) job(endInvites bool) cluster.Job {
 	before := f.belongings
 	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		watch := f.access.Watch(ctx, cmd.Name)
-		reply, err := s.Decide(ctx, f.access.Offboarding(cmd), problem.Details{Name: cmd.Name})
+		watch := f.access.TrackChange(ctx, cmd.Name)
+		reply, err := s.SubmitAndWait(ctx, f.access.Offboarding(cmd), problem.Details{Name: cmd.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		stopped, failed := watch.Offboarded(ctx, cmd)
+		stopped, failed := watch.FinishOffboarding(ctx, cmd)
 		if failed == nil && endInvites {
 			failed = revokeInvites(ctx, s, f.reentry.Invites)
 		}
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
-		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, "Offboarded "+safe.Text(cmd.Name)+".")
+		r := cluster.CommittedResult(reply, offboardedJSON{account, reply.Result.Discarded}, "Offboarded "+safe.Text(cmd.Name)+".")
 		var notes []string
 		if cmd.KeepTokens {
 			notes = append(notes, f.botHooks.Notes(cmd.Name, parleyCommandLine)...)
@@ -175,14 +175,14 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 		if held := reply.Result.Discarded; held > 0 {
 			notes = append(notes, departure.HeldNote(held))
 		}
-		r.Notes = safeLines(append(departure.ToDo(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
+		r.Notes = safeLines(append(departure.ManualSteps(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
 		return withStopped(s, r, stopped, failed), nil
 	}
 }
 
 func revokeInvites(ctx context.Context, s *cluster.Session, list []chat.OpenInvite) error {
 	for _, v := range list {
-		if _, err := s.Decide(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{}); err != nil {
+		if _, err := s.SubmitAndWait(ctx, chat.RevokeInvite{Hash: v.Hash}, problem.Details{}); err != nil {
 			s.Note("the account is offboarded, but some invites may still be open: repeat the command")
 			return err
 		}
@@ -190,24 +190,24 @@ func revokeInvites(ctx context.Context, s *cluster.Session, list []chat.OpenInvi
 	return nil
 }
 
-func findReentryRoutes(ctx context.Context, s *cluster.Session, b *chat.Belongings) departure.WaysBack {
+func findReentryRoutes(ctx context.Context, s *cluster.Session, b *chat.Belongings) departure.RejoinOptions {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	invites, _ := s.Link.Ask(ctx, replica.ListInvites{}, false)
 	settings, _ := s.Link.Ask(ctx, replica.ListSettings{}, false)
 	if invites.Invites == nil || settings.Settings == nil {
-		return departure.WaysBack{Unknown: true}
+		return departure.RejoinOptions{Unknown: true}
 	}
-	return departure.FindWaysBack(b, invites.Invites.Open, settings.Settings.Settings)
+	return departure.FindRejoinOptions(b, invites.Invites.Open, settings.Settings.Settings)
 }
 
 // consequences describes what a change to an account, such as demoting or deleting it, will do to what it owns. Call it
 // before the change.
-func consequences(ctx context.Context, s *cluster.Session, name string, change departure.Change) []string {
+func consequences(ctx context.Context, s *cluster.Session, name string, change departure.AccessChange) []string {
 	return consequencesFor(ctx, s, s.Belongings(ctx, name), change)
 }
 
-func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.Change) []string {
+func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.AccessChange) []string {
 	access, err := s.Access(ctx)
 	if err != nil { // the change doesn't depend on its notes
 		return nil

@@ -30,14 +30,14 @@ func outboxCommand(a *app.App) *cobra.Command {
 						return err
 					}
 				}
-				return eachUnsent(s, "unsent", func(chat.UID, profile.Unsent) error { return nil })
+				return eachUnsent(s, "unsent", func(chat.UID, profile.UnsentMessage) error { return nil })
 			})
 		},
 	}
 }
 
 // eachUnsent calls do for each unsent message of an earlier session, and then prints the message with state.
-func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.Unsent) error) error {
+func eachUnsent(s *cluster.Session, state string, do func(chat.UID, profile.UnsentMessage) error) error {
 	list, err := s.Profile.Unsent(s.Profile.Device.UID)
 	for i := 0; i < len(list) && err == nil; i++ {
 		if err = do(s.Profile.Device.UID, list[i]); err == nil {

@@ -113,7 +113,7 @@ func (o passwordChange) submit(current, next string) revoker {
 			inviteNotes := s.WatchInvites(ctx, s.Profile.Device.Account)
 			others := countOtherDevices(ctx, s)
 			cmd := chat.Passwd{CloseOthers: !o.keepDevices, Keep: keep}
-			if _, err := s.Decide(ctx, cmd, problem.Details{}, current, next); err != nil {
+			if _, err := s.SubmitAndWait(ctx, cmd, problem.Details{}, current, next); err != nil {
 				return r, err
 			}
 			r.Add(s.AccountObject("password changed", 0), "Password changed.")

@@ -60,7 +60,7 @@ func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Tim
 	n := state.Settings
 	o := notifySettingsJSON{V: 1, T: "notifications", Paused: n.PausedUntil > now.UnixMilli(),
 		Silent:   cluster.NotifyRulesOf(state).SilentAt(now),
-		Previews: !n.HideText, LineMode: cmp.Or(linemode.ChosenNotice(s.Profile), "off"), Push: onOff(!state.Off)}
+		Previews: !n.HideText, LineMode: cmp.Or(linemode.SavedAlertMethod(s.Profile), "off"), Push: onOff(!state.Off)}
 	if o.Paused && n.PausedUntil != chat.PausedForEver {
 		o.PausedUntil = render.TimeJSON(n.PausedUntil)
 	}
@@ -149,7 +149,7 @@ func (c settingChange) job(ctx context.Context, s *cluster.Session) (r cluster.J
 		if err := c.set(&state.Settings, now, s.Getenv); err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, chat.SetNotify{Parts: c.part, Settings: state.Settings}, problem.Details{})
+		reply, err := s.SubmitAndWait(ctx, chat.SetNotify{Parts: c.part, Settings: state.Settings}, problem.Details{})
 		if err != nil {
 			return r, err
 		}

@@ -274,7 +274,7 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 		return nil
 	}
 	set := chat.SetProfile{Parts: parts, DisplayName: me.DisplayName, Title: me.Title, Status: me.Status}
-	reply, err := s.Decide(ctx, set, problem.Details{})
+	reply, err := s.SubmitAndWait(ctx, set, problem.Details{})
 	if err != nil {
 		return err
 	}
@@ -359,8 +359,8 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 }
 
 func (p personJSON) matches(words string) bool {
-	text := accountname.Plain(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
-	return !slices.ContainsFunc(strings.Fields(accountname.Plain(words)), func(word string) bool {
+	text := accountname.Fold(strings.Join([]string{"@" + p.Name, p.DisplayName, p.roleText(), p.Title, p.Status}, " "))
+	return !slices.ContainsFunc(strings.Fields(accountname.Fold(words)), func(word string) bool {
 		return !strings.Contains(text, word)
 	})
 }

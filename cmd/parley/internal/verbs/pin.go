@@ -48,7 +48,7 @@ func setPin(m messageRef, remove bool) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		reply, err := s.Decide(ctx, chat.Pin{In: in, Seq: seq, Remove: remove},
+		reply, err := s.SubmitAndWait(ctx, chat.Pin{In: in, Seq: seq, Remove: remove},
 			problem.Details{Name: in.Name, Seq: seq})
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "pinned", Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Seq: seq}
@@ -57,7 +57,7 @@ func setPin(m messageRef, remove bool) cluster.Job {
 			receipt.State = "unpinned"
 			text = "Unpinned message %d in %s."
 		}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(in.Name))), err
+		return cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(in.Name))), err
 	}
 }
 

@@ -144,9 +144,9 @@ func setPreference(name, state, text string, choice func(*chat.Summary) chat.Set
 			return r, &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Hint: "run parley send TO TEXT to start one",
 				Text: "you have no conversation with " + address + " yet"}
 		}
-		reply, err := s.Choose(ctx, choice(c))
+		reply, err := s.SetPreference(ctx, choice(c))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index), Conv: address}
-		r = cluster.Decided(reply, receipt, fmt.Sprintf(text, s.Painter().Address(c.FullName())))
+		r = cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, s.Painter().Address(c.FullName())))
 		if state == "closed" && unreadFor(*c) > 0 {
 			r.Notes = []string{"It stays in the sidebar until you have read it."}
 		}
@@ -174,7 +174,7 @@ func listClosed(ctx context.Context, s *cluster.Session) (cluster.JobResult, err
 func listByPreference(
 	ctx context.Context, s *cluster.Session, none string, fits func(conversationPrefsJSON) bool,
 ) (r cluster.JobResult, _ error) {
-	choices, err := s.Choices(ctx)
+	choices, err := s.Preferences(ctx)
 	if err != nil {
 		return r, err
 	}
@@ -229,18 +229,18 @@ func onlyUnread(word string) (cluster.Job, error) {
 		return nil, verbUsageError("only-unread", "only-unread must be on or off, not %.40q", word)
 	}
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
-		choices := attention.Choices{OnlyUnread: word == "on"}
+		choices := attention.Preferences{OnlyUnread: word == "on"}
 		var reply replica.Reply
 		if word == "" {
-			choices, err = s.Choices(ctx)
+			choices, err = s.Preferences(ctx)
 		} else {
-			reply, err = s.Choose(ctx, attention.OnlyUnread(choices.OnlyUnread))
+			reply, err = s.SetPreference(ctx, attention.OnlyUnread(choices.OnlyUnread))
 		}
 		text := "Your sidebar shows all conversations."
 		if choices.OnlyUnread {
 			text = "Your sidebar shows only unread conversations."
 		}
-		return cluster.Decided(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
+		return cluster.CommittedResult(reply, onlyUnreadJSON{1, "only_unread", choices.OnlyUnread, uint64(reply.Pos.Index)}, text),
 			err
 	}, nil
 }
@@ -279,7 +279,7 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 			return r,
 				problem.Refusal(0, string(chat.NoSuchMessage), problem.Details{Name: c.FullName(), Seq: seq}).Local()
 		}
-		reply, err := s.Choose(ctx, attention.Save(id, saved))
+		reply, err := s.SetPreference(ctx, attention.Save(id, saved))
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "saved", Pos: uint64(reply.Pos.Index), Seq: seq}
 		receipt.Conv = format.Address(c.FullName())
 		text := "Saved message %d in %s for later."
@@ -287,7 +287,7 @@ func setSaved(m messageRef, saved bool) cluster.Job {
 			receipt.State = "unsaved"
 			text = "Removed message %d in %s from your saved messages."
 		}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(c.FullName()))), err
+		return cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, seq, s.Painter().Address(c.FullName()))), err
 	}
 }
 

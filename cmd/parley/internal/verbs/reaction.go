@@ -55,7 +55,7 @@ func handleReactLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 func react(m messageRef, word string, remove bool) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 		emoji := render.Emoji(word)
-		name := emojiname.Typed(word)
+		name := emojiname.Normalize(word)
 		isName := emojiname.Check(name) == nil
 		isSymbol := !strings.Contains(word, ":") && chat.ValidImportedEmoji(word) // such as ℹ, which is also a letter
 		custom := emoji == "" || (emoji == word && isName && !isSymbol)
@@ -70,7 +70,7 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		reply, err := s.Decide(ctx, chat.React{In: in, Seq: seq, Emoji: emoji, Remove: remove},
+		reply, err := s.SubmitAndWait(ctx, chat.React{In: in, Seq: seq, Emoji: emoji, Remove: remove},
 			problem.Details{Name: in.Name, Seq: seq})
 		if custom && problem.HasCode(err, string(chat.BadEmoji)) {
 			return r, unknownEmoji(word)
@@ -83,7 +83,7 @@ func react(m messageRef, word string, remove bool) cluster.Job {
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Seq: seq, Emoji: emoji}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))),
+		return cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, safe.Text(emoji), seq, s.Painter().Address(in.Name))),
 			err
 	}
 }

@@ -29,7 +29,7 @@ type resetLinkJSON struct {
 }
 
 func resetLinkCommand(a *app.App) *cobra.Command {
-	life := overview.ResetLife
+	life := overview.DefaultResetLifetime
 	var address string
 	cmd := &cobra.Command{
 		Args: args(cobra.ExactArgs(1)),
@@ -57,7 +57,7 @@ invite, which you can send with --email.`,
 
 func handleResetLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words := strings.Fields(c.Rest); len(words) == 1 {
-		return d.Run(makeResetLink(words[0], overview.ResetLife))
+		return d.Run(makeResetLink(words[0], overview.DefaultResetLifetime))
 	}
 	return d.Invalid(c.Line, `usage: \reset NAME`)
 }

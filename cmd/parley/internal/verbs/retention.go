@@ -166,7 +166,7 @@ func showRetention(room string) cluster.Job {
 				own = chat.KeepForever
 			}
 			r.Add(retentionJSON{V: 1, T: "retention", Conv: name, Seconds: seconds},
-				safe.Text(overview.RetentionIs(name, own)))
+				safe.Text(overview.RetentionMessage(name, own)))
 		}
 		if room != "" {
 			c, err := s.Summary(ctx, room)
@@ -190,14 +190,14 @@ func showRetention(room string) cluster.Job {
 
 func setRetention(p chat.Preview, seconds, clusterSec int64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, chat.SetRetention{Cluster: p.Room == 0, Room: p.Room, Seconds: seconds},
+		reply, err := s.SubmitAndWait(ctx, chat.SetRetention{Cluster: p.Room == 0, Room: p.Room, Seconds: seconds},
 			problem.Details{Room: p.Name})
 		out := retentionJSON{V: 1, T: "retention", Conv: p.Name, Seconds: max(seconds, 0), Pos: uint64(reply.Pos.Index)}
-		text := safe.Text(overview.RetentionIs(p.Name, seconds))
+		text := safe.Text(overview.RetentionMessage(p.Name, seconds))
 		if p.Room != 0 && seconds == 0 {
 			out.Seconds = clusterSec
 			text += ", which is " + overview.Retention(clusterSec) + "."
 		}
-		return cluster.Decided(reply, out, text), err
+		return cluster.CommittedResult(reply, out, text), err
 	}
 }

@@ -34,7 +34,7 @@ func confirmReusedName(ctx context.Context, s *cluster.Session, p cluster.Person
 	if p.Namesake == 0 {
 		return nil
 	}
-	s.Note("%s", s.Painter().Recreated(p.Name, p.Namesake))
+	s.Note("%s", s.Painter().ReusedNameWarning(p.Name, p.Namesake))
 	return s.Confirm(ctx, question)
 }
 
@@ -110,5 +110,5 @@ func reusedNameWarning(s *cluster.Session, name string, date int64) (reusedNameJ
 	case s.Settings.JSON:
 		return reusedNameJSON{render.TimeJSON(date)}, nil
 	}
-	return reusedNameJSON{}, []string{s.Painter().Recreated(name, date)}
+	return reusedNameJSON{}, []string{s.Painter().ReusedNameWarning(name, date)}
 }

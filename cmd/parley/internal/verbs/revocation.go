@@ -55,7 +55,7 @@ func (v *revocation) job(name string, revoke revoker) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		keep := v.flags.Keep()
-		watch := c.Watch(ctx, account)
+		watch := c.TrackChange(ctx, account)
 		r, err := revoke(c.Keep(keep))(ctx, s)
 		switch {
 		case isOutcomeUnknown(err):
@@ -66,7 +66,7 @@ func (v *revocation) job(name string, revoke revoker) cluster.Job {
 			r.Notes = append(r.Notes, unconfirmedNotes(c, watch.Before, account, keep)...)
 			return r, nil
 		}
-		stopped, err := watch.Revoked(ctx, keep)
+		stopped, err := watch.FinishRevocation(ctx, keep)
 		if err != nil {
 			r.Notes = append(r.Notes, "access is revoked, but scheduled messages or an email address may remain. "+
 				"To retry: "+signOutCommand(name))
@@ -84,11 +84,11 @@ func signOutCommand(name string) string {
 
 // unconfirmedNotes says what will happen if a revocation whose outcome is unknown takes effect.
 func unconfirmedNotes(c departure.Cluster, b *chat.Belongings, name string, keep chat.Keep) []string {
-	created := departure.Created(b)
+	created := departure.RevocableLines(b)
 	switch {
 	case keep&chat.KeepCreated != 0:
 		return nil
-	case c.Level < chat.SafeDefaults:
+	case c.Level < chat.Level13:
 		return []string{"nothing is held yet. Once this change is confirmed, run: parley later hold " + safe.Text(name)}
 	case len(created) == 0:
 		return nil
@@ -97,7 +97,7 @@ func unconfirmedNotes(c departure.Cluster, b *chat.Belongings, name string, keep
 }
 
 // withStopped adds what has stopped to a result. err is the error of a follow-up command.
-func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.Stopped, err error) cluster.JobResult {
+func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects, err error) cluster.JobResult {
 	r.Failed = cmp.Or(r.Failed, err)
 	if stopped.IsZero() {
 		return r
@@ -117,7 +117,7 @@ func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.Stop
 // stoppedJSON is a command's JSON object with the additional field "stopped".
 type stoppedJSON struct {
 	object  any
-	stopped departure.Stopped
+	stopped departure.RevocationEffects
 }
 
 func (j stoppedJSON) MarshalJSON() ([]byte, error) {

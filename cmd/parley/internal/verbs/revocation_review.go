@@ -59,8 +59,8 @@ func describeCreated(
 	var lines []string
 	items, err := s.Scheduled(ctx)
 	for _, one := range items {
-		if one.Due != 0 && one.Kind != chat.StatusEnd {
-			item := render.Scheduled{Scheduled: one, Zone: format.Now().Location()}
+		if one.Due != 0 && one.Kind != chat.StatusExpiry {
+			item := render.ScheduledItem{Scheduled: one, Zone: format.Now().Location()}
 			lines = append(lines, s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 	}
@@ -68,8 +68,8 @@ func describeCreated(
 	if err == nil {
 		others.Scheduled = 0
 	}
-	if c.Level >= chat.SafeDefaults {
-		lines = append(lines, safeLines(departure.Created(&others))...)
+	if c.Level >= chat.Level13 {
+		lines = append(lines, safeLines(departure.RevocableLines(&others))...)
 		if withPasskeys && b.Passkeys > 0 {
 			lines = append(lines, describePasskeys(ctx, s, b.Passkeys)...)
 		}

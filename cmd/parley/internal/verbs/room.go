@@ -283,7 +283,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 			text = d.Fill("Created the private room {room}.")
 		}
 		warning, notes := reusedNameWarning(s, c.User, namesake)
-		result := cluster.Decided(reply, roomChangeJSON{out, warning}, text)
+		result := cluster.CommittedResult(reply, roomChangeJSON{out, warning}, text)
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
@@ -300,7 +300,7 @@ type roomChangeJSON struct {
 func decideChange(
 	ctx context.Context, s *cluster.Session, c chat.ChangeRoom, meant cluster.Person, d problem.Details,
 ) (_ replica.Reply, namesake int64, _ error) {
-	decide := func() (replica.Reply, error) { return s.Decide(ctx, c, d) }
+	decide := func() (replica.Reply, error) { return s.SubmitAndWait(ctx, c, d) }
 	switch {
 	case c.Op == chat.InviteMember:
 		return accessGrant{c.User, meant, fmt.Sprintf("parley room remove '%s' %s", c.Room.Name, c.User)}.decide(ctx,

@@ -191,13 +191,13 @@ func configureRoom(c chat.ConfigureRoom) cluster.Job {
 		}
 		// Pin the ID, because the name may refer to another room by the time the command is applied.
 		c.Room.ID = room.ID
-		reply, err := s.Decide(ctx, c, problem.Details{Room: room.Name})
+		reply, err := s.SubmitAndWait(ctx, c, problem.Details{Room: room.Name})
 		if err != nil {
 			return r, explainConfigureRefusal(ctx, s, c, room, err)
 		}
 		out, text := describeConfigured(c, room)
 		out.Pos = uint64(reply.Pos.Index)
-		return cluster.Decided(reply, out, safe.Text(text)), nil
+		return cluster.CommittedResult(reply, out, safe.Text(text)), nil
 	}
 }
 

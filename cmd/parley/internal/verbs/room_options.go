@@ -39,7 +39,7 @@ func setRoomOption(c chat.SetRoomOption) cluster.Job {
 		}
 		room := l.Conversations[0]
 		c.Room.ID = room.ID
-		reply, err := s.Decide(ctx, c, problem.Details{Room: room.Name})
+		reply, err := s.SubmitAndWait(ctx, c, problem.Details{Room: room.Name})
 		if c.Option == chat.AutoJoin && problem.HasCode(err, string(chat.NotAllowed)) {
 			explainAutoJoin(problem.From(err), room, c.On)
 			return r, err
@@ -49,7 +49,7 @@ func setRoomOption(c chat.SetRoomOption) cluster.Job {
 		state, text := optionWords(c)
 		out := render.RoomJSON{V: 1, T: "room", Conv: room.Name, ID: uint64(room.ID), State: state,
 			Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
+		return cluster.CommittedResult(reply, out, safe.Text(fmt.Sprintf(text, room.Name))), nil
 	}
 }
 

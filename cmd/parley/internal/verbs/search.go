@@ -93,7 +93,7 @@ func (r *searchRequest) runCommand(ctx context.Context, a *app.App) error {
 
 // job runs the search. If the search stops early, the next call continues it.
 func (r *searchRequest) job(ctx context.Context, s *cluster.Session) (result cluster.JobResult, _ error) {
-	r.mayStop = s.Painter().People && s.CanAsk()
+	r.mayStop = s.Painter().HumanReadable && s.CanAsk()
 	found, err := r.run(ctx, s)
 	if err != nil {
 		return result, err
@@ -140,9 +140,9 @@ func (r *searchRequest) collectHits(ctx context.Context, s *cluster.Session, q r
 			found.stoppedAt = q.Before
 			break
 		}
-		q.Limit = cluster.HistoryPage
+		q.Limit = cluster.HistoryPageSize
 		if r.limit > 0 {
-			q.Limit = min(cluster.HistoryPage, r.limit-len(found.hits))
+			q.Limit = min(cluster.HistoryPageSize, r.limit-len(found.hits))
 		}
 		reply, err := s.Query(ctx, q, problem.Details{Name: q.In})
 		if err != nil || reply.Found == nil {

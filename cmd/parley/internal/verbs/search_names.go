@@ -52,7 +52,7 @@ func aliasesOf(people markup.Directory, words string) string {
 		quotedPart.FindAllString(words, -1), strings.Fields(quotedPart.ReplaceAllString(words, " "))...,
 	) {
 		name := strings.Trim(part, `"“”„«»＂@＠,.:!?`)
-		for _, p := range people.Called(name) {
+		for _, p := range people.Lookup(name) {
 			if line := p.Name + " " + name + "\n"; len(lines+line) <= maxAliasBytes {
 				lines += line
 			}
@@ -78,7 +78,7 @@ func resolveFilterNames(people markup.Directory, filters ...*string) (err error)
 // resolveDisplayName returns the account whose display name is name or contains it as a word. Any other name is
 // returned unchanged, and an ambiguous name is an error.
 func resolveDisplayName(people markup.Directory, name string) (string, error) {
-	fits := people.Called(name)
+	fits := people.Lookup(name)
 	switch {
 	case len(fits) == 0, slices.ContainsFunc(fits, func(p markup.Person) bool { return format.SameName(p.Name, name) }):
 		return name, nil

@@ -95,7 +95,7 @@ func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthentic
 	if err != nil {
 		return r, err
 	}
-	proof, err := askCode(ctx, s, s.NewApp(ctx, s.Profile.Device.Account))
+	proof, err := askCode(ctx, s, s.NewAuthenticator(ctx, s.Profile.Device.Account))
 	if err != nil {
 		return r, err
 	}
@@ -165,8 +165,8 @@ func removeFactor(ctx context.Context, s *cluster.Session, p *reauthenticator, l
 		return r, problem.Refusal(0, string(chat.NoSuchFactor), problem.Details{}).Local()
 	}
 	err = p.retryWithReauth(ctx, s, func() error {
-		reply, err := s.Decide(ctx, chat.RemoveFactor{ID: id}, problem.Details{})
-		r = cluster.Decided(reply, s.AccountObject("factor removed", 0), "Removed.")
+		reply, err := s.SubmitAndWait(ctx, chat.RemoveFactor{ID: id}, problem.Details{})
+		r = cluster.CommittedResult(reply, s.AccountObject("factor removed", 0), "Removed.")
 		return err
 	})
 	if problem.HasCode(err, string(chat.FactorNeeded)) {
@@ -196,7 +196,7 @@ func (p *reauthenticator) administer(
 		reply, err = administer(ctx, s, cmd, problem.Details{Name: name})
 		return err
 	})
-	return cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID),
+	return cluster.CommittedResult(reply, render.AccountJSON{V: 1, T: "account", Name: name, UID: uint64(reply.Result.UID),
 		State: state}, text), err
 }
 
@@ -215,7 +215,7 @@ func resetFactors(p *reauthenticator, name string, keep chat.Keep) cluster.Job {
 			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
 		}
 		if err == nil {
-			_, err = s.Decide(ctx, chat.EndDevices{Name: name, All: true, Keep: keep}, problem.Details{Name: name})
+			_, err = s.SubmitAndWait(ctx, chat.EndDevices{Name: name, All: true, Keep: keep}, problem.Details{Name: name})
 		}
 		return r, err
 	}
@@ -234,13 +234,13 @@ func unlink(p *reauthenticator, name string) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		watch := c.Watch(ctx, name)
+		watch := c.TrackChange(ctx, name)
 		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "Unlinked "+name+" from SSO.")
 		if err != nil {
 			return r, err
 		}
 		// Only the cluster knows whether there was a link, so an older one gets no follow-up commands.
-		stopped, err := watch.Revoked(ctx, chat.KeepCreated|chat.KeepAddress)
+		stopped, err := watch.FinishRevocation(ctx, chat.KeepCreated|chat.KeepAddress)
 		return withStopped(s, r, stopped, err), nil
 	}
 }

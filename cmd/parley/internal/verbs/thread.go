@@ -52,7 +52,7 @@ func handleThreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Invalid(c.Line, how)
 	case text != "" && textinput.CheckBody(text) != nil:
 		return d.Refuse(textinput.CheckBody(text))
-	case m.seq == cluster.LastMessage && m.root == 0 && d.Unanswered():
+	case m.seq == cluster.LastMessage && m.root == 0 && d.HasPendingSends():
 		// While a send is pending, "last" would select the message before it. That matters only outside a thread,
 		// because inside one, any message resolves to the same thread.
 		return d.Refuse(errLastMessagePending)
@@ -83,7 +83,7 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		root, reply, err := cluster.InThread(seq, func(root uint64) (replica.Reply, error) {
-			return s.Decide(ctx, chat.Follow{In: in, Seq: root, Stop: stop}, problem.Details{Name: in.Name, Seq: root})
+			return s.SubmitAndWait(ctx, chat.Follow{In: in, Seq: root, Stop: stop}, problem.Details{Name: in.Name, Seq: root})
 		})
 		state := "followed"
 		text := "You are following thread %d in %s."
@@ -93,7 +93,7 @@ func setFollowing(m messageRef, stop bool) cluster.Job {
 		}
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name), Thread: root}
-		return cluster.Decided(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
+		return cluster.CommittedResult(reply, receipt, fmt.Sprintf(text, root, s.Painter().Address(in.Name))), err
 	}
 }
 
@@ -105,7 +105,7 @@ func markThread(name string, root, seq uint64) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		in := chat.ParseWhere(s.WholeName(name))
 		root, reply, err := cluster.InThread(root, func(root uint64) (replica.Reply, error) {
-			return s.Decide(ctx, chat.MarkThread{In: in, Root: root, Seq: seq},
+			return s.SubmitAndWait(ctx, chat.MarkThread{In: in, Root: root, Seq: seq},
 				problem.Details{Name: in.Name, Seq: root})
 		})
 		if reply.Result.Seq == 0 {
@@ -116,7 +116,7 @@ func markThread(name string, root, seq uint64) cluster.Job {
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "read", Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(in.Name),
 			Seq:  reply.Result.Seq, Thread: root}
-		return cluster.Decided(reply, receipt, fmt.Sprintf("Marked thread %d in %s as read up to message %d.",
+		return cluster.CommittedResult(reply, receipt, fmt.Sprintf("Marked thread %d in %s as read up to message %d.",
 			root, s.Painter().Address(in.Name), receipt.Seq)), err
 	}
 }
@@ -142,11 +142,11 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 			return r, err
 		}
 		back := chat.MarkThread{In: chat.Where{ID: e.Conversation}, Root: e.Root(), Seq: e.Seq - 1, Back: true}
-		reply, err := s.Decide(ctx, back, problem.Details{Name: name, Seq: e.Root()})
+		reply, err := s.SubmitAndWait(ctx, back, problem.Details{Name: name, Seq: e.Root()})
 		text := fmt.Sprintf("Marked thread %d in %s as unread from message %d.", e.Root(), s.Painter().Address(name), e.Seq)
 		receipt := render.ReceiptJSON{V: 1, T: "receipt", State: "unread", Pos: uint64(reply.Pos.Index),
 			Conv: format.Address(name), Seq: e.Seq, Thread: e.Root()}
-		both := cluster.Decided(reply, receipt, text)
+		both := cluster.CommittedResult(reply, receipt, text)
 		both.UnreadFrom = r.UnreadFrom
 		return both, err
 	}
@@ -154,7 +154,7 @@ func markThreadUnread(name string, root, seq uint64) cluster.Job {
 
 // markAllThreads marks all threads with unread replies as read, and returns how many there were.
 func markAllThreads(ctx context.Context, s *cluster.Session) (int, error) {
-	roots, err := s.ThreadsWithNews(ctx, 0)
+	roots, err := s.UnreadThreadRoots(ctx, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -206,7 +206,7 @@ func handleThreadsLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 }
 
 func listThreads(all bool, limit int) cluster.Job {
-	fits := cluster.HasNews
+	fits := cluster.HasUnreadReplies
 	none := "There are no new replies in the threads you follow."
 	if all {
 		fits = nil
@@ -218,7 +218,7 @@ func listThreads(all bool, limit int) cluster.Job {
 		r.AddMessages(p, list)
 		for i := range list {
 			// Human-readable output already shows this on its own line.
-			if text := render.ActivityText(&list[i]); text != "" && !p.People {
+			if text := render.ActivityText(&list[i]); text != "" && !p.HumanReadable {
 				r.Lines[i].Text += "  [" + text + "]"
 			}
 		}

@@ -79,16 +79,16 @@ func openOrLogIn(ctx context.Context, a *app.App) (*cluster.Session, error) {
 func tuiJobs() tui.Jobs {
 	return tui.Jobs{
 		Zone: localZone,
-		Revise: func(in string, seq uint64, body string) cluster.Job {
+		Edit: func(in string, seq uint64, body string) cluster.Job {
 			return editOrDelete(messageRef{name: in, seq: seq}, body)
 		},
 		React: func(in string, seq uint64, emoji string, remove bool) cluster.Job {
 			return react(messageRef{name: in, seq: seq}, emoji, remove)
 		},
-		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.Found, error) {
+		Search: func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (tui.SearchResult, error) {
 			request := searchRequest{text: text, limit: limit, mayStop: true, before: before}
 			found, err := request.run(ctx, s)
-			return tui.Found{Hits: found.hits, Query: found.query, Advice: request.advice(),
+			return tui.SearchResult{Hits: found.hits, Query: found.query, Advice: request.advice(),
 				StoppedAt: found.stoppedAt, Building: found.building}, err
 		},
 	}

@@ -177,7 +177,7 @@ func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 			return r, err
 		}
 		p := s.Painter()
-		isListed := func(sign attention.Sign) bool { return name != "" || sign.Waits() }
+		isListed := func(sign attention.Badge) bool { return name != "" || sign.IsUnread() }
 		width := 0
 		news := 0
 		for i, c := range list {
@@ -204,12 +204,12 @@ func countUnread(name, threads string, seen attention.Replies) cluster.Job {
 	}
 }
 
-func countsText(sign attention.Sign) string {
+func countsText(sign attention.Badge) string {
 	text := fmt.Sprintf("%d unread", sign.Unread)
 	if sign.Mentions > 0 {
 		text += ", " + format.Count(sign.Mentions, "mention")
 	}
-	if sign.Mentions >= chat.KeptNumbers {
+	if sign.Mentions >= chat.MaxRememberedSeqs {
 		text += " or more"
 	}
 	if sign.Added {
@@ -224,12 +224,12 @@ func countsText(sign attention.Sign) string {
 // listWithBadges is like listNamedOrAll, but also returns each conversation's unread badge.
 func listWithBadges(
 	ctx context.Context, s *cluster.Session, name string, seen attention.Replies,
-) ([]chat.Summary, []attention.Sign, error) {
+) ([]chat.Summary, []attention.Badge, error) {
 	list, err := listNamedOrAll(ctx, s, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	signs, err := s.Signs(ctx, list, seen)
+	signs, err := s.Badges(ctx, list, seen)
 	return list, signs, err
 }
 
@@ -247,13 +247,13 @@ func showUnread(ctx context.Context, s *cluster.Session, name string) error {
 	if err != nil {
 		return err
 	}
-	roots, err := s.ThreadsWithNews(ctx, conversationFilter(name, list))
+	roots, err := s.UnreadThreadRoots(ctx, conversationFilter(name, list))
 	if err != nil {
 		return err
 	}
 	threads := event.MarksOf(roots)
 	for i, c := range slices.Backward(list) {
-		if c.Unread == 0 || (name == "" && !signs[i].Waits()) {
+		if c.Unread == 0 || (name == "" && !signs[i].IsUnread()) {
 			continue
 		}
 		shown, err := s.Messages(ctx, replica.History{Conversation: c.ID, After: c.Read,
@@ -281,7 +281,7 @@ func markRead(name string, seq uint64) cluster.Job {
 		s.AcceptRooms(ctx, list...)
 		list = slices.DeleteFunc(list, func(c chat.Summary) bool { return c.Unread == 0 })
 		moved := make([]cluster.JobResult, len(list))
-		if err := cluster.Together(len(list), func(i int) (err error) {
+		if err := cluster.RunConcurrently(len(list), func(i int) (err error) {
 			moved[i], err = moveMark(ctx, s, list[i], chat.MarkRead{Seq: cmp.Or(seq, list[i].Last)})
 			return err
 		}); err != nil {
@@ -331,10 +331,10 @@ func moveMark(ctx context.Context, s *cluster.Session, c chat.Summary, cmd chat.
 		return cluster.JobResult{}, problem.Refusal(0, "E_NO_SUCH_MESSAGE", d).Local()
 	}
 	cmd.In = chat.Where{ID: c.ID}
-	reply, err := s.Decide(ctx, cmd, d)
+	reply, err := s.SubmitAndWait(ctx, cmd, d)
 	out := render.ReceiptJSON{V: 1, T: "receipt", State: state, Pos: uint64(reply.Pos.Index),
 		Conv: format.Address(d.Name), Seq: reply.Result.Seq + behind}
-	return cluster.Decided(reply, out,
+	return cluster.CommittedResult(reply, out,
 		fmt.Sprintf("Marked %s as %s message %d.", s.Painter().Address(d.Name), words, out.Seq)), err
 }
 

@@ -43,7 +43,7 @@ func withProgress(ctx context.Context, a *app.App) context.Context {
 	}
 	line := progress.New(a.Stderr)
 	a.Stderr = line.Above(a.Stderr)
-	return progress.With(ctx, line)
+	return progress.NewContext(ctx, line)
 }
 
 // showFileProgress shows the progress of an operation on a file until end is called.
@@ -87,7 +87,7 @@ func outgoingFiles(paths []string, name string, keepLocation bool) (list []outgo
 		if i == stdin || len(paths) == 1 {
 			f.name = cmp.Or(name, f.name)
 		}
-		f.name = chat.FileName(f.name)
+		f.name = chat.SanitizeFileName(f.name)
 		list = append(list, f)
 	}
 	return list, nil
@@ -280,7 +280,7 @@ func retryKeyedMessage(
 	if err != nil {
 		return err
 	}
-	if !record.Holds(files) {
+	if !record.Matches(files) {
 		return keyUsed(o.id)
 	}
 	o.files = record.Files
@@ -297,7 +297,7 @@ func uploadAndSend(
 	if err != nil {
 		return err
 	}
-	if !record.Holds(files) {
+	if !record.Matches(files) {
 		record.Files = files
 		record.Keys = nil
 		for range files {
@@ -405,10 +405,10 @@ func setPhoto(
 	ctx context.Context, s *cluster.Session, path string,
 ) (reply replica.Reply, none chat.FileKey, err error) {
 	if path == "" {
-		reply, err = s.Decide(ctx, chat.SetPhoto{}, problem.Details{})
+		reply, err = s.SubmitAndWait(ctx, chat.SetPhoto{}, problem.Details{})
 		return reply, none, err
 	}
-	list := []outgoingFile{{path: path, name: chat.FileName(filepath.Base(path))}}
+	list := []outgoingFile{{path: path, name: chat.SanitizeFileName(filepath.Base(path))}}
 	if path == "-" {
 		list[0].name = "photo"
 	}
@@ -424,7 +424,7 @@ func setPhoto(
 	if err != nil {
 		return reply, none, err
 	}
-	reply, err = s.Decide(ctx, chat.SetPhoto{File: stored[0].ID}, problem.Details{File: list[0].name})
+	reply, err = s.SubmitAndWait(ctx, chat.SetPhoto{File: stored[0].ID}, problem.Details{File: list[0].name})
 	s.DropFiles(ctx, stored, err)
 	return reply, stored[0].Key(), err
 }

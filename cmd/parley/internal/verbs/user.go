@@ -51,14 +51,14 @@ func suspendUser(name string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		watch := c.Watch(ctx, name)
+		watch := c.TrackChange(ctx, name)
 		notes := consequencesFor(ctx, s, watch.Before, departure.Suspension)
 		r, err = changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "%s is suspended.")
 		if err != nil {
 			return r, err
 		}
 		r.Notes = notes
-		stopped, err := watch.Departed(ctx)
+		stopped, err := watch.FinishDeparture(ctx)
 		return withStopped(s, r, stopped, err), nil
 	}
 }
@@ -181,7 +181,7 @@ func changeUser(
 	return r, err
 }
 
-// administer is Session.Decide for administrators' commands. It first checks that the account is an administrator, so
+// administer is Session.SubmitAndWait for administrators' commands. It first checks that the account is an administrator, so
 // that a member's command is never queued in the outbox.
 func administer(
 	ctx context.Context, s *cluster.Session, cmd chat.Command, d problem.Details, passwords ...string,
@@ -193,5 +193,5 @@ func administer(
 	if !me.Admin {
 		return replica.Reply{}, problem.Refusal(session.Rejected, string(chat.NotAdmin), d)
 	}
-	return s.Decide(ctx, cmd, d, passwords...)
+	return s.SubmitAndWait(ctx, cmd, d, passwords...)
 }

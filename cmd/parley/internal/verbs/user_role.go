@@ -83,7 +83,7 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 	if err != nil {
 		return r, err
 	}
-	watch := c.Watch(ctx, o.name)
+	watch := c.TrackChange(ctx, o.name)
 	becomesGuest, err := o.makesNewGuest(ctx, s)
 	if err == nil && becomesGuest {
 		o.rooms, err = o.chooseRooms(ctx, s, watch.Before)
@@ -104,13 +104,13 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 	}
 	r.Notes = notes
 	if !becomesGuest {
-		return withStopped(s, r, watch.Changed(ctx), nil), nil
+		return withStopped(s, r, watch.FinishChange(ctx), nil), nil
 	}
-	if c.Level < chat.SafeDefaults && watch.Before != nil {
+	if c.Level < chat.Level13 && watch.Before != nil {
 		o.removeFromRooms(ctx, s, watch.Before)
 	}
 	r.Notes = append(r.Notes, c.StillInRooms(o.name)...)
-	stopped, err := watch.Departed(ctx)
+	stopped, err := watch.FinishDeparture(ctx)
 	return withStopped(s, r, stopped, err), nil
 }
 
@@ -160,7 +160,7 @@ func (o demotion) chooseRooms(ctx context.Context, s *cluster.Session, b *chat.B
 // do so itself. The caller's note covers the other rooms, so errors are ignored.
 func (o demotion) removeFromRooms(ctx context.Context, s *cluster.Session, b *chat.Belongings) {
 	for _, room := range departure.UnwantedRooms(b, o.rooms) {
-		_, _ = s.Decide(ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{Name: room}, User: o.name},
+		_, _ = s.SubmitAndWait(ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{Name: room}, User: o.name},
 			problem.Details{})
 	}
 }

@@ -395,10 +395,10 @@ func planUserGroupDeletion(cmd chat.ChangeUserGroup) cluster.Planner {
 
 func changeUserGroup(cmd chat.ChangeUserGroup, state string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		reply, err := s.Decide(ctx, cmd, render.DetailsOf(cmd))
+		reply, err := s.SubmitAndWait(ctx, cmd, render.DetailsOf(cmd))
 		done := userGroupChangeJSON{V: 1, T: "usergroup_change", State: state, ID: chat.UserGroupID(reply.Result.Seq),
 			Name: reply.Result.Label, Pos: uint64(reply.Pos.Index)}
-		return cluster.Decided(reply, done, safe.Text(describeUserGroupChange(cmd, "@"+done.Name))), err
+		return cluster.CommittedResult(reply, done, safe.Text(describeUserGroupChange(cmd, "@"+done.Name))), err
 	}
 }
 

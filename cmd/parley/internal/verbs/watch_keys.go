@@ -48,7 +48,7 @@ func changedKey(ctx context.Context, s *cluster.Session) *problem.Error {
 	ctx, cancel := context.WithTimeout(ctx, keyCheckInterval)
 	defer cancel()
 	servers := s.Link.Status(ctx)
-	i := slices.IndexFunc(servers, func(server client.ServerStatus) bool { return problem.IsOtherKey(server.Err) })
+	i := slices.IndexFunc(servers, func(server client.ServerStatus) bool { return problem.IsKeyMismatch(server.Err) })
 	if i < 0 || slices.ContainsFunc(servers, func(server client.ServerStatus) bool { return server.Err == nil }) {
 		return nil
 	}

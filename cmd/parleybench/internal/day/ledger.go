@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A Ledger tracks each message sent around a fault until all its readers have it. Messages are identified by their due
+// A DeliveryTracker tracks each message sent around a fault until all its readers have it. Messages are identified by their due
 // time. The zero value is ready to use, and it is safe for concurrent use.
-type Ledger struct {
+type DeliveryTracker struct {
 	mu       sync.Mutex
 	messages map[time.Duration]*messageDeliveries
 }
@@ -19,7 +19,7 @@ type messageDeliveries struct {
 }
 
 // Sent counts a message that is about to be sent.
-func (l *Ledger) Sent(due time.Duration, readers int) {
+func (l *DeliveryTracker) Sent(due time.Duration, readers int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.messages == nil {
@@ -32,7 +32,7 @@ func (l *Ledger) Sent(due time.Duration, readers int) {
 }
 
 // Delivered records one delivery of a message. It ignores messages that the ledger hasn't seen.
-func (l *Ledger) Delivered(due, now time.Duration) {
+func (l *DeliveryTracker) Delivered(due, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.messages[due]; e != nil {
@@ -41,9 +41,9 @@ func (l *Ledger) Delivered(due, now time.Duration) {
 	}
 }
 
-// Through returns the time of the last delivery, and the number of missing deliveries, for the messages due up to
+// LastDelivery returns the time of the last delivery, and the number of missing deliveries, for the messages due up to
 // until. A duplicate counts as missing, so that it can't mask a lost delivery.
-func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) {
+func (l *DeliveryTracker) LastDelivery(until time.Duration) (last time.Duration, missing int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for due, e := range l.messages {
@@ -55,10 +55,10 @@ func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) 
 	return last, missing
 }
 
-// Await is like Through, but first waits for missing deliveries, until the clock time giveUp.
-func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last time.Duration, missing int) {
+// Await is like LastDelivery, but first waits for missing deliveries, until the clock time giveUp.
+func (l *DeliveryTracker) Await(ctx context.Context, until, giveUp time.Duration) (last time.Duration, missing int) {
 	for {
-		last, missing = l.Through(until)
+		last, missing = l.LastDelivery(until)
 		if missing == 0 || Clock() >= giveUp || !sleepUntil(ctx, Clock()+20*time.Millisecond) {
 			return last, missing
 		}
@@ -68,7 +68,7 @@ func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last t
 // CaughtUp is called right after a fault, and returns the time at which all users had all messages again. Users keep
 // posting, so this takes two steps. It posts to each of the largest rooms and waits until everyone has received that
 // message. It then waits for all messages that became due in the meantime. write must record its messages in l.
-func (l *Ledger) CaughtUp(ctx context.Context, people int, write Action, giveUp time.Duration) (time.Duration, bool) {
+func (l *DeliveryTracker) CaughtUp(ctx context.Context, people int, write Action, giveUp time.Duration) (time.Duration, bool) {
 	const largest = len(RoomSizes) - 1
 	at := Clock()
 	missing := 0

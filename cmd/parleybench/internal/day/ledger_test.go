@@ -7,14 +7,14 @@ import (
 
 // A delivery too many does not make up for one that is missing, and later messages do not count.
 func TestLedgerCountsEachMessage(t *testing.T) {
-	var l Ledger
+	var l DeliveryTracker
 	for due := range time.Duration(3) {
 		l.Sent(due, 1)
 	}
 	l.Delivered(0, 7)
 	l.Delivered(0, 8)
 	l.Delivered(2, 9)
-	if last, missing := l.Through(1); last != 8 || missing != 2 {
+	if last, missing := l.LastDelivery(1); last != 8 || missing != 2 {
 		t.Errorf("the last delivery is at %d, and %d are missing", last, missing)
 	}
 }
@@ -22,7 +22,7 @@ func TestLedgerCountsEachMessage(t *testing.T) {
 // People have caught up only when they also have what became due while they were away.
 func TestCaughtUpIncludesTheBacklog(t *testing.T) {
 	for _, arrives := range []bool{true, false} {
-		var l Ledger
+		var l DeliveryTracker
 		var begin time.Duration
 		at, ok := l.CaughtUp(t.Context(), 1, func(_, _ int, due time.Duration) {
 			begin = due

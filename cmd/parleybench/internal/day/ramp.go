@@ -26,13 +26,13 @@ type Bench struct {
 	People  int
 	Servers []int // the servers' process IDs
 
-	// Count tells the system which phase to record its messages and deliveries in from now on.
-	Count func(*Phase)
+	// SetPhase tells the system which phase to record its messages and deliveries in from now on.
+	SetPhase func(*Phase)
 	// Write sends a message.
 	Write Action
 
 	Warmup, Duration time.Duration // per step
-	Patience         time.Duration // how long to wait for deliveries after a step ends
+	DeliveryTimeout  time.Duration // how long to wait for deliveries after a step ends
 }
 
 // A Step holds the measurements at one rate.
@@ -113,11 +113,13 @@ func (b *Bench) Measure(ctx context.Context, rate float64) Step { return b.measu
 func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step {
 	s := Step{Rate: rate}
 	p := NewPhase(Clock()+b.Warmup, b.Duration)
-	b.Count(p)
+	b.SetPhase(p)
 	writing, stop := context.WithCancel(ctx)
 	defer stop()
 	var writer sync.WaitGroup
-	writer.Go(func() { Habit{People: b.People, PerSecond: rate, Do: b.Write}.Pace(writing, p.From-b.Warmup, p.To) })
+	writer.Go(func() {
+		OpenLoopLoad{People: b.People, PerSecond: rate, Do: b.Write}.Run(writing, p.From-b.Warmup, p.To)
+	})
 
 	sleepUntil(ctx, p.From)
 	servers := b.sum(gauge.CPU)
@@ -140,7 +142,7 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	}
 	writer.Wait()
 
-	s.Missing = p.Await(ctx, b.Patience)
+	s.Missing = p.Await(ctx, b.DeliveryTimeout)
 	s.Latency = p.Latencies.Summary()
 	s.Messages = float64(p.Messages.Load()) / length.Seconds()
 	s.Deliveries = float64(s.Latency.Count) / length.Seconds()

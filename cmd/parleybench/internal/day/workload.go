@@ -35,18 +35,18 @@ func Room(people, person, kind int) (first, members int) {
 // An Action is something that a user does in their room of the given kind. It must not wait for a response.
 type Action func(person, kind int, due time.Duration)
 
-// A Habit is an open-loop load: an action that is due at a fixed rate, regardless of whether earlier ones have
+// A OpenLoopLoad is an open-loop load: an action that is due at a fixed rate, regardless of whether earlier ones have
 // completed.
-type Habit struct {
+type OpenLoopLoad struct {
 	People    int
 	PerSecond float64
 	Seed      uint64 // the same seed picks the same users and rooms
 	Do        Action
 }
 
-// Pace performs every action that is due between two clock times, even if it falls behind. It stops early when ctx is
+// Run performs every action that is due between two clock times, even if it falls behind. It stops early when ctx is
 // done.
-func (h Habit) Pace(ctx context.Context, from, to time.Duration) {
+func (h OpenLoopLoad) Run(ctx context.Context, from, to time.Duration) {
 	random := rand.New(rand.NewPCG(h.Seed, 42))
 	for due := from; due < to; due += time.Duration(float64(time.Second) / h.PerSecond) {
 		if !sleepUntil(ctx, due) {
@@ -105,9 +105,9 @@ func (p *Phase) Await(ctx context.Context, patience time.Duration) (missing int6
 	return p.missing()
 }
 
-// CollectSeldom lets the load generator's heap grow fivefold between garbage collections, until restore is called. A
+// ReduceGC lets the load generator's heap grow fivefold between garbage collections, until restore is called. A
 // collection pauses thousands of simulated clients at once, which wouldn't happen to real ones.
-func CollectSeldom() (restore func()) {
+func ReduceGC() (restore func()) {
 	before := debug.SetGCPercent(400)
 	return func() { debug.SetGCPercent(before) }
 }

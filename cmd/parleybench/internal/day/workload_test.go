@@ -16,8 +16,8 @@ func fake(t *testing.T, copies func(n int) (int, time.Duration)) *Bench {
 	var phase *Phase
 	var n int
 	return &Bench{
-		People: 1000, Warmup: time.Second, Duration: 4 * time.Second, Patience: 10 * time.Second,
-		Count: func(p *Phase) {
+		People: 1000, Warmup: time.Second, Duration: 4 * time.Second, DeliveryTimeout: 10 * time.Second,
+		SetPhase: func(p *Phase) {
 			phase = p
 			n = 0
 		},

@@ -90,11 +90,11 @@ func (f *botFlags) revoke(ctx context.Context, name string) error {
 func (f *botFlags) replaceToken(ctx context.Context, cmd chat.SetBotToken, token, done string) error {
 	change := beginAccessChange(ctx, f.data, cmd.Name)
 	cmd.Keep = change.Keep(f.keep.Keep())
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
 		return explainBotError(err, did, cmd.Name)
 	}
-	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
 	defer printStopped(f.io, stopped)
 	return cmp.Or(err, f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done))
 }
@@ -112,10 +112,10 @@ func (f *botFlags) resume(ctx context.Context, name string) error {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has no token", bot.Name), "to issue one, run parleyd bot token "+bot.Name)
 	}
 	change := beginAccessChange(ctx, f.data, bot.Name)
-	if err := cli.Operate(ctx, f.data, chat.ResumeProgram{ID: bot.UID}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.ResumeProgram{ID: bot.UID}); err != nil {
 		return err
 	}
-	stillStopped := change.watch.Changed(ctx)
+	stillStopped := change.watch.FinishChange(ctx)
 	defer printStopped(f.io, stillStopped)
 	return f.print(botResult{1, bot.Name, bot.UID, "", stillStopped}, bot.Name+" is no longer paused.")
 }
@@ -128,12 +128,12 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
-	return f.submit(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
+	return f.submit(cmd.Context(), set, set.Name, "", overview.BotSettingMessage(set))
 }
 
 // submit sends cmd to the cluster. It then prints the bot's new token, or the message done if there is no token.
 func (f *botFlags) submit(ctx context.Context, cmd chat.Command, name, token, done string) error {
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
 		return explainBotError(err, did, name)
 	}
@@ -142,11 +142,11 @@ func (f *botFlags) submit(ctx context.Context, cmd chat.Command, name, token, do
 
 // botResult is the JSON output of a command that changes a bot.
 type botResult struct {
-	V       int               `json:"v"`
-	Name    string            `json:"name"`
-	UID     chat.UID          `json:"uid"`
-	Token   string            `json:"token,omitempty"`
-	Stopped departure.Stopped `json:"stopped,omitzero"`
+	V       int                         `json:"v"`
+	Name    string                      `json:"name"`
+	UID     chat.UID                    `json:"uid"`
+	Token   string                      `json:"token,omitempty"`
+	Stopped departure.RevocationEffects `json:"stopped,omitzero"`
 }
 
 func (f *botFlags) print(r botResult, done string) (err error) {

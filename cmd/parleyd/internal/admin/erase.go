@@ -52,7 +52,7 @@ ops:12. You can run this command on any running server.`,
 
 func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error {
 	p, err := previewRoom(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRoom, Name: name})
-	if cli.RefusalOf(err) == chat.NotAllowed {
+	if cli.RejectionCode(err) == chat.NotAllowed {
 		return cli.Fail(cli.ExitNo, errors.New(chat.General+" cannot be deleted, because new accounts join it"),
 			"to erase its old messages: parleyd retention general DAYS")
 	} else if err != nil {
@@ -81,7 +81,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
 			"erased": overview.PreviewOf(p)})
 	}
-	_, err = fmt.Fprintf(io.Out, "Deleted %s, including %s.\n", p.Name, overview.Erased(p))
+	_, err = fmt.Fprintf(io.Out, "Deleted %s, including %s.\n", p.Name, overview.ErasureCounts(p))
 	return err
 }
 
@@ -89,7 +89,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 func (f *userFlags) erase(ctx context.Context, name string) error {
 	p, err := previewErasure(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
-	if cli.RefusalOf(err) == chat.NoSuchUser {
+	if cli.RejectionCode(err) == chat.NoSuchUser {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount named %.40q was found; it may already have been erased",
 			cli.Either(f.deleted, "deleted ", ""), name),
 			cli.Either(f.deleted, "", "pass --deleted to select an earlier account with that name; ")+
@@ -127,7 +127,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	printPurgeNote(f.io, f.data)
 	const state = "has been deleted, and their messages have been erased."
 	if p.Deleted {
-		return f.printChange(p.Name, state, departure.Stopped{})
+		return f.printChange(p.Name, state, departure.RevocationEffects{})
 	}
 	return f.finishDeletion(ctx, change, p.Name, state)
 }
@@ -139,7 +139,7 @@ func (f *userFlags) hasDeletedNamesake(ctx context.Context, p chat.Preview) (boo
 		return false, nil
 	}
 	_, err := previewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewAccount, Name: p.Name, Deleted: true})
-	if cli.RefusalOf(err) == chat.NoSuchUser {
+	if cli.RejectionCode(err) == chat.NoSuchUser {
 		return false, nil
 	} else if err != nil {
 		return false, err
@@ -190,7 +190,7 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 	p, err := previewErasure(ctx, data, q)
 	named := chat.ParseWhere(q.Name)
 	if wrongID := err == nil && named.ID != 0 && !strings.EqualFold(named.Name, p.Name); !wrongID &&
-		cli.RefusalOf(err) != chat.NoSuchRoom {
+		cli.RejectionCode(err) != chat.NoSuchRoom {
 		return p, err
 	}
 	rooms, _ := realnet.ReadRooms(ctx, data) // used only to improve the hint
@@ -205,7 +205,7 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 // normalizeRoomArg converts a room argument to the cluster's spelling. The # is optional, because it starts a comment
 // in a shell.
 func normalizeRoomArg(typed string) string {
-	return wire.NormalRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
+	return wire.NormalizeRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
 }
 
 // submitErasure records and submits an erasing command that the operator has confirmed.
@@ -213,7 +213,7 @@ func submitErasure(ctx context.Context, data, record string, cmd chat.Command) (
 	if err := recordCall(ctx, record, data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, err
 	}
-	did, err := cli.OperateFor(ctx, data, cmd)
+	did, err := cli.SubmitOperatorCommandResult(ctx, data, cmd)
 	if did.Code == chat.NoSuchRoom {
 		return did, errors.New("the room was deleted in the meantime")
 	}

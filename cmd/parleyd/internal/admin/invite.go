@@ -89,7 +89,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
 			return err
 		}
-		if err := cli.Operate(ctx, f.data, create); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, f.data, create); err != nil {
 			return err
 		}
 		in.Code = code
@@ -119,7 +119,7 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 	}
 	for i, address := range addresses {
 		invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest}
-		if err := cli.Operate(ctx, f.data, invite); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, f.data, invite); err != nil {
 			if i > 0 {
 				fmt.Fprintln(io.Err, "Not yet invited:", strings.Join(addresses[i:], ", "))
 			}
@@ -182,7 +182,7 @@ was emailed to, or the invite itself. Accounts that were created with it are not
 			if err != nil {
 				return err
 			}
-			return printInvites(io, revoked, asJSON, "revoked", invites.Revoked)
+			return printInvites(io, revoked, asJSON, "revoked", invites.RevokedMessage)
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
@@ -208,7 +208,7 @@ To correct a mistyped address, revoke the invite and create another.`,
 			if err != nil {
 				return err
 			}
-			return printInvites(io, replaced, asJSON, "replaced", invites.Resent)
+			return printInvites(io, replaced, asJSON, "replaced", invites.ResentMessage)
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
@@ -245,7 +245,7 @@ func resendInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 		return nil, err
 	}
 	for _, v := range meant {
-		if err := cli.Operate(ctx, data, chat.ResendInvite{Hash: v.Hash, Address: v.Address}); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, data, chat.ResendInvite{Hash: v.Hash, Address: v.Address}); err != nil {
 			return nil, err
 		}
 	}
@@ -262,7 +262,7 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 		return nil, cli.Fail(cli.ExitNo, err, "to see the active invites, run parleyd invite list")
 	}
 	for _, v := range meant {
-		if err := cli.Operate(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
 			return nil, err
 		}
 	}
@@ -273,7 +273,7 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 func printInvites(
 	io cli.Stdio, open []chat.OpenInvite, asJSON bool, key string, line func(chat.OpenInvite) string,
 ) error {
-	list := []invites.Listed{}
+	list := []invites.InviteJSON{}
 	lines := ""
 	for _, v := range open {
 		list = append(list, invites.Describe(v))
@@ -293,5 +293,5 @@ func inviteText(ctx context.Context, keys trust.ClusterKeys, in trust.Invitation
 	if in.Code == nil {
 		return public.String()
 	}
-	return public.Text(status.AnyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second))
+	return public.Text(status.FirstWebURL(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second))
 }

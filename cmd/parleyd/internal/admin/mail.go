@@ -159,7 +159,7 @@ func (f *mailFlags) store(ctx context.Context, relay chat.MailRelay) error {
 	if err != nil {
 		return cli.ExplainDataError(f.data, err)
 	}
-	return cli.Operate(ctx, f.data, chat.SetMailRelay{Relay: relay, Epoch: home.Epoch})
+	return cli.SubmitOperatorCommand(ctx, f.data, chat.SetMailRelay{Relay: relay, Epoch: home.Epoch})
 }
 
 // parseEmail validates the value of the named flag or argument.

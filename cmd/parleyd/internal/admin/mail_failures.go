@@ -57,7 +57,7 @@ unsubscribed stay unsubscribed, and an address that doesn't exist bounces again.
 			if f.data == "" {
 				return cli.ErrNoData
 			}
-			if err := cli.Operate(cmd.Context(), f.data, chat.ResumeMail{}); err != nil {
+			if err := cli.SubmitOperatorCommand(cmd.Context(), f.data, chat.ResumeMail{}); err != nil {
 				return err
 			}
 			_, err := fmt.Fprintln(f.io.Out, "Resumed email to the addresses that had bounced.")

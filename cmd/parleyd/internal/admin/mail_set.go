@@ -180,7 +180,7 @@ func (f *mailSetFlags) parseValues() (err error) {
 		}
 	}
 	if f.relay.PublicURL != "" {
-		if f.relay.PublicURL, err = openid.ParsePage(strings.TrimSpace(f.relay.PublicURL)); err != nil {
+		if f.relay.PublicURL, err = openid.ParseOrigin(strings.TrimSpace(f.relay.PublicURL)); err != nil {
 			return cli.Usage("--url: %v", err)
 		}
 	}

@@ -62,7 +62,7 @@ func (f *mailFlags) showProgress(ctx context.Context, testID uint64) {
 			if awaits := trial.GetWaitingFor(); awaits != "" && awaits != shown[trial.GetServer()] {
 				shown[trial.GetServer()] = awaits
 				fmt.Fprintf(f.io.Err, "%s: waiting for %s. Giving up after %s (see --wait).\n",
-					realnet.NodeName(raft.ID(trial.GetServer())), awaits, cli.SpellDuration(f.wait))
+					realnet.NodeName(raft.ID(trial.GetServer())), awaits, cli.FormatDuration(f.wait))
 			}
 		}
 	}

@@ -49,7 +49,7 @@ copy of every attachment.`,
 			if err == nil {
 				fmt.Fprintf(io.Out, "Removed %s. %s\n",
 					strings.Join(args, ", "), status.QuorumText(len(left.Voters)))
-				status.AdviseOdd(io.Out, len(left.Voters))
+				status.RecommendOddVoters(io.Out, len(left.Voters))
 				fmt.Fprint(io.Out, advice)
 				fmt.Fprintf(io.Err,
 					"Erasure no longer applies to the data directory or backups of %s. Delete them, and then run:  %s\n",
@@ -137,7 +137,7 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 	for changed := time.Now(); ; {
 		// A rejection takes two seconds, so this loop needs no delay of its own.
 		left, err := changeMembers(ctx, data, replica.Remove, names)
-		refused, is := errors.AsType[*realnet.ChangeRefused](err)
+		refused, is := errors.AsType[*realnet.ChangeRejectedError](err)
 		switch {
 		case !is || !errors.Is(err, realnet.ErrAwaitingFiles):
 			return left, err
@@ -147,7 +147,7 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
 		case time.Since(changed) > fileCopyTimeout:
 			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)),
-				status.ChangeWaitsRemedy+". Then run this command again")
+				status.PendingChangeHint+". Then run this command again")
 		}
 	}
 }
@@ -180,16 +180,16 @@ func requestMemberChange(ctx context.Context, data string, call func(context.Con
 	if data == "" {
 		return cli.ErrNoData
 	}
-	var refused *realnet.ChangeRefused
+	var refused *realnet.ChangeRejectedError
 	switch err := cli.AskServer(ctx, data, call); {
 	case errors.As(err, &refused) && errors.Is(err, realnet.ErrDisksFull):
 		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "to see which disks are full and how to free space, run parleyd status")
 	case errors.As(err, &refused):
 		return refused
-	case errors.Is(err, realnet.ErrUndecided) && errors.As(err, new(*cli.FullDisksError)):
+	case errors.Is(err, realnet.ErrOutcomeUnknown) && errors.As(err, new(*cli.FullDisksError)):
 		return cli.Fail(cli.ExitNo, err, "to see how to free space, run parleyd status")
-	case errors.Is(err, realnet.ErrUndecided):
-		return cli.Fail(cli.ExitNobody, err, cli.UndecidedRemedy(ctx, data))
+	case errors.Is(err, realnet.ErrOutcomeUnknown):
+		return cli.Fail(cli.ExitNoServer, err, cli.UnconfirmedHint(ctx, data))
 	default:
 		return err
 	}
@@ -236,7 +236,7 @@ soon as the new server has all the data.`,
 					setup.TellToken(io, cli.DirOf(data), "the new machine", token)
 				}
 				if err == nil && setup.OnlyLoopback(token) {
-					fmt.Fprintln(io.Err, "This token works only on this machine; "+setup.LoopbackRemedy+".")
+					fmt.Fprintln(io.Err, "This token works only on this machine; "+setup.LoopbackHint+".")
 				}
 				return err
 			})

@@ -41,7 +41,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if f.offboardOptions.DryRun {
 		defer f.printNotes(backNotes)
 		text := strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n")
-		return f.printDeparture(listed, listed.Held, departure.Stopped{}, text)
+		return f.printDeparture(listed, listed.Held, departure.RevocationEffects{}, text)
 	}
 	plan := departure.Plan(before, cmd)
 	_, _ = fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
@@ -79,13 +79,13 @@ func (f *userFlags) beginOffboarding(ctx context.Context, name string) (accessCh
 }
 
 func (f *userFlags) submitOffboarding(
-	ctx context.Context, change accessChange, before *chat.Belongings, cmd chat.Offboard, listed departure.Listed,
+	ctx context.Context, change accessChange, before *chat.Belongings, cmd chat.Offboard, listed departure.BelongingsJSON,
 ) error {
 	submitted := change.Offboarding(cmd)
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(submitted)); err != nil {
 		return err
 	}
-	did, err := cli.OperateFor(ctx, f.data, submitted)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, submitted)
 	if did.Code == chat.BadHandover {
 		return badHandover(cmd.To)
 	} else if err != nil {
@@ -93,9 +93,9 @@ func (f *userFlags) submitOffboarding(
 	}
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
-	stopped, err := change.watch.Offboarded(ctx, cmd)
+	stopped, err := change.watch.FinishOffboarding(ctx, cmd)
 	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+"."))
-	f.printNotes(departure.ToDo(before, after, cmd, f.commandHint))
+	f.printNotes(departure.ManualSteps(before, after, cmd, f.commandHint))
 	printStopped(f.io, stopped)
 	if did.Discarded > 0 {
 		fmt.Fprintln(f.io.Err, "parleyd:", departure.HeldNote(did.Discarded))
@@ -108,20 +108,20 @@ func (f *userFlags) dryRunPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	return append(departure.Plan(b, cmd), departure.HoldNotes(b, cmd)...)
 }
 
-func (f *userFlags) remainingAccess(ctx context.Context, b *chat.Belongings) departure.WaysBack {
-	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
+func (f *userFlags) remainingAccess(ctx context.Context, b *chat.Belongings) departure.RejoinOptions {
+	ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
 	defer stop()
 	open, err := readInvites(ctx, f.data)
 	if err != nil {
-		return departure.WaysBack{Unknown: true}
+		return departure.RejoinOptions{Unknown: true}
 	}
 	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
-	return departure.FindWaysBack(b, open, settings)
+	return departure.FindRejoinOptions(b, open, settings)
 }
 
 func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) error {
 	for _, v := range list {
-		if err := cli.Operate(ctx, f.data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, f.data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
 			f.printNotes([]string{"some invites may still be active; run the command again"})
 			return err
 		}
@@ -129,7 +129,7 @@ func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) e
 	return nil
 }
 
-func (f *userFlags) printDeparture(listed departure.Listed, held uint64, stopped departure.Stopped, text string) error {
+func (f *userFlags) printDeparture(listed departure.BelongingsJSON, held uint64, stopped departure.RevocationEffects, text string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
 			"held": held, "belongings": listed}, stopped))
@@ -172,7 +172,7 @@ func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belo
 
 // consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
 // if the query fails, because the change must not depend on it.
-func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change departure.Change) []string {
+func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change departure.AccessChange) []string {
 	b := c.watch.Before
 	if b == nil {
 		return nil

@@ -133,7 +133,7 @@ func (f *reportFlags) dismiss(ctx context.Context, id uint64) error {
 		return notOpen
 	}
 	message := reports[i].Message
-	did, err := cli.OperateFor(ctx, f.data, chat.DismissReport{In: chat.Where{ID: message.Conversation}, Seq: message.Seq})
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, chat.DismissReport{In: chat.Where{ID: message.Conversation}, Seq: message.Seq})
 	switch {
 	case did.Code == chat.NoSuchReport:
 		return notOpen

@@ -104,11 +104,11 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 		return cli.ExplainCallError(ctx, f.data, err)
 	}
 	rooms := []map[string]any{}
-	lines := []string{overview.RetentionIs("", seconds)}
+	lines := []string{overview.RetentionMessage("", seconds)}
 	for _, r := range all {
 		if r.RetentionSec != 0 {
 			rooms = append(rooms, map[string]any{"room": r.Name, "id": r.ID, "retention_sec": r.RetentionSec})
-			lines = append(lines, overview.RetentionIs(overview.RoomName(r), r.RetentionSec))
+			lines = append(lines, overview.RetentionMessage(overview.RoomName(r), r.RetentionSec))
 		}
 	}
 	age, err := readImportedAge(ctx, f.data, time.Now())
@@ -212,7 +212,7 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 // print shows the retention period of the room or cluster that an erasure preview describes.
 func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec int64) error {
 	shown := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}
-	text := overview.RetentionIs(p.Name, seconds)
+	text := overview.RetentionMessage(p.Name, seconds)
 	if p.Room != 0 {
 		shown["room"] = p.Name
 		shown["id"] = p.Room

@@ -41,7 +41,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 	for name, seconds := range retentions {
 		p, err := previewErasure(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name,
 			Seconds: seconds, DateMs: now.UnixMilli()})
-		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // the room may have just been deleted
+		if err != nil && cli.RejectionCode(err) != chat.NoSuchRoom { // the room may have just been deleted
 			return age, err
 		}
 		age.Staying += p.Imported
@@ -53,12 +53,12 @@ func (a importedAge) printNote(io cli.Stdio) {
 	if a.ByDate {
 		fmt.Fprintln(io.Err, agesByDate+", so a retention period erases the older ones immediately.")
 	} else if a.Staying > 0 {
-		fmt.Fprintln(io.Err, overview.ImportedStay(a.Staying))
+		fmt.Fprintln(io.Err, overview.ImportRetentionNote(a.Staying))
 	}
 }
 
-// TellImportedAge prints a note on how retention applies to imported messages. It prints nothing if the query fails.
-func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
+// PrintImportRetentionNote prints a note on how retention applies to imported messages. It prints nothing if the query fails.
+func PrintImportRetentionNote(ctx context.Context, io cli.Stdio, data string) {
 	if age, err := readImportedAge(ctx, data, time.Now()); err == nil {
 		age.printNote(io)
 	}

@@ -68,7 +68,7 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 	}
 	var rooms, memberships uint64
 	for {
-		did, err := cli.OperateFor(ctx, f.data, cmd)
+		did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 		switch {
 		case did.Code == chat.NoSuchUser:
 			return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount named %q was found",
@@ -80,7 +80,7 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 			_, err = fmt.Fprintf(io.Out, "Archived %s and removed %s.\n",
 				overview.Count(rooms, "room"), overview.Count(memberships, "membership"))
 			if did.Queued > 0 {
-				fmt.Fprintln(io.Err, "parleyd:", overview.SparedNote(did.Queued))
+				fmt.Fprintln(io.Err, "parleyd:", overview.SkippedNote(did.Queued))
 			}
 			return err
 		}

@@ -121,7 +121,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
-	switch did, err := cli.OperateFor(ctx, f.data, cmd); {
+	switch did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd); {
 	case did.Code == chat.NotAllowed:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has an owner, so only its owners can manage it", room.Name),
 			"to see the owners, run parleyd room list")

@@ -109,7 +109,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
 		return err
 	}
-	if err := cli.Operate(ctx, f.data, set); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, set); err != nil {
 		return err
 	}
 	if set.Name == backupcrypt.Setting {
@@ -152,10 +152,10 @@ func (f *setFlags) printEffects(ctx context.Context, io cli.Stdio, set chat.Set)
 
 // printLocalChoiceNote says if the other servers can't learn that an unsafe value was chosen deliberately.
 func (f *setFlags) printLocalChoiceNote(ctx context.Context, io cli.Stdio) {
-	own := status.AskOwn(ctx, f.data)
-	if own.GetLevel() < uint32(chat.SafeDefaults) && len(own.GetMembers()) > 1 {
+	own := status.AskLocal(ctx, f.data)
+	if own.GetLevel() < uint32(chat.Level13) && len(own.GetMembers()) > 1 {
 		fmt.Fprintf(io.Err, "Below feature level %d, only this server records that you chose this value. "+
-			"Run the same command on every other server.\n", chat.SafeDefaults)
+			"Run the same command on every other server.\n", chat.Level13)
 	}
 }
 
@@ -246,7 +246,7 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 		}
 	}
 	for i, s := range list {
-		list[i].Meaning = settingtext.Meaning(s.Name, s.Meaning)
+		list[i].Meaning = settingtext.Description(s.Name, s.Meaning)
 	}
 	switch {
 	case f.json:

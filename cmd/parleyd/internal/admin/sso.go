@@ -115,7 +115,7 @@ func (f *ssoFlags) show(ctx context.Context) error {
 	default:
 		_, err = fmt.Fprintf(f.io.Out,
 			"issuer:        %s\nclient ID:     %s\nredirect URI:  %s\nlogout URI:    %s\nadmits:        %s\nchecked every: %v\n",
-			p.Issuer, p.ClientID, o.Page+openid.ReturnPath, o.Page+openid.LogoutPath, describeAdmission(p, claim),
+			p.Issuer, p.ClientID, o.Page+openid.RedirectPath, o.Page+openid.LogoutPath, describeAdmission(p, claim),
 			refreshInterval(p))
 	}
 	return err
@@ -153,7 +153,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		); err != nil {
 			return err
 		}
-		if err := cli.Operate(ctx, f.data, chat.SetProvider{}); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, f.data, chat.SetProvider{}); err != nil {
 			return err
 		}
 	}
@@ -224,11 +224,11 @@ func (f *ssoFlags) printResetLinks(ctx context.Context, names []string, page str
 	}
 	fmt.Fprintf(f.io.Err,
 		"Each link works once and expires in %v. Share it privately, because anyone who has it can take over the account.\n",
-		cli.SpellDuration(time.Duration(overview.ResetLife)))
+		cli.FormatDuration(time.Duration(overview.DefaultResetLifetime)))
 	for _, name := range names {
-		code, create := trust.NewReset(name, time.Duration(overview.ResetLife))
-		switch err = cli.Operate(ctx, f.data, create); {
-		case cli.RefusalOf(err) != chat.OK:
+		code, create := trust.NewReset(name, time.Duration(overview.DefaultResetLifetime))
+		switch err = cli.SubmitOperatorCommand(ctx, f.data, create); {
+		case cli.RejectionCode(err) != chat.OK:
 			_, err = fmt.Fprintf(f.io.Err, "parleyd: cannot create a link for %s: %v\n", name, err)
 		case err == nil:
 			_, err = fmt.Fprintf(f.io.Out, "%s\t%s\n", name, link(name, code))

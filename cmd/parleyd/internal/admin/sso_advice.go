@@ -34,7 +34,7 @@ func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
 	if f.provider.Everybody {
 		fmt.Fprintln(f.io.Err, "\nwarning: "+everybodyWarning)
 	}
-	if len(f.options.Scopes) > 0 && openid.LacksOffline(next.Issuer, f.options.Scopes) {
+	if len(f.options.Scopes) > 0 && openid.MissingOfflineScope(next.Issuer, f.options.Scopes) {
 		fmt.Fprintln(f.io.Err,
 			"\nwarning: --scopes replaces the default list and doesn't include offline_access. The provider may then issue no refresh token, or one that expires with its own session")
 	}

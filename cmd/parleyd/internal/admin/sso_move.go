@@ -45,11 +45,11 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 	if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
 		return err
 	}
-	return cli.Operate(ctx, f.data, chat.SetProvider{Provider: next})
+	return cli.SubmitOperatorCommand(ctx, f.data, chat.SetProvider{Provider: next})
 }
 
 func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
 		return err
 	}
@@ -71,12 +71,12 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 }
 
 // checkRequirement explains how users get back in if SSO is required and the issuer is replaced. Below feature level
-// chat.SafeDefaults it fails, because the cluster would accept passwords again.
+// chat.Level13 it fails, because the cluster would accept passwords again.
 func (f *ssoFlags) checkRequirement(ctx context.Context) error {
 	if required, err := f.isRequired(ctx); !required {
 		return err
 	}
-	if status.AskOwn(ctx, f.data).GetLevel() < uint32(chat.SafeDefaults) {
+	if status.AskLocal(ctx, f.data).GetLevel() < uint32(chat.Level13) {
 		return cli.Fail(cli.ExitNo,
 			errors.New("below feature level 13, a new issuer would let users sign in with passwords; nothing was changed"),
 			"run parleyd upgrade first. To accept passwords instead, run parleyd set company-sign-in optional")

@@ -192,7 +192,7 @@ func (f *ssoSetFlags) normalize() (err error) {
 		return cli.Usage("--issuer: %v", err)
 	}
 	if f.options.Page != "" {
-		if f.options.Page, err = openid.ParsePage(f.options.Page); err != nil {
+		if f.options.Page, err = openid.ParseOrigin(f.options.Page); err != nil {
 			return cli.Usage("--url: %v", err)
 		}
 	}
@@ -253,7 +253,7 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 	setIfGiven(f.flags, "groups-claim", &o.GroupsClaim, f.options.GroupsClaim)
 	setIfGiven(f.flags, "scopes", &o.Scopes, f.options.Scopes)
 	if secret != "" {
-		o.SecretMark = openid.MarkOf(secret)
+		o.SecretMark = openid.Fingerprint(secret)
 	}
 	isNewClient := p.Issuer != old.Issuer || p.ClientID != old.ClientID
 	switch {
@@ -294,9 +294,9 @@ func findWebURL(ctx context.Context, data string, home *realnet.Home) (string, e
 	if err != nil {
 		return "", err
 	}
-	page := status.AnyPage(ctx, keys, []string{home.Address(home.ID)}, "http", 5*time.Second)
+	page := status.FirstWebURL(ctx, keys, []string{home.Address(home.ID)}, "http", 5*time.Second)
 	if !strings.HasPrefix(page, "https://") {
-		page = cmp.Or(status.AnyPage(ctx, keys, status.AddressesOf(home), "https://", 5*time.Second), page)
+		page = cmp.Or(status.FirstWebURL(ctx, keys, status.AddressesOf(home), "https://", 5*time.Second), page)
 	}
-	return openid.ParsePage(page)
+	return openid.ParseOrigin(page)
 }

@@ -22,8 +22,8 @@ import (
 // paste instead of redeeming the code.
 const trialPrefix = "test-"
 
-// ssoTrial is one run of parleyd sso test.
-type ssoTrial struct {
+// ssoTestRun is one run of parleyd sso test.
+type ssoTestRun struct {
 	*ssoFlags
 	provider   chat.Provider
 	began      time.Time
@@ -45,7 +45,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	if err != nil {
 		return err
 	}
-	t := ssoTrial{ssoFlags: f, provider: p, began: time.Now(), authParams: queryOf(reply.GetAddress())}
+	t := ssoTestRun{ssoFlags: f, provider: p, began: time.Now(), authParams: queryOf(reply.GetAddress())}
 	fmt.Fprintf(f.io.Err, "Open this URL in a browser and sign in%s:\n",
 		cli.Either(removal, " as a test user that you can remove afterwards", ""))
 	fmt.Fprintln(f.io.Out, cli.OneLine(reply.GetAddress()))
@@ -74,7 +74,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 }
 
 // hintFor returns the hint for the OAuth error code in the provider's redirect, which may be empty.
-func (t ssoTrial) hintFor(refusal string) string {
+func (t ssoTestRun) hintFor(refusal string) string {
 	if refusal == "invalid_scope" {
 		return fmt.Sprintf("Parley requested %q. Allow these scopes for its client at the provider, "+
 			"or request fewer with parleyd sso set --scopes LIST, and keep offline_access", t.authParams.Get("scope"))
@@ -117,7 +117,7 @@ func parseAuthCode(pasted, state string) (string, error) {
 			cli.OneLine(query.Get("error")+" "+query.Get("error_description")))
 	case query.Get("code") == "":
 		return "", errors.New("that is not the redirect URL; paste the whole URL, which contains " +
-			openid.ReturnPath + "?code=")
+			openid.RedirectPath + "?code=")
 	case query.Get("state") != state:
 		return "", errors.New("the URL is incomplete or belongs to another sign-in")
 	default:

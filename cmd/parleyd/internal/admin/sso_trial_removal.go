@@ -24,7 +24,7 @@ import (
 
 // checkRenewals runs the refresh token checks. first is the reply to the test sign-in, which the server has already
 // refreshed once.
-func (t ssoTrial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
+func (t ssoTestRun) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
 	renewed := first.GetRefresh()
 	switch {
 	case renewed == nil:
@@ -57,9 +57,9 @@ func (t ssoTrial) checkRenewals(ctx context.Context, first *wire.ProviderReply, 
 }
 
 // scopeAdvice suggests adding the offline_access scope. It returns "" if the test already requested a long-lived token.
-func (t ssoTrial) scopeAdvice() string {
+func (t ssoTestRun) scopeAdvice() string {
 	scopes := strings.Fields(t.authParams.Get("scope"))
-	if !openid.LacksOffline(t.provider.Issuer, scopes) {
+	if !openid.MissingOfflineScope(t.provider.Issuer, scopes) {
 		return ""
 	}
 	return "Parley did not request offline_access, which some providers support without listing it. Try parleyd sso set --scopes " +
@@ -72,7 +72,7 @@ func tokenLifetime(r *wire.ProviderReply) time.Duration {
 	return time.Duration(cmp.Or(r.GetRefresh().GetTokenLifeSec(), r.GetSignIn().GetTokenLifeSec())) * time.Second
 }
 
-func (t ssoTrial) printLifetime(life time.Duration) {
+func (t ssoTestRun) printLifetime(life time.Duration) {
 	switch every := refreshInterval(t.provider); {
 	case life == 0:
 		fmt.Fprintf(t.io.Err,
@@ -91,10 +91,10 @@ func (t ssoTrial) printLifetime(life time.Duration) {
 
 // tryInvalidToken tries to refresh a random token, to see how the provider rejects it. The real token isn't revoked or
 // replayed for this, because some providers would then revoke the user's other tokens.
-func (t ssoTrial) tryInvalidToken(ctx context.Context) *wire.ProviderReply {
+func (t ssoTestRun) tryInvalidToken(ctx context.Context) *wire.ProviderReply {
 	reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: rand.Text()})
 	if err != nil {
-		return &wire.ProviderReply{Failure: uint32(chat.TokenUnanswered), Reason: err.Error()}
+		return &wire.ProviderReply{Failure: uint32(chat.TokenNoResponse), Reason: err.Error()}
 	}
 	return reply
 }
@@ -116,10 +116,10 @@ func describeInvalidToken(r *wire.ProviderReply) string {
 	switch failureOf(r) {
 	case 0:
 		return "warning: the provider accepted an invalid refresh token, so Parley cannot detect removed users"
-	case chat.TokenUnanswered:
+	case chat.TokenNoResponse:
 		return fmt.Sprintf("warning: the provider did not clearly reject an invalid token (%s), so Parley would mistake a removal for an outage",
 			providerResponse(r))
-	case chat.TokenRefused:
+	case chat.TokenRejected:
 		return fmt.Sprintf("Invalid tokens: rejected with %q. Parley treats this as a removal if it persists while other users' tokens still work.",
 			providerResponse(r))
 	}
@@ -128,7 +128,7 @@ func describeInvalidToken(r *wire.ProviderReply) string {
 
 // tryRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
 // terminal, the operator can retry, because the provider may need time or a different kind of removal.
-func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
+func (t ssoTestRun) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
 	fmt.Fprintln(t.io.Err,
 		"\nNow remove this user at the provider, as you would a departing employee. Then press Enter.")
 	token := first.GetToken()
@@ -152,7 +152,7 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 		}
 		text, seen := t.evaluateRemoval(ctx, first, dead, reply)
 		fmt.Fprintln(t.io.Out, "Removal: "+text)
-		if failure := failureOf(reply); seen && failure.IsRefusal() && failure != chat.TokenDisowned {
+		if failure := failureOf(reply); seen && failure.IsRejection() && failure != chat.TokenAccountDisabled {
 			fmt.Fprintln(t.io.Err,
 				"note: this response doesn't say that the user was removed, so administrators are only told of a sign-out and must offboard the user themselves")
 		}
@@ -167,7 +167,7 @@ func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderRepl
 
 // evaluateRemoval describes how the leader would interpret the result of refreshing the test user's token. seen reports
 // that it would detect the user's removal at the identity provider.
-func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
+func (t ssoTestRun) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
 	const effect = "A user who is removed in this way is signed out everywhere within about "
 	const condition = ", as long as other users' tokens still work."
 	every := time.Duration(t.provider.RefreshNs())
@@ -177,9 +177,9 @@ func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.Prov
 		return "detected, because no allowed domain or group matches any more. " + effect + shortDuration(every) + ".", true
 	case failure == 0:
 		return "not detected. The provider still refreshes the token, so the user stays signed in. Delete the user, revoke their tokens, or remove them from the groups in --allow-group.", false
-	case !failure.IsRefusal() || t.invalidTokenStatusChanged(ctx, dead):
+	case !failure.IsRejection() || t.invalidTokenStatusChanged(ctx, dead):
 		return fmt.Sprintf("not detected, because the response looks like an outage (%s)", providerResponse(r)), false
-	case failure == chat.TokenRefused:
+	case failure == chat.TokenRejected:
 		every *= 3
 	}
 	return fmt.Sprintf("detected (the provider responded %q). %s",
@@ -188,6 +188,6 @@ func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.Prov
 
 // invalidTokenStatusChanged reports whether an invalid token now gets a different HTTP status than before. This is how
 // the test distinguishes an outage from a rejection, since it has no second account to compare with.
-func (t ssoTrial) invalidTokenStatusChanged(ctx context.Context, before *wire.ProviderReply) bool {
+func (t ssoTestRun) invalidTokenStatusChanged(ctx context.Context, before *wire.ProviderReply) bool {
 	return httpStatus.FindString(t.tryInvalidToken(ctx).GetReason()) != httpStatus.FindString(before.GetReason())
 }

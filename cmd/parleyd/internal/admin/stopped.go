@@ -17,36 +17,36 @@ import (
 // accessChange is a change to an account's access that is about to be submitted.
 type accessChange struct {
 	departure.Cluster
-	watch *departure.Watch
+	watch *departure.ChangeTracker
 }
 
 // beginAccessChange records what an account owns. A failed query doesn't prevent the change, which may be urgent.
 func beginAccessChange(ctx context.Context, data, name string) accessChange {
 	c := departure.Cluster{
-		Level: uint8(status.AskOwn(ctx, data).GetLevel()),
+		Level: uint8(status.AskLocal(ctx, data).GetLevel()),
 		Belongings: func(ctx context.Context, name string) *chat.Belongings {
-			ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
+			ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
 			defer stop()
 			b, _ := realnet.ReadBelongings(ctx, data, strings.ToValidUTF8(name, "?"))
 			return b
 		},
 		Submit: func(ctx context.Context, cmd chat.Command) (chat.Result, error) {
-			return cli.OperateFor(ctx, data, cmd)
+			return cli.SubmitOperatorCommandResult(ctx, data, cmd)
 		},
 		Command: func(words string) string { return cli.DirOf(data).Command("parleyd " + words) },
 	}
-	return accessChange{c, c.Watch(ctx, name)}
+	return accessChange{c, c.TrackChange(ctx, name)}
 }
 
 // printStopped names what has stopped, with the commands that restore it.
-func printStopped(io cli.Stdio, stopped departure.Stopped) {
+func printStopped(io cli.Stdio, stopped departure.RevocationEffects) {
 	for _, line := range stopped.Notes() {
 		cli.Note(io.Err, line)
 	}
 }
 
 // withStopped adds what has stopped to a JSON object, unless nothing has.
-func withStopped(object map[string]any, stopped departure.Stopped) map[string]any {
+func withStopped(object map[string]any, stopped departure.RevocationEffects) map[string]any {
 	if !stopped.IsZero() {
 		object["stopped"] = stopped
 	}

@@ -45,7 +45,7 @@ var historyKinds = map[string]string{"passwd": lin.AdminReset, "suspend": lin.Ad
 
 // UserCommand returns the parleyd user command.
 func UserCommand(io cli.Stdio) *cobra.Command {
-	f := &userFlags{io: io, resetLifetime: overview.ResetLife, rescueLifetime: trust.Lifetime(time.Hour)}
+	f := &userFlags{io: io, resetLifetime: overview.DefaultResetLifetime, rescueLifetime: trust.Lifetime(time.Hour)}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
 		Long: `List and manage accounts through any running server. Each command waits until its change takes
@@ -91,7 +91,7 @@ parley user --help).`,
 	unlink := add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
 	add("remove-email NAME", "ada", "Remove a user's email address and cancel the links sent to it",
 		func(ctx context.Context, args []string) error {
-			return f.printState(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "no longer has an email address.")
+			return f.printState(cli.SubmitOperatorCommand(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "no longer has an email address.")
 		})
 	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
@@ -163,7 +163,7 @@ func (f *userFlags) printState(err error, name, state string) error {
 }
 
 // printChange prints an account's new state, and what has been paused, held or revoked with its access.
-func (f *userFlags) printChange(name, state string, stopped departure.Stopped) error {
+func (f *userFlags) printChange(name, state string, stopped departure.RevocationEffects) error {
 	defer printStopped(f.io, stopped)
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "name": name}, stopped))
@@ -186,7 +186,7 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	t := tabwriter.NewWriter(f.io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tDEVICES\tQUEUED\tREMARK")
 	for _, a := range accounts {
-		remark := overview.Remark(a, cli.Size(a.FileBytes).Rounded(), true)
+		remark := overview.AccountDetails(a, cli.Size(a.FileBytes).Rounded(), true)
 		if a.Email != "" {
 			remark = strings.TrimSuffix(a.Email+", "+remark, ", ")
 		}
@@ -214,7 +214,7 @@ func findAccount(ctx context.Context, data, name string) (chat.Account, error) {
 func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	account, err := f.find(ctx, args[0])
 	if account.UID == 0 { // fail before prompting for a password
-		return cmp.Or(err, cli.ExplainRefused(&realnet.RefusedError{Code: chat.NoSuchUser}))
+		return cmp.Or(err, cli.ExplainRejection(&realnet.RefusedError{Code: chat.NoSuchUser}))
 	}
 	password, err := cli.NewPassword(ctx, f.io, args[0])
 	if err != nil {
@@ -227,7 +227,7 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	}); err != nil {
 		return err
 	}
-	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
 
 	return cmp.Or(err, f.printChange(args[0], "has a new password and has been signed out everywhere.", stopped))
 }
@@ -235,26 +235,26 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 func (f *userFlags) suspend(ctx context.Context, args []string) error {
 	change := beginAccessChange(ctx, f.data, args[0])
 	notes := f.consequenceNotes(ctx, change, departure.Suspension)
-	if err := cli.Operate(ctx, f.data, chat.Suspend{Name: args[0]}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Suspend{Name: args[0]}); err != nil {
 		return err
 	}
 	defer f.printNotes(notes)
-	stopped, err := change.watch.Departed(ctx)
+	stopped, err := change.watch.FinishDeparture(ctx)
 	return cmp.Or(err, f.printChange(args[0], "is suspended and has been signed out everywhere.", stopped))
 }
 
 // resume ends a suspension, and names whatever stays paused for another reason.
 func (f *userFlags) resume(ctx context.Context, args []string) error {
 	change := beginAccessChange(ctx, f.data, args[0])
-	if err := cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Resume{Name: args[0]}); err != nil {
 		return err
 	}
-	return f.printChange(args[0], "can sign in again.", change.watch.Changed(ctx))
+	return f.printChange(args[0], "can sign in again.", change.watch.FinishChange(ctx))
 }
 
 func (f *userFlags) release(ctx context.Context, args []string) error {
 	name := strings.ToValidUTF8(args[0], "?")
-	switch did, err := cli.OperateFor(ctx, f.data, chat.ReleaseName{Name: name}); {
+	switch did, err := cli.SubmitOperatorCommandResult(ctx, f.data, chat.ReleaseName{Name: name}); {
 	case did.Code == chat.NameTaken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %s belongs to an existing account", name),
 			"only the name of a deleted account can be released")
@@ -263,7 +263,7 @@ func (f *userFlags) release(ctx context.Context, args []string) error {
 	case err != nil:
 		return err
 	}
-	return f.printChange(name, "can now be used as the name of a new account.", departure.Stopped{})
+	return f.printChange(name, "can now be used as the name of a new account.", departure.RevocationEffects{})
 }
 
 func (f *userFlags) warnOfReusedName(name string, deletedMs int64) {
@@ -292,7 +292,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}); err != nil {
 		return err
 	}
 	return f.finishDeletion(ctx, change, args[0], "has been deleted.")
@@ -300,11 +300,11 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 
 // finishDeletion reports the deletion of an account, and says if its name stays reserved.
 func (f *userFlags) finishDeletion(ctx context.Context, change accessChange, name, state string) error {
-	stopped, err := change.watch.Departed(ctx)
+	stopped, err := change.watch.FinishDeparture(ctx)
 	err = cmp.Or(err, f.printChange(name, state, stopped))
 	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
 	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value != "open" }) {
-		f.printNotes([]string{overview.NameReserved(name, f.commandHint)})
+		f.printNotes([]string{overview.NameReservedNote(name, f.commandHint)})
 	}
 	return err
 }

@@ -64,22 +64,22 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 		return json.NewEncoder(f.io.Out).Encode(
 			withStopped(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded}, stopped))
 	}
-	_, err = fmt.Fprintln(f.io.Out, overview.Ended(did.Discarded))
+	_, err = fmt.Fprintln(f.io.Out, overview.SignedOutMessage(did.Discarded))
 	return err
 }
 
 // endDevices submits a forced sign-out, and returns what has stopped with it.
-func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.Stopped, error) {
+func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.RevocationEffects, error) {
 	change := beginAccessChange(ctx, f.data, cmd.Name)
 	cmd.Keep = change.Keep(f.keep.Keep())
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
-		return chat.Result{}, departure.Stopped{}, err
+		return chat.Result{}, departure.RevocationEffects{}, err
 	}
-	did, err := cli.OperateFor(ctx, f.data, cmd)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
-		return did, departure.Stopped{}, err
+		return did, departure.RevocationEffects{}, err
 	}
-	stopped, err := change.watch.Revoked(ctx, f.keep.Keep())
+	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
 	return did, stopped, err
 }
 

@@ -10,7 +10,7 @@ import (
 // resetFactors resets a user's 2FA. It signs out the devices last, so that a session opened with a lost phone in the
 // meantime doesn't survive.
 func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
-	if err := cli.Operate(ctx, f.data, chat.ResetFactors{Name: args[0]}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.ResetFactors{Name: args[0]}); err != nil {
 		return err
 	}
 	_, stopped, err := f.endDevices(ctx, chat.EndDevices{Name: args[0], All: true})

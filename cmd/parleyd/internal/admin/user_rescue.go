@@ -40,7 +40,7 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	}
 	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLifetime,
 		fmt.Sprintf("this sign-in link for %s works once and expires in %v. Share it privately, because it bypasses SSO and 2FA. Its use is recorded in the audit log",
-			name, cli.SpellDuration(life)))
+			name, cli.FormatDuration(life)))
 }
 
 // createLink submits the command that registers a secret code for a password reset or rescue link, and returns the link
@@ -48,7 +48,7 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 func (f *userFlags) createLink(
 	ctx context.Context, name string, code []byte, page string, create chat.Command,
 ) (string, error) {
-	did, err := cli.OperateFor(ctx, f.data, create)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, create)
 	if did.Code == chat.Suspended {
 		return "", cli.Fail(cli.ExitNo, fmt.Errorf("%s is suspended", name), "first run parleyd user resume "+name)
 	} else if err != nil {
@@ -83,7 +83,7 @@ func linkFormatter(ctx context.Context, data, fallback string) (func(name string
 		return nil, cli.ExplainDataError(data, err)
 	}
 	in := keys.Invitation(nil)
-	page := status.AnyPage(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second)
+	page := status.FirstWebURL(ctx, keys, in.Servers[:len(in.Keys)], "https://", 5*time.Second)
 	return func(name string, code []byte) string {
 		link := trust.ResetLink{Invitation: cli.Invitation(keys, code), Name: name}
 		if page == "" && fallback != "" {
@@ -99,12 +99,12 @@ func (f *userFlags) unlink(ctx context.Context, args []string) error {
 		return err
 	}
 	change := beginAccessChange(ctx, f.data, args[0])
-	if err := cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Unlink{Name: args[0]}); err != nil {
 		return err
 	}
-	var stopped departure.Stopped
+	var stopped departure.RevocationEffects
 	if account.Linked { // otherwise no access was revoked
-		stopped, err = change.watch.Revoked(ctx, 0)
+		stopped, err = change.watch.FinishRevocation(ctx, 0)
 	}
 	state := "is no longer linked to an SSO identity. To let them link one or choose a password: " +
 		f.commandHint("user reset "+args[0])

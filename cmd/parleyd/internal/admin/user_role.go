@@ -47,10 +47,10 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	}
 	if !becomesGuest {
 		defer f.printNotes(notes)
-		return f.printChange(set.Name, "is now a "+args[1]+".", change.watch.Changed(ctx))
+		return f.printChange(set.Name, "is now a "+args[1]+".", change.watch.FinishChange(ctx))
 	}
 	defer f.printNotes(slices.Concat(notes, change.StillInRooms(set.Name)))
-	stopped, err := change.watch.Departed(ctx)
+	stopped, err := change.watch.FinishDeparture(ctx)
 	return cmp.Or(err, f.printChange(set.Name, "is now a guest.", stopped))
 }
 
@@ -69,7 +69,7 @@ func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) error {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
 		return err
 	}
-	did, err := cli.OperateFor(ctx, f.data, set)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, set)
 	if did.Code == chat.NoSuchRoom {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists; nothing was changed", did.Label), listRoomsRemedy)
 	}
@@ -85,7 +85,7 @@ func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error 
 		return err
 	}
 
-	return f.printChange(set.Name, "is now an administrator.", departure.Stopped{})
+	return f.printChange(set.Name, "is now an administrator.", departure.RevocationEffects{})
 }
 
 // confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for

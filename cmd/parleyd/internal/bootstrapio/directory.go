@@ -53,8 +53,8 @@ func checkCanCreate(cfg Config) error {
 // recoveryDirName is the working directory of parleyd recover.
 const recoveryDirName = ".recover"
 
-// HoldsServer reports whether dir contains a server, a founder or the remains of either.
-func HoldsServer(dir string) bool {
+// ContainsServer reports whether dir contains a server, a founder or the remains of either.
+func ContainsServer(dir string) bool {
 	exists := func(name string) bool { return cli.Exists(dir, name) }
 	return slices.ContainsFunc([]string{"node.json", "store", recordFileName, recoveryDirName}, exists)
 }

@@ -83,7 +83,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 			s.logWaitReason(s.waitReason(replies))
 			_, err = s.step(ctx, answersOf(replies))
 		case c := <-s.calls:
-			var answer bootstrap.Answer
+			var answer bootstrap.Response
 			answer, err = s.step(ctx, c.request)
 			c.answer <- answer
 		case <-ctx.Done():
@@ -105,24 +105,24 @@ func (s *shell) tick(ctx context.Context) error {
 	return err
 }
 
-func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Answer, error) {
+func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Response, error) {
 	var out bootstrap.Output
 	s.machine.Step(time.Since(s.started), in, &out)
 	switch {
 	case out.Save != nil:
 		s.record.State = *out.Save
 		if err := s.record.write(s.Dir); err != nil {
-			return bootstrap.Answer{}, err
+			return bootstrap.Response{}, err
 		}
 		return s.step(ctx, bootstrap.Saved{})
 	case out.Create != "":
-		return bootstrap.Answer{}, s.create(out.Create)
+		return bootstrap.Response{}, s.create(out.Create)
 	case len(out.Requests) > 0:
 		s.roundStartedAt = time.Now()
 		within := min(max(callTimeout, 4*s.lastRoundDuration), maxCallTimeout)
 		s.workers.Go(func() { s.rounds <- s.callAll(ctx, out.Requests, within) })
 	}
-	return out.Answer, nil
+	return out.Response, nil
 }
 
 func (s *shell) create(token string) error {

@@ -73,9 +73,9 @@ func Addresses(dir string) (advertise, listen string, err error) {
 	return r.Advertise, r.Listen, err
 }
 
-// Forget deletes the bootstrap state file. It must be called before the server first runs, so that the file can't be
+// RemoveState deletes the bootstrap state file. It must be called before the server first runs, so that the file can't be
 // used to create the same server again.
-func Forget(dir string) error {
+func RemoveState(dir string) error {
 	err := os.Remove(filepath.Join(dir, recordFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

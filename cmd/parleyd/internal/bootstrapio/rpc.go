@@ -35,8 +35,8 @@ const (
 // rejected.
 type message struct {
 	Founders []string
-	Request  bootstrap.Request `json:",omitzero"`
-	Answer   bootstrap.Answer  `json:",omitzero"`
+	Request  bootstrap.Request  `json:",omitzero"`
+	Answer   bootstrap.Response `json:",omitzero"`
 }
 
 func readMessage(from io.Reader) (m message, err error) {
@@ -55,15 +55,15 @@ func readMessage(from io.Reader) (m message, err error) {
 
 // reply is the outcome of a call to one address.
 type reply struct {
-	bootstrap.Answer
+	bootstrap.Response
 	address string
 	status  *wire.StatusReply // set if a server, not a founder, is running there
 	err     error             // why there was no response
 }
 
-func answersOf(replies []reply) (answers bootstrap.Answers) {
+func answersOf(replies []reply) (answers bootstrap.Responses) {
 	for _, r := range replies {
-		answers = append(answers, r.Answer)
+		answers = append(answers, r.Response)
 	}
 	return answers
 }
@@ -75,7 +75,7 @@ func (c *Config) callAll(ctx context.Context, requests []bootstrap.Request, with
 		calls.Go(func() {
 			r := &replies[i]
 			r.address = c.Founders[request.Place]
-			if r.Answer, r.err = c.callPeer(ctx, r.address, request, within); r.err != nil {
+			if r.Response, r.err = c.callPeer(ctx, r.address, request, within); r.err != nil {
 				r.status = serverStatusAt(ctx, r.address, within)
 			}
 			if r.status != nil {
@@ -89,7 +89,7 @@ func (c *Config) callAll(ctx context.Context, requests []bootstrap.Request, with
 }
 
 func (c *Config) callPeer(ctx context.Context, address string, r bootstrap.Request,
-	within time.Duration) (silence bootstrap.Answer, err error) {
+	within time.Duration) (silence bootstrap.Response, err error) {
 	config, err := tlsConfig(c.SecretFile)
 	if err != nil {
 		return silence, err
@@ -157,7 +157,7 @@ func joinAdvice(address string, replies []reply) string {
 			invite = fmt.Sprintf("parleyd invite server --instead-of n%d", m.GetId())
 		}
 	}
-	if health.Judge(health.Evidence{Reports: reports}).Leader.ID == 0 {
+	if health.Assess(health.Evidence{Reports: reports}).Leader.ID == 0 {
 		return "the cluster already exists, but has no majority, so no server can join. Start the servers that are down and still have their data, and this log will show the next step. " + cli.UnknownMajorityRemedy
 	}
 	return fmt.Sprintf("the cluster already exists. Run  %s  on one of its servers, and pass the token to  parleyd found join  here", invite)
@@ -168,7 +168,7 @@ func joinAdvice(address string, replies []reply) string {
 // incomingCall passes a request to the goroutine that owns the state machine.
 type incomingCall struct {
 	request bootstrap.Request
-	answer  chan bootstrap.Answer // capacity 1
+	answer  chan bootstrap.Response // capacity 1
 }
 
 func (s *shell) accept(ctx context.Context, l net.Listener) {
@@ -200,7 +200,7 @@ func (s *shell) serveConn(ctx context.Context, raw net.Conn) {
 	}
 	answer := message{Founders: s.Founders}
 	if slices.Equal(m.Founders, s.Founders) {
-		c := incomingCall{m.Request, make(chan bootstrap.Answer, 1)}
+		c := incomingCall{m.Request, make(chan bootstrap.Response, 1)}
 		select {
 		case s.calls <- c:
 			answer.Answer = <-c.answer

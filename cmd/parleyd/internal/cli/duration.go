@@ -42,8 +42,8 @@ func (d *duration) Set(text string) error {
 	return nil
 }
 
-// SpellDuration formats d in words if it is a whole number of days, hours or minutes.
-func SpellDuration(d time.Duration) string {
+// FormatDuration formats d in words if it is a whole number of days, hours or minutes.
+func FormatDuration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
 	case d%day == 0:

@@ -14,10 +14,10 @@ import (
 // These are parleyd's exit codes, which parleyd help exit-codes documents.
 const (
 	ExitOK       = exitcode.OK
-	ExitNo       = exitcode.No
+	ExitNo       = exitcode.Failure
 	ExitNoQuorum = exitcode.NoQuorum
 	ExitUsage    = exitcode.Usage
-	ExitNobody   = exitcode.Nobody
+	ExitNoServer = exitcode.NoServer
 	ExitDisk     = exitcode.Disk
 	ExitTryAgain = exitcode.TryAgain
 	ExitConfig   = exitcode.Config

@@ -81,7 +81,7 @@ func ServerDirs() (dirs []string, err error) {
 	return dirs, err
 }
 
-func isStopped(dir string) bool { return !realnet.Runs(dir) }
+func isStopped(dir string) bool { return !realnet.IsServerRunning(dir) }
 
 func clusterOf(dir string) (id [16]byte) {
 	if home, err := realnet.LoadHome(dir); err == nil {

@@ -16,18 +16,18 @@ import (
 
 const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. Don't delete anything in the store and files folders. The server resumes automatically"
 
-// FullDiskRemedy returns the hint for a server that rejects messages because its disk is full. canErase says whether
+// FullDiskHint returns the hint for a server that rejects messages because its disk is full. canErase says whether
 // the cluster still accepts commands that erase data.
-func FullDiskRemedy(canErase bool) string {
+func FullDiskHint(canErase bool) string {
 	if canErase {
 		return freeSpaceRemedy + ".\nOr erase data, which frees space within ten minutes:\n  parleyd room delete ROOM\n  parleyd retention DAYS"
 	}
 	return freeSpaceRemedy + ".\nTo free enough space for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
 }
 
-// NoRoomForSnapshot reports whether err means that a running server couldn't provide a snapshot, which it first writes
+// IsSnapshotOutOfSpace reports whether err means that a running server couldn't provide a snapshot, which it first writes
 // to its own disk.
-func NoRoomForSnapshot(err error) bool { return errors.Is(err, sqlite.ErrNoRoomForSnapshot) }
+func IsSnapshotOutOfSpace(err error) bool { return errors.Is(err, sqlite.ErrNoRoomForSnapshot) }
 
 // noSpaceError explains that the server in data rejected a command for lack of disk space.
 func noSpaceError(data string, refused *realnet.RefusedError) error {
@@ -49,7 +49,7 @@ type FullDisksError struct {
 // Error names the full servers instead of suggesting a lost majority.
 func (e *FullDisksError) Error() string {
 	return "timed out, because the disk is full on " + strings.Join(e.Servers, ", ") +
-		Either(errors.Is(e.Err, realnet.ErrUndecided), ". The command may still take effect", "")
+		Either(errors.Is(e.Err, realnet.ErrOutcomeUnknown), ". The command may still take effect", "")
 }
 
 // Unwrap returns Err.
@@ -89,7 +89,7 @@ func explainFullDisks(ctx context.Context, data string, unanswered error) error 
 	if len(full) == 0 {
 		return nil
 	}
-	hint := FullDiskRemedy(false)
+	hint := FullDiskHint(false)
 	if 2*len(full) < len(servers) {
 		hint = freeSpaceRemedy + ".\nMeanwhile, run the command on another server, and start those that are down"
 	}

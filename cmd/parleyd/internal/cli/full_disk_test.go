@@ -11,8 +11,8 @@ import (
 func TestFullDisksKeepTheError(t *testing.T) {
 	const named = "timed out, because the disk is full on n1, n2"
 	for cause, want := range map[error]string{
-		realnet.ErrUndecided:  named + ". The command may still take effect",
-		realnet.ErrNoMajority: named,
+		realnet.ErrOutcomeUnknown: named + ". The command may still take effect",
+		realnet.ErrNoMajority:     named,
 	} {
 		if err := (&FullDisksError{[]string{"n1", "n2"}, cause}); err.Error() != want || !errors.Is(err, cause) {
 			t.Errorf("%v, want %q around its cause", err, want)

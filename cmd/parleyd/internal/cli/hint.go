@@ -129,7 +129,7 @@ func CompleteHints(cmd *cobra.Command, err error) error {
 		return err
 	}
 	dir := DirOf(data.Value.String())
-	if refused, ok := errors.AsType[*realnet.ChangeRefused](err); ok {
+	if refused, ok := errors.AsType[*realnet.ChangeRejectedError](err); ok {
 		return errors.New(dir.Complete(refused.Why))
 	}
 	if exit, ok := errors.AsType[*Error](err); ok {

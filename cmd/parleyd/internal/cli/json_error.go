@@ -44,14 +44,14 @@ const (
 )
 
 var codesByExit = map[int]string{
-	ExitNo: "E_FAILED", ExitNoQuorum: noQuorum, ExitUsage: "E_USAGE", ExitNobody: unreachable,
+	ExitNo: "E_FAILED", ExitNoQuorum: noQuorum, ExitUsage: "E_USAGE", ExitNoServer: unreachable,
 	ExitDisk: "E_DISK", ExitTryAgain: tryAgain, ExitConfig: "E_CONFIG",
 }
 
 func errorCode(exit *Error) string {
 	switch {
-	case RefusalOf(exit) != chat.OK:
-		return string(RefusalOf(exit))
+	case RejectionCode(exit) != chat.OK:
+		return string(RejectionCode(exit))
 	case errors.Is(exit, realnet.ErrNoMajority):
 		return "E_TIMEOUT"
 	case errors.As(exit, new(*realnet.LevelError)):

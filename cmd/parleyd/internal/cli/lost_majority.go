@@ -14,8 +14,8 @@ import (
 // UnknownMajorityRemedy is the hint for a cluster whose majority may be lost, but may also still have a leader.
 const UnknownMajorityRemedy = "If most servers are permanently lost, see docs/operating/troubleshooting.md"
 
-// UndecidedRemedy is the hint for a change that the server in data could not complete in time.
-func UndecidedRemedy(ctx context.Context, data string) string {
+// UnconfirmedHint is the hint for a change that the server in data could not complete in time.
+func UnconfirmedHint(ctx context.Context, data string) string {
 	return undecidedRemedy(askMembers(ctx, data))
 }
 

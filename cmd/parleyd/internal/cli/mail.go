@@ -27,7 +27,7 @@ func RequireMail(ctx context.Context, data string) error {
 	case err != nil:
 		return err
 	case !relay.IsOn():
-		return ExplainRefused(&realnet.RefusedError{Code: chat.MailOff})
+		return ExplainRejection(&realnet.RefusedError{Code: chat.MailOff})
 	case reply.GetUnconfirmed():
 		return Fail(ExitNo, ErrMailUnconfirmed,
 			"if the old cluster has been shut down permanently, run "+DirOf(data).Command("parleyd confirm-restore"))

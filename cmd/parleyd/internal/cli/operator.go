@@ -12,14 +12,14 @@ import (
 	"parley/realnet"
 )
 
-// Operate submits an operator command to the server that is running in the directory data.
-func Operate(ctx context.Context, data string, cmd chat.Command) error {
-	_, err := OperateFor(ctx, data, cmd)
+// SubmitOperatorCommand submits an operator command to the server that is running in the directory data.
+func SubmitOperatorCommand(ctx context.Context, data string, cmd chat.Command) error {
+	_, err := SubmitOperatorCommandResult(ctx, data, cmd)
 	return err
 }
 
-// OperateFor is like Operate, but also returns the command's result, even if the command was rejected.
-func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
+// SubmitOperatorCommandResult is like Operate, but also returns the command's result, even if the command was rejected.
+func SubmitOperatorCommandResult(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) error {
 		did, err = realnet.Operate(ctx, data, cmd)
 		return err
@@ -45,15 +45,15 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	switch {
 	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
 		return noSpaceError(data, refused)
-	case NoRoomForSnapshot(err):
+	case IsSnapshotOutOfSpace(err):
 		return &Error{ExitNo, fmt.Errorf("the disk of %s has no space for a copy of the database", data),
-			FullDiskRemedy(true)}
+			FullDiskHint(true)}
 	case errors.Is(err, realnet.ErrNotRunning):
 		return explainNotRunning(data, err)
 	case errors.Is(err, realnet.ErrNotAnswering):
 		return &Error{ExitNo, err, DirOf(data).frozenRemedy()}
 	case errors.As(err, &refused):
-		return ExplainRefused(refused)
+		return ExplainRejection(refused)
 	case errors.Is(err, realnet.ErrBadPassword):
 		return err
 	case errors.As(err, new(*realnet.LevelError)):
@@ -65,7 +65,7 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	return nil
 }
 
-// explainNotRunning uses ExitNobody only if the server can be started, because scripts retry after that code.
+// explainNotRunning uses ExitNoServer only if the server can be started, because scripts retry after that code.
 func explainNotRunning(data string, stopped error) error {
 	home, err := realnet.LoadHome(data)
 	switch {
@@ -74,7 +74,7 @@ func explainNotRunning(data string, stopped error) error {
 	case home.Configuration().Removed(home.ID):
 		return ExplainDataError(data, realnet.ErrRemoved)
 	}
-	return &Error{ExitNobody, stopped, "start it: " + DirOf(data).StartCommand()}
+	return &Error{ExitNoServer, stopped, "start it: " + DirOf(data).StartCommand()}
 }
 
 // explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
@@ -88,8 +88,8 @@ func (e explainedRejection) Error() string { return e.text }
 
 func (e explainedRejection) Unwrap() error { return e.refused }
 
-// ExplainRefused converts the cluster's rejection of a command into a readable error, with a hint where there is one.
-func ExplainRefused(err *realnet.RefusedError) error {
+// ExplainRejection converts the cluster's rejection of a command into a readable error, with a hint where there is one.
+func ExplainRejection(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
 		return &Error{ExitNo, explainedRejection{err, "no account with that name exists"},
@@ -102,7 +102,7 @@ func ExplainRefused(err *realnet.RefusedError) error {
 			chat.MaxInviteUses, chat.MaxInviteLifeNs/int64(24*time.Hour))
 	case chat.BadReset:
 		return Usage("a reset link must expire within %v, or within %v for an unclaimed imported account",
-			SpellDuration(time.Duration(chat.MaxResetLifeNs)), SpellDuration(time.Duration(chat.MaxClaimLifeNs)))
+			FormatDuration(time.Duration(chat.MaxResetLifeNs)), FormatDuration(time.Duration(chat.MaxClaimLifeNs)))
 	case chat.IsBot:
 		return &Error{ExitNo, explainedRejection{err, "bots use a token instead of a password"},
 			"to replace its token, run parleyd bot token NAME"}
@@ -130,8 +130,8 @@ func ExplainRefused(err *realnet.RefusedError) error {
 	return err
 }
 
-// RefusalOf returns the code with which the cluster rejected a request, or chat.OK if err is not a rejection.
-func RefusalOf(err error) chat.Code {
+// RejectionCode returns the code with which the cluster rejected a request, or chat.OK if err is not a rejection.
+func RejectionCode(err error) chat.Code {
 	refused, _ := errors.AsType[*realnet.RefusedError](err)
 	return cmp.Or(refused, &realnet.RefusedError{}).Code
 }

@@ -53,8 +53,8 @@ func (p Pod) expand(text string) string {
 // ReleaseCommand returns the command that ends the pod's maintenance hold, so that its server starts again.
 func (p Pod) ReleaseCommand() string { return p.expand("{unhold}") }
 
-// EndedRemedy returns the hint to print after an error that terminates the pod's container.
-func (p Pod) EndedRemedy() string {
+// ExitHint returns the hint to print after an error that terminates the pod's container.
+func (p Pod) ExitHint() string {
 	return p.expand("Kubernetes will restart this container, and you cannot run commands in it meanwhile. To run one, first hold the pod:\n  {hold}\nAfter its next restart, within 5 minutes, the pod runs without a server. To release the hold:\n  {unhold}")
 }
 

@@ -23,7 +23,7 @@ import (
 
 // Run runs a parleyd command and returns its exit code. Cancelling ctx is equivalent to SIGTERM.
 func Run(ctx context.Context, args []string, io cli.Stdio) int {
-	ctx = progress.With(ctx, progress.New(io.Err))
+	ctx = progress.NewContext(ctx, progress.New(io.Err))
 	io.Err = cli.WriterForPod(io.Err)
 	root := NewRoot(io)
 	root.SetArgs(args)

@@ -53,11 +53,11 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 		waited := time.Since(begin)
 		if w.limit > 0 && waited >= w.limit {
 			return cli.Misconfigured(missing,
-				"the server keeps its old address. "+setup.MissingAddressRemedy(w.advertised))
+				"the server keeps its old address. "+setup.MissingAddressHint(w.advertised))
 		}
 		if time.Since(said) >= logAddressEvery {
 			w.log.Error("waiting for the server's address to become available on this machine. "+
-				setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
+				setup.MissingAddressHint(w.advertised), "why", missing.Error())
 			said = time.Now()
 		}
 		_ = w.notify(waitingState(missing, waited)) // announce reports a broken notification socket

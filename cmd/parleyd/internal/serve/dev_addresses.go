@@ -142,7 +142,7 @@ func newDevProxy(servers []string) *http.Server {
 }
 
 func dialAnyWebServer(ctx context.Context, servers []string) (net.Conn, error) {
-	address, ok := strings.CutPrefix(status.AnyPage(ctx, trust.ClusterKeys{}, servers, "http://", time.Minute),
+	address, ok := strings.CutPrefix(status.FirstWebURL(ctx, trust.ClusterKeys{}, servers, "http://", time.Minute),
 		"http://")
 	if !ok {
 		return nil, errors.New("no server is responding")

@@ -42,7 +42,7 @@ func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (st
 	signIn, err := sample.Fill(ctx, dir)
 	// Allow multiple devices, so that the web app and a terminal can be signed in at the same time.
 	if err == nil && !f.policy.flags.Changed("login-policy") {
-		err = cli.Operate(ctx, dir, chat.Set{Name: "login-policy", Value: "multi"})
+		err = cli.SubmitOperatorCommand(ctx, dir, chat.Set{Name: "login-policy", Value: "multi"})
 	}
 	if err != nil {
 		return "", cli.Misconfigured(fmt.Errorf("create the sample data: %w", err), "move "+f.data+" away to start over")

@@ -100,7 +100,7 @@ func (f *foundFlags) prepare(ctx context.Context, io cli.Stdio) error {
 	if err := bootstrapio.MakePrivate(dir); err != nil {
 		return err
 	}
-	return bootstrapio.Forget(dir)
+	return bootstrapio.RemoveState(dir)
 }
 
 func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
@@ -217,7 +217,7 @@ this check before it stops pods. It makes no changes and does not need a data di
 			voters, answered := bootstrapio.VotersOutside(cmd.Context(), keep, stop)
 			switch names := strings.Join(voters, " "); {
 			case !answered && !mayBeNew:
-				return cli.Fail(cli.ExitNobody, errors.New("cannot list the voters because no server is responding"),
+				return cli.Fail(cli.ExitNoServer, errors.New("cannot list the voters because no server is responding"),
 					"start the servers first")
 			case names != "":
 				return cli.Fail(cli.ExitNo, fmt.Errorf("this would stop voters: %s", names),

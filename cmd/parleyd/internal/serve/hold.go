@@ -127,7 +127,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 		return reexec()
 	}
 	if pod, in := cli.ThisPod(); in && err != nil {
-		return &cli.Error{Code: cli.Report(err, io.Err), Err: errors.New(""), Hint: pod.EndedRemedy()}
+		return &cli.Error{Code: cli.Report(err, io.Err), Err: errors.New(""), Hint: pod.ExitHint()}
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 // private, because commands reject a directory that Kubernetes has made group-accessible.
 func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error {
 	file := holdFile(f.holdFile)
-	if bootstrapio.HoldsServer(f.serve.data) {
+	if bootstrapio.ContainsServer(f.serve.data) {
 		if err := bootstrapio.MakePrivate(f.serve.data); err != nil {
 			log.Error("cannot make the directory private", "err", err)
 		}

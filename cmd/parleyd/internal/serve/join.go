@@ -108,7 +108,7 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 	}
 	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s. Its address is %s.\nFrom now on, start it with:  %s\n",
 		realnet.NodeName(home.ID), home.Name, data, address, cli.DirOf(data).StartCommand())
-	setup.TellRecordsOfNewServer(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
+	setup.PrintNewServerRecords(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
 	return nil
 }
 
@@ -128,13 +128,13 @@ func joinAt(
 		home, err = try(joinRetryTimeout)
 	}
 	switch {
-	case errors.As(err, new(*realnet.ChangeRefused)):
+	case errors.As(err, new(*realnet.ChangeRejectedError)):
 		return nil, err
 	case errors.As(err, new(*trust.TLSError)):
 		return nil, cli.Misconfigured(err,
 			"the token doesn't belong to the server at that address. To get a new one, run parleyd invite server")
 	case errors.Is(err, realnet.ErrNoMember):
-		return nil, cli.Fail(cli.ExitNobody, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
+		return nil, cli.Fail(cli.ExitNoServer, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
 	case err != nil:
 		return nil, setup.ExplainNotMade(data, err,
 			"a new member requires an empty directory: choose another --data, or move this one away")
@@ -153,7 +153,7 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 	case !errors.As(err, new(net.Error)):
 		return "a majority of the servers must be running and reachable from here. Then run the same command again"
 	case setup.OnlyLoopback(token):
-		return "start the servers, and run the same command again. The token's addresses work only on the servers' own machine: " + setup.LoopbackRemedy
+		return "start the servers, and run the same command again. The token's addresses work only on the servers' own machine: " + setup.LoopbackHint
 	}
 	return "run parleyd status on a server. If that finds a majority and has no warning about --listen, check the name and the firewall between here and there. Then run the same command again"
 }
@@ -175,7 +175,7 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 		return "", cli.Usage("%v", err)
 	}
 	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()
-	if elsewhere && realnet.MeansLoopback(address) {
+	if elsewhere && realnet.IsLoopbackAddress(address) {
 		return "", cli.Usage("other machines cannot reach %s; they see this machine as %s", address, local)
 	}
 	host, port, _ := net.SplitHostPort(address)

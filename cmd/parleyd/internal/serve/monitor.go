@@ -57,7 +57,7 @@ func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), 
 		if l := m.listen(ctx, log); l != nil {
 			log.Info("serving metrics and health checks", "url", "http://"+l.Addr().String()+"/metrics")
 			profiles := m.profiles || l.Addr().(*net.TCPAddr).IP.IsLoopback()
-			monitor.Serve(ctx, l, monitor.HandlerWithVerdict(m.status, m.clusterVerdict, &m.latencies, profiles))
+			monitor.Serve(ctx, l, monitor.HandlerWithHealth(m.status, m.clusterVerdict, &m.latencies, profiles))
 		}
 	}), nil
 }
@@ -91,12 +91,12 @@ func (m *monitoring) status(ctx context.Context) (*wire.StatusReply, error) {
 	return nil, monitor.ErrNotOpen
 }
 
-func (m *monitoring) clusterVerdict() *monitor.Verdict {
+func (m *monitoring) clusterVerdict() *monitor.ClusterHealth {
 	v := m.verdict.Load()
 	if v == nil {
 		return nil
 	}
-	metrics := &monitor.Verdict{Available: v.IsAvailable(), CanLose: v.CanLose, Causes: map[string]bool{}}
+	metrics := &monitor.ClusterHealth{Available: v.IsAvailable(), CanLose: v.CanLose, Causes: map[string]bool{}}
 	for _, cause := range health.Causes {
 		metrics.Causes[string(cause)] = false
 	}

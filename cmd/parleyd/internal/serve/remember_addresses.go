@@ -133,7 +133,7 @@ func (m *addressMemory) chooseListen() {
 // own never fails because of remembered values.
 func (m *addressMemory) chooseWebFlags(check func() error) error {
 	try := func(values setup.Remembered) error {
-		m.setFlags(values, setup.PageFlags...)
+		m.setFlags(values, setup.WebFlags...)
 		return check()
 	}
 	m.withoutProxy = nil
@@ -143,7 +143,7 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 	switch web := m.stored.With(m.given)["web"]; {
 	case web == setup.Off && (m.given["web"] == setup.Off || !m.hasWebFlags()):
 		// With the web app off, the other web flags aren't validated, so they can be cleared but not stored.
-		for _, name := range setup.PageFlags[1:] {
+		for _, name := range setup.WebFlags[1:] {
 			if m.changes[name] != "" {
 				delete(m.changes, name)
 			}
@@ -151,7 +151,7 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 		return try(setup.Remembered{"web": setup.Off})
 	case m.given["web"] != "" && alone == nil:
 		// A valid command line with --web replaces the whole web configuration, as it did in version 0.2.
-		m.forget(setup.PageFlags...)
+		m.forget(setup.WebFlags...)
 		return nil
 	case web == setup.Off: // other web flags turn the web app back on
 		m.forget("web")
@@ -162,7 +162,7 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 		err = try(m.applicable())
 	}
 	switch {
-	case err == nil || !slices.ContainsFunc(setup.PageFlags, m.isRemembered):
+	case err == nil || !slices.ContainsFunc(setup.WebFlags, m.isRemembered):
 		return err
 	case alone != nil:
 		return cli.Fail(cli.ExitUsage, err, m.webFlagsHint())
@@ -174,7 +174,7 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 func (m *addressMemory) behindProxy() bool { return m.flags.Changed("web-proxy") }
 
 func (m *addressMemory) hasWebFlags() bool {
-	return slices.ContainsFunc(setup.PageFlags, func(name string) bool { return m.given[name] != "" })
+	return slices.ContainsFunc(setup.WebFlags, func(name string) bool { return m.given[name] != "" })
 }
 
 // forget drops the remembered values of the named flags, keeping only what the command line specifies.
@@ -204,7 +204,7 @@ func (m *addressMemory) forgetDependents() {
 // needingTLS returns the remembered flags that are invalid without a certificate or a proxy.
 func (m *addressMemory) needingTLS() []string {
 	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
-		return !m.isRemembered(name) || (name == "web" && (m.stored[name] == setup.Off || realnet.MeansLoopback(m.stored[name])))
+		return !m.isRemembered(name) || (name == "web" && (m.stored[name] == setup.Off || realnet.IsLoopbackAddress(m.stored[name])))
 	})
 }
 
@@ -242,7 +242,7 @@ func (m *addressMemory) formatFlags(names ...string) (line string) {
 
 func (m *addressMemory) webFlagsHint() string {
 	return fmt.Sprintf("%s is remembered from an earlier start. Start the server once with new values, or with --web-cert off --web-url off --web default",
-		m.formatFlags(setup.PageFlags...))
+		m.formatFlags(setup.WebFlags...))
 }
 
 // howToClear returns the command-line arguments that clear a remembered flag.
@@ -260,7 +260,7 @@ func howToClear(name, value string) string {
 
 // probe tries to listen on the addresses of the named flags, and records the results in listenErrors.
 func (m *addressMemory) probe(ctx context.Context, names ...string) {
-	ctx, stop := context.WithTimeout(ctx, setup.LookupWithin)
+	ctx, stop := context.WithTimeout(ctx, setup.LookupTimeout)
 	defer stop()
 	for _, name := range names {
 		if address := m.value(name); address != "" && address != setup.Off {
@@ -291,7 +291,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			complain(fmt.Sprintf("--%s %s doesn't work, so it is not remembered", name, shell.Word(m.value(name))), err)
 		}
 		maps.DeleteFunc(saved, func(flag, _ string) bool {
-			dependsOnIt := (name == "web" && slices.Contains(setup.PageFlags, flag)) ||
+			dependsOnIt := (name == "web" && slices.Contains(setup.WebFlags, flag)) ||
 				(name == "listen" && flag == listenFor)
 			return flag == name || dependsOnIt
 		})

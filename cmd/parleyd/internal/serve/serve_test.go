@@ -29,7 +29,7 @@ func TestStopDuringBackupLogsNoError(t *testing.T) {
 	defer stop()
 	backUp := func(context.Context, []string) ([]byte, int) {
 		stop()
-		return []byte("n1 is stopping"), cli.ExitNobody
+		return []byte("n1 is stopping"), cli.ExitNoServer
 	}
 	serve := Command(stdio)
 	serve.SetArgs([]string{"--data", data, "--backups", t.TempDir(), "--web", "off", "--metrics", "off"})

@@ -145,12 +145,12 @@ func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
 	}
 }
 
-// TellRecordsOfNewServer prints the DNS records for a server that has just joined. If no member responds in time, it
+// PrintNewServerRecords prints the DNS records for a server that has just joined. If no member responds in time, it
 // prints nothing, and the records appear in the server's status later.
-func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
+func PrintNewServerRecords(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
 	keys, _ := realnet.ReadKeys(dir)
 	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
-	if name := status.FirstAnswer(ctx, keys, members, 5*time.Second, domain); name != "" {
+	if name := status.FirstResponse(ctx, keys, members, 5*time.Second, domain); name != "" {
 		printDNSRecords(w, name, []realnet.Member{server})
 	}
 }
@@ -228,7 +228,7 @@ func offCommand(io cli.Stdio, data *string) *cobra.Command {
 }
 
 func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
-	outside, err := realnet.ReadOutside(ctx, data)
+	outside, err := realnet.ReadExternalServices(ctx, data)
 	if err != nil {
 		return cli.ExplainCallError(ctx, data, err)
 	}
@@ -256,7 +256,7 @@ func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
 	if data == "" {
 		return cli.ErrNoData
 	}
-	err := cli.Operate(ctx, data, cmd)
+	err := cli.SubmitOperatorCommand(ctx, data, cmd)
 	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoDomain {
 		return status.ErrNoDomain
 	}
@@ -284,7 +284,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 		return cli.ExplainDataError(data, err)
 	}
 	keys, _ := realnet.ReadKeys(data)
-	directory := status.FirstAnswer(ctx, keys, status.AddressesOf(home), 5*time.Second,
+	directory := status.FirstResponse(ctx, keys, status.AddressesOf(home), 5*time.Second,
 		func(status *wire.StatusReply) (string, bool) {
 			// Ask the local server, because it has applied the command.
 			return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID)

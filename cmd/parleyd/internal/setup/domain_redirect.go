@@ -31,5 +31,5 @@ func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
 		"parleyd: warning: SSO still redirects to %s, and works only while the web app is served there\n", page)
 	fmt.Fprintf(w,
 		"To move it, set the provider's redirect URI to %s and its logout URI, if it has one, to %s. Then run: %s\n",
-		next+openid.ReturnPath, next+openid.LogoutPath, cli.DirOf(data).Command("parleyd sso set --url "+next))
+		next+openid.RedirectPath, next+openid.LogoutPath, cli.DirOf(data).Command("parleyd sso set --url "+next))
 }

@@ -13,6 +13,6 @@ import (
 func ReplaceFile(file string, text []byte) error {
 	return durable.Replace(file, func(draft *os.File) error {
 		_, err := draft.Write(text)
-		return errors.Join(err, durable.GiveToOwnerOf(filepath.Dir(file), draft))
+		return errors.Join(err, durable.ChownToDirOwner(filepath.Dir(file), draft))
 	})
 }

@@ -179,7 +179,7 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 		// If a server has run here, another invite may have created an administrator.
 		condition := cli.Either(cli.Exists(dir, "lives"), " if the team has none", "")
 		what = fmt.Sprintf("Invite (secret, %s, expires in %v). The first person to use it becomes the administrator%s.\n%s",
-			overview.Count(chat.FirstInviteUses, "use"), cli.SpellDuration(time.Duration(chat.FirstInviteLifeNs)), condition, what)
+			overview.Count(chat.FirstInviteUses, "use"), cli.FormatDuration(time.Duration(chat.FirstInviteLifeNs)), condition, what)
 	case birth.Backup != "":
 		what = "To sign in on another device, run  parley join --login  and paste this invite"
 	case birth.Settings.ClosedRegistration:

@@ -60,7 +60,7 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return "", cli.Fail(cli.ExitNobody, fmt.Errorf("no token appeared in %s", file), remedy)
+			return "", cli.Fail(cli.ExitNoServer, fmt.Errorf("no token appeared in %s", file), remedy)
 		}
 	}
 }
@@ -77,10 +77,10 @@ func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.Join
 	fmt.Fprintln(io.Out, token)
 }
 
-// LoopbackRemedy is the hint for a token that contains only loopback addresses.
-const LoopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and create a new token"
+// LoopbackHint is the hint for a token that contains only loopback addresses.
+const LoopbackHint = "for other machines, start the servers once with --advertise HOST:PORT, and create a new token"
 
 // OnlyLoopback reports whether all addresses in a token are loopback addresses.
 func OnlyLoopback(token realnet.JoinToken) bool {
-	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.MeansLoopback(address) })
+	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.IsLoopbackAddress(address) })
 }

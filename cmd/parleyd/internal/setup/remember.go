@@ -7,13 +7,13 @@ import (
 )
 
 var (
-	// PageFlags lists the flags that configure where and how the web app is served.
-	PageFlags = []string{"web", "web-cert", "web-key", "web-url", "web-name"}
+	// WebFlags lists the flags that configure where and how the web app is served.
+	WebFlags = []string{"web", "web-cert", "web-key", "web-url", "web-name"}
 	// PortFlags lists the flags for optional listeners. If the server can't listen on such an address, it runs without
 	// it and keeps retrying.
 	PortFlags = []string{"web", "metrics", "domain-listen"}
 	// AddressFlags lists all remembered flags that determine where a server is reached.
-	AddressFlags = slices.Concat([]string{"listen"}, PageFlags, PortFlags[1:])
+	AddressFlags = slices.Concat([]string{"listen"}, WebFlags, PortFlags[1:])
 )
 
 // Remembered holds the settings that a server keeps across restarts.

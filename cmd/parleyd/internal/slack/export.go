@@ -141,14 +141,14 @@ func (e *exportCommand) write(ctx context.Context, draft, scratch string) error 
 		}
 	}
 	from.Fetch = func(f chat.File, to io.Writer) (string, error) { return e.fetch(ctx, f, to) }
-	if err := cli.Operate(
+	if err := cli.SubmitOperatorCommand(
 		ctx, e.data, chat.RecordExport{Private: e.private, Conversations: uint64(len(from.Conversations))},
 	); err != nil {
 		return err
 	}
 	e.result = exportResult{V: 1, File: e.file, Position: rows.position}
 	e.skippedPrivate = leftOut
-	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
+	defer progress.From(ctx).Start("writing the export", messages, progress.Percent)()
 	return storage.WriteSynced(draft, func(w io.Writer) (err error) {
 		e.result.Summary, err = exporter.Write(ctx, w, scratch, from)
 		return err
@@ -170,8 +170,8 @@ func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (m
 	if err == nil || ctx.Err() != nil {
 		return "", ctx.Err()
 	}
-	if refused, is := errors.AsType[*realnet.RefusedError](err); is && exporter.Gone(refused.Code) != "" {
-		return exporter.Gone(refused.Code), nil
+	if refused, is := errors.AsType[*realnet.RefusedError](err); is && exporter.MissingReason(refused.Code) != "" {
+		return exporter.MissingReason(refused.Code), nil
 	}
 	// The server is unavailable, so every download would fail.
 	if _, gone := cli.ReadSettings(ctx, e.data); gone != nil {

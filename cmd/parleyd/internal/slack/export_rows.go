@@ -90,7 +90,7 @@ func loadRows(
 // receiveSnapshot copies a snapshot from the server without processing it, so that the server can release it quickly.
 func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot replica.Snapshot, _ error) {
 	defer storage.ShowSnapshotProgress(ctx, data, filepath.Join(data, "store"))()
-	ctx, cancel := context.WithTimeout(ctx, status.BackupLimit)
+	ctx, cancel := context.WithTimeout(ctx, status.BackupTimeout)
 	defer cancel()
 	err := realnet.TakeBackup(ctx, data, func(s replica.Snapshot, from io.Reader) error {
 		snapshot = s
@@ -119,8 +119,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from exporter.So
 	for _, a := range all.Accounts {
 		accounts[a.UID] = exporter.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName,
 			Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
-		if a.Role.Lives() {
-			from.Living = append(from.Living, a.UID)
+		if a.Role.IsRealAccount() {
+			from.ExistingAccounts = append(from.ExistingAccounts, a.UID)
 		}
 	}
 	for _, c := range all.Conversations {

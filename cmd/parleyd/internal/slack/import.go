@@ -152,7 +152,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		options.Progress = f.logProgress()
 	}
 	options.Confirm = func(q importer.Question) error {
-		if _, terminal := cli.TerminalOf(f.io); !terminal && !q.Grave {
+		if _, terminal := cli.TerminalOf(f.io); !terminal && !q.NeedsConsent {
 			fmt.Fprintln(f.io.Err, "warning:", q.Text)
 			return nil
 		}
@@ -190,7 +190,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 				overview.Count(export.FilesAtSlack(), "attachment")),
 			"pass --download-files to download them from Slack, or --skip-files to import only their names")
 	}
-	defer admin.TellImportedAge(ctx, f.io, f.data)
+	defer admin.PrintImportRetentionNote(ctx, f.io, f.data)
 	if f.dryRun {
 		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
 			result.Claimable = slices.Sorted(maps.Keys(uniqueAddresses(result.Accounts)))
@@ -279,7 +279,7 @@ func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) 
 	defer stop()
 	_, err := realnet.PreviewErasure(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
-	if cli.RefusalOf(err) == chat.NoSuchUser {
+	if cli.RejectionCode(err) == chat.NoSuchUser {
 		return true, nil
 	}
 	return false, err
@@ -362,7 +362,7 @@ func (f *importFlags) createInvites(
 		return nil, err
 	}
 	servers := keys.Invitation(nil)
-	page := status.AnyPage(ctx, keys, servers.Servers[:len(servers.Keys)], "https://", 5*time.Second)
+	page := status.FirstWebURL(ctx, keys, servers.Servers[:len(servers.Keys)], "https://", 5*time.Second)
 	line := progress.From(ctx)
 	life := time.Duration(chat.MaxClaimLifeNs)
 	invites := []personalInvite{}

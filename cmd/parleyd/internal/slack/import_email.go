@@ -60,7 +60,7 @@ func (r *importResult) queueInvites(ctx context.Context, cluster *realnet.Import
 		did, err := cluster.Operate(asking,
 			chat.MailInvite{Address: strings.TrimSpace(a.Email), Name: a.Name, LifeNs: chat.MaxClaimLifeNs, KeepOpen: true})
 		stop()
-		switch code := cmp.Or(did.Code, cli.RefusalOf(err)); {
+		switch code := cmp.Or(did.Code, cli.RejectionCode(err)); {
 		case code == chat.NotAllowed || code == chat.NoSuchUser || code == chat.Suspended:
 			// The account was claimed, deleted or suspended in the meantime.
 		case err != nil:

@@ -35,7 +35,7 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 	case err != nil:
 		return nil, err
 	case len(text) == 0 && rest == nil:
-		return nil, errors.New("standard input is empty: " + storage.StreamRemedy)
+		return nil, errors.New("standard input is empty: " + storage.StreamHint)
 	case both && (len(text) == 0 || rest == nil):
 		return nil, errors.New("standard input must contain both the matches and the export: " + bothInputsHint)
 	case both:
@@ -65,7 +65,7 @@ func (f *importFlags) openExport(
 			spool.Dirs = append(spool.Dirs, f.data)
 		}
 	}
-	file, err := spool.Keep(ctx, path, f.io.In)
+	file, err := spool.Save(ctx, path, f.io.In)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -99,5 +99,5 @@ func streamReadError(ctx context.Context, path string, stream io.ReaderAt, size 
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot read the export from %s: %s. Nothing was imported",
 		storage.StreamName(path), what),
-		storage.StreamRemedy)
+		storage.StreamHint)
 }

@@ -51,7 +51,7 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 	}
 	fmt.Fprintf(w, "\nMessages: %d read, %d imported, %d skipped\n", r.Read, r.Imported, r.Skipped)
 	for _, reason := range slices.Sorted(maps.Keys(r.Reasons)) {
-		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Words())
+		fmt.Fprintf(w, "  %*d skipped: %s\n", len(fmt.Sprint(r.Skipped)), r.Reasons[reason], reason.Description())
 	}
 	if r.Already > 0 && !r.onlyVerified {
 		fmt.Fprintf(w, "Already imported by an earlier run: %d\n", r.Already)

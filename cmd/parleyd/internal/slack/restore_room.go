@@ -86,7 +86,7 @@ The restore is recorded in the audit log. If it is interrupted, run the command 
 		"also look for attachments in `SOURCE`: a backup or a directory of scheduled backups (repeatable)")
 	flags.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
 	storage.ScratchFlag(cmd, &r.scratch, "four times", "the system's temporary directory")
-	storage.PointFlags(cmd)
+	storage.PointInTimeFlags(cmd)
 	storage.IdentityFlag(cmd, io)
 	return cmd
 }
@@ -156,7 +156,7 @@ func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 func (r *roomRestore) findDeletedRoom(name string) error {
 	wanted := chat.ParseWhere(withHash(name))
 	left := r.liveRows.state.Exportable().Conversations
-	key := chat.Key(wire.NormalRoomName(wanted.Name))
+	key := chat.Key(wire.NormalizeRoomName(wanted.Name))
 	var found []string
 	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup doesn't contain the room %q", wanted.Name),
 		"use a backup from before the room was deleted")
@@ -191,7 +191,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	c := roomCopy{roomRestore: r, backupIndex: uint64(head.Index), pendingReplies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
 		Source: fmt.Sprintf("%s%d %d", backupSourcePrefix, head.Index, r.room.ID),
-		Name:   wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
+		Name:   wire.NormalizeRoomName(withHash(cmp.Or(r.name, r.room.Name))),
 	}
 	if c.dest = c.findEarlier(&site, begin.Source); c.dest.Done {
 		fmt.Fprintf(r.io.Out, "%s has already been restored from this backup.\n", c.dest.Name)
@@ -221,7 +221,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
 	}
-	record := chat.CleanLine(fmt.Sprintf("the backup of %s, for %s", taken, forWhom), chat.MaxTopic)
+	record := chat.SanitizeLine(fmt.Sprintf("the backup of %s, for %s", taken, forWhom), chat.MaxTopic)
 	if err := c.write(ctx, begin, record); err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 
 const (
 	quickTimeout = 1500 * time.Millisecond // allows for four round trips
-	// AnswerSlowlyWithin is the timeout for a slow server. It also allows for a DNS server that doesn't respond.
-	AnswerSlowlyWithin = 12 * time.Second
+	// SlowServerTimeout is the timeout for a slow server. It also allows for a DNS server that doesn't respond.
+	SlowServerTimeout = 12 * time.Second
 )
 
 // memberReporter is the part of a server's status that describes its connections to other members.
@@ -30,7 +30,7 @@ type statusAsker[R memberReporter] func(ctx context.Context, address string) (R,
 // has responded still hears from one that hasn't. before lists addresses that were queried earlier.
 func askPatiently[R memberReporter](ctx context.Context, ask statusAsker[R], addresses, before []string) ([]R, []error) {
 	var asking sync.WaitGroup
-	ctx, stop := context.WithTimeout(ctx, AnswerSlowlyWithin)
+	ctx, stop := context.WithTimeout(ctx, SlowServerTimeout)
 	defer stop()
 	replies := make([]R, len(addresses))
 	errs := make([]error, len(addresses))
@@ -90,7 +90,7 @@ func worthWaiting(latest map[string]memberReporter, open []string) bool {
 		}
 		answered = true
 		for _, m := range r.GetMembers() {
-			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && health.WasHeardLately(m) {
+			if slices.Contains(open, m.GetAddress()) && m.GetLinked() && health.HasRecentContact(m) {
 				return true
 			}
 		}
@@ -98,9 +98,9 @@ func worthWaiting(latest map[string]memberReporter, open []string) bool {
 	return !answered
 }
 
-// FirstAnswer queries all servers concurrently, and returns the first text that pick extracts from a status. pick
+// FirstResponse queries all servers concurrently, and returns the first text that pick extracts from a status. pick
 // receives nil for a server that doesn't respond in time.
-func FirstAnswer(
+func FirstResponse(
 	ctx context.Context, keys trust.ClusterKeys, servers []string, within time.Duration,
 	pick func(*wire.StatusReply) (string, bool),
 ) string {
@@ -129,9 +129,9 @@ func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
 	return AskWithKeys(ctx, AddressesOf(home), keys)
 }
 
-// AskOwn returns the status of the server in data, or nil if it doesn't respond within five seconds. Use it only for
+// AskLocal returns the status of the server in data, or nil if it doesn't respond within five seconds. Use it only for
 // optional advice.
-func AskOwn(ctx context.Context, data string) *wire.StatusReply {
+func AskLocal(ctx context.Context, data string) *wire.StatusReply {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
 		return nil

@@ -28,7 +28,7 @@ func TestStatusWaitsForSlowServers(t *testing.T) {
 		{"one is slow, and was named by the other", 0, slow, []string{"b"}, 1, slow},
 		{"one hangs", 0, hangs, []string{"a", "b"}, 1, quickTimeout},
 		{"one hangs, and was named by the other", 0, hangs, []string{"b"}, 0, quickTimeout},
-		{"all hang", hangs, hangs, []string{"a", "b"}, 0, AnswerSlowlyWithin},
+		{"all hang", hangs, hangs, []string{"a", "b"}, 0, SlowServerTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begin := time.Now()

@@ -12,8 +12,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// BackupLimit is how long a server may take to send a backup.
-const BackupLimit = 10 * time.Minute
+// BackupTimeout is how long a server may take to send a backup.
+const BackupTimeout = 10 * time.Minute
 
 // backupView is the status of one server's backup schedule.
 type backupView struct {
@@ -66,7 +66,7 @@ func (m *MemberView) backupProblems() []string {
 	case b == nil:
 	case b.Error != "":
 		return []string{"backups of " + m.ID + ": " + b.Error}
-	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupLimit.Milliseconds():
+	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupTimeout.Milliseconds():
 		// This is the same threshold as in the ParleyBackupMissing alert.
 		return []string{"the backup of " + m.ID + " is overdue; check whether its disk is responding"}
 	}

@@ -63,8 +63,8 @@ func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 	return nil
 }
 
-// stopAnswer is the JSON result of parleyd status --can-stop.
-type stopAnswer struct {
+// canStopView is the JSON result of parleyd status --can-stop.
+type canStopView struct {
 	Version int    `json:"v"`
 	Server  string `json:"server"`
 	CanStop bool   `json:"can_stop"`
@@ -118,7 +118,7 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	case answer.isFinal:
 		return errors.New(text)
 	case answer.noResponse:
-		return cli.Fail(cli.ExitNobody, errors.New("no server is responding"), hint)
+		return cli.Fail(cli.ExitNoServer, errors.New("no server is responding"), hint)
 	}
 	return cli.Fail(cli.ExitNo, errors.New(text), cli.Either(answer.slowDisks, slowDisksHint, cannotStopHint))
 }
@@ -149,7 +149,7 @@ func (f *statusFlags) serverToStop(addresses []string) (string, error) {
 
 // await polls until stopping has been safe for the --for duration, or until it is unsafe after --wait has expired. It
 // prints each new reason for waiting. Time spent waiting for the server's turn doesn't count against --wait.
-func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (stopAnswer, error) {
+func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion) (canStopView, error) {
 	until := time.Now().Add(max(f.wait, minStopWait))
 	told := map[string]bool{}
 	before := q.ask(ctx)
@@ -167,7 +167,7 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 			until = until.Add(time.Since(began) + askStopEvery)
 			if !told[waitingForTurn] {
 				told[waitingForTurn] = true
-				fmt.Fprintf(io.Err, waitingForTurn, answer.Server, health.TurnLasts)
+				fmt.Fprintf(io.Err, waitingForTurn, answer.Server, health.StopSlotDuration)
 			}
 		case err != nil, answer.CanStop && time.Since(lastNo) >= f.safeFor:
 			return answer, err
@@ -234,23 +234,23 @@ func (q *stopQuestion) hasAddress(m *wire.MemberStatus, address string) bool {
 	return m.GetAddress() == address || m.GetAddress() == q.public[address]
 }
 
-func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (stopAnswer, error) {
+func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (canStopView, error) {
 	if len(reports) == 0 {
-		return stopAnswer{Version: 1, Server: q.server, Reason: "no server is responding", noResponse: true}, nil
+		return canStopView{Version: 1, Server: q.server, Reason: "no server is responding", noResponse: true}, nil
 	}
-	verdict := health.Judge(health.Evidence{Reports: reports})
+	verdict := health.Assess(health.Evidence{Reports: reports})
 	if id := q.find(ctx, reports); id != 0 {
 		answer := verdict.CanStop(id, commit)
-		return stopAnswer{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
-			othersTurn: !verdict.HasTurn(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
+		return canStopView{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
+			othersTurn: !verdict.HasStopSlot(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
 	}
 	if _, err := realnet.ParseNode(q.server); err == nil {
-		return stopAnswer{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is not in the cluster", q.server),
+		return canStopView{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is not in the cluster", q.server),
 			"to list the members, run parleyd members")
 	}
 	// The address may be mistyped or belong to a server that hasn't joined yet, so check that any voter could stop.
 	answer := verdict.CanStopAny(commit)
-	return stopAnswer{Version: 1, Server: q.server, CanStop: answer.Yes,
+	return canStopView{Version: 1, Server: q.server, CanStop: answer.Yes,
 		Reason: "no member has that address, and " + answer.Reason}, nil
 }
 

@@ -13,7 +13,7 @@ func TestCopyReachesAdministrators(t *testing.T) {
 		WarningTopics: []string{clonedServerTopic + "n3"}, Warnings: []string{"a copy of n3 was started"},
 	}})
 	look, _ := v.warningLook("n1")
-	if v.Health != "ok" || len(look.Seen) != 1 || look.Seen[0].Text != "a copy of n3 was started" {
-		t.Errorf("health %s, warnings %v", v.Health, look.Seen)
+	if v.Health != "ok" || len(look.Problems) != 1 || look.Problems[0].Text != "a copy of n3 was started" {
+		t.Errorf("health %s, warnings %v", v.Health, look.Problems)
 	}
 }

@@ -38,8 +38,8 @@ func TestStatusOfStalledServers(t *testing.T) {
 				t.Errorf("%+v: exit code %d, want %q in:\n%s", c, code, want, out)
 			}
 		}
-		if l, _ := v.warningLook("n1"); !strings.HasSuffix(l.Seen[0].Topic, " stalled") {
-			t.Errorf("%+v: administrators hear %v", c, l.Seen)
+		if l, _ := v.warningLook("n1"); !strings.HasSuffix(l.Problems[0].Topic, " stalled") {
+			t.Errorf("%+v: administrators hear %v", c, l.Problems)
 		}
 	}
 }
@@ -58,9 +58,9 @@ func TestSlowDiskIsNoProblem(t *testing.T) {
 		pipe, notes := printed(v, false)
 		l, _ := v.warningLook("n1")
 		shown := strings.Contains(screen, "the disk of n2 is slow: a write takes up to 1.5 s")
-		warned := len(l.Seen) == 1 && l.Seen[0].Topic == "n2 slow disk"
+		warned := len(l.Problems) == 1 && l.Problems[0].Topic == "n2 slow disk"
 		if shown != c.slow || warned != c.slow || v.verdict() != nil || strings.Contains(pipe, "slow") != c.slow {
-			t.Errorf("%+v: verdict %v, warnings %v:\n%s%s%s", c, v.verdict(), l.Seen, screen, pipe, notes)
+			t.Errorf("%+v: verdict %v, warnings %v:\n%s%s%s", c, v.verdict(), l.Problems, screen, pipe, notes)
 		}
 	}
 }

@@ -16,20 +16,20 @@ const erasureOverdueAfter = 10 * time.Minute
 
 // erasureView is the cluster-wide status of data erasure.
 type erasureView struct {
-	Last    uint64    `json:"last"` // log index of the last erasure or sweep step; 0 if there was none
-	Done    bool      `json:"done"` // no server may still hold erased data
-	MayHold []Holding `json:"may_hold"`
+	Last    uint64           `json:"last"` // log index of the last erasure or sweep step; 0 if there was none
+	Done    bool             `json:"done"` // no server may still hold erased data
+	MayHold []ErasureBlocker `json:"may_hold"`
 	// ToDelete counts the erased messages whose database rows the background sweep has yet to delete.
 	ToDelete     uint64 `json:"to_delete"`
 	Blanking     bool   `json:"blanking"` // a sweep for erased accounts and replaced texts is running
 	RetentionSec int64  `json:"retention_sec"`
 	Reports      uint32 `json:"open_reports"`
 	// OldCopies lists the copies that erasure never reaches. Once anything was erased, they are also in MayHold.
-	OldCopies []Holding `json:"old_copies,omitempty"`
+	OldCopies []ErasureBlocker `json:"old_copies,omitempty"`
 }
 
-// Holding is a reason why a server may still hold erased data. A server can have several.
-type Holding struct {
+// ErasureBlocker is a reason why a server may still hold erased data. A server can have several.
+type ErasureBlocker struct {
 	Server string `json:"server"`
 	Reason string `json:"reason"` // one of the codes in docs/reference/administration.md
 	Text   string `json:"text"`
@@ -86,13 +86,13 @@ func erasureOf(members ...MemberView) *erasureView {
 		return nil
 	}
 	e := newest.Erasure.reported
-	v := &erasureView{Last: e.GetLast(), MayHold: []Holding{}, ToDelete: e.GetToDelete(), Blanking: e.GetBlanking(),
+	v := &erasureView{Last: e.GetLast(), MayHold: []ErasureBlocker{}, ToDelete: e.GetToDelete(), Blanking: e.GetBlanking(),
 		RetentionSec: e.GetRetentionSec(), Reports: e.GetReports()}
 	for _, m := range members {
 		// A server that has discarded its data for a repair doesn't know what was erased.
 		if v.Last > 0 || newest.isRepairing() {
 			m.listHoldings(v.Last, func(reason, text string) {
-				v.MayHold = append(v.MayHold, Holding{m.ID, reason, text, m.isErasingNormally(reason)})
+				v.MayHold = append(v.MayHold, ErasureBlocker{m.ID, reason, text, m.isErasingNormally(reason)})
 			})
 		}
 	}
@@ -199,7 +199,7 @@ func (v *erasureView) print(w io.Writer, where string) {
 
 func (v *erasureView) printRetention(w io.Writer) {
 	if v.RetentionSec > 0 {
-		fmt.Fprintln(w, overview.RetentionIs("", v.RetentionSec))
+		fmt.Fprintln(w, overview.RetentionMessage("", v.RetentionSec))
 	}
 }
 

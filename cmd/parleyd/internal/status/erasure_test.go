@@ -47,7 +47,7 @@ func TestStatusOfErasure(t *testing.T) {
 			}
 		}
 		look, _ := v.warningLook("n1")
-		for _, warn := range look.Seen {
+		for _, warn := range look.Problems {
 			topics = append(topics, warn.Topic)
 		}
 		var out strings.Builder

@@ -186,8 +186,8 @@ func (m *MemberView) printFiles(w io.Writer) {
 	}
 }
 
-// ChangeWaitsRemedy is the hint for a membership change that is waiting for attachments to be replicated.
-const ChangeWaitsRemedy = "start the servers that have the files, and free some space on the others. If no copy is left, restore the files with parleyd files import SOURCE, or mark them as lost with parleyd files lost ID"
+// PendingChangeHint is the hint for a membership change that is waiting for attachments to be replicated.
+const PendingChangeHint = "start the servers that have the files, and free some space on the others. If no copy is left, restore the files with parleyd files import SOURCE, or mark them as lost with parleyd files lost ID"
 
 // changeWaitsText explains a membership change that is waiting for attachments. It returns "" if there is none.
 func (v *View) changeWaitsText() string {
@@ -195,7 +195,7 @@ func (v *View) changeWaitsText() string {
 		return ""
 	}
 	return fmt.Sprintf("A membership change is waiting: %s\nIt will continue automatically. If it makes no progress, %s\n",
-		v.Files.ChangeWaits, ChangeWaitsRemedy)
+		v.Files.ChangeWaits, PendingChangeHint)
 }
 
 // PrintBucket prints the bucket's status, and reports whether every responding server can use it.

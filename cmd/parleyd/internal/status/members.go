@@ -43,12 +43,12 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 		return cli.Misconfigured(cli.Problems(v.TLSErrors),
 			"check the addresses, and that each server uses its own data directory")
 	case v.Size == 0 && adminsocket.IsOpen(ctx, data):
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("the server is running, but this machine cannot reach it at %s",
+		return cli.Fail(cli.ExitNoServer, fmt.Errorf("the server is running, but this machine cannot reach it at %s",
 			home.Address(home.ID)),
 			"check the firewall and --advertise, and that its process is not stopped. Behind NAT, query it at its listening address: "+
 				cli.DirOf(data).Command("parleyd status --server HOST:PORT"))
 	case v.Size == 0:
-		return cli.Fail(cli.ExitNobody, fmt.Errorf("no server is responding at %s", strings.Join(AddressesOf(home), ", ")),
+		return cli.Fail(cli.ExitNoServer, fmt.Errorf("no server is responding at %s", strings.Join(AddressesOf(home), ", ")),
 			cmp.Or(v.remedyIfRunning(), "start it: "+cli.DirOf(data).StartCommand()+". "+cli.MovedRemedy))
 	case asJSON:
 		answer := map[string]any{"v": 1, "leader": v.Leader, "members": v.Members}
@@ -66,7 +66,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 		return err
 	}
 	fmt.Fprintln(io.Out, QuorumText(v.voters()))
-	AdviseOdd(io.Out, v.voters())
+	RecommendOddVoters(io.Out, v.voters())
 	_, writeErr := fmt.Fprint(io.Out, cli.DirOf(data).Complete(v.changeWaitsText()))
 	return writeErr
 }
@@ -77,8 +77,8 @@ func QuorumText(voters int) string {
 		voters/2+1, overview.Count(voters, "voter"))
 }
 
-// AdviseOdd recommends adding a server if the number of voters is even.
-func AdviseOdd(w io.Writer, voters int) {
+// RecommendOddVoters recommends adding a server if the number of voters is even.
+func RecommendOddVoters(w io.Writer, voters int) {
 	if voters%2 == 0 {
 		fmt.Fprintf(w, "%d voters tolerate no more failures than %d. To add a server, run parleyd invite server.\n",
 			voters, voters-1)

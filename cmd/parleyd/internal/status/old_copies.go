@@ -14,8 +14,8 @@ import (
 // This file lists the copies of the cluster's data that erasure never reaches: the directories that parleyd recover
 // keeps, and the data of removed servers. Status names them even before anything has been erased.
 
-// oldCopiesOf returns one Holding for each copy. A deletion that was confirmed on any member counts.
-func oldCopiesOf(members []MemberView) (copies []Holding) {
+// oldCopiesOf returns one ErasureBlocker for each copy. A deletion that was confirmed on any member counts.
+func oldCopiesOf(members []MemberView) (copies []ErasureBlocker) {
 	var removed, deleted []uint64
 	for _, m := range members {
 		if m.Erasure != nil {
@@ -27,7 +27,7 @@ func oldCopiesOf(members []MemberView) (copies []Holding) {
 	slices.Sort(removed)
 	for _, id := range slices.Compact(removed) {
 		if name := realnet.NodeName(raft.ID(id)); !slices.Contains(deleted, id) {
-			copies = append(copies, Holding{Server: name, Reason: "removed",
+			copies = append(copies, ErasureBlocker{Server: name, Reason: "removed",
 				Text: "was removed, and erasure does not reach its data directory or its backups. " +
 					"Delete them, and then run: parleyd members confirm-deleted " + name})
 		}
@@ -35,9 +35,9 @@ func oldCopiesOf(members []MemberView) (copies []Holding) {
 	return copies
 }
 
-func (m *MemberView) oldDirectories() (copies []Holding) {
+func (m *MemberView) oldDirectories() (copies []ErasureBlocker) {
 	add := func(text string) {
-		copies = append(copies, Holding{Server: m.ID, Reason: "before_recover", Text: text})
+		copies = append(copies, ErasureBlocker{Server: m.ID, Reason: "before_recover", Text: text})
 	}
 	dirs := m.Erasure.reported.GetOldDirectories()
 	for _, d := range dirs {

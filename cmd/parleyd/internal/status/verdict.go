@@ -122,7 +122,7 @@ func (v *View) nextStep(cause health.Cause) string {
 	case health.DiskErrors, health.DiskStalled:
 		return "check " + disks + " (see dmesg). A server resumes automatically when its disk works again"
 	case health.DiskFull:
-		return cmp.Or(v.diskRemedy(), cli.FullDiskRemedy(false))
+		return cmp.Or(v.diskRemedy(), cli.FullDiskHint(false))
 	case health.SlowDisk:
 		return "check " + disks + " for faults and for other programs that write heavily"
 	case health.CrashLoop:

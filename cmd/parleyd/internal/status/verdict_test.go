@@ -45,8 +45,8 @@ func TestFindingsKeepTheExitCode(t *testing.T) {
 		if !strings.Contains(pipe, "\ncan lose "+c.margin) || !strings.Contains(pipe, lines[1]) || v.verdict() != nil {
 			t.Errorf("%s exits with %v, and a pipe gets:\n%s", topic, v.verdict(), pipe)
 		}
-		if l, _ := v.warningLook("n1"); len(l.Seen) != 1 || l.Seen[0].Topic != topic {
-			t.Errorf("%s: administrators get %v", topic, l.Seen)
+		if l, _ := v.warningLook("n1"); len(l.Problems) != 1 || l.Problems[0].Topic != topic {
+			t.Errorf("%s: administrators get %v", topic, l.Problems)
 		}
 	}
 }
@@ -58,10 +58,10 @@ func TestServerThatIsBehindResolvesNoWarning(t *testing.T) {
 		replies[1].ToldWarnings = []string{"n3 down"}
 		replies[1].Members[2].Snapshot = isBehind
 		look, _ := judgeReplies(replies).warningLook("n1")
-		watch := chat.WarningWatch{After: 10 * time.Minute}
+		watch := chat.WarningDebouncer{After: 10 * time.Minute}
 		resolved := false
 		for ; look.Now < time.Hour; look.Now += watch.Interval() {
-			resolved = resolved || slices.Contains(watch.Look(look), chat.Warn{Topic: "n3 down"})
+			resolved = resolved || slices.Contains(watch.Observe(look), chat.Warn{Topic: "n3 down"})
 		}
 		if resolved == isBehind {
 			t.Errorf("behind: %t, resolved: %t", isBehind, resolved)

@@ -65,7 +65,7 @@ type View struct {
 
 	Mail *mailView `json:"mail,omitempty"`
 
-	Pages []pageView `json:"pages,omitempty"`
+	Pages []webAppView `json:"pages,omitempty"`
 
 	// NoAdministrator is true if no administrator can sign in. That doesn't count as a problem, because it may be
 	// intentional.
@@ -157,7 +157,7 @@ type MemberView struct {
 	// lockedOut is true if the server is running, but its peers reject it because it doesn't support the active feature
 	// level.
 	lockedOut    bool
-	floorProblem string            // see health.FloorProblem
+	floorProblem string            // see health.MinLevelProblem
 	raise        *wire.RaiseStatus // nil unless the server supports a higher level than the active one
 
 	warningTopics, toldWarnings            []string
@@ -181,7 +181,7 @@ type MemberView struct {
 // judge combines the members' reports into a View.
 func judge(evidence health.Evidence, problems ...string) *View {
 	v := &View{Version: 1, Members: []MemberView{}, Wrong: append([]string{}, problems...), Older: []string{},
-		healthVerdict: health.Judge(evidence)}
+		healthVerdict: health.Assess(evidence)}
 	replies := map[uint64]*wire.StatusReply{}
 	for _, r := range evidence.Reports {
 		replies[r.GetId()] = r
@@ -285,7 +285,7 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.separateCloneWarnings()
 	d.newestLevel = r.GetNewestLevel()
 	d.raise = r.GetRaise()
-	d.floorProblem = health.FloorProblem(r)
+	d.floorProblem = health.MinLevelProblem(r)
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
 	d.Term = r.GetTerm()
 	d.Applied = r.GetApplied()
@@ -475,7 +475,7 @@ func (v *View) diskRemedy() string {
 	if !short {
 		return ""
 	}
-	return cli.FullDiskRemedy(v.voters() == 1 || 2*fullVoters < v.voters())
+	return cli.FullDiskHint(v.voters() == 1 || 2*fullVoters < v.voters())
 }
 
 func (v *View) print(w io.Writer, asJSON bool) error {

@@ -23,7 +23,7 @@ type problem struct {
 
 // Inspect evaluates the health of the cluster from the server in data, whose listening address is listen. The verdict is
 // nil if that server doesn't respond.
-func Inspect(ctx context.Context, data, listen string) (*health.Verdict, chat.WarningLook) {
+func Inspect(ctx context.Context, data, listen string) (*health.Verdict, chat.HealthSample) {
 	v, self := askFromServer(ctx, data, listen)
 	look, ok := v.warningLook(self)
 	if !ok {
@@ -51,25 +51,25 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 	return AskWithKeys(ctx, addresses, keys), realnet.NodeName(home.ID)
 }
 
-// warningLook converts the view into the input of chat.WarningWatch for the server named self. ok is false if that
+// warningLook converts the view into the input of chat.WarningDebouncer for the server named self. ok is false if that
 // server didn't respond.
-func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
-	l.Leads = v.Leader == self
+func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
+	l.IsLeader = v.Leader == self
 	l.NoMajority = v.Leader == ""
 	l.LeaderFor = v.leaderDuration()
 	for _, m := range v.Members {
 		if m.State == "down" {
 			l.Silent = append(l.Silent, m.ID)
 		} else if m.ID == self {
-			l.Told = m.toldWarnings
+			l.OpenTopics = m.toldWarnings
 			ok = true
 		}
 		if m.SlowDisk {
-			l.Seen = append(l.Seen, chat.Warn{Topic: m.ID + " slow disk", Text: m.slowDiskText()})
+			l.Problems = append(l.Problems, chat.Warn{Topic: m.ID + " slow disk", Text: m.slowDiskText()})
 		}
 	}
 	for _, text := range v.Wrong {
-		l.Seen = append(l.Seen,
+		l.Problems = append(l.Problems,
 			chat.Warn{Topic: truncateWarning(cmp.Or(v.topics[text], topicFromText(text))), Text: truncateWarning(text)})
 	}
 	for _, f := range v.Verdict.Findings {
@@ -77,13 +77,13 @@ func (v *View) warningLook(self string) (l chat.WarningLook, ok bool) {
 			// The warning that the server is down is resolved only when the cluster can rely on the server again.
 			l.Silent = append(l.Silent, f.Servers...)
 		}
-		isNew := !slices.ContainsFunc(l.Seen, func(w chat.Warn) bool { return w.Topic == f.topic() })
+		isNew := !slices.ContainsFunc(l.Problems, func(w chat.Warn) bool { return w.Topic == f.topic() })
 		if !f.InProblems && isNew {
-			l.Seen = append(l.Seen, chat.Warn{Topic: f.topic(), Text: truncateWarning(f.Text + ". Next step: " + f.Next)})
+			l.Problems = append(l.Problems, chat.Warn{Topic: f.topic(), Text: truncateWarning(f.Text + ". Next step: " + f.Next)})
 		}
 	}
 	for _, c := range v.Copies {
-		l.Seen = append(l.Seen, chat.Warn{Topic: clonedServerTopic + c.Of, Text: truncateWarning(c.Text)})
+		l.Problems = append(l.Problems, chat.Warn{Topic: clonedServerTopic + c.Of, Text: truncateWarning(c.Text)})
 	}
 	return l, ok
 }

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// pageView describes where a server serves the web app.
-type pageView struct {
+// webAppView describes where a server serves the web app.
+type webAppView struct {
 	Server  string `json:"server"`
 	URL     string `json:"url"`
 	Address string `json:"own_address,omitempty"` // the address at which browsers reach only this server
@@ -26,7 +26,7 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
 		id, _ := realnet.ParseNode(m.ID)
 		if r := replies[uint64(id)]; r.GetPage() != "" {
-			v.Pages = append(v.Pages, pageView{m.ID, r.GetPage(), r.GetPageAddress(), r.GetPageTaken()})
+			v.Pages = append(v.Pages, webAppView{m.ID, r.GetPage(), r.GetPageAddress(), r.GetPageTaken()})
 		}
 	}
 }
@@ -35,7 +35,7 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 // works there.
 func (v *View) printPages(w io.Writer) {
 	defer v.printMissingHTTPS(w)
-	if v.onScreen && !slices.ContainsFunc(v.Pages, func(p pageView) bool { return p.Taken != "" }) {
+	if v.onScreen && !slices.ContainsFunc(v.Pages, func(p webAppView) bool { return p.Taken != "" }) {
 		v.printPagesBriefly(w)
 		return
 	}
@@ -89,12 +89,12 @@ func (v *View) printMissingHTTPS(w io.Writer) {
 	}
 }
 
-// AnyPage returns the web app's URL from the first server that reports one starting with scheme. It returns "" if none
+// FirstWebURL returns the web app's URL from the first server that reports one starting with scheme. It returns "" if none
 // does in time.
-func AnyPage(
+func FirstWebURL(
 	ctx context.Context, keys trust.ClusterKeys, servers []string, scheme string, within time.Duration,
 ) string {
-	return FirstAnswer(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
+	return FirstResponse(ctx, keys, servers, within, func(status *wire.StatusReply) (string, bool) {
 		return status.GetPage(), strings.HasPrefix(status.GetPage(), scheme)
 	})
 }

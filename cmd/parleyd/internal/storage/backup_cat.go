@@ -54,7 +54,7 @@ URL of the backups, and defaults to that of the server. Without a server, pass -
 		"encrypt the backup with this age public `KEY` (repeatable)")
 	cmd.Flags().StringVar(&c.scratch, "scratch", "",
 		"temporary `DIR` for --at, or data read from S3 (default: the system's temporary directory)")
-	PointFlags(cmd)
+	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, std)
 	return cmd
 }
@@ -108,7 +108,7 @@ func (c *creation) reportCat(std cli.Stdio) error {
 
 const otherBackupRemedy = "to see the other backups, run parleyd backup list"
 
-func catUnchanged(ctx context.Context, out io.Writer, found schedule.Listed) error {
+func catUnchanged(ctx context.Context, out io.Writer, found schedule.ListedBackup) error {
 	r, err := found.Store.Get(ctx, found.Name)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	}
 	want, err := schedule.ParseRecipients(list[i].Value)
 	if err == nil && want.String() != c.recipients.String() {
-		err = cli.Fail(cli.ExitNobody, fmt.Errorf("the setting %s has just changed, so the backup will be retried with the new keys",
+		err = cli.Fail(cli.ExitNoServer, fmt.Errorf("the setting %s has just changed, so the backup will be retried with the new keys",
 			backupcrypt.Setting), "")
 	}
 	return err
@@ -55,7 +55,7 @@ func (c *creation) readBackEncrypted(ctx context.Context, file string) error {
 		return err
 	}
 	defer f.Close()
-	if err = c.written.Compare(ctx, f); errors.Is(err, backupfiles.ErrDamaged) {
+	if err = c.written.Compare(ctx, f); errors.Is(err, backupfiles.ErrCorrupt) {
 		return errReadBack
 	}
 	return err

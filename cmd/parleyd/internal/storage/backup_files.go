@@ -142,8 +142,8 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	}
 	defer done()
 	missing, err := backupfiles.Copy(ctx, "checking the files", again.Files,
-		backupfiles.Sources{backupfiles.InBackup("", again)}, backupfiles.Discard)
-	if err == nil && (len(missing) != len(c.files.missing) || again.Contents != backup.Inside) {
+		backupfiles.Sources{backupfiles.BackupSource("", again)}, backupfiles.Discard)
+	if err == nil && (len(missing) != len(c.files.missing) || again.Contents != backup.FilesEmbedded) {
 		err = errReadBack
 	}
 	return whole, err
@@ -254,7 +254,7 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 			"copy it again. If there is no intact copy, restore it with --damaged")
 	case t.unexpected() == 0:
 		return nil
-	case b.Contents == backup.Beside:
+	case b.Contents == backup.FilesExternal:
 		return cli.Fail(cli.ExitNo, lacks,
 			"its attachments should be in the folder "+backupfiles.FolderName+" next to it. To look elsewhere, pass --files SOURCE")
 	}
@@ -304,7 +304,7 @@ func (t fileTally) requireAllOr(b *backup.Backup, flags string) error {
 	if more := len(t.missing) - maxListed; more > 0 {
 		missing += fmt.Sprintf("and %d more\n", more)
 	}
-	if b.Contents == backup.Beside {
+	if b.Contents == backup.FilesExternal {
 		missing += "Scheduled backups store their attachments in the " + backupfiles.FolderName + " folder next to the backup file.\n"
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot restore %s", cli.CountOfFiles(t.unexpected())),
@@ -363,7 +363,7 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	if n := t.unexpected(); n > 0 {
 		fmt.Fprintf(w, "warning: this server is missing %s. Files that no server has will be marked as lost. To add copies later:  %s\n",
 			cli.CountOfFiles(n), cli.DirOf(dir).Command("parleyd files import SOURCE"))
-		if b.Contents == backup.Beside {
+		if b.Contents == backup.FilesExternal {
 			fmt.Fprintf(w, "Scheduled backups store their attachments in the %s folder next to the backup file.\n",
 				backupfiles.FolderName)
 		}

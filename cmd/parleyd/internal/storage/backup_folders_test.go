@@ -104,7 +104,7 @@ func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 	t.Parallel()
 	s3 := buckettest.NewFakeS3(t)
 	data := t.TempDir()
-	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 	file := chat.File{ID: 1, Size: 1, Sum: sha256.Sum256([]byte("x"))}
 	b, err := openBucket(data, s3.URL+"/backups?region=test")
 	if err == nil {

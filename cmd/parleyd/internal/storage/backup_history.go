@@ -49,7 +49,7 @@ type erasureView struct {
 	What      string `json:"what"`
 }
 
-func viewOf(p backuplog.Point) pointView { return pointView{p.Index, p.Time()} }
+func viewOf(p backuplog.RestorePoint) pointView { return pointView{p.Index, p.Time()} }
 
 func newBackupHistory(std cli.Stdio) *cobra.Command {
 	var data, scratch string
@@ -127,8 +127,8 @@ func (l *backupLocation) readBranch(b backuplog.Branch, scratch string) (v branc
 }
 
 // readRoute adds the usable parts of a route to v.
-func (l *backupLocation) readRoute(v *branchView, route backuplog.Route, scratch string) (err error) {
-	var result backuplog.Replayed
+func (l *backupLocation) readRoute(v *branchView, route backuplog.RestorePath, scratch string) (err error) {
+	var result backuplog.ReplayResult
 	if route.Base.Index < route.To.Index {
 		result, err = l.replay(route, scratch, nil)
 	}
@@ -141,13 +141,13 @@ func (l *backupLocation) readRoute(v *branchView, route backuplog.Route, scratch
 		return err
 	}
 	if n := len(v.Ranges); n == 0 || route.Base.Index > v.Ranges[n-1].To.Index {
-		v.Ranges = append(v.Ranges, rangeView{viewOf(route.Base.Point), viewOf(route.To)})
+		v.Ranges = append(v.Ranges, rangeView{viewOf(route.Base.RestorePoint), viewOf(route.To)})
 	} else if route.To.Index > v.Ranges[n-1].To.Index {
 		v.Ranges[n-1].To = viewOf(route.To)
 	}
 	for _, e := range result.Erasures {
 		if n := len(v.Erasures); n == 0 || e.Index > v.Erasures[n-1].Index {
-			v.Erasures = append(v.Erasures, erasureView{viewOf(e.Point), e.Index - 1, e.What})
+			v.Erasures = append(v.Erasures, erasureView{viewOf(e.RestorePoint), e.Index - 1, e.What})
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ type backupAccess struct {
 
 	point *pointInTime // nil without --at
 	// unshipped is set only by recover. Other commands must show what would survive the loss of the server.
-	unshipped backuplog.Unshipped
+	unshipped backuplog.UnshippedSpool
 }
 
 type backupAccessKey struct{}
@@ -79,7 +79,7 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 				return err
 			}
 		}
-		if !bucket.InEnvironment() {
+		if !bucket.HasEnvCredentials() {
 			a.credentialsDir = flag("data")
 		}
 		if flag("damaged") == "true" || flag("without-files") == "true" {
@@ -196,7 +196,7 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 		return plain, f, nil
 	}
 	defer f.Close()
-	if backupcrypt.LacksKey(err) {
+	if backupcrypt.IsKeyError(err) {
 		return nil, nil, keyError(name, err)
 	}
 	remedy := "nothing was changed. Copy it again"

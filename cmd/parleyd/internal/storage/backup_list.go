@@ -31,7 +31,7 @@ import (
 
 // scheduledBackups lists the backups in every folder that the server uses or has used, newest first. Folders may be
 // shared, so backups of other clusters are omitted if the data directory still identifies its own cluster.
-func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]schedule.Listed, error) {
+func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]schedule.ListedBackup, error) {
 	if data == "" {
 		return nil, cli.ErrNoData
 	}
@@ -41,7 +41,7 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 	remembered, unread := setup.Recall(data)
 	dirs := []string{remembered["backups"], remembered["last-backup-folder"], DataDir(data).DefaultFolder}
 	dirs = append(dirs, schedule.FormerLocations(data)...)
-	var found []schedule.Listed
+	var found []schedule.ListedBackup
 	for i, dir := range dirs {
 		if dir == "" || dir == setup.Off || slices.Contains(dirs[:i], dir) {
 			continue
@@ -54,7 +54,7 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 	}
 	if home, err := realnet.LoadHome(data); err == nil {
 		own := historyOf(data, home)
-		found = slices.DeleteFunc(found, func(b schedule.Listed) bool { return !own.has(b.Cluster) })
+		found = slices.DeleteFunc(found, func(b schedule.ListedBackup) bool { return !own.has(b.Cluster) })
 	}
 	if unread != nil && len(found) == 0 {
 		return nil, unread
@@ -89,10 +89,10 @@ func (h history) has(id string) bool {
 }
 
 // findScheduled returns the scheduled backup with the given name or path, or the newest one if name is empty.
-func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (schedule.Listed, error) {
+func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (schedule.ListedBackup, error) {
 	list, err := scheduledBackups(ctx, warnings, data)
 	if err != nil {
-		return schedule.Listed{}, err
+		return schedule.ListedBackup{}, err
 	}
 	for _, b := range list {
 		if name == "" || name == b.Name || name == b.Path() {
@@ -100,10 +100,10 @@ func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (
 		}
 	}
 	if name == "" {
-		return schedule.Listed{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
+		return schedule.ListedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s has no scheduled backups", data),
 			"to see why, run parleyd backup schedule")
 	}
-	return schedule.Listed{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
+	return schedule.ListedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
 		"to see the names, run parleyd backup list")
 }
 
@@ -140,7 +140,7 @@ The backups are not checked. To check them, run parleyd backup schedule.`,
 	return cmd
 }
 
-func printBackups(std cli.Stdio, list []schedule.Listed, asJSON bool) error {
+func printBackups(std cli.Stdio, list []schedule.ListedBackup, asJSON bool) error {
 	views := []backupView{}
 	for _, b := range list {
 		views = append(views, backupView{b.Name, b.Path(), b.Taken, b.Index, b.Size})

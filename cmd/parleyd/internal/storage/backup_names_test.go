@@ -15,7 +15,7 @@ func TestBackupInABucketIsLocatedByName(t *testing.T) {
 	folder := buckettest.NewFakeS3(t).URL + "/backups?region=test"
 	data := t.TempDir()
 	t.Setenv(cli.DataVariable, data)
-	buckettest.GiveCredentials(t, data, buckettest.BucketSecret)
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 	b, err := openBucket(data, folder)
 	if err != nil {
 		t.Fatal(err)

@@ -78,7 +78,7 @@ func explainNoBackup(ctx context.Context, data string, r *wire.BackupResult, err
 	create := dir.Command("parleyd backup create FILE")
 	if err != nil {
 		explained := cli.ExplainCallError(ctx, data, err)
-		if exit, is := errors.AsType[*cli.Error](explained); is && exit.Code == cli.ExitNobody {
+		if exit, is := errors.AsType[*cli.Error](explained); is && exit.Code == cli.ExitNoServer {
 			exit.Hint += "\nTo back up a stopped server:  " + create
 		} else if is && exit.Code == cli.ExitNo && !errors.Is(err, realnet.ErrNotAnswering) {
 			exit.Hint = "to write a backup to a file instead:  " + create
@@ -94,7 +94,7 @@ func explainNoBackup(ctx context.Context, data string, r *wire.BackupResult, err
 			"start it once with --backups DIR, or enable backups on all servers:  "+
 				dir.Command("parleyd set backup-every 1d")+"\nTo write a backup to a file instead:  "+create)
 	case r.GetNoMajority():
-		return cli.Fail(cli.ExitNobody, failure, "to back up what this server has:  "+create+" --alone")
+		return cli.Fail(cli.ExitNoServer, failure, "to back up what this server has:  "+create+" --alone")
 	}
 	return cli.Fail(cli.ExitNo, failure, "fix the cause, and the server will retry automatically")
 }

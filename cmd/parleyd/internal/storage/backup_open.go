@@ -34,7 +34,7 @@ func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, f
 		return openBackup(ctx, file, file)
 	}
 	a := accessOf(ctx)
-	f, err := StreamBuffer{Dirs: []string{TempDir(scratch)}, Data: a.dataDir}.Keep(ctx, file, a.stdin)
+	f, err := StreamBuffer{Dirs: []string{TempDir(scratch)}, Data: a.dataDir}.Save(ctx, file, a.stdin)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -48,7 +48,7 @@ func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, f
 		return nil, nil, err
 	}
 	// The rows are read twice: once for the checksum and once to decode them.
-	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)()
+	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Percent)()
 	b, err := backup.Read(interruptibleReader{ctx, plain}, plain.Size())
 	if err != nil {
 		return nil, nil,

@@ -73,7 +73,7 @@ A scheduled backup stores its attachments in the parley-files directory next to 
 	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false,
 		"skip attachments if they are in S3 or don't fit; you can add them later with parleyd files import")
 	sourcesFlag(cmd, &f.sources)
-	PointFlags(cmd)
+	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, io)
 	cmd.Flags().StringVar(&f.scratch, "scratch", "",
 		"temporary `DIR` for --at, or a backup read from standard input or S3 (default: the system's temporary directory)")
@@ -187,7 +187,7 @@ func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h rea
 	if hasLocation(r.backup) {
 		return nil
 	}
-	return schedule.Withhold(DataDir(dir), scheduledLocation(ctx, r.file))
+	return schedule.RecordWithheldLocation(DataDir(dir), scheduledLocation(ctx, r.file))
 }
 
 // reportBackup says which backup was restored, and what the operator has to check or enter again.

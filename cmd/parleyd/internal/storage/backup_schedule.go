@@ -144,7 +144,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return nil
 	}
 	fmt.Fprintf(io.Out, "%s creates a backup every %v in %s and keeps the latest %d.\n",
-		realnet.NodeName(home.ID), strings.TrimPrefix(cli.SpellDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
+		realnet.NodeName(home.ID), strings.TrimPrefix(cli.FormatDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
 	recipients, err := plan.Recipients()
 	if err != nil {
 		return err
@@ -170,8 +170,8 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
 		return err
 	}
-	if len(list) > 0 && list[0].Problem != "" && realnet.Runs(data) {
-		writer{data: data, home: home, plan: plan}.complain(io, schedule.Complaint{Command: "parleyd backup schedule",
+	if len(list) > 0 && list[0].Problem != "" && realnet.IsServerRunning(data) {
+		backupProducer{data: data, home: home, plan: plan}.complain(io, schedule.ProblemReport{Command: "parleyd backup schedule",
 			Reason: list[0].Name + ": " + list[0].Problem, Files: list[0].MissingFiles})
 	}
 	if !hasGood {

@@ -35,12 +35,12 @@ func DataDir(data string) schedule.DataDir {
 // Service returns the backup service for the server in data. Check must have accepted the flags.
 func (s *ScheduleFlags) Service(data string) *schedule.Service {
 	return schedule.New(schedule.Config{Data: DataDir(data), Flags: s.changedFlags, Sources: liveSources(data),
-		Create: func(ctx context.Context, o schedule.Order) error { return runCreate(ctx, data, o) }})
+		Create: func(ctx context.Context, o schedule.BackupSpec) error { return runCreate(ctx, data, o) }})
 }
 
 // runCreate runs backup create in a child process, so that its memory is separate from the server's and a hung write
 // can't prevent the server from exiting.
-func runCreate(ctx context.Context, data string, o schedule.Order) error {
+func runCreate(ctx context.Context, data string, o schedule.BackupSpec) error {
 	args := []string{"backup", "create", "--data=" + data, "--scheduled"}
 	if o.Recipients != nil {
 		args = append(args, "--recipient="+o.Recipients.String())
@@ -57,7 +57,7 @@ func runCreate(ctx context.Context, data string, o schedule.Order) error {
 		return nil
 	}
 	why, _, _ := strings.Cut(strings.TrimPrefix(string(said), "parleyd: "), "\n")
-	if code == cli.ExitNobody {
+	if code == cli.ExitNoServer {
 		return &schedule.NoMajorityError{Reason: why}
 	}
 	return errors.New(why)
@@ -97,6 +97,6 @@ func liveSources(data string) func(url string) (backupfiles.Sources, func()) {
 			}
 			return b.Get(ctx, f.Key().String())
 		}
-		return append(s.list, backupfiles.Remote("the bucket", get)), s.close
+		return append(s.list, backupfiles.RemoteSource("the bucket", get)), s.close
 	}
 }

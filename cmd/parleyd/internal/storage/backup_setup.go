@@ -106,7 +106,7 @@ func (s *backupSetup) run(ctx context.Context, location string) error {
 }
 
 // readCluster reads the current settings, and rejects a server on which the location would have no effect.
-func (s *backupSetup) readCluster(ctx context.Context, location string) (outside realnet.Outside, err error) {
+func (s *backupSetup) readCluster(ctx context.Context, location string) (outside realnet.ExternalServices, err error) {
 	if location != "" {
 		if s.location, err = setup.ParseBackupLocation(location); err != nil {
 			return outside, err
@@ -128,8 +128,8 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 	switch flag := s.plan.FlagDir(); {
 	case err != nil:
 		return outside, err
-	case status.AskOwn(ctx, s.data).GetLevel() < uint32(chat.SafeDefaults):
-		return outside, cli.Fail(cli.ExitNo, fmt.Errorf("backup setup needs feature level %d", chat.SafeDefaults),
+	case status.AskLocal(ctx, s.data).GetLevel() < uint32(chat.Level13):
+		return outside, cli.Fail(cli.ExitNo, fmt.Errorf("backup setup needs feature level %d", chat.Level13),
 			"once all servers run this version:  parleyd upgrade")
 	case s.location == setup.Default:
 		return outside, cli.Usage("the cluster has no backup location yet: pass an S3 URL or a directory")
@@ -168,7 +168,7 @@ func (s *backupSetup) changeSettings(ctx context.Context) error {
 			continue
 		}
 		s.onFailure(func(ctx context.Context) error { return s.resetSetting(ctx, set.Name) }) // it may apply despite an error
-		if err := cli.Operate(ctx, s.data, set); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, s.data, set); err != nil {
 			return err
 		}
 	}
@@ -184,7 +184,7 @@ func (s *backupSetup) resetSetting(ctx context.Context, name string) error {
 	now, err := cli.ReadSettings(ctx, s.data)
 	isUnchanged := func(setting chat.Setting) bool { return setting.Name == name && setting.Value == old.Value }
 	if err == nil && !slices.ContainsFunc(now, isUnchanged) {
-		err = cli.Operate(ctx, s.data, old)
+		err = cli.SubmitOperatorCommand(ctx, s.data, old)
 	}
 	if err != nil {
 		return fmt.Errorf("%w. To undo this change, run  %s", err,
@@ -199,7 +199,7 @@ func (s *backupSetup) keepDaily(ctx context.Context) error {
 	if s.settings[schedule.DailyBackups.Name] != setup.Off {
 		return nil
 	}
-	return cli.Operate(ctx, s.data, schedule.DailyBackups)
+	return cli.SubmitOperatorCommand(ctx, s.data, schedule.DailyBackups)
 }
 
 // continuousTimeout is how long continuous backup may take to start after a full backup. It allows for a second one.
@@ -225,7 +225,7 @@ func (s *backupSetup) awaitFirstBackup(ctx context.Context) error {
 	}
 	problem := ""
 	if err := poll(ctx, continuousTimeout, func() bool {
-		backups := status.AskOwn(ctx, s.data).GetBackups()
+		backups := status.AskLocal(ctx, s.data).GetBackups()
 		problem = backups.GetError()
 		return backups.GetContinuous().GetRestorable()
 	}); err != nil {

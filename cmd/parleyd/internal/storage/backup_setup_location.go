@@ -35,7 +35,7 @@ func (s *backupSetup) checkLocation(ctx context.Context, inUse ...string) error 
 		notRemoved, err = objstore.Probe(ctx, store)
 	}
 	if err != nil {
-		return cli.Fail(cli.ExitNo, err, cli.Either(s.credentials == nil && bucket.AboutCredentials(err.Error()),
+		return cli.Fail(cli.ExitNo, err, cli.Either(s.credentials == nil && bucket.IsCredentialsError(err.Error()),
 			"to replace this server's access key, pass --credentials FILE", ""))
 	}
 	fmt.Fprintf(s.io.Err, "Checked that this server can write, list and read in %s.\n", s.location)
@@ -77,7 +77,7 @@ func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, in
 		other, err := bucket.Parse(url)
 		return err == nil && !other.SameService(at)
 	}
-	isSaved, isNamed := bucket.Saved(s.data, at)
+	isSaved, isNamed := bucket.HasSavedCredentials(s.data, at)
 	_, isTyped := cli.TerminalOf(s.io)
 	switch {
 	case s.credentialsFile != "":
@@ -88,7 +88,7 @@ func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, in
 					"the file has two lines, AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..."))
 		}
 		return &c, nil
-	case bucket.InEnvironment():
+	case bucket.HasEnvCredentials():
 		return new(bucket.CredentialsOf("")), nil
 	case isNamed || (isSaved && !slices.ContainsFunc(inUse, isElsewhere)):
 		return nil, nil
@@ -105,7 +105,7 @@ func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, in
 	if err == nil && (strings.TrimSpace(id) == "" || strings.TrimSpace(secret) == "") {
 		err = errors.New("the access key is incomplete")
 	}
-	return new(bucket.Typed(id, secret)), err
+	return new(bucket.StaticCredentials(id, secret)), err
 }
 
 // maxCredentialsBytes limits the file of --credentials.

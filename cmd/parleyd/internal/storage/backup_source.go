@@ -48,7 +48,7 @@ func (c *creation) fetch(
 		}
 	}
 	err = c.requestSnapshot(ctx, home, take)
-	if cli.NoRoomForSnapshot(err) {
+	if cli.IsSnapshotOutOfSpace(err) {
 		// A single server's files contain every acknowledged write, and operators want a backup before they erase data
 		// to free space.
 		if home.Alone() {
@@ -85,8 +85,8 @@ func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take
 	defer watcher.Wait()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit,
-		c.unavailableError(home, fmt.Sprintf("did not send the backup within %v", status.BackupLimit)))
+	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupTimeout,
+		c.unavailableError(home, fmt.Sprintf("did not send the backup within %v", status.BackupTimeout)))
 	defer cancel()
 	var arriving atomic.Bool
 	watcher.Go(func() { giveUp(c.watchServer(ctx, home, &arriving)) })
@@ -143,6 +143,6 @@ func (c *creation) unavailableError(home *realnet.Home, why string) error {
 	} else if c.unencrypted {
 		alone += " --unencrypted"
 	}
-	return cli.Fail(cli.ExitNobody, fmt.Errorf("no backup was created: %s %s", realnet.NodeName(home.ID), why),
+	return cli.Fail(cli.ExitNoServer, fmt.Errorf("no backup was created: %s %s", realnet.NodeName(home.ID), why),
 		"to back up only this server's data, without stopping it:  "+alone+" --alone")
 }

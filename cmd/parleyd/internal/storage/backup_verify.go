@@ -53,7 +53,7 @@ checks its backups and takes a new one. Until then, parleyd status exits with 1.
 		},
 	}
 	sourcesFlag(cmd, &sources)
-	PointFlags(cmd)
+	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, io)
 	cmd.Flags().String("data", "",
 		"look up backup names and S3 credentials ("+bucket.CredentialsFile+") in the data directory `DIR`")
@@ -69,7 +69,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 	if ctx.Err() != nil || !indicatesDamage(ctx, err) {
 		return err
 	}
-	complaint := schedule.Complaint{Command: "parleyd backup verify", Reason: cli.OneLine(err.Error())}
+	complaint := schedule.ProblemReport{Command: "parleyd backup verify", Reason: cli.OneLine(err.Error())}
 	if lacks, is := errors.AsType[*missingFilesError](err); is {
 		for _, m := range lacks.missing {
 			complaint.Files = append(complaint.Files, m.ID)
@@ -81,7 +81,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 	return err
 }
 
-func restoreAsTest(ctx context.Context, io cli.Stdio, file, scratch string, sources []string, writers []writer) error {
+func restoreAsTest(ctx context.Context, io cli.Stdio, file, scratch string, sources []string, writers []backupProducer) error {
 	places := []string{TempDir(scratch)}
 	// Use the backup's directory only without --identity, so that no plaintext is written next to an encrypted backup.
 	if scratch == "" && accessOf(ctx).identities == nil {
@@ -115,8 +115,8 @@ func (e *missingFilesError) Error() string {
 	return fmt.Sprintf("%s is missing a valid copy of %s", e.backup, cli.CountOfFiles(e.unexpected()))
 }
 
-// writer is a server on this machine that writes its scheduled backups to the location that is being verified.
-type writer struct {
+// backupProducer is a server on this machine that writes its scheduled backups to the location that is being verified.
+type backupProducer struct {
 	data       string
 	home       *realnet.Home
 	plan       schedule.Plan
@@ -124,7 +124,7 @@ type writer struct {
 }
 
 // findWriters returns the servers whose location is file, or has the scheduled backup file.
-func findWriters(ctx context.Context, file string) (found []writer) {
+func findWriters(ctx context.Context, file string) (found []backupProducer) {
 	access := accessOf(ctx)
 	location := file
 	if access.point == nil {
@@ -145,15 +145,15 @@ func findWriters(ctx context.Context, file string) (found []writer) {
 	for _, data := range dirs {
 		home, plan, err := loadHomeAndPlan(data, "backup verify")
 		if err == nil && plan.Dir != "" && (location == "" || plan.IsLocation(location)) {
-			found = append(found, writer{data, home, plan, plan.LastCopied(data, home)})
+			found = append(found, backupProducer{data, home, plan, plan.LastCopied(data, home)})
 		}
 	}
 	return found
 }
 
-func (w writer) complain(io cli.Stdio, c schedule.Complaint) {
+func (w backupProducer) complain(io cli.Stdio, c schedule.ProblemReport) {
 	name := realnet.NodeName(w.home.ID)
-	if err := schedule.Complain(w.data, w.plan, c); err != nil {
+	if err := schedule.ReportProblem(w.data, w.plan, c); err != nil {
 		fmt.Fprintf(io.Err, "warning: cannot notify %s that its backups are corrupt: %v\n", name, err)
 	} else {
 		fmt.Fprintf(io.Err, "%s will check its backups and take a new one. To follow the repair, run parleyd status.\n", name)
@@ -161,7 +161,7 @@ func (w writer) complain(io cli.Stdio, c schedule.Complaint) {
 }
 
 // checkIsLatest fails if the result of --at latest lacks changes that are known to have been uploaded.
-func checkIsLatest(ctx context.Context, b *backup.Backup, writers []writer) error {
+func checkIsLatest(ctx context.Context, b *backup.Backup, writers []backupProducer) error {
 	p := accessOf(ctx).point
 	if p == nil || !p.target.IsLatest() || p.target.Branch != "" {
 		return nil
@@ -192,9 +192,9 @@ func indicatesDamage(ctx context.Context, err error) bool {
 	switch point := accessOf(ctx).point; {
 	case errors.As(err, new(*missingFilesError)):
 		return true
-	case !objstore.IsDamage(err) || (hasCode && exit.Code != cli.ExitNo) || errors.Is(err, fs.ErrPermission):
+	case !objstore.IsMissingOrCorrupt(err) || (hasCode && exit.Code != cli.ExitNo) || errors.Is(err, fs.ErrPermission):
 		return false
-	case backupcrypt.LacksKey(err) || errors.Is(err, backuplog.ErrNewer) || errors.As(err, new(*backuplog.ChoiceError)):
+	case backupcrypt.IsKeyError(err) || errors.Is(err, backuplog.ErrNewer) || errors.As(err, new(*backuplog.AmbiguousTargetError)):
 		return false
 	case point == nil:
 		return !errors.Is(err, fs.ErrNotExist)

@@ -56,11 +56,11 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	}
 	// Test the bucket first. Uploads currently go to local disks, and would start to fail after the confirmation.
 	if o.BucketInherited {
-		if err := testBucket(ctx, data, o.Bucket.Place(), true); err != nil {
+		if err := testBucket(ctx, data, o.Bucket.FolderURL(), true); err != nil {
 			return err
 		}
 	}
-	if err := cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
+	if err := cli.SubmitOperatorCommand(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
 		return err
 	}
 	fmt.Fprintln(io.Out, "Confirmed. This cluster now replaces the old one.")
@@ -72,7 +72,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 }
 
 // hasFeaturesOnHold reports whether the cluster is holding back a feature until the restore is confirmed.
-func hasFeaturesOnHold(o realnet.Outside) bool {
+func hasFeaturesOnHold(o realnet.ExternalServices) bool {
 	isBucketReadOnly := o.BucketInherited && o.Bucket.URL != ""
 	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited || o.MailInherited
 	return isBucketReadOnly || o.DomainInherited || holdsBack
@@ -87,13 +87,13 @@ func locationOnHold(data string) string {
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
 // if the named flag was passed, which skips the prompt.
 func promptForReplacement(
-	ctx context.Context, io cli.Stdio, data string, o realnet.Outside, given bool, flag string,
+	ctx context.Context, io cli.Stdio, data string, o realnet.ExternalServices, given bool, flag string,
 ) error {
 	fmt.Fprintln(io.Err, "This cluster was restored from another one. Once you confirm that it replaces the original, it")
 	if o.BucketInherited {
 		fmt.Fprintf(io.Err,
 			"  - writes to %s, and after 30 days DELETES the files there that it has no record of, including those uploaded after the backup\n",
-			o.Bucket.Place())
+			o.Bucket.FolderURL())
 	}
 	if location := locationOnHold(data); location != "" {
 		fmt.Fprintf(io.Err, "  - writes and prunes its backups in %s\n", location)

@@ -23,8 +23,8 @@ func (c *creation) mustNotExist(file string) error {
 
 // salvage passes the intact data of a stopped, corrupt server to take, and stores the list of lost data in c.missing.
 func (c *creation) salvage(ctx context.Context, scratch string, take realnet.TakeSnapshot) error {
-	defer progress.From(ctx).Start("reading what is sound", 0, progress.Share)()
-	return realnet.ReadDamaged(ctx, c.data, scratch, func(w *realnet.Whole, missing []string) error {
+	defer progress.From(ctx).Start("reading what is sound", 0, progress.Percent)()
+	return realnet.ReadCorrupt(ctx, c.data, scratch, func(w *realnet.Whole, missing []string) error {
 		c.missing = missing
 		return w.Export(take)
 	})

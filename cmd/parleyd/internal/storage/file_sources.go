@@ -47,7 +47,7 @@ func (s *fileSources) addPeers(data string) {
 		s.addFailed("the other servers", err)
 	}
 	for _, p := range peers {
-		s.list = append(s.list, backupfiles.Remote(realnet.NodeName(p.ID), p.Get))
+		s.list = append(s.list, backupfiles.RemoteSource(realnet.NodeName(p.ID), p.Get))
 		s.closers = append(s.closers, p.Close)
 	}
 }
@@ -67,7 +67,7 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 			s.addFailed("the bucket", err)
 			continue
 		}
-		remote := backupfiles.Remote("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
+		remote := backupfiles.RemoteSource("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 			return b.Get(ctx, f.Key().String())
 		})
 		s.list = append(s.list,
@@ -91,8 +91,8 @@ func (s *fileSources) addFailed(name string, err error) {
 // backup was opened from.
 func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Backup) error {
 	switch {
-	case b.Contents != backup.Beside:
-		s.list = append(s.list, backupfiles.InBackup("the backup", b))
+	case b.Contents != backup.FilesExternal:
+		s.list = append(s.list, backupfiles.BackupSource("the backup", b))
 	case bucket.IsURL(file):
 		return s.addBackupBucket(ctx, file, s.credentialsDir)
 	case file != "-":
@@ -106,8 +106,8 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 }
 
 func (s *fileSources) addFolder(ctx context.Context, dir string) {
-	s.list = append(s.list, backupfiles.InFolder(dir, objstore.Dir(dir), ""),
-		backupfiles.EncryptedInFolder(dir, objstore.Dir(dir), "", accessOf(ctx).identities))
+	s.list = append(s.list, backupfiles.FolderSource(dir, objstore.Dir(dir), ""),
+		backupfiles.EncryptedFolderSource(dir, objstore.Dir(dir), "", accessOf(ctx).identities))
 }
 
 // addBackupBucket adds the attachments of scheduled backups in a bucket. url may name the backup folder, one backup or
@@ -123,8 +123,8 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 	p := bucket.Open(at, bucket.CredentialsOf(data)).Store()
 	keys := accessOf(ctx).identities
 	both := backupfiles.Sources{
-		backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get),
-		backupfiles.EncryptedInFolder(at.String(), p, backupfiles.FolderName, keys),
+		backupfiles.RemoteSource(at.String(), backupfiles.FolderSource(at.String(), p, backupfiles.FolderName).Get),
+		backupfiles.EncryptedFolderSource(at.String(), p, backupfiles.FolderName, keys),
 	}
 	if keys != nil { // try encrypted copies first, because each miss costs two requests
 		slices.Reverse(both)
@@ -195,7 +195,7 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 // fileTally records which attachments a command wanted and which of them it couldn't find.
 type fileTally struct {
 	wanted  []chat.File
-	missing []backupfiles.Missing
+	missing []backupfiles.MissingFile
 }
 
 // String summarises the attachments that were found, as in "7 files, 2.5 MiB".

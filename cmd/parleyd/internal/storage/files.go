@@ -216,7 +216,7 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 		}
 	}
 	for some := range slices.Chunk(ids, chat.MaxItems) {
-		err := cli.Operate(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
+		err := cli.SubmitOperatorCommand(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
 		// NoSuchFile means that an attachment was just deleted.
 		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil &&
 			!(is && refused.Code == chat.NoSuchFile) {
@@ -289,7 +289,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	}
 	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
 	if runs {
-		if err := realnet.FindFiles(ctx, data); err != nil {
+		if err := realnet.RescanFiles(ctx, data); err != nil {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("notify the server of the imported files: %w", err),
 				"the server will find them when it restarts")
 		}

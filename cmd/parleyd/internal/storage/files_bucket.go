@@ -59,12 +59,12 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 	return cmd
 }
 
-func readExternalConfig(ctx context.Context, data string) (home *realnet.Home, o realnet.Outside, err error) {
+func readExternalConfig(ctx context.Context, data string) (home *realnet.Home, o realnet.ExternalServices, err error) {
 	if home, err = realnet.LoadHome(data); err != nil {
 		return nil, o, cli.ExplainDataError(data, err)
 	}
 	err = cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
-		o, err = realnet.ReadOutside(ctx, data)
+		o, err = realnet.ReadExternalServices(ctx, data)
 		return err
 	})
 	return home, o, err
@@ -78,7 +78,7 @@ func testBucket(ctx context.Context, data, url string, write bool) error {
 	problem, err := realnet.TryBucket(ctx, data, url, write)
 	if err == nil && problem != "" {
 		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)),
-			"nothing was changed"+cli.Either(bucket.AboutCredentials(problem), ". "+credentialsAdvice(data), ""))
+			"nothing was changed"+cli.Either(bucket.IsCredentialsError(problem), ". "+credentialsAdvice(data), ""))
 	}
 	return cli.ExplainCallError(ctx, data, err)
 }
@@ -101,7 +101,7 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 		Epoch: home.Epoch}
 	// Ask even for a different URL, which could be an alias of the same bucket.
 	if o.BucketInherited {
-		if err := testBucket(ctx, data, next.Place(), false); err != nil {
+		if err := testBucket(ctx, data, next.FolderURL(), false); err != nil {
 			return err
 		}
 		confirmed := o
@@ -110,12 +110,12 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 			return err
 		}
 	}
-	if err := testBucket(ctx, data, next.Place(), true); err != nil {
+	if err := testBucket(ctx, data, next.FolderURL(), true); err != nil {
 		return err
 	}
-	err = cli.Operate(ctx, data, chat.SetBucket{URL: next.URL, Folder: next.Folder, Epoch: next.Epoch})
+	err = cli.SubmitOperatorCommand(ctx, data, chat.SetBucket{URL: next.URL, Folder: next.Folder, Epoch: next.Epoch})
 	if err == nil && o.BucketInherited {
-		err = cli.Operate(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch})
+		err = cli.SubmitOperatorCommand(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch})
 	}
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 	fmt.Fprintf(io.Err, "Existing files are being moved there. To check the progress: %s\n",
 		cli.DirOf(data).Command("parleyd files bucket"))
 	if o.Bucket.URL != "" && o.Bucket.URL != url {
-		fmt.Fprintf(io.Err, "keep %s until all files have moved. Its objects are not deleted\n", o.Bucket.Place())
+		fmt.Fprintf(io.Err, "keep %s until all files have moved. Its objects are not deleted\n", o.Bucket.FolderURL())
 	}
 	if ownFiles(ctx, data).GetBucketKeepsDeleted() {
 		fmt.Fprintln(io.Err, "warning:", status.KeptFilesWarning)
@@ -141,12 +141,12 @@ func disableBucket(ctx context.Context, io cli.Stdio, data string) error {
 		return err
 	}
 	if o.Bucket.URL != "" { // keep the epoch, so that this doesn't confirm a restore
-		if err := cli.Operate(ctx, data, chat.SetBucket{Folder: o.Bucket.Folder, Epoch: o.Bucket.Epoch}); err != nil {
+		if err := cli.SubmitOperatorCommand(ctx, data, chat.SetBucket{Folder: o.Bucket.Folder, Epoch: o.Bucket.Epoch}); err != nil {
 			return err
 		}
 		fmt.Fprintf(io.Err,
 			"each server is now downloading all files, and needs disk space for them. Keep %s and the credentials until\n"+
-				"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(),
+				"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.FolderURL(),
 			cli.DirOf(data).Command("parleyd status"))
 	}
 	fmt.Fprintln(io.Out, filesOnDisksMessage)
@@ -174,7 +174,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 	keys, _ := realnet.ReadKeys(data) // without keys, the servers omit the details
 	if v := status.AskWithKeys(ctx, status.AddressesOf(home), keys); !v.PrintBucket(io.Out) {
 		needsKey := slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
-			return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError)
+			return m.Files != nil && bucket.IsCredentialsError(m.Files.BucketError)
 		})
 		return cli.Fail(cli.ExitNo, errors.New("not all servers can use the bucket"),
 			cli.Either(needsKey, credentialsAdvice(data), "fix the cause above, and the servers will retry automatically"))

@@ -40,14 +40,14 @@ import (
 type pointInTime struct {
 	target  backuplog.Target
 	remarks io.Writer
-	opened  *backupLocation // set by withPointInTime
-	route   backuplog.Route // likewise
+	opened  *backupLocation       // set by withPointInTime
+	route   backuplog.RestorePath // likewise
 	// isInferred is true if several branches matched, and the command has found the one in use.
 	isInferred bool
 }
 
-// PointFlags adds --at and --branch to a command that also calls IdentityFlag.
-func PointFlags(cmd *cobra.Command) {
+// PointInTimeFlags adds --at and --branch to a command that also calls IdentityFlag.
+func PointInTimeFlags(cmd *cobra.Command) {
 	cmd.Flags().String("at", "",
 		"read continuous backup up to `POINT`: latest, a log index, or a time such as \"2027-01-04 15:30\"")
 	cmd.Flags().String("branch", "", "with --at: use the history with this `ID` from parleyd backup history")
@@ -209,7 +209,7 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 	for _, name := range names {
 		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
 		var lineage backup.Lineage
-		if b.Point, lineage, err = peekPoint(ctx, l.store, name); err != nil {
+		if b.RestorePoint, lineage, err = peekPoint(ctx, l.store, name); err != nil {
 			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // if this fails too, laterSkipped uses the date
 			b.Date = dateOfBackup(schedule.TimeInName(name))
 			l.skipped = append(l.skipped, skippedBackup{b, err})
@@ -223,10 +223,10 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 }
 
 // peekPoint returns the point and the lineage of a full backup, from its first bytes.
-func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Point, backup.Lineage, error) {
+func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.RestorePoint, backup.Lineage, error) {
 	var head backup.Head
 	var lineage backup.Lineage
-	err := backupfiles.Folder{Store: p}.WithStart(ctx, name, func(start []byte, r io.Reader) (err error) {
+	err := backupfiles.Folder{Store: p}.OpenWithHeader(ctx, name, func(start []byte, r io.Reader) (err error) {
 		if backupcrypt.IsEncrypted(start) {
 			if r, err = accessOf(ctx).identities.Decrypt(r); err != nil {
 				return err
@@ -236,13 +236,13 @@ func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Po
 		return err
 	})
 	if err != nil {
-		return backuplog.Point{}, nil, err
+		return backuplog.RestorePoint{}, nil, err
 	}
 	chain, err := hex.DecodeString(head.Chain)
 	if err != nil || len(chain) != len(raft.Chain{}) {
-		return backuplog.Point{}, nil, errors.New("its header is corrupt")
+		return backuplog.RestorePoint{}, nil, errors.New("its header is corrupt")
 	}
-	return backuplog.Point{Link: logtap.LinkOf(raft.Index(head.Index), raft.Chain(chain)),
+	return backuplog.RestorePoint{Link: logtap.LinkOf(raft.Index(head.Index), raft.Chain(chain)),
 		Date: dateOfBackup(head.Taken)}, lineage, nil
 }
 
@@ -251,8 +251,8 @@ func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Po
 func dateOfBackup(taken time.Time) int64 { return taken.Add(time.Second).UnixMilli() }
 
 // pointOf returns a point without a hash, for comparisons by index and date.
-func pointOf(index uint64, taken time.Time) backuplog.Point {
-	return backuplog.Point{Link: backuplog.Link{Index: index}, Date: dateOfBackup(taken)}
+func pointOf(index uint64, taken time.Time) backuplog.RestorePoint {
+	return backuplog.RestorePoint{Link: backuplog.Link{Index: index}, Date: dateOfBackup(taken)}
 }
 
 // withPointInTime implements withBackup for --at.
@@ -266,7 +266,7 @@ func withPointInTime(ctx context.Context, dir, scratch string, do func(*backup.B
 	p.target.Cluster = l.cluster
 	target := p.target
 	_, err = l.Choose(target)
-	if choice, is := errors.AsType[*backuplog.ChoiceError](err); is && target.IsLatest() {
+	if choice, is := errors.AsType[*backuplog.AmbiguousTargetError](err); is && target.IsLatest() {
 		target.Branch = l.branchInUse(choice.Branches, scratch, p.remarks)
 	}
 	routes, err := l.choose(target)
@@ -291,13 +291,13 @@ func (p *pointInTime) unreached() *backuplog.Chain {
 	if p.isInferred {
 		target.Cluster = p.route.Chain.Server.Cluster()
 	}
-	return p.opened.Unreached(target, p.route)
+	return p.opened.UnreachableChain(target, p.route)
 }
 
 // withRoutes calls do with the point that the routes lead to. If remarks is nil, it says nothing about the replay, and
 // skips it for a point that is a full backup.
 func (l *backupLocation) withRoutes(
-	routes []backuplog.Route, scratch string, remarks io.Writer, do func(*backup.Backup) error,
+	routes []backuplog.RestorePath, scratch string, remarks io.Writer, do func(*backup.Backup) error,
 ) error {
 	if remarks == nil {
 		remarks = io.Discard
@@ -321,7 +321,7 @@ func (l *backupLocation) withRoutes(
 
 // replayFirstIntact writes the result of the first route that works to file. Other routes to the same point begin at an
 // older full backup or use another server's segments.
-func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, file string, remarks io.Writer) error {
+func (l *backupLocation) replayFirstIntact(routes []backuplog.RestorePath, scratch, file string, remarks io.Writer) error {
 	var first error
 	isBroken := map[any]bool{} // by track or by the name of a full backup
 	for _, route := range routes {
@@ -332,7 +332,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, fi
 			fmt.Fprintln(remarks, "warning: trying another copy because the first one failed:", cli.OneLine(first.Error()))
 		}
 		_ = os.Remove(file) // of a failed attempt
-		var result backuplog.Replayed
+		var result backuplog.ReplayResult
 		err := WriteSynced(file, func(w io.Writer) (err error) {
 			result, err = l.replay(route, scratch, w)
 			return err
@@ -355,7 +355,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.Route, scratch, fi
 }
 
 // replay opens a route's full backup and applies its entries. w is as in backuplog.Archive.Replay.
-func (l *backupLocation) replay(route backuplog.Route, scratch string, w io.Writer) (r backuplog.Replayed, err error) {
+func (l *backupLocation) replay(route backuplog.RestorePath, scratch string, w io.Writer) (r backuplog.ReplayResult, err error) {
 	err = InScratch(l.ctx, ScratchRemedy, []string{scratch}, func(own string) error {
 		return withOneBackup(l.ctx, l.path(route.Base.Name), own, func(base *backup.Backup) (err error) {
 			r, err = l.Replay(route, base, filepath.Join(own, "store"), w)
@@ -374,7 +374,7 @@ func (l *backupLocation) addSources(s *fileSources, b *backup.Backup) error {
 	keys := accessOf(l.ctx).identities
 	name := l.path(backupfiles.FolderName)
 	s.list = append(append(s.list, shipped...),
-		backupfiles.EncryptedInFolder(name, l.store, backupfiles.FolderName, keys),
-		backupfiles.Remote(name, backupfiles.InFolder(name, l.store, backupfiles.FolderName).Get))
+		backupfiles.EncryptedFolderSource(name, l.store, backupfiles.FolderName, keys),
+		backupfiles.RemoteSource(name, backupfiles.FolderSource(name, l.store, backupfiles.FolderName).Get))
 	return nil
 }

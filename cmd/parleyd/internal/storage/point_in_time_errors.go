@@ -18,7 +18,7 @@ import (
 // restored, and which one to use instead.
 
 // choose returns the routes to a target, or an error with a hint.
-func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.Route, error) {
+func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.RestorePath, error) {
 	routes, err := l.Choose(target)
 	if gap, is := errors.AsType[*backuplog.GapError](err); is {
 		if cause := l.checkNoLaterBackup(gap.Before); cause != nil {
@@ -35,7 +35,7 @@ func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.Route, err
 }
 
 // checkNoLaterBackup fails if a full backup that could not be read may go further than a route.
-func (l *backupLocation) checkNoLaterBackup(r backuplog.Route) error {
+func (l *backupLocation) checkNoLaterBackup(r backuplog.RestorePath) error {
 	if b := l.laterSkipped(r.Chain.Server.Cluster(), r.Chain.IsAbandoned, r.To); b != nil {
 		return l.explainSkipped(*b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
 	}
@@ -44,7 +44,7 @@ func (l *backupLocation) checkNoLaterBackup(r backuplog.Route) error {
 
 // laterSkipped returns a full backup of a cluster that could not be read and may go further than a point, or nil. If
 // even its log index is unknown, the time in its name decides.
-func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used backuplog.Point) *skippedBackup {
+func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used backuplog.RestorePoint) *skippedBackup {
 	date := l.coveredUntil(cluster, used)
 	for _, b := range slices.Backward(l.skipped) {
 		isSameHistory := b.Server.Cluster() == cluster && b.IsAbandoned == isAbandoned
@@ -56,7 +56,7 @@ func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used bac
 }
 
 // coveredUntil returns the latest date at which a cluster's live history is known not to have passed a point.
-func (l *backupLocation) coveredUntil(cluster string, used backuplog.Point) int64 {
+func (l *backupLocation) coveredUntil(cluster string, used backuplog.RestorePoint) int64 {
 	date := used.Date
 	for _, c := range l.Chains {
 		if c.Server.Cluster() == cluster && !c.IsAbandoned && c.End.Index <= used.Index {
@@ -74,7 +74,7 @@ func (l *backupLocation) coveredUntil(cluster string, used backuplog.Point) int6
 
 // explainSkipped returns the error for a full backup that is needed. remedy applies unless its key is missing.
 func (l *backupLocation) explainSkipped(b skippedBackup, remedy string) error {
-	if backupcrypt.LacksKey(b.err) {
+	if backupcrypt.IsKeyError(b.err) {
 		return keyError(l.path(b.Name), b.err)
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", l.path(b.Name), b.err), "nothing was changed; "+remedy)
@@ -93,7 +93,7 @@ func (l *backupLocation) warnOfSkipped(w io.Writer) {
 }
 
 func (l *backupLocation) explainChoice(err error, target backuplog.Target) error {
-	if choice, is := errors.AsType[*backuplog.ChoiceError](err); is {
+	if choice, is := errors.AsType[*backuplog.AmbiguousTargetError](err); is {
 		return cli.Fail(cli.ExitUsage, err, "nothing was changed; add one of these:"+l.listBranches(choice.Branches))
 	} else if errors.Is(err, backuplog.ErrNoBranch) {
 		return cli.Fail(cli.ExitUsage, fmt.Errorf("--branch %.40q: %w", target.Branch, err),
@@ -111,7 +111,7 @@ func (l *backupLocation) explainChoice(err error, target backuplog.Target) error
 	for _, b := range l.Branches() {
 		ranges, _ := l.Ranges(b) // restoring the point reports the error
 		for _, r := range ranges {
-			hint += "\n  " + describeRange(r.Base.Point, r.To)
+			hint += "\n  " + describeRange(r.Base.RestorePoint, r.To)
 		}
 	}
 	if len(l.skipped) > 0 {
@@ -120,7 +120,7 @@ func (l *backupLocation) explainChoice(err error, target backuplog.Target) error
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", wanted, err), hint)
 }
 
-func describeRange(from, to backuplog.Point) string {
+func describeRange(from, to backuplog.RestorePoint) string {
 	if from.Index == to.Index {
 		return from.String()
 	}
@@ -146,7 +146,7 @@ func (l *backupLocation) explainReplay(err error) error {
 	switch {
 	case errors.As(err, new(*cli.Error)):
 		return err
-	case backupcrypt.LacksKey(err):
+	case backupcrypt.IsKeyError(err):
 		return keyError(l.path(""), err)
 	case errors.Is(err, backuplog.ErrNewer):
 		hint += "; use the version of parleyd that the servers ran"

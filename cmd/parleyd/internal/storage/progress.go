@@ -15,7 +15,7 @@ import (
 func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
 	before := localdisk.DirSize(dir)
 	total := sqlite.DatabaseSize(filepath.Join(data, "store"))
-	return progress.From(ctx).Poll("taking a snapshot", total, progress.Share, func() int64 {
+	return progress.From(ctx).Poll("taking a snapshot", total, progress.Percent, func() int64 {
 		return localdisk.DirSize(dir) - before
 	})
 }

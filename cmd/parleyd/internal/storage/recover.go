@@ -96,7 +96,7 @@ data was erased after it, you must choose what happens to that data with --erasu
 	sourcesFlag(cmd, &r.sources)
 	r.addFlags(cmd)
 	cmd.AddCommand(newRecoverClean(std))
-	PointFlags(cmd)
+	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, std)
 	return cmd
 }
@@ -126,7 +126,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	report, err := os.ReadFile(filepath.Join(r.data, recoveryReportFile))
 	fmt.Fprintf(std.Out, "%sThe old data is kept in %s.\n", cli.ForPod(string(report)), kept)
-	if r.keptEverything && realnet.LetExpire(kept) == nil { // otherwise they stay, and status says so
+	if r.keptEverything && realnet.MarkExpirable(kept) == nil { // otherwise they stay, and status says so
 		fmt.Fprintln(std.Err, "The new cluster contains all of the old data, so the old data expires with the backups of its time.")
 	}
 	dir := cli.DirOf(r.data)
@@ -319,7 +319,7 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 // backups may contain more than it does. If this directory is a copy, the backups belong to the original server, and so
 // does the backup folder unless the copy takes over the original's address.
 func (r *recovery) protectBackups(old *realnet.Home, address string) error {
-	isCopy := r.trial || !old.InPlace(address)
+	isCopy := r.trial || !old.IsInPlaceRecovery(address)
 	isComplete := !r.damaged && r.from == "" && !r.leavesNewerBackups
 	if !isCopy && isComplete {
 		return nil
@@ -343,7 +343,7 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 // original's ports. It also clears a remembered --listen that would override the one passed to recover.
 func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 	known, _ := setup.Recall(r.data) // the next start reports a corrupt file
-	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
+	isCopy := (r.trial || !old.IsInPlaceRecovery(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
 	for _, name := range setup.AddressFlags {
 		isRemembered := known[name] != "" && known[name] != setup.Off
@@ -379,7 +379,7 @@ func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []r
 	claim, stops := w.RecoveryClaim(address, answering)
 	if !stops {
 		r.report.WriteString("The old cluster is still running, so its servers won't shut down when they contact this one.\n")
-	} else if !w.Home.InPlace(address) {
+	} else if !w.Home.IsInPlaceRecovery(address) {
 		r.report.WriteString(
 			"This directory may be a copy, so the old servers shut down only if they find this server at a member's address.\n",
 		)
@@ -397,7 +397,7 @@ func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*r
 		r.damaged = true
 		fmt.Fprintf(&r.report, "The database is corrupt: %v\n", err)
 	}
-	return realnet.ReadDamaged(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
+	return realnet.ReadCorrupt(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
 		for _, what := range missing {
 			fmt.Fprintf(&r.report, "Possibly lost: %s\n", what)
 		}
@@ -438,7 +438,7 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 		return nil, err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, status.AnswerSlowlyWithin)
+	ctx, cancel := context.WithTimeout(ctx, status.SlowServerTimeout)
 	defer cancel()
 	var running []string
 	hasLeader := false

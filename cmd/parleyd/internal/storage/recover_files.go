@@ -21,7 +21,7 @@ import (
 // the attachments that only the other refers to.
 func (r *recovery) checkOwnsFiles(old *realnet.Home, address string) error {
 	link := filepath.Join(r.data, "files")
-	if to, err := os.Readlink(link); err == nil && (r.trial || !old.InPlace(address)) {
+	if to, err := os.Readlink(link); err == nil && (r.trial || !old.IsInPlaceRecovery(address)) {
 		return cli.Misconfigured(
 			fmt.Errorf(
 				"%s is a link to %s, and this directory may be a copy: the new cluster would delete the original's files", link, to,
@@ -76,7 +76,7 @@ func (r *recovery) checkMissingFiles(t fileTally, b *backup.Backup) error {
 	return t.requireAll(b)
 }
 
-func missingFiles(missing []backupfiles.Missing) (files []chat.File) {
+func missingFiles(missing []backupfiles.MissingFile) (files []chat.File) {
 	for _, m := range missing {
 		files = append(files, m.File)
 	}
@@ -87,7 +87,7 @@ func missingFiles(missing []backupfiles.Missing) (files []chat.File) {
 // otherwise delete. Their rows may have been corrupt, or stored only on the lost servers.
 func (r *recovery) keepUnreferencedFiles(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
 	name := fmt.Sprint("files-before-recover-", epoch)
-	n, err := realnet.FilesIn(r.data).SpareOthers(ctx, b.Files, filepath.Join(next, name))
+	n, err := realnet.FilesIn(r.data).CopyUnreferenced(ctx, b.Files, filepath.Join(next, name))
 	if err != nil {
 		return fmt.Errorf("move aside the attachments that no message refers to: %w", err)
 	}

@@ -55,7 +55,7 @@ func (o ownLog) isOverruledBy(end backuplog.Link) bool {
 // newestData is what a recovery starts from.
 type newestData struct {
 	*backup.Backup
-	point     backuplog.Point
+	point     backuplog.RestorePoint
 	locations []*backupLocation // those that the server knows and can read
 	source    *backupLocation   // the one that the data comes from; nil for the server's own data
 }
@@ -97,7 +97,7 @@ func (r *recovery) withNewestData(
 		return err
 	}
 	remedy := "To use an earlier point, pass  --from " + shell.Path(l.name()) + " --at INDEX"
-	if backupcrypt.LacksKey(err) {
+	if backupcrypt.IsKeyError(err) {
 		remedy = "To use them, pass the secret key with --identity FILE."
 	}
 	return cli.Fail(cli.ExitNo,
@@ -107,7 +107,7 @@ func (r *recovery) withNewestData(
 
 // ownPoint returns the end of the server's own data. The server may have been down for long, so the data is only known
 // to be as recent as its latest backup, and not even that if it was salvaged.
-func (r *recovery) ownPoint(own *backup.Backup) backuplog.Point {
+func (r *recovery) ownPoint(own *backup.Backup) backuplog.RestorePoint {
 	if r.damaged {
 		return pointOf(own.Head.Index, time.Time{})
 	}
@@ -118,7 +118,7 @@ func (r *recovery) ownPoint(own *backup.Backup) backuplog.Point {
 // furthestAhead returns the location that has the most beyond the server's own data, and describes that. newer is "" if
 // none has anything.
 func (r *recovery) furthestAhead(
-	locations []*backupLocation, cluster string, own backuplog.Point, log ownLog,
+	locations []*backupLocation, cluster string, own backuplog.RestorePoint, log ownLog,
 ) (furthest *backupLocation, newer string) {
 	overrules := func(c *backuplog.Chain) bool {
 		return c.Server.Cluster() == cluster && !c.IsAbandoned && log.isOverruledBy(c.End.Link)
@@ -140,7 +140,7 @@ func (r *recovery) furthestAhead(
 
 // routesToNewest returns the routes to the end of the cluster's live history, which must include all that the server
 // knows to be committed.
-func (r *recovery) routesToNewest(l *backupLocation, own *backup.Backup, log ownLog) ([]backuplog.Route, error) {
+func (r *recovery) routesToNewest(l *backupLocation, own *backup.Backup, log ownLog) ([]backuplog.RestorePath, error) {
 	branches := l.Branches()
 	i := slices.IndexFunc(branches, func(b backuplog.Branch) bool {
 		return b.Top().Server.Cluster() == own.Head.Cluster[:8] && !b.Top().IsAbandoned

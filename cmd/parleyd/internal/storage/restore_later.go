@@ -96,7 +96,7 @@ func exportDatabase(ctx context.Context, data, scratch, file string) error {
 // readExport compares the backup with the file that exportDatabase has written, unless that has failed with err.
 func (r *review) readExport(ctx context.Context, data, file string, err error) {
 	name := "the database in " + data
-	var found chat.Aftermath
+	var found chat.HistoryDiff
 	if err == nil {
 		err = withOneBackup(ctx, file, r.scratch, func(later *backup.Backup) (err error) {
 			found, err = r.compare(later, name)
@@ -119,7 +119,7 @@ func isExactPoint(ctx context.Context) bool {
 	return p != nil && (!p.target.IsLatest() || p.target.Branch != "")
 }
 
-func describeAdded(found chat.Aftermath) string {
+func describeAdded(found chat.HistoryDiff) string {
 	var parts []string
 	add := func(n int, noun string) {
 		if n > 0 {
@@ -133,8 +133,8 @@ func describeAdded(found chat.Aftermath) string {
 }
 
 // compare adds what later shows to the review. It does nothing unless later continues or replaces the backup's cluster.
-func (r *review) compare(later *backup.Backup, name string) (found chat.Aftermath, err error) {
-	shared, isLater := r.backup.SharedWith(later)
+func (r *review) compare(later *backup.Backup, name string) (found chat.HistoryDiff, err error) {
+	shared, isLater := r.backup.LastCommonIndex(later)
 	if !isLater {
 		return found, nil
 	}
@@ -152,7 +152,7 @@ func (r *review) compare(later *backup.Backup, name string) (found chat.Aftermat
 }
 
 func (r *review) noteUnread(source string, err error) {
-	isFixable := backupcrypt.LacksKey(err) || objstore.IsServiceError(err) || realnet.DiskFull(err) ||
+	isFixable := backupcrypt.IsKeyError(err) || objstore.IsServiceError(err) || realnet.DiskFull(err) ||
 		errors.Is(err, fs.ErrPermission)
 	u := unreadData{fmt.Errorf("cannot read the later revocations and erasures in %s: %w", source, err), isFixable}
 	if !slices.ContainsFunc(r.unread, func(known unreadData) bool { return known.err.Error() == u.err.Error() }) {
@@ -161,7 +161,7 @@ func (r *review) noteUnread(source string, err error) {
 }
 
 func unreadRemedy(err error) string {
-	if backupcrypt.LacksKey(err) {
+	if backupcrypt.IsKeyError(err) {
 		return "To read it, pass the secret key with --identity FILE."
 	}
 	return "To read it, fix that error and run this command again."
@@ -278,7 +278,7 @@ func (r *review) readContinuation(l *backupLocation, branch backuplog.Branch) {
 func (r *review) readSuccessor(l *backupLocation, branch backuplog.Branch, wantsNewest bool) {
 	top := branch.Top()
 	lineage := l.lineages[top.Server.Cluster()]
-	if _, isLater := r.backup.Lineage().SharedWith(lineage); !isLater || top.End.Index <= r.readTo[top.Server.Cluster()] {
+	if _, isLater := r.backup.Lineage().LastCommonIndex(lineage); !isLater || top.End.Index <= r.readTo[top.Server.Cluster()] {
 		return
 	}
 	err := l.withEnd(branch, r.scratch, func(later *backup.Backup) error {
@@ -319,7 +319,7 @@ func (l *backupLocation) newestOf(cluster string) (index uint64, what string) {
 }
 
 // describeLater describes what the location may have of a cluster's live history after a point, or returns "".
-func (l *backupLocation) describeLater(cluster string, used backuplog.Point) string {
+func (l *backupLocation) describeLater(cluster string, used backuplog.RestorePoint) string {
 	if index, what := l.newestOf(cluster); index > used.Index {
 		return what
 	} else if b := l.laterSkipped(cluster, false, used); b != nil {
@@ -340,14 +340,14 @@ func (l *backupLocation) readableEnd(cluster string) (index uint64) {
 
 func (l *backupLocation) successorRemedy(cluster string) string {
 	if l.cluster == "" {
-		return l.newestRemedy(cluster, backuplog.Point{})
+		return l.newestRemedy(cluster, backuplog.RestorePoint{})
 	}
 	return "If that cluster is running, join it instead. Otherwise restore it into an empty directory with  " +
 		"parleyd backup restore --name NAME --at latest --identity FILE " + shell.Path(l.name())
 }
 
 // newestRemedy says how to restore what describeLater has found.
-func (l *backupLocation) newestRemedy(cluster string, used backuplog.Point) string {
+func (l *backupLocation) newestRemedy(cluster string, used backuplog.RestorePoint) string {
 	index, _ := l.newestOf(cluster)
 	if index <= used.Index {
 		return "If you have an intact copy of that backup, restore it instead."
@@ -374,7 +374,7 @@ func (l *backupLocation) contains(branch backuplog.Branch, index raft.Index, cha
 func (l *backupLocation) withEnd(branch backuplog.Branch, scratch string, do func(*backup.Backup) error) error {
 	routes, failure := l.Choose(backuplog.Target{Branch: branch.Top().ID})
 	if gap, is := errors.AsType[*backuplog.GapError](failure); is {
-		routes = []backuplog.Route{gap.Before}
+		routes = []backuplog.RestorePath{gap.Before}
 	} else if failure != nil && accessOf(l.ctx).identities == nil {
 		return backupcrypt.ErrNoKey
 	} else if failure != nil {

@@ -66,21 +66,21 @@ func (c *restoreChoices) validate() error {
 type review struct {
 	*restoreChoices
 	backup  *backup.Backup
-	point   backuplog.Point // the end of the backup
+	point   backuplog.RestorePoint // the end of the backup
 	history chat.History
 	scratch string // the parent of temporary directories
 
 	isOwnData bool // the backup is an export of the recovered server
 
-	found    chat.Aftermath
+	found    chat.HistoryDiff
 	compared []string          // the later data that was read
 	readTo   map[string]uint64 // how far each cluster's later data was read
 	newer    []newerData       // what the restore leaves out without having been asked to
 	unread   []unreadData
 
-	failed     []chat.LaterChange // that could not be repeated
-	isLockout  bool               // the revocations leave no administrator who can sign in
-	resetAdmin string             // the administrator who gets a reset link
+	failed     []chat.PostBackupChange // that could not be repeated
+	isLockout  bool                    // the revocations leave no administrator who can sign in
+	resetAdmin string                  // the administrator who gets a reset link
 }
 
 // newerData describes data that is newer than the backup, and how to restore it instead.
@@ -119,7 +119,7 @@ func (r *review) check() error {
 			"nothing was changed.\n"+strings.Join(remedies, "\n")+r.erasureChoice())
 	}
 	for _, name := range r.undone {
-		if !slices.ContainsFunc(r.erasuresFound(), func(c chat.LaterChange) bool { return isNamed(c, name) }) {
+		if !slices.ContainsFunc(r.erasuresFound(), func(c chat.PostBackupChange) bool { return isNamed(c, name) }) {
 			return cli.Fail(cli.ExitUsage, fmt.Errorf("--undo-erasure %.40q: no such account or room was erased later", name),
 				"nothing was changed"+r.listChanges("\nThese were erased:", r.erasuresFound(), describeErasure))
 		}
@@ -142,45 +142,45 @@ func (r *review) erasureChoice() string {
 		"or --undo-erasure NAME to bring back only one account or room."
 }
 
-func (r *review) erasuresFound() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return c.Kind.IsErasure() })
+func (r *review) erasuresFound() []chat.PostBackupChange {
+	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind.IsErasure() })
 }
 
-func (r *review) changes(matches func(chat.LaterChange) bool) []chat.LaterChange {
-	return slices.DeleteFunc(slices.Clone(r.found.Changes), func(c chat.LaterChange) bool { return !matches(c) })
+func (r *review) changes(matches func(chat.PostBackupChange) bool) []chat.PostBackupChange {
+	return slices.DeleteFunc(slices.Clone(r.found.Changes), func(c chat.PostBackupChange) bool { return !matches(c) })
 }
 
-func isNamed(c chat.LaterChange, name string) bool {
+func isNamed(c chat.PostBackupChange, name string) bool {
 	return c.Name != "" && strings.EqualFold(c.Name, name)
 }
 
 // isUndone reports whether the operator has chosen to undo the erasures with the same name as c.
-func (r *review) isUndone(c chat.LaterChange) bool {
+func (r *review) isUndone(c chat.PostBackupChange) bool {
 	return r.erasures == undoErasures || slices.ContainsFunc(r.undone, func(name string) bool { return isNamed(c, name) })
 }
 
 // isKept reports whether the restore repeats a change. A deleted account is suspended only if it comes back.
-func (r *review) isKept(c chat.LaterChange) bool {
-	if c.Kind == chat.LaterDeparture {
+func (r *review) isKept(c chat.PostBackupChange) bool {
+	if c.Kind == chat.PostBackupDeparture {
 		return r.isUndone(c)
 	}
 	return !c.Kind.IsErasure() || !r.isUndone(c)
 }
 
-func (r *review) revocations() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return !c.Kind.IsErasure() && !c.Kind.IsSetting() && r.isKept(c) })
+func (r *review) revocations() []chat.PostBackupChange {
+	return r.changes(func(c chat.PostBackupChange) bool { return !c.Kind.IsErasure() && !c.Kind.IsSetting() && r.isKept(c) })
 }
 
-func (r *review) settings() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return c.Kind.IsSetting() })
+func (r *review) settings() []chat.PostBackupChange {
+	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind.IsSetting() })
 }
 
-func (r *review) keptErasures() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return c.Kind.IsErasure() && r.isKept(c) })
+func (r *review) keptErasures() []chat.PostBackupChange {
+	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind.IsErasure() && r.isKept(c) })
 }
 
-func (r *review) undoneErasures() []chat.LaterChange {
-	return r.changes(func(c chat.LaterChange) bool { return c.Kind.IsErasure() && !r.isKept(c) })
+func (r *review) undoneErasures() []chat.PostBackupChange {
+	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind.IsErasure() && !r.isKept(c) })
 }
 
 // amend makes the restore begin the new cluster's log with the changes that are kept, and an entry in the audit log.
@@ -210,7 +210,7 @@ func restoredBackup(b *backup.Backup) string {
 func (r *review) summarise() (text string) {
 	for _, part := range []struct {
 		verb, noun string
-		changes    []chat.LaterChange
+		changes    []chat.PostBackupChange
 	}{
 		{"keeping", "later revocation", r.revocations()},
 		{"keeping", "later setting", r.settings()},
@@ -239,13 +239,13 @@ func (r *review) report(w io.Writer, dir string) {
 		text += "\nLeft out: " + n.what + "."
 	}
 	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(),
-		func(c chat.LaterChange) string { return describeRevocation(c, server) })
+		func(c chat.PostBackupChange) string { return describeRevocation(c, server) })
 	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(),
-		func(c chat.LaterChange) string { return describeSetting(c, server) })
+		func(c chat.PostBackupChange) string { return describeSetting(c, server) })
 	text += r.listChanges("\nErased again:", r.keptErasures(), describeErasure)
 	text += r.listChanges("\nBrought back, although it was erased after the backup:", r.undoneErasures(), describeErasure)
 	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed,
-		func(c chat.LaterChange) string { return describeRevocation(c, server) })
+		func(c chat.PostBackupChange) string { return describeRevocation(c, server) })
 	for _, u := range r.unread {
 		text += "\nwarning: " + cli.OneLine(u.err.Error())
 	}
@@ -262,7 +262,7 @@ func (r *review) report(w io.Writer, dir string) {
 	fmt.Fprint(w, strings.TrimPrefix(text+"\n", "\n"))
 }
 
-func (r *review) listChanges(heading string, list []chat.LaterChange, describe func(chat.LaterChange) string) string {
+func (r *review) listChanges(heading string, list []chat.PostBackupChange, describe func(chat.PostBackupChange) string) string {
 	if len(list) == 0 {
 		return ""
 	}

@@ -23,11 +23,11 @@ type StreamBuffer struct {
 	Data string   // data directory; space is reserved for a server running there
 }
 
-// StreamRemedy is the hint for an empty or truncated stream.
-const StreamRemedy = "send the whole file again. With kubectl exec or docker exec, pass -i and omit -t"
+// StreamHint is the hint for an empty or truncated stream.
+const StreamHint = "send the whole file again. With kubectl exec or docker exec, pass -i and omit -t"
 
-// Keep buffers the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
-func (s StreamBuffer) Keep(ctx context.Context, name string, in io.Reader) (*os.File, error) {
+// Save buffers the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
+func (s StreamBuffer) Save(ctx context.Context, name string, in io.Reader) (*os.File, error) {
 	if cli.IsStandardInput(name) {
 		if _, typed := cli.TerminalOf(cli.Stdio{In: in}); typed {
 			return nil, cli.Fail(cli.ExitUsage, errors.New("standard input is a terminal"),

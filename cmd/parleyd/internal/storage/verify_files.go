@@ -41,14 +41,14 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 // verifyLocalFiles hashes the attachments in a data directory. Attachments stored in the current bucket need no local
 // copy, and are only counted.
 func verifyLocalFiles(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
-	if err := realnet.FilesIn(data).Mounted(); err != nil {
+	if err := realnet.FilesIn(data).CheckMounted(); err != nil {
 		return t, 0, cli.Misconfigured(err, "")
 	}
 	var own fileSources
 	own.addServer(data)
 	t.missing, err = backupfiles.Copy(ctx, "checking the files", rows.Files, own.list, backupfiles.Discard)
 	excused := map[chat.FileID]bool{}
-	t.missing = slices.DeleteFunc(t.missing, func(m backupfiles.Missing) bool {
+	t.missing = slices.DeleteFunc(t.missing, func(m backupfiles.MissingFile) bool {
 		if excused[m.ID] = m.Why == backupfiles.NoCopy && rows.InBucket(m.File); excused[m.ID] {
 			onlyInBucket++
 		}

@@ -35,7 +35,7 @@ var uncounted = strings.Fields(
 
 // gauges lists the numbers that count something in use.
 var gauges = strings.Fields(`
-	Server.joining Service.pendingUploadBytes guests.evictingConns Crowd.total Index.numWaiters Store.pendingRemovalCount peer.linked peer.detoured
+	Server.joining Service.pendingUploadBytes guests.evictingConns ConnLimiter.total Index.numWaiters Store.pendingRemovalCount peer.linked peer.detoured
 	sender.queued diskState.runningJobs gate.inside Monitor.overdue Worker.pendingSignIns
 `)
 

@@ -67,7 +67,7 @@ func (m *machine) loadDisk() (err error) {
 			m.failDurability("%s %v", early.Path, early.Err)
 		}
 	})
-	mirror.Adopt(attachmentsName, spoolName)
+	mirror.ImportChanges(attachmentsName, spoolName)
 	m.mirror.Store(mirror)
 	if !m.isTrial {
 		m.cluster.mirrored.Store(m, true)
@@ -163,7 +163,7 @@ func (c *machines) checkStored(f *sharedFile) {
 		m := key.(*machine)
 		dirs = append(dirs, m.server.dir)
 		// A server sets a good copy aside if it cannot read it.
-		if mirror := m.mirror.Load(); mirror.Keeps(name, content) || mirror.Keeps(name+".damaged", content) {
+		if mirror := m.mirror.Load(); mirror.IsDurable(name, content) || mirror.IsDurable(name+".damaged", content) {
 			keepers = append(keepers, m.server.String())
 		}
 	}
@@ -192,7 +192,7 @@ const (
 func (m *machine) watchSyncs(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	var ages map[platter.Unsynced]int
+	var ages map[platter.UnsyncedChange]int
 	for {
 		select {
 		case <-tick.C:
@@ -200,7 +200,7 @@ func (m *machine) watchSyncs(ctx context.Context) {
 			return
 		}
 		before := ages
-		ages = map[platter.Unsynced]int{}
+		ages = map[platter.UnsyncedChange]int{}
 		for _, u := range m.mirror.Load().Unsynced() {
 			if limit := m.syncLimit(u); limit > 0 {
 				if ages[u] = before[u] + 1; ages[u] > limit {
@@ -213,7 +213,7 @@ func (m *machine) watchSyncs(ctx context.Context) {
 }
 
 // syncLimit is 0 for a change that need not be synced now.
-func (m *machine) syncLimit(u platter.Unsynced) int {
+func (m *machine) syncLimit(u platter.UnsyncedChange) int {
 	switch {
 	case expendable.MatchString(u.Name) || m.hasDiskTrouble():
 		return 0

@@ -246,7 +246,7 @@ func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte,
 		return nil
 	}
 	switch {
-	case errors.Is(err, client.ErrWrongBytes), err == nil && !bytes.Equal(got, contentOf(f.seed, f.Size)):
+	case errors.Is(err, client.ErrChecksumMismatch), err == nil && !bytes.Equal(got, contentOf(f.seed, f.Size)):
 		return errors.New("has other bytes than were uploaded")
 	case err != nil:
 		return fmt.Errorf("fails: %w", err)

@@ -152,7 +152,7 @@ func (m *machine) live(service context.Context) (code int, err error) {
 	}
 	date := func() int64 { return time.Now().UnixMilli() + m.clockSkew.Load() }
 	mirror := m.mirror.Load()
-	mirror.Adopt(smallFiles...)
+	mirror.ImportChanges(smallFiles...)
 	ctx := host.With(service, host.Host{Network: l.sockets, Disk: watchedDisk{mirror.Process(m.storeDir()), m, l},
 		Date: date, RunSelf: runSelf, SharesProcess: true})
 	ctx, l.terminate = context.WithCancel(parleydtest.OnOpened(ctx, l.server.Store))

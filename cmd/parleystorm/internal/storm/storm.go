@@ -387,7 +387,7 @@ func (s *storm) checkHistory(ctx context.Context) error {
 		}
 		s.printStat("judge", "%s", text)
 	}
-	second := crosscheck.Check(history, crosscheck.Options{Whole: true})
+	second := crosscheck.Check(history, crosscheck.Options{AssumeComplete: true})
 	if second.Verdict == lin.Illegal {
 		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s",
 			second, file.Name())

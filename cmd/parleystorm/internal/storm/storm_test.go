@@ -198,7 +198,7 @@ func TestCheckDownload(t *testing.T) {
 		{"cat", "bob", fileAttached, fileAttached, nil, refused, "<nil>"},
 		{"ann", "#left", fileAttached, fileAttached, nil, refused, "<nil>"},
 		{"bob", "bob", fileAttached, fileAttached, contentOf(8, 100), nil, "other bytes"},
-		{"bob", "bob", fileAttached, fileAttached, nil, client.ErrWrongBytes, "other bytes"},
+		{"bob", "bob", fileAttached, fileAttached, nil, client.ErrChecksumMismatch, "other bytes"},
 		{"bob", "bob", fileAttached, fileAttached, nil, refused, "is refused"},
 		{"bob", "#room", fileAttached, fileAttached, nil, &client.FileError{Code: string(chat.LostFile)}, "E_FILE_LOST"},
 		{"bob", "bob", fileDeleted, fileDeleted, right, nil, "was taken back"},

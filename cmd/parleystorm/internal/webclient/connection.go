@@ -18,7 +18,7 @@ import (
 )
 
 type connection struct {
-	rules   *webfailover.Page
+	rules   *webfailover.Tab
 	servers []string // addresses, in the order that rules indexes them
 	began   time.Time
 	timer   *time.Timer // fires at rules.Deadline
@@ -112,14 +112,14 @@ func (p *Page) step(in webfailover.Input) {
 		}
 	case out.Inquire:
 		p.inquiry = p.dial(p.servers[p.rules.Standby()])
-		p.requestHeartbeats(p.inquiry, webfailover.VisibleBeat)
+		p.requestHeartbeats(p.inquiry, webfailover.VisibleHeartbeat)
 	case out.Adopt:
 		p.socket = p.inquiry
 		p.inquiry = nil
 		p.identify()
 	}
-	if out.Beats > 0 && p.socket != nil {
-		p.requestHeartbeats(p.socket, out.Beats)
+	if out.HeartbeatInterval > 0 && p.socket != nil {
+		p.requestHeartbeats(p.socket, out.HeartbeatInterval)
 	}
 	if out.Probe {
 		p.send(p.socket, &wire.ClientFrame{Calls: []*wire.Call{whoami()}})
@@ -143,7 +143,7 @@ func (p *Page) startRequest(r webfailover.Request) {
 	address := p.servers[r.Server]
 	p.workers.Go(func() {
 		verdict := p.probeSession(ctx, address)
-		p.post(ctx, func() { p.step(webfailover.Answered{Request: r, Verdict: verdict}) })
+		p.post(ctx, func() { p.step(webfailover.SearchResponse{Request: r, Readiness: verdict}) })
 	})
 }
 
@@ -252,7 +252,7 @@ func (p *Page) call(c replica.Call, then func(*replica.Reply)) {
 }
 
 func (p *Page) reportBusy() {
-	busy := webfailover.Busy{Since: webfailover.Never}
+	busy := webfailover.PendingCalls{Since: webfailover.Never}
 	if calls := p.socket.calls; len(calls) > 0 {
 		busy.Since = calls[0].since
 	}
@@ -271,12 +271,12 @@ func (p *Page) receive(s *socket, text []byte) {
 	}
 	if s != p.socket {
 		if slices.Contains(f.Beat.GetLost(), p.socket.serverID) {
-			p.step(webfailover.Lost{})
+			p.step(webfailover.ServerLost{})
 		}
 		return
 	}
 	if b := f.Beat; b != nil {
-		p.step(webfailover.Beat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond,
+		p.step(webfailover.Heartbeat{Current: b.GetCurrent(), Return: time.Duration(b.GetReturnMs()) * time.Millisecond,
 			Lost: len(b.GetLost())})
 	}
 	p.step(webfailover.Frame{Attached: len(f.Attached) > 0})

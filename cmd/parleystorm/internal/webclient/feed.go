@@ -98,7 +98,7 @@ func (p *Page) handlePushes(pushes []*wire.Push) {
 	if p.lastEvent-p.acked > mayWait {
 		p.acknowledge(marks)
 	} else if settled && p.lastEvent > p.acked {
-		spread := ackAfter * time.Duration(webfailover.Chance(p.cfg.Seed, p.now())) / webfailover.Chances
+		spread := ackAfter * time.Duration(webfailover.Random(p.cfg.Seed, p.now())) / webfailover.RandomRange
 		p.after(p.socket.ctx, ackAfter+spread, func() { p.acknowledge(nil) })
 	}
 }

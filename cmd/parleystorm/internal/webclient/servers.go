@@ -178,7 +178,7 @@ func (p *Page) SignIn(command chat.Command) error {
 
 // probeSession sends one request of a server search. The state machine assumes that every server has a cookie, so a
 // server without one counts as unresponsive.
-func (p *Page) probeSession(ctx context.Context, address string) webfailover.Verdict {
+func (p *Page) probeSession(ctx context.Context, address string) webfailover.Readiness {
 	host, _ := url.Parse(address) // an invalid URL also fails the request
 	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
 	a, err := p.doRequest(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestTimeout)
@@ -188,7 +188,7 @@ func (p *Page) probeSession(ctx context.Context, address string) webfailover.Ver
 		Ready        bool
 	}
 	if err != nil || json.Unmarshal(a.Body, &told) != nil || told.Hello == nil {
-		return webfailover.NoAnswer
+		return webfailover.NoResponse
 	}
 	signedOut := told.Code == string(session.NoSession) || told.Code == string(chat.Fenced)
 	switch {
@@ -202,7 +202,7 @@ func (p *Page) probeSession(ctx context.Context, address string) webfailover.Ver
 	default:
 		return webfailover.NotReady
 	}
-	return webfailover.NoAnswer
+	return webfailover.NoResponse
 }
 
 // updateCookies sets the device's cookie for every other host name, using tickets issued by the current server. It

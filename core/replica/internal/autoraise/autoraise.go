@@ -89,11 +89,11 @@ func New(wait, supportedFor, now time.Duration) Raiser {
 	return Raiser{enabled: true, dueAt: now + max(wait-supportedFor, 0)}
 }
 
-// Left returns the rest of this server's waiting period.
-func (r *Raiser) Left(now time.Duration) time.Duration { return max(r.dueAt-now, 0) }
+// RemainingWait returns the rest of this server's waiting period.
+func (r *Raiser) RemainingWait(now time.Duration) time.Duration { return max(r.dueAt-now, 0) }
 
-// Agreed reports whether the leader should raise the feature level now.
-func (r *Raiser) Agreed(h Host) bool { return r.mayPoll(h) && r.allReached(h, Ready) }
+// ShouldRaise reports whether the leader should raise the feature level now.
+func (r *Raiser) ShouldRaise(h Host) bool { return r.mayPoll(h) && r.allReached(h, Ready) }
 
 func (r *Raiser) mayPoll(h Host) bool {
 	if !r.enabled {
@@ -112,8 +112,8 @@ func (r *Raiser) allReached(h Host, stage Stage) bool {
 	return true
 }
 
-// Tend polls the members, if this replica leads and is due.
-func (r *Raiser) Tend(h Host) {
+// RunDue polls the members, if this replica leads and is due.
+func (r *Raiser) RunDue(h Host) {
 	now := h.Now()
 	if now < r.Deadline(h) {
 		return
@@ -130,7 +130,7 @@ func (r *Raiser) Tend(h Host) {
 	}
 }
 
-// Deadline returns when Tend next has work.
+// Deadline returns when RunDue next has work.
 func (r *Raiser) Deadline(h Host) time.Duration {
 	if !r.mayPoll(h) {
 		return part.Never

@@ -13,9 +13,9 @@ const (
 	scrubRate           = 256 << 10 // bytes per second
 )
 
-// Damaged notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
-// Like Found, Damaged may be called while the log is being repaired.
-func (fs *State) Damaged(h Host, key chat.FileKey) {
+// MarkCorrupt notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
+// Like HandleListing, Damaged may be called while the log is being repaired.
+func (fs *State) MarkCorrupt(h Host, key chat.FileKey) {
 	fs.queueCheck(key)
 	for i := range fs.jobs {
 		fs.jobs[i].reportedCorrupt = fs.jobs[i].reportedCorrupt || fs.jobs[i].Key == key

@@ -177,7 +177,7 @@ func TestPledgesMustCoverEverySilentVoter(t *testing.T) {
 		if c.pledge != nil {
 			s.RecordPledge(3, c.pledge)
 		}
-		if got := s.Objectors(at(10), members); !slices.Equal(got, c.want) {
+		if got := s.PeersBlockingVote(at(10), members); !slices.Equal(got, c.want) {
 			t.Errorf("%s: waiting for %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -94,11 +94,11 @@ func (s *Survey) Exclude(committed *raft.Members) {
 	s.peers = slices.DeleteFunc(s.peers, func(p peer) bool { return committed.Removed(p.id) })
 }
 
-// Connected records the first contact with a peer, which starts the survey's timeouts.
-func (s *Survey) Connected() { s.connected = true }
+// RecordConnected records the first contact with a peer, which starts the survey's timeouts.
+func (s *Survey) RecordConnected() { s.connected = true }
 
-// Refused records that a peer has refused a connection.
-func (s *Survey) Refused(id raft.ID) { s.peer(id).refusesConnections = true }
+// RecordRefused records that a peer has refused a connection.
+func (s *Survey) RecordRefused(id raft.ID) { s.peer(id).refusesConnections = true }
 
 // isDown reports whether a peer refuses connections, and either a second server confirms that or none could.
 func (s *Survey) isDown(p *peer) bool {
@@ -107,9 +107,9 @@ func (s *Survey) isDown(p *peer) bool {
 	return p.refusesConnections && (slices.ContainsFunc(s.peers, confirms) || !slices.ContainsFunc(s.peers, couldConfirm))
 }
 
-// Accepted records that a peer's process has accepted a connection. The wait is extended only once, so that a peer in a
+// RecordAccepted records that a peer's process has accepted a connection. The wait is extended only once, so that a peer in a
 // crash loop can't block elections.
-func (s *Survey) Accepted(id raft.ID) {
+func (s *Survey) RecordAccepted(id raft.ID) {
 	p := s.peer(id)
 	if !p.acceptedConnection && !p.hasReported {
 		p.unreachableAt = s.clock + handshakeWaitFactor*s.silentPeerWait
@@ -178,11 +178,11 @@ func (s *Survey) Term() (term raft.Term, from raft.ID) {
 
 // KnowsTerm reports whether enough peers have responded for Term to be trusted.
 func (s *Survey) KnowsTerm(members *raft.Members) bool {
-	return len(s.Objectors(raft.Mark{Term: ^raft.Term(0)}, members)) == 0
+	return len(s.PeersBlockingVote(raft.Mark{Term: ^raft.Term(0)}, members)) == 0
 }
 
-// Objectors returns the peers that may hold a commit that is missing from a candidate's log.
-func (s *Survey) Objectors(candidate raft.Mark, members *raft.Members) (ids []raft.ID) {
+// PeersBlockingVote returns the peers that may hold a commit that is missing from a candidate's log.
+func (s *Survey) PeersBlockingVote(candidate raft.Mark, members *raft.Members) (ids []raft.ID) {
 	mayHoldMore := func(id raft.ID) bool {
 		return !slices.ContainsFunc(s.peers, func(p peer) bool { return p.id == id && p.isCoveredBy(candidate) })
 	}
@@ -225,9 +225,9 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 	return len(holders) > 0
 }
 
-// Ahead returns the peers that have reported commits beyond the end of a log. It leaves out a learner if a voter has
+// PeersAhead returns the peers that have reported commits beyond the end of a log. It leaves out a learner if a voter has
 // reported those entries too, because that voter can be elected even if it doesn't know that they are committed.
-func (s *Survey) Ahead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
+func (s *Survey) PeersAhead(last raft.Mark, members *raft.Members) (ids []raft.ID) {
 	for i := range s.peers {
 		p := &s.peers[i]
 		isVoterWithEntries := func(o peer) bool { return members.Votes(o.id) && o.hasReported && !isOlder(o.last, p.committed) }

@@ -21,9 +21,9 @@ func TestHowLongAPeerDelaysTheVote(t *testing.T) {
 		return func(s *Survey) { s.Record(2, &Report{Term: 1, Last: at(last), Committed: at(committed)}, members) }
 	}
 	silent := func(*Survey) {}
-	refuses := func(s *Survey) { s.Refused(2) }
-	stopped := func(s *Survey) { s.Refused(2); s.Record(3, &Report{Refusing: []raft.ID{2}}, members) }
-	reconnects := func(s *Survey) { s.Refused(2); s.Accepted(2) }
+	refuses := func(s *Survey) { s.RecordRefused(2) }
+	stopped := func(s *Survey) { s.RecordRefused(2); s.Record(3, &Report{Refusing: []raft.ID{2}}, members) }
+	reconnects := func(s *Survey) { s.RecordRefused(2); s.RecordAccepted(2) }
 	const indefinitely = 100 * wait
 	for _, c := range []struct {
 		name         string
@@ -48,7 +48,7 @@ func TestHowLongAPeerDelaysTheVote(t *testing.T) {
 			s.Record(3, &Report{Term: 1, Last: at(10)}, members)
 			c.first(&s)
 			var waited time.Duration
-			for ; waited < indefinitely && len(s.Objectors(at(10), members)) > 0; waited += Interval {
+			for ; waited < indefinitely && len(s.PeersBlockingVote(at(10), members)) > 0; waited += Interval {
 				s.Round(at(10))
 				c.later(&s)
 			}
@@ -76,7 +76,7 @@ func TestCandidateWithoutACommitIsRejected(t *testing.T) {
 				s.Record(id, &Report{Term: 1, Last: last}, members)
 			}
 		}
-		if len(s.Objectors(at(10), members)) == 0 {
+		if len(s.PeersBlockingVote(at(10), members)) == 0 {
 			t.Fatal("the candidate is supported")
 		}
 	})
@@ -92,7 +92,7 @@ func TestOneSilentPeerOfFiveMattersOnlyAfterAMembershipChange(t *testing.T) {
 		for _, id := range []raft.ID{2, 3, 4} {
 			s.Record(id, &Report{Term: 1, Last: at(10), Members: reported}, members)
 		}
-		if got := s.Objectors(at(10), members); !slices.Equal(got, want) {
+		if got := s.PeersBlockingVote(at(10), members); !slices.Equal(got, want) {
 			t.Errorf("waiting for %v, want %v", got, want)
 		}
 	}
@@ -105,7 +105,7 @@ func TestLearnerIsAheadOnlyOfAllVoters(t *testing.T) {
 		s := New(1, wait)
 		s.Record(2, &Report{Term: 1, Last: at(last), Committed: at(10)}, members)
 		s.Record(4, &Report{Term: 1, Last: at(11), Committed: at(11)}, members)
-		if got := s.Ahead(at(10), members); !slices.Equal(got, want) {
+		if got := s.PeersAhead(at(10), members); !slices.Equal(got, want) {
 			t.Errorf("the voter has %d entries: %v are ahead, want %v", last, got, want)
 		}
 	}

@@ -38,7 +38,7 @@ func (m *Mailer) reviewBounces(h Host) {
 		if f.State != chat.MailStopped || earlier[f.Name] >= len(resumeDelays) {
 			continue
 		}
-		// The age is zero if the bounce has no record, for example because it predates feature level Oversight.
+		// The age is zero if the bounce has no record, for example because it predates feature level 12.
 		if age := time.Duration(f.AgeNs); age >= resumeDelays[earlier[f.Name]] && age < maxResumedAge {
 			uid, _ := h.Chat().Lookup(f.Name)
 			m.resume = append(m.resume, uid)

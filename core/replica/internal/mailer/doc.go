@@ -10,7 +10,7 @@
 //
 // The queue is part of the replicated state. While it has work, the leader scans it once a second. A scan commits the
 // results since the previous scan, opens a batch for each account whose missed messages are due, and lists the emails
-// to attempt. Between scans, the leader works through that list with at most MaxOpen requests at a time.
+// to attempt. Between scans, the leader works through that list with at most MaxInFlight requests at a time.
 //
 // A failure can concern the relay or only one email, and the relay's response is no more than a hint. When the relay
 // throttles or fails, the whole queue slows down (pace.go). When it refuses one email, only that email backs off

@@ -47,13 +47,13 @@ type leaderState struct {
 	// retryAllAt ends the backoff of the emails that last failed before that time.
 	retryAllAt time.Duration
 
-	refusals refusals
+	refusals rejectedRecipients
 	streak   failureStreak
 }
 
 // relayState is what the leader has learned about the current relay.
 type relayState struct {
-	pace pace
+	pace sendPacer
 	// onlyFailure is the email that has slowed the pace since the last accepted one, or zero if there are several.
 	onlyFailure chat.LetterID
 	// workedAt is the start of the latest accepted attempt, and lastAcceptedAt is when an attempt was last accepted.
@@ -76,8 +76,8 @@ type request struct {
 }
 
 const (
-	// MaxOpen limits the email delivery attempts that are in progress at once. An urgent email may exceed it by one.
-	MaxOpen = 8
+	// MaxInFlight limits the email delivery attempts that are in progress at once. An urgent email may exceed it by one.
+	MaxInFlight = 8
 
 	scanEvery = time.Second
 	// wakeDelay is the time from a call to Wake until the email queue is scanned, which lets a burst of log entries
@@ -95,7 +95,7 @@ const (
 	maxNotedPerEntry = 32
 )
 
-// Deadline returns the time at which Tend next has work.
+// Deadline returns the time at which RunDue next has work.
 func (m *Mailer) Deadline(h Host) time.Duration {
 	isIdle := h.Chat().Mail().IsIdle() && len(m.resume) == 0
 	if isIdle || !maySend(h) {
@@ -112,13 +112,13 @@ func maySend(h Host) bool {
 // Wake schedules a scan, because an email was queued or something that emails were waiting for has arrived.
 func (m *Mailer) Wake(now time.Duration) { m.nextScanAt = min(m.nextScanAt, now+wakeDelay) }
 
-// Tend reviews bounces, scans the queue and starts attempts, whichever is due.
-func (m *Mailer) Tend(h Host) {
+// RunDue reviews bounces, scans the queue and starts attempts, whichever is due.
+func (m *Mailer) RunDue(h Host) {
 	m.reviewBounces(h)
 	if h.Now() < m.Deadline(h) {
 		return
 	}
-	var p progress
+	var p scanResults
 	if h.Now() >= m.nextScanAt {
 		p = m.scanQueue(h)
 	}
@@ -131,7 +131,7 @@ func (m *Mailer) Tend(h Host) {
 
 // scanQueue lists the queued emails that should be attempted now, and returns the delivery progress that has not been
 // committed yet.
-func (m *Mailer) scanQueue(h Host) (p progress) {
+func (m *Mailer) scanQueue(h Host) (p scanResults) {
 	mail := h.Chat().Mail()
 	if m.relay != mail.Relay() {
 		m.relay = mail.Relay()
@@ -236,7 +236,7 @@ func (m *Mailer) hasConnection(now time.Duration, isUrgent bool) bool {
 	if isUrgent {
 		extra = 1
 	}
-	return len(m.inFlight) < MaxOpen+extra && m.activeAttempts(now) < m.pace.connections()+extra
+	return len(m.inFlight) < MaxInFlight+extra && m.activeAttempts(now) < m.pace.connections()+extra
 }
 
 // activeAttempts counts the open attempts that have not stalled.

@@ -110,7 +110,7 @@ func (l *fakeLeader) run(d time.Duration, respond func(Mail) Outcome) (attempts 
 	nextStep := func() time.Duration { return min(l.mailer.Deadline(l), l.now+time.Minute) } // as for a heartbeat
 	for nextStep() <= end {
 		l.now = nextStep()
-		l.mailer.Tend(l)
+		l.mailer.RunDue(l)
 		for _, mail := range l.sent {
 			l.mailer.Done(l.now, MailDone{ID: mail.ID, Outcome: respond(mail)})
 		}

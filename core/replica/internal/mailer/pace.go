@@ -9,9 +9,9 @@ import (
 // don't reliably say which limit was exceeded. The leader therefore adapts both, as TCP's congestion control does. Each
 // refusal reduces the connections and pauses the queue, and each run of accepted emails speeds the queue up again.
 
-// pace decides when the next attempt may start. Its zero value is full speed.
-type pace struct {
-	withheld  int           // how many of the MaxOpen connections are not to be used
+// sendPacer decides when the next attempt may start. Its zero value is full speed.
+type sendPacer struct {
+	withheld  int           // how many of the MaxInFlight connections are not to be used
 	gap       time.Duration // the minimum time between the starts of two attempts
 	accepted  int           // emails accepted since the last refusal
 	slowdowns int           // how many runs of refusals there have been
@@ -52,15 +52,15 @@ const (
 
 // stalledAfter returns the age at which an attempt no longer counts against a reduced number of connections. SMTP's
 // timeouts are minutes long, and one stalled connection must not stop the queue.
-func (p *pace) stalledAfter() time.Duration {
+func (p *sendPacer) stalledAfter() time.Duration {
 	return max(4*min(p.durations[0], p.durations[1]), 2*time.Second)
 }
 
-func (p *pace) connections() int { return MaxOpen - p.withheld }
+func (p *sendPacer) connections() int { return MaxInFlight - p.withheld }
 
 // nextStart returns the earliest time for the next attempt. isBusy means that other attempts are in progress, and
 // longestPause limits the wait after a refusal.
-func (p *pace) nextStart(isBusy bool, longestPause time.Duration) time.Duration {
+func (p *sendPacer) nextStart(isBusy bool, longestPause time.Duration) time.Duration {
 	var spacing time.Duration
 	if isBusy && p.slowdowns > 0 {
 		// Spread the connections over the duration of an attempt, because simultaneous attempts exceed a rate limit.
@@ -75,15 +75,15 @@ func (p *pace) nextStart(isBusy bool, longestPause time.Duration) time.Duration 
 	return max(p.lastRefusedAt+pause, p.lastStart+max(pause, spacing))
 }
 
-func (p *pace) start(now time.Duration) {
+func (p *sendPacer) start(now time.Duration) {
 	if now-p.lastStart >= forgetPaceAfter {
-		*p = pace{}
+		*p = sendPacer{}
 	}
 	p.lastStart = now
 }
 
-func (p *pace) slowDown(now time.Duration, r *request, isDown bool) {
-	p.withheld = max(p.withheld, MaxOpen-max(r.others, 1))
+func (p *sendPacer) slowDown(now time.Duration, r *request, isDown bool) {
+	p.withheld = max(p.withheld, MaxInFlight-max(r.others, 1))
 	p.accepted = 0
 	if p.refusals == 0 {
 		p.firstRefusedAt = now
@@ -96,7 +96,7 @@ func (p *pace) slowDown(now time.Duration, r *request, isDown bool) {
 	p.isDown = isDown
 }
 
-func (p *pace) speedUp(now, startedAt time.Duration) {
+func (p *sendPacer) speedUp(now, startedAt time.Duration) {
 	p.accepted++
 	if p.refusals > 1 && startedAt > p.firstRefusedAt {
 		// The relay needed this much time between two emails. The gap only doubles, because the wait may have been for a

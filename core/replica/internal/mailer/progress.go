@@ -2,14 +2,14 @@ package mailer
 
 import "parley/core/chat"
 
-// progress holds the results that a scan of the queue has found and that are not committed yet.
-type progress struct {
+// scanResults holds the results that a scan of the queue has found and that are not committed yet.
+type scanResults struct {
 	mailed   chat.Mailed
 	failures []chat.FailedItem
 }
 
 // add includes an email's result, or the reason why it is being retried.
-func (p *progress) add(h Host, id chat.LetterID, a *deliveryState) {
+func (p *scanResults) add(h Host, id chat.LetterID, a *deliveryState) {
 	isFinal := a.finalOutcome != 0
 	isRetractable := a.finalOutcome == Bounced && h.Now() < a.lastFailedAt+bounceDelay
 	if isRetractable || len(p.mailed.Done) == chat.MaxItems {
@@ -40,7 +40,7 @@ func (a *deliveryState) needsNote(isRecorded bool) bool {
 	return a.notedFailure != a.lastFailure && (a.backoff > 0 || a.failures >= 3)
 }
 
-func (m *Mailer) propose(h Host, p *progress) {
+func (m *Mailer) propose(h Host, p *scanResults) {
 	if len(p.failures)+len(m.resume) > 0 {
 		for _, item := range p.failures {
 			a := m.attempts[item.Letter]

@@ -11,10 +11,10 @@ import (
 // response distinguishes the two. The leader instead weighs the recipients that the relay has refused since it last
 // accepted an email. An address that its owner has confirmed weighs most, whereas a new one is often just mistyped.
 
-// refusals lists the distinct recipients that were refused since the start of the last accepted attempt, oldest first.
-type refusals []refusal
+// rejectedRecipients lists the distinct recipients that were refused since the start of the last accepted attempt, oldest first.
+type rejectedRecipients []rejectedRecipient
 
-type refusal struct {
+type rejectedRecipient struct {
 	recipient string // an address, or a domain
 	letter    chat.LetterID
 	outcome   Outcome
@@ -26,11 +26,11 @@ const (
 	// suspectWeight is the total weight at which the relay is suspected of refusing everyone.
 	suspectWeight = 6
 	// maxRefusals bounds the list. It is more than enough to reach suspectWeight, even if concurrent attempts are ignored.
-	maxRefusals = 4 * MaxOpen
+	maxRefusals = 4 * MaxInFlight
 )
 
-func (l *refusals) add(now time.Duration, r *request, outcome Outcome) {
-	next := refusal{recipient: r.to, letter: r.letter, outcome: outcome, weight: 2, at: now}
+func (l *rejectedRecipients) add(now time.Duration, r *request, outcome Outcome) {
+	next := rejectedRecipient{recipient: r.to, letter: r.letter, outcome: outcome, weight: 2, at: now}
 	switch {
 	case r.kind != chat.InviteMail && r.kind != chat.ConfirmMail:
 		next.weight = 3
@@ -40,14 +40,14 @@ func (l *refusals) add(now time.Duration, r *request, outcome Outcome) {
 	case outcome == Bounced:
 		next.weight = 1
 	}
-	isKnown := slices.ContainsFunc(*l, func(old refusal) bool { return old.recipient == next.recipient })
+	isKnown := slices.ContainsFunc(*l, func(old rejectedRecipient) bool { return old.recipient == next.recipient })
 	if !isKnown && len(*l) < maxRefusals {
 		*l = append(*l, next)
 	}
 }
 
 // since returns the refusals that were received at or after a time.
-func (l refusals) since(t time.Duration) refusals {
+func (l rejectedRecipients) since(t time.Duration) rejectedRecipients {
 	for len(l) > 0 && l[0].at < t {
 		l = l[1:]
 	}
@@ -55,7 +55,7 @@ func (l refusals) since(t time.Duration) refusals {
 }
 
 // areSuspect reports whether the refusals are more likely to be caused by the relay than by their recipients.
-func (l refusals) areSuspect() bool {
+func (l rejectedRecipients) areSuspect() bool {
 	total := 0
 	for _, r := range l {
 		total += r.weight
@@ -64,6 +64,6 @@ func (l refusals) areSuspect() bool {
 }
 
 // permanent returns the refusals that the relay did not mark as temporary.
-func (l refusals) permanent() refusals {
-	return slices.DeleteFunc(slices.Clone(l), func(r refusal) bool { return r.outcome == Deferred })
+func (l rejectedRecipients) permanent() rejectedRecipients {
+	return slices.DeleteFunc(slices.Clone(l), func(r rejectedRecipient) bool { return r.outcome == Deferred })
 }

@@ -45,9 +45,9 @@ func (r *limitedRelay) start(now time.Duration, mail Mail) {
 	slices.SortStableFunc(r.open, func(a, b response) int { return cmp.Compare(a.at, b.at) })
 }
 
-// minimum returns the shortest time in which the relay can accept n emails from a client with MaxOpen connections.
+// minimum returns the shortest time in which the relay can accept n emails from a client with MaxInFlight connections.
 func (r *limitedRelay) minimum(n int) time.Duration {
-	connections := cmp.Or(r.connections, MaxOpen)
+	connections := cmp.Or(r.connections, MaxInFlight)
 	least := time.Duration((n+connections-1)/connections) * r.latency
 	if r.burst > 0 {
 		least = max(least, time.Duration((n-1)/r.burst)*r.period+r.latency)
@@ -66,7 +66,7 @@ func (l *fakeLeader) runUntilAccepted(r *limitedRelay, n int) {
 			continue
 		}
 		l.now = next
-		l.mailer.Tend(l)
+		l.mailer.RunDue(l)
 		for _, mail := range l.sent {
 			r.start(l.now, mail)
 		}
@@ -117,7 +117,7 @@ func TestResetOvertakesBatch(t *testing.T) {
 		l.operate(chat.RequestReset{Account: uid, Address: "ada@example.org",
 			Link: chat.MailLink{Hash: chat.InviteHash{9}}})
 		l.mailer.Wake(l.now)
-		for began := l.now; len(r.accepted) < 25+MaxOpen || l.now < began+2*time.Second; {
+		for began := l.now; len(r.accepted) < 25+MaxInFlight || l.now < began+2*time.Second; {
 			l.runUntilAccepted(&r, len(r.accepted)+1)
 		}
 		if !slices.Contains(r.kinds, chat.ResetMail) {
@@ -133,11 +133,11 @@ func TestResetOvertakesStalledAttempts(t *testing.T) {
 	uid := l.addUser("ada")
 	l.invite(20, "example.org")
 	r := limitedRelay{latency: 10 * time.Minute}
-	l.runUntilAccepted(&r, MaxOpen)
+	l.runUntilAccepted(&r, MaxInFlight)
 	began := l.now
 	l.operate(chat.RequestReset{Account: uid, Address: "ada@example.org", Link: chat.MailLink{Hash: chat.InviteHash{9}}})
-	l.runUntilAccepted(&r, MaxOpen+1)
-	if r.kinds[MaxOpen] != chat.ResetMail || l.now-began > 2*time.Second {
+	l.runUntilAccepted(&r, MaxInFlight+1)
+	if r.kinds[MaxInFlight] != chat.ResetMail || l.now-began > 2*time.Second {
 		t.Errorf("sent %v after %v", r.kinds, l.now-began)
 	}
 }

@@ -17,15 +17,15 @@ func (n *Notifier) NeedsKey(h Host) bool {
 // ProposeKey proposes the spare key as the cluster's push key. NeedsKey must be true.
 func (n *Notifier) ProposeKey(h Host) { h.Propose(chat.SetPushKey{Key: n.spareKey, Epoch: h.Epoch()}) }
 
-// Tester identifies a call that is waiting for the result of a test notification.
-type Tester struct{ Conn, ID uint64 }
+// TestCaller identifies a call that is waiting for the result of a test notification.
+type TestCaller struct{ Conn, ID uint64 }
 
 // maxTesters is how many calls can wait for the same test.
 const maxTesters = 8
 
 // JoinTest adds a call to the test that is already running for a subscription. It returns false if there is no such
 // test, or if too many calls are waiting for it.
-func (n *Notifier) JoinTest(sub *chat.Subscription, t Tester) bool {
+func (n *Notifier) JoinTest(sub *chat.Subscription, t TestCaller) bool {
 	i := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil })
 	if i < 0 || len(n.requests[i].testers) >= maxTesters {
 		return false
@@ -40,6 +40,6 @@ func (n *Notifier) IsSaturated(service string) bool {
 }
 
 // StartTest sends a test notification. Unlike alerts, tests are sent by any replica.
-func (n *Notifier) StartTest(h Host, uid chat.UID, sub *chat.Subscription, t Tester) {
-	n.startNotification(h, uid, sub, Content{Kind: OfTest}, true, []Tester{t})
+func (n *Notifier) StartTest(h Host, uid chat.UID, sub *chat.Subscription, t TestCaller) {
+	n.startNotification(h, uid, sub, Content{Kind: TestContent}, true, []TestCaller{t})
 }

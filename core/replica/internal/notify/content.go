@@ -32,12 +32,12 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 	}
 	late := h.ClusterNow()-due[0].Time >= summaryAfterDelays*h.Chat().WebPush().DelayNs()
 	if n := len(conversations); n > maxSeparateConversations || (n > 1 && late) {
-		return Content{Kind: OfSummary, Index: due[len(due)-1].Message, Messages: len(due), Conversations: n}, true
+		return Content{Kind: SummaryContent, Index: due[len(due)-1].Message, Messages: len(due), Conversations: n}, true
 	}
 	due = slices.DeleteFunc(due, func(alert *chat.Alert) bool { return alert.Conversation != conversations[0] })
 	alert := due[len(due)-1]
 	c = Content{
-		Kind: OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Message,
+		Kind: MessageContent, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Message,
 		Messages: len(due), Conversations: 1,
 		Room: h.Chat().RoomName(alert.Conversation), Author: h.Chat().AuthorLabel(alert.Author),
 	}

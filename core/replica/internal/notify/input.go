@@ -37,7 +37,7 @@ type Notification struct {
 // Timeout returns how long the shell waits for the push service. It is shorter for a test, because a user is waiting
 // for the result.
 func (n *Notification) Timeout() time.Duration {
-	if n.Content.Kind == OfTest {
+	if n.Content.Kind == TestContent {
 		return 3 * time.Second
 	}
 	return 10 * time.Second
@@ -69,9 +69,9 @@ type ContentKind uint8
 
 // The kinds of Content.
 const (
-	OfMessage ContentKind = iota + 1
-	OfSummary             // summarises several conversations
-	OfTest
+	MessageContent ContentKind = iota + 1
+	SummaryContent             // summarises several conversations
+	TestContent
 )
 
 // NotificationOutcome is the result of a request to a push service.

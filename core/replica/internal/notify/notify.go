@@ -49,7 +49,7 @@ type request struct {
 	conversation   chat.ConversationID // 0 for a summary or a test
 	message        uint64
 	isShortPayload bool
-	testers        []Tester // the calls that are waiting for the result of a test
+	testers        []TestCaller // the calls that are waiting for the result of a test
 }
 
 // subscriptionState is the leader's delivery progress for one subscription.
@@ -109,7 +109,7 @@ func IsUnconfirmed(h Host) bool {
 	return w.Key != (chat.PushKey{}) && w.Epoch != h.Epoch()
 }
 
-// Deadline returns the time at which Tend next has work.
+// Deadline returns the time at which RunDue next has work.
 func (n *Notifier) Deadline(h Host) time.Duration {
 	if h.Chat().AlertCount()+len(n.subs) == 0 || !isSender(h) {
 		return part.Never
@@ -128,8 +128,8 @@ func nextRoundTime(h Host) time.Duration {
 	return h.Now() + roundDelay
 }
 
-// Tend makes a pass over all push subscriptions and sends the notifications that are due, if it is time for one.
-func (n *Notifier) Tend(h Host) {
+// RunDue makes a pass over all push subscriptions and sends the notifications that are due, if it is time for one.
+func (n *Notifier) RunDue(h Host) {
 	now := h.Now()
 	if now < n.Deadline(h) {
 		return
@@ -250,7 +250,7 @@ func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 func (n *Notifier) LeadUnconfirmed() { n.isRenewingLease = false }
 
 func (n *Notifier) startNotification(
-	h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester,
+	h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []TestCaller,
 ) uint64 {
 	n.lastID++
 	n.findOrAddService(sub.Service.Name).inFlight++
@@ -266,7 +266,7 @@ func (n *Notifier) startNotification(
 }
 
 // Done handles the result of a Notification. If that was a test, Done returns the calls that are waiting for it.
-func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
+func (n *Notifier) Done(h Host, in NotificationDone) []TestCaller {
 	i, found := slices.BinarySearchFunc(n.requests, in.ID, func(r request, id uint64) int {
 		return cmp.Compare(r.id, id)
 	})
@@ -342,11 +342,11 @@ func (n *Notifier) Applied(outcome *chat.Outcome) {
 	}
 }
 
-// Installed discards all cached texts, because a snapshot may have edited or erased them.
-func (n *Notifier) Installed() { n.texts = textCache{} }
+// SnapshotInstalled discards all cached texts, because a snapshot may have edited or erased them.
+func (n *Notifier) SnapshotInstalled() { n.texts = textCache{} }
 
-// Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
-func (n *Notifier) Deposed() {
+// StepDown discards the state that only a leader needs. Requests remain open until the shell responds to them.
+func (n *Notifier) StepDown() {
 	n.leaderState = leaderState{}
 	for i := range n.services {
 		n.services[i].lastFailure = ""

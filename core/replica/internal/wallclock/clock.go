@@ -105,10 +105,10 @@ type clockRound struct {
 	// poll.
 	id        uint64
 	startedAt time.Duration
-	answers   []clockAnswer
+	answers   []clockResponse
 }
 
-type clockAnswer struct {
+type clockResponse struct {
 	from raft.ID
 	date int64
 }
@@ -135,9 +135,9 @@ const (
 // with the election timeout, because a long timeout indicates slow links.
 func (c *Clock) roundLifetime() time.Duration { return max(time.Second, c.cfg.Base, c.timing.lifetime) }
 
-// Ask returns the next request for the wall clock and time zones that the I/O layer should serve. It returns nil if
+// NextQuery returns the next request for the wall clock and time zones that the I/O layer should serve. It returns nil if
 // nothing is needed or a request is already open.
-func (c *Clock) Ask() *ClockQuery {
+func (c *Clock) NextQuery() *ClockQuery {
 	w := &c.nextQueryNeeds
 	if c.queryOpen || len(w.localTimeZones)+len(w.ruleZones)+len(w.requests) == 0 {
 		return nil
@@ -282,7 +282,7 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 			c.nextQueryNeeds.requests = append(others, dateRequest{from, msg.Round})
 		}
 	case msg.Round == r.id && h.Now() < r.startedAt+c.roundLifetime() && !r.hasAnswered(from):
-		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
+		r.answers = append(slices.Clip(r.answers), clockResponse{from, msg.Date})
 		if c.timing.quorumLatency == 0 && h.Members().Quorum(r.hasAnswered) {
 			c.timing.quorumLatency = max(h.Now()-r.startedAt, 1)
 			c.timing.lifetime = min(c.timing.lifetime, 2*c.timing.quorumLatency)
@@ -294,11 +294,11 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 }
 
 func (r *clockRound) hasAnswered(voter raft.ID) bool {
-	return slices.ContainsFunc(r.answers, func(a clockAnswer) bool { return a.from == voter })
+	return slices.ContainsFunc(r.answers, func(a clockResponse) bool { return a.from == voter })
 }
 
 func (r *clockRound) hasReached(voter raft.ID, date int64) bool {
-	return slices.ContainsFunc(r.answers, func(a clockAnswer) bool { return a.from == voter && a.date >= date })
+	return slices.ContainsFunc(r.answers, func(a clockResponse) bool { return a.from == voter && a.date >= date })
 }
 
 // quorumDate returns the highest date that the clocks of a quorum have reached in this round, or 0.

@@ -45,8 +45,8 @@ const (
 	credentialsFileVar = "AWS_SHARED_CREDENTIALS_FILE"
 )
 
-// InEnvironment reports whether the environment contains credentials or the path of a credentials file.
-func InEnvironment() bool {
+// HasEnvCredentials reports whether the environment contains credentials or the path of a credentials file.
+func HasEnvCredentials() bool {
 	return os.Getenv(accessKeyIDVar)+os.Getenv(secretKeyVar)+os.Getenv(credentialsFileVar) != ""
 }
 

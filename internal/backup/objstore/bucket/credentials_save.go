@@ -12,8 +12,8 @@ import (
 	"parley/internal/text/textfile"
 )
 
-// Typed returns Credentials that an operator has entered.
-func Typed(id, secret string) Credentials {
+// StaticCredentials returns Credentials that an operator has entered.
+func StaticCredentials(id, secret string) Credentials {
 	keys := map[string]string{accessKeyIDVar: id, secretKeyVar: secret}
 	return Credentials{Getenv: func(name string) string { return keys[name] }}
 }
@@ -32,9 +32,9 @@ func ReadCredentials(data []byte, at Location) (Credentials, error) {
 	return Credentials{Getenv: getenv}, err
 }
 
-// Saved reports whether a data directory has credentials that apply to a bucket, and whether they are in a section that
+// HasSavedCredentials reports whether a data directory has credentials that apply to a bucket, and whether they are in a section that
 // names the bucket.
-func Saved(data string, at Location) (exists, isNamed bool) {
+func HasSavedCredentials(data string, at Location) (exists, isNamed bool) {
 	k, err := keysFromFile(filepath.Join(data, CredentialsFile), "", at)
 	return err == nil, err == nil && k.section != defaultSection
 }
@@ -53,7 +53,7 @@ func (c Credentials) SaveFor(at Location, data string) (undo func() error, err e
 	write := func(text string) error {
 		return durable.Replace(file, func(draft *os.File) error {
 			_, err := draft.WriteString(text)
-			return errors.Join(err, draft.Chmod(0o600), durable.GiveToOwnerOf(data, draft))
+			return errors.Join(err, draft.Chmod(0o600), durable.ChownToDirOwner(data, draft))
 		})
 	}
 	old, err := readText(file)

@@ -40,7 +40,7 @@ func TestSessionTokenStaysWithItsService(t *testing.T) {
 func TestSavedCredentialsStayWithTheirBucket(t *testing.T) {
 	data := t.TempDir()
 	at := Location{host: "s3.example.com", bucket: "backups"}
-	server := Credentials{File: filepath.Join(data, CredentialsFile), Getenv: Typed("environment", "secret").Getenv}
+	server := Credentials{File: filepath.Join(data, CredentialsFile), Getenv: StaticCredentials("environment", "secret").Getenv}
 	want := func(l Location, id string) {
 		t.Helper()
 		if k, err := server.loadFor(l); k.id != id || err != nil {
@@ -49,7 +49,7 @@ func TestSavedCredentialsStayWithTheirBucket(t *testing.T) {
 	}
 	var undo []func() error
 	for _, id := range []string{"first", "second"} {
-		inverse, err := Typed(id, "secret").SaveFor(at, data)
+		inverse, err := StaticCredentials(id, "secret").SaveFor(at, data)
 		if err != nil {
 			t.Fatal(err)
 		}

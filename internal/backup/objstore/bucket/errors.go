@@ -85,9 +85,9 @@ func networkRemedy(err error) string {
 	return ""
 }
 
-// AboutCredentials reports whether different credentials might fix an error. It takes the error's text because that is
+// IsCredentialsError reports whether different credentials might fix an error. It takes the error's text because that is
 // all that servers pass on.
-func AboutCredentials(problem string) bool {
+func IsCredentialsError(problem string) bool {
 	return strings.Contains(problem, "AWS_") || strings.Contains(problem, "credentials") ||
 		strings.Contains(problem, "(AccessDenied)")
 }

@@ -113,13 +113,13 @@ func TestNetworkFailuresHaveTheirRemedies(t *testing.T) {
 		"DNS":                         &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host"}},
 		"HTTPS_PROXY":                 &net.OpError{Op: "proxyconnect", Err: refused},
 	} {
-		if said := new(Bucket).translateError(cause, accessKeys{}).text; !strings.Contains(said, want) || AboutCredentials(said) {
+		if said := new(Bucket).translateError(cause, accessKeys{}).text; !strings.Contains(said, want) || IsCredentialsError(said) {
 			t.Errorf("%q, want %q", said, want)
 		}
 	}
 	for code, want := range map[string]bool{"AccessDenied": true, "SignatureDoesNotMatch": true, "ExpiredToken": true,
 		"NoSuchBucket": false, "InvalidRegion": false} {
-		if AboutCredentials(remedies[code]+" ("+code+")") != want {
+		if IsCredentialsError(remedies[code]+" ("+code+")") != want {
 			t.Errorf("%s is about credentials: %v", code, !want)
 		}
 	}
@@ -201,7 +201,7 @@ func TestArchivedObjectIsDamage(t *testing.T) {
 	if list, err := f.Store().List(t.Context(), ""); err != nil || len(list) != 1 || !list[0].IsArchived {
 		t.Errorf("the listing is %+v: %v", list, err)
 	}
-	if _, err := f.Get(t.Context(), "x"); !objstore.IsDamage(err) {
+	if _, err := f.Get(t.Context(), "x"); !objstore.IsMissingOrCorrupt(err) {
 		t.Errorf("reading it: %v", err)
 	}
 }

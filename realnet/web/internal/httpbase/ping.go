@@ -7,8 +7,8 @@ import (
 
 // These are the default ping interval and pong timeout of a WebSocket.
 const (
-	PingEvery  = 5 * time.Second
-	PongWithin = 10 * time.Second
+	PingEvery   = 5 * time.Second
+	PongTimeout = 10 * time.Second
 )
 
 // PingAnswered reports whether a ping gets a pong within the timeout. It retries a ping that fails early, because the
@@ -17,15 +17,15 @@ func PingAnswered(ctx context.Context, ping func(context.Context) error, within 
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	for ping(ctx) != nil {
-		if !Pause(ctx, 100*time.Millisecond) {
+		if !Sleep(ctx, 100*time.Millisecond) {
 			return false
 		}
 	}
 	return true
 }
 
-// Pause waits for d. It returns false if ctx is done first.
-func Pause(ctx context.Context, d time.Duration) bool {
+// Sleep waits for d. It returns false if ctx is done first.
+func Sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false

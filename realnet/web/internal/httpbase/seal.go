@@ -5,8 +5,8 @@ import (
 	"crypto/cipher"
 )
 
-// Sealer returns an AES-GCM cipher with random nonces, or nil if key is not a valid AES key.
-func Sealer(key []byte) cipher.AEAD {
+// NewAEAD returns an AES-GCM cipher with random nonces, or nil if key is not a valid AES key.
+func NewAEAD(key []byte) cipher.AEAD {
 	block, err := aes.NewCipher(key)
 	if err != nil {
 		return nil

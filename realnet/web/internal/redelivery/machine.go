@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// AckWithin is how long to wait for an acknowledgement before retrying an envelope. The timer restarts when the bot
+	// AckTimeout is how long to wait for an acknowledgement before retrying an envelope. The timer restarts when the bot
 	// acknowledges an earlier envelope, because a slow bot has not reached this one yet.
-	AckWithin = time.Minute
-	// Repeats is the number of retries before an envelope is abandoned, as in Slack.
-	Repeats = 3
+	AckTimeout = time.Minute
+	// MaxRetries is the number of retries before an envelope is abandoned, as in Slack.
+	MaxRetries = 3
 	// Never is the Deadline of a machine that has no delivery note to write.
 	Never time.Duration = math.MaxInt64
 
@@ -70,11 +70,11 @@ type (
 		ID       string
 		ToBot    bool // a DM or mention, which the bot will probably reply to
 	}
-	// Gone reports that a due envelope can no longer be sent, because its message is erased or the bot has lost access
+	// Undeliverable reports that a due envelope can no longer be sent, because its message is erased or the bot has lost access
 	// to it.
-	Gone struct{ Place chat.EnvelopePlace }
-	// Passed reports that all envelopes in the feed up to an event have been offered.
-	Passed struct{ Event uint64 }
+	Undeliverable struct{ Place chat.EnvelopePlace }
+	// OfferedThrough reports that all envelopes in the feed up to an event have been offered.
+	OfferedThrough struct{ Event uint64 }
 	// Ack is the bot's acknowledgement.
 	Ack struct{ ID string }
 	// Pong reports that the bot responded to the ping sent at Pinged, so it has received everything sent before then.
@@ -86,33 +86,33 @@ type (
 	Close struct{}
 )
 
-func (Stored) isInput() {}
-func (Offer) isInput()  {}
-func (Gone) isInput()   {}
-func (Passed) isInput() {}
-func (Ack) isInput()    {}
-func (Pong) isInput()   {}
-func (Tick) isInput()   {}
-func (Close) isInput()  {}
+func (Stored) isInput()         {}
+func (Offer) isInput()          {}
+func (Undeliverable) isInput()  {}
+func (OfferedThrough) isInput() {}
+func (Ack) isInput()            {}
+func (Pong) isInput()           {}
+func (Tick) isInput()           {}
+func (Close) isInput()          {}
 
-// Verdict is the response to an Offer.
-type Verdict uint8
+// OfferResult is the response to an Offer.
+type OfferResult uint8
 
 // These are the possible verdicts.
 const (
-	Skip Verdict = iota // the envelope is finished or awaits its acknowledgement
+	Skip OfferResult = iota // the envelope is finished or awaits its acknowledgement
 	Send
 	Full // no capacity; offer it again after the next change
 )
 
 // Output holds the actions that a Step requests from the caller.
 type Output struct {
-	Verdict Verdict
-	Attempt uint64 // with Send: Slack's retry_attempt
-	Ping    bool   // with Full: send a ping now, because its pong frees capacity
+	OfferResult OfferResult
+	Attempt     uint64 // with Send: Slack's retry_attempt
+	Ping        bool   // with Full: send a ping now, because its pong frees capacity
 
-	Cursor uint64 // acknowledge the feed up to this event; 0 if unchanged
-	Hurry  bool   // store Cursor in the cluster immediately
+	Cursor        uint64 // acknowledge the feed up to this event; 0 if unchanged
+	SaveCursorNow bool   // store Cursor in the cluster immediately
 
 	Note        *chat.NoteDelivery // the note to submit; only its lists and Through are set
 	LastGivenUp chat.Envelope      // the last envelope in Note.GivenUp
@@ -133,16 +133,16 @@ type Machine struct {
 	// sendWindow entries.
 	unread []sentEnvelope
 
-	// flooded is set when the bot has acknowledged nothing for AckWithin while open envelopes were blocking new ones.
+	// flooded is set when the bot has acknowledged nothing for AckTimeout while open envelopes were blocking new ones.
 	// It is cleared when few are open, or when the bot shows that it is working through them.
 	flooded bool
 
 	lastAcked chat.EnvelopePlace // the highest place that the bot has acknowledged
 	acks      []string           // the last recentAcks acknowledged IDs
 
-	passed      uint64 // see Passed
+	passed      uint64 // see OfferedThrough
 	cursor      uint64 // the last Output.Cursor. Invariant: cursor ≤ passed
-	flushCursor bool   // sets Hurry on the next Output.Cursor
+	flushCursor bool   // sets SaveCursorNow on the next Output.Cursor
 
 	storedHasDone      bool // stored lists a finished envelope as open
 	storedRetriesStale bool // stored has an outdated timeout count for an envelope
@@ -181,9 +181,9 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.handleStored(now, in)
 	case Offer:
 		m.offer(now, in, out)
-	case Gone:
+	case Undeliverable:
 		m.open = slices.DeleteFunc(m.open, func(e envelope) bool { return e.Place == in.Place })
-	case Passed:
+	case OfferedThrough:
 		m.passed = max(m.passed, in.Event)
 		m.through = maxPlace(m.through, chat.EnvelopePlace{After: in.Event})
 	case Ack:
@@ -203,7 +203,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		}
 	}
 	switch in.(type) {
-	case Stored, Gone, Ack, Pong: // other inputs are frequent and never finish an envelope
+	case Stored, Undeliverable, Ack, Pong: // other inputs are frequent and never finish an envelope
 		m.compareWithStored()
 	}
 	m.moveCursor(out)
@@ -231,8 +231,8 @@ func (m *Machine) Due() (list []chat.Envelope) {
 // Through returns the place up to which all envelopes in the feed have been handled.
 func (m *Machine) Through() chat.EnvelopePlace { return m.through }
 
-// IsCrowded reports whether envelopes may have to be abandoned early. The caller should then ping often.
-func (m *Machine) IsCrowded() bool {
+// IsNearlyFull reports whether envelopes may have to be abandoned early. The caller should then ping often.
+func (m *Machine) IsNearlyFull() bool {
 	return !m.stored.RetryForever && (len(m.open) > openSoftLimit)
 }
 
@@ -282,10 +282,10 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 	case !isNew && (!found || !m.open[i].due):
 		return
 	case isNew && m.isFull():
-		out.Verdict = Full
+		out.OfferResult = Full
 		return
 	case m.awaitsReading():
-		out.Verdict = Full
+		out.OfferResult = Full
 		out.Ping = true
 		return
 	case isNew:
@@ -294,7 +294,7 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 	}
 	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now}
 	m.unread = append(m.unread, sentEnvelope{in.ID, now})
-	out.Verdict = Send
+	out.OfferResult = Send
 	out.Attempt = m.open[i].Timeouts
 }
 
@@ -332,10 +332,10 @@ func (e envelope) hasWaited(wait, pinged time.Duration) bool { return !e.due && 
 // expire retries or abandons the envelopes whose timers had expired when the ping was sent.
 func (m *Machine) expire(pinged time.Duration) {
 	m.giveUp(len(m.open), func(e envelope) bool {
-		return e.hasWaited(AckWithin, pinged) && e.Timeouts >= Repeats && !m.stored.RetryForever
+		return e.hasWaited(AckTimeout, pinged) && e.Timeouts >= MaxRetries && !m.stored.RetryForever
 	})
 	for i := range m.open {
-		if e := &m.open[i]; e.hasWaited(AckWithin, pinged) {
+		if e := &m.open[i]; e.hasWaited(AckTimeout, pinged) {
 			e.Timeouts++
 			e.due = true
 		}
@@ -351,12 +351,12 @@ func (m *Machine) firstUnskipped() int {
 // shed abandons envelopes when too many are open. It spares DMs and mentions for as long as there are others. Except in
 // a flood, it also spares envelopes that the bot has not skipped, which may just be a slow bot's backlog.
 func (m *Machine) shed(pinged time.Duration) {
-	if !m.IsCrowded() {
+	if !m.IsNearlyFull() {
 		m.flooded = m.flooded && len(m.open) >= sendWindow
 		return
 	}
 	isSilent := slices.ContainsFunc(m.open[m.firstUnskipped():], func(e envelope) bool {
-		return e.hasWaited(AckWithin, pinged)
+		return e.hasWaited(AckTimeout, pinged)
 	})
 	m.flooded = m.flooded || (m.isFull() && isSilent)
 	mayGo := func(e envelope) bool {
@@ -414,7 +414,7 @@ func (m *Machine) isCursorLagging() bool { return m.passed-m.cursor >= maxCursor
 func (m *Machine) moveCursor(out *Output) {
 	if cursor := m.safeCursor(); cursor > m.cursor {
 		out.Cursor = cursor
-		out.Hurry = m.flushCursor || cursor-m.cursor >= maxCursorLag
+		out.SaveCursorNow = m.flushCursor || cursor-m.cursor >= maxCursorLag
 		m.cursor = cursor
 		m.flushCursor = false
 	}

@@ -99,7 +99,7 @@ func (w *world) open() {
 		return f.Place.Compare(chat.EnvelopePlace{After: after})
 	})
 	w.step(w.stored)
-	w.step(Passed{w.stored.Cursor})
+	w.step(OfferedThrough{w.stored.Cursor})
 	w.pump()
 	for _, f := range w.fates[:w.next] {
 		if !f.acked && !f.givenUp && !f.wasDone && f.socket != w.socket {
@@ -117,12 +117,12 @@ func (w *world) pump() {
 		after := w.fates[w.next].Place.After
 		w.next++
 		if w.next == len(w.fates) || w.fates[w.next].Place.After > after {
-			w.step(Passed{after + 1})
+			w.step(OfferedThrough{after + 1})
 		}
 	}
 }
 
-func (w *world) offer(f *fate) Verdict {
+func (w *world) offer(f *fate) OfferResult {
 	out := w.step(Offer{Envelope: f.Envelope, ID: f.id(), ToBot: f.toBot})
 	isRepeat := f.socket == w.socket
 	switch {
@@ -133,9 +133,9 @@ func (w *world) offer(f *fate) Verdict {
 			w.t.Fatalf("%v is held back after a pong", f.Place)
 		}
 		return w.offer(f)
-	case out.Verdict == Full && len(w.m.open)+len(w.m.givenUp) < chat.MaxOpenEnvelopes:
+	case out.OfferResult == Full && len(w.m.open)+len(w.m.givenUp) < chat.MaxOpenEnvelopes:
 		w.t.Fatalf("%v is held back", f.Place)
-	case out.Verdict != Send:
+	case out.OfferResult != Send:
 	case f.settled || (isRepeat && (f.acked || f.givenUp)):
 		w.t.Fatalf("%v is done, and comes again", f.Place)
 	case isRepeat && (w.now-f.sentAt < time.Minute || out.Attempt != f.attempt+1):
@@ -147,7 +147,7 @@ func (w *world) offer(f *fate) Verdict {
 		*f = fate{Envelope: f.Envelope, toBot: f.toBot, wasDone: wasDone, socket: w.socket, sentAt: w.now,
 			attempt: out.Attempt}
 	}
-	return out.Verdict
+	return out.OfferResult
 }
 
 func (w *world) waiting() []*fate {
@@ -245,7 +245,7 @@ func (w *world) settle() {
 // connected lets time pass with pings.
 func (w *world) connected(d time.Duration) {
 	for end := w.now + d; w.now < end; w.pong(0) {
-		if w.m.IsCrowded() {
+		if w.m.IsNearlyFull() {
 			w.pass(time.Second)
 		} else {
 			w.pass(5 * time.Second)

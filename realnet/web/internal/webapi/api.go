@@ -66,12 +66,12 @@ type Config struct {
 	BaseURL func(*http.Request) string
 	// ClientAddr returns the client IP address of a request, taking trusted proxies into account.
 	ClientAddr func(*http.Request) netip.Addr
-	// Decide sends a device's call and retries until the cluster responds or a timeout expires.
-	Decide func(*http.Request, *wire.Call) *wire.Reply
+	// SendCall sends a device's call and retries until the cluster responds or a timeout expires.
+	SendCall func(*http.Request, *wire.Call) *wire.Reply
 	// Download serves the attachment that the path value "key" names, or returns an error without writing a response.
 	Download func(http.ResponseWriter, *http.Request, transfer.Caller) error
-	// RefuseTransfer writes the error response for a failed upload or download.
-	RefuseTransfer func(http.ResponseWriter, *http.Request, error)
+	// WriteTransferError writes the error response for a failed upload or download.
+	WriteTransferError func(http.ResponseWriter, *http.Request, error)
 }
 
 // API holds the state that all Web API calls and webhooks on one server share. Requests must come from a server that
@@ -105,9 +105,9 @@ func New(cfg Config) *API {
 
 type object = map[string]any
 
-// CallsMethod reports whether r is a Web API call. Method names contain a dot, which none of the web app's /api/ routes
+// IsMethodCall reports whether r is a Web API call. Method names contain a dot, which none of the web app's /api/ routes
 // does.
-func CallsMethod(r *http.Request) bool {
+func IsMethodCall(r *http.Request) bool {
 	name, ok := strings.CutPrefix(r.URL.Path, "/api/")
 	namesMethod := ok && strings.Contains(name, ".") && !strings.Contains(name, "/")
 	return namesMethod && (r.Method == http.MethodGet || r.Method == http.MethodPost)
@@ -144,7 +144,7 @@ func (a *API) newCall(r *http.Request, hash chat.InviteHash) (c *apiCall, end fu
 	return c, func() { cancel(); c.heldBytes.Release() }
 }
 
-// ServeMethod handles a request for which CallsMethod is true.
+// ServeMethod handles a request for which IsMethodCall is true.
 func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
@@ -153,7 +153,7 @@ func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		a.recordEarlyRejection(r, method, err)
 		status, text := encodeResponse(w.Header(), nil, err)
-		httpbase.AnswerEarly(w, r, status, "application/json", text)
+		httpbase.RespondEarly(w, r, status, "application/json", text)
 		return
 	}
 	c, end := a.newCall(r, chat.InviteHash{})
@@ -162,7 +162,7 @@ func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 	c.recordRejection(method, err)
 	status, text := encodeResponse(w.Header(), answer, err)
 	held.Add(len(text))
-	httpbase.WriteWhole(w, status, "application/json", text)
+	httpbase.WriteWithLength(w, status, "application/json", text)
 }
 
 func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []byte, err error) {
@@ -175,7 +175,7 @@ func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []
 		return nil, slackError("msg_too_long", fmt.Sprintf("a request can be at most %d MiB", MaxPayload>>20))
 	case err != nil:
 		return nil, slackError("request_timeout",
-			fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestWithin))
+			fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestTimeout))
 	}
 	return body, nil
 }
@@ -223,7 +223,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 func (c *apiCall) apiTest() (object, error) {
 	echoed := map[string]string{}
 	for name, value := range c.args {
-		echoed[chat.CutText(name, maxNameBytes)] = chat.CutText(value, maxNameBytes)
+		echoed[chat.TruncateText(name, maxNameBytes)] = chat.TruncateText(value, maxNameBytes)
 	}
 	delete(echoed, "token")
 	if echoed["error"] != "" {
@@ -278,7 +278,7 @@ func (c *apiCall) catchUp() error {
 func (c *apiCall) withView(read func(botView)) error { return c.withViewAt(false, read) }
 
 func (c *apiCall) withViewAt(current bool, read func(botView)) error {
-	code := c.cfg.Gateway.LookAsBot(c.ctx, httpbase.ConnOf(c.r), c.tokenHash, current, func(
+	code := c.cfg.Gateway.ReadStateAsBot(c.ctx, httpbase.ConnOf(c.r), c.tokenHash, current, func(
 		m *replica.Machine, bot chat.UID,
 	) {
 		c.bot = bot

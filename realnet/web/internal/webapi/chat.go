@@ -41,7 +41,7 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 	if refusal == nil {
 		r, err := c.query(post)
 		if send, sends := post.Command.(chat.Send); sends && err == nil {
-			if missed := c.cfg.Gateway.MissedByPost(c.ctx, post.Hash, r.Result.Conversation, send.Body); missed != "" {
+			if missed := c.cfg.Gateway.ExplainMissedMentions(c.ctx, post.Hash, r.Result.Conversation, send.Body); missed != "" {
 				c.warn(mentionMissed, "not everyone was notified: "+missed)
 			}
 		}
@@ -143,7 +143,7 @@ func (c *apiCall) postMessage() (object, error) {
 	ts := tsOf(r.Result.Date, r.Result.Seq)
 	id := c.userID(c.bot)
 	message := apiMessage{Type: "message", TS: ts, User: id, BotID: id, Team: c.teamID(),
-		Text: chat.CutText(c.args["text"], c.maxBody)}
+		Text: chat.TruncateText(c.args["text"], c.maxBody)}
 	if d.root.Seq != 0 {
 		message.ThreadTS = tsOf(d.root.Date, d.root.Seq)
 	}
@@ -307,7 +307,7 @@ func (c *apiCall) targetItem() (apiChannel, chat.Message, error) {
 
 func (c *apiCall) react(remove bool) (object, error) {
 	in, m, err := c.targetItem()
-	name := chat.CutText(c.args["name"], maxNameBytes)
+	name := chat.TruncateText(c.args["name"], maxNameBytes)
 	emoji, known := slack.Emoji(name)
 	// Accept a literal emoji, because that is how emoji without a name are listed.
 	if !known && name != "" && name[0] >= 0x80 {

@@ -44,7 +44,7 @@ func postOf(content slack.Content, mentionsOff bool, names slack.Names) slack.Po
 	return content.Post(names)
 }
 
-// mentionPattern matches a mention, including the inert form with a full-width ＠ that chat.Disarm produces.
+// mentionPattern matches a mention, including the inert form with a full-width ＠ that chat.EscapeMentions produces.
 var mentionPattern = regexp.MustCompile(`[@＠][A-Za-z0-9][A-Za-z0-9._-]*`)
 
 // restoreMentions turns the neutralised ＠ of mentions back into @ in the response to a call that disabled mentions, so
@@ -116,12 +116,12 @@ func (c *apiCall) finalText(text slack.Post, in apiChannel, most int) (string, e
 		}
 	}
 	if len(text.Text) <= most {
-		if whole := chat.Disarm(text.Text, text.Literals, math.MaxInt, mentions); len(whole) <= most {
+		if whole := chat.EscapeMentions(text.Text, text.Literals, math.MaxInt, mentions); len(whole) <= most {
 			return whole, nil
 		}
 	}
 	c.warn(messageTruncated, fmt.Sprintf("the text was truncated to %d bytes (max-body)", most))
-	return chat.Disarm(text.Text, text.Literals, most, mentions), nil
+	return chat.EscapeMentions(text.Text, text.Literals, most, mentions), nil
 }
 
 // withHeading prepends heading to text and adjusts its offsets.

@@ -53,7 +53,7 @@ func (c *apiCall) openConversation() (object, error) {
 
 // listArgument splits a comma-separated list or a JSON list of strings.
 func listArgument(text string) []string {
-	return strings.FieldsFunc(chat.CutText(text, 16*maxNameBytes), isListSeparator)
+	return strings.FieldsFunc(chat.TruncateText(text, 16*maxNameBytes), isListSeparator)
 }
 
 func isListSeparator(r rune) bool { return strings.ContainsRune("[\", \r\n\t]", r) }

@@ -12,12 +12,12 @@ import (
 )
 
 // findUpload finds one of the bot's files by its upload key.
-func (v botView) findUpload(key uint64) (chat.PlacedFile, bool) {
+func (v botView) findUpload(key uint64) (chat.AttachedFile, bool) {
 	return v.state.FindFile(v.bot, v.state.FileOfUpload(v.bot, key))
 }
 
 // findFile finds a file by its file ID, its upload ID, or the key in a link to it.
-func (v botView) findFile(text string) (chat.PlacedFile, bool) {
+func (v botView) findFile(text string) (chat.AttachedFile, bool) {
 	if key, ok := chat.ParseFileKey(text); ok {
 		f, found := v.state.FindFile(v.bot, key.ID)
 		return f, found && f.Key() == key
@@ -41,7 +41,7 @@ func (c *apiCall) formatFile(f chat.File, owner chat.UID, title string) object {
 }
 
 func (c *apiCall) fileInfo() (object, error) {
-	var f chat.PlacedFile
+	var f chat.AttachedFile
 	var found bool
 	err := c.withView(func(v botView) { f, found = v.findFile(c.args["file"]) })
 	if !found {
@@ -63,7 +63,7 @@ func (c *apiCall) fileInfo() (object, error) {
 }
 
 // addShare adds details of the message that the file is attached to.
-func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
+func (c *apiCall) addShare(shown object, f chat.AttachedFile) error {
 	in, m, message, err := c.formatStoredMessage(f.Conversation, f.Seq)
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (c *apiCall) addShare(shown object, f chat.PlacedFile) error {
 func titleLines(named []namedFile, files []chat.File) string {
 	var lines []string
 	for i, f := range files {
-		if title := chat.CleanLine(named[i].Title, maxNameBytes); title != "" && chat.FileName(title) != f.Name {
+		if title := chat.SanitizeLine(named[i].Title, maxNameBytes); title != "" && chat.SanitizeFileName(title) != f.Name {
 			lines = append(lines, "*"+title+titleSuffix(f))
 		}
 	}

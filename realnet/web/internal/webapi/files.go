@@ -34,9 +34,9 @@ const (
 	FilesPath = "/api/bot/files/"
 )
 
-// UploadsWithTicket reports whether r is a bot's upload, as opposed to an upload from the web app, which uses the same
+// IsTicketUpload reports whether r is a bot's upload, as opposed to an upload from the web app, which uses the same
 // path.
-func UploadsWithTicket(r *http.Request) bool {
+func IsTicketUpload(r *http.Request) bool {
 	return r.Method == http.MethodPost && r.URL.Path == uploadPath && r.URL.Query().Has("ticket")
 }
 
@@ -49,27 +49,27 @@ func (c *apiCall) beginUpload() (object, error) {
 	if err != nil || size < 1 || c.args["filename"] == "" {
 		return nil, slackError("invalid_arguments", "expected a filename and a length greater than 0")
 	}
-	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.FileName(c.args["filename"])}
+	t := apiTicket{Key: rand.Uint64() | 1, Size: size, Name: chat.SanitizeFileName(c.args["filename"])}
 	err = c.cfg.Gateway.MayUpload(c.ctx, httpbase.ConnOf(c.r), botCaller(c.tokenHash), t.Key, size)
 	return object{"upload_url": c.ticketURL(uploadPath, t, time.Hour), "file_id": c.ids.ID('F', t.Key)},
 		errorOfTransfer(err)
 }
 
 func errorOfTransfer(err error) error {
-	no, refused := errors.AsType[*transfer.Refusal](err)
+	no, refused := errors.AsType[*transfer.Rejection](err)
 	if err == nil {
 		return nil
 	} else if !refused {
 		return busyError(err.Error())
 	}
 	err = errorOfReply(replica.Reply{Code: no.Code, Why: cmp.Or(no.Why, no.Label)})
-	if no.Again && isPermanent(err) {
+	if no.Retryable && isPermanent(err) {
 		return busyError(no.Error())
 	}
 	return remapError(err, "msg_too_long", "file_upload_size_restricted")
 }
 
-// ServeUpload receives a file's content, from a request for which UploadsWithTicket is true.
+// ServeUpload receives a file's content, from a request for which IsTicketUpload is true.
 func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 	t, ok := a.ticketOf(w, r)
 	if !ok {
@@ -83,10 +83,10 @@ func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 			transfer.Upload{Key: t.Key, Size: t.Size, Name: t.Name, Body: body, SetDeadline: control.SetReadDeadline})
 	}
 	if err != nil {
-		a.cfg.RefuseTransfer(w, r, err)
+		a.cfg.WriteTransferError(w, r, err)
 		return
 	}
-	httpbase.WriteWhole(w, http.StatusOK, httpbase.PlainText, fmt.Sprint("OK - ", t.Size))
+	httpbase.WriteWithLength(w, http.StatusOK, httpbase.PlainText, fmt.Sprint("OK - ", t.Size))
 }
 
 // uploadedBytes returns a reader for the uploaded content. In a multipart form, it accepts any of the field names that
@@ -94,7 +94,7 @@ func (a *API) ServeUpload(w http.ResponseWriter, r *http.Request) {
 func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
-		return nil, &transfer.Refusal{Code: string(chat.BadFile),
+		return nil, &transfer.Rejection{Code: string(chat.BadFile),
 			Why: fmt.Sprintf("the body has %d bytes, but the declared length was %d", r.ContentLength, size)}
 	} else if err != nil {
 		return r.Body, nil
@@ -108,7 +108,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 			return part, nil
 		}
 	}
-	return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: "the form contains no file"}
+	return nil, &transfer.Rejection{Code: string(chat.BadFile), Why: "the form contains no file"}
 }
 
 // namedFile is one element of the "files" argument.
@@ -289,7 +289,7 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 	for _, f := range files {
 		sum := sha256.Sum256(fmt.Append(nil, f.ID, purpose))
 		key := binary.BigEndian.Uint64(sum[:]) | 1
-		var original, copied chat.PlacedFile
+		var original, copied chat.AttachedFile
 		err := c.withView(func(v botView) {
 			original, _ = v.state.FindFile(v.bot, f.ID)
 			copied, _ = v.findUpload(key)
@@ -329,6 +329,6 @@ func (a *API) ServeDownload(w http.ResponseWriter, r *http.Request) {
 	// A transfer extends its own deadlines as it progresses.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	if err := a.cfg.Download(w, r, botCaller(trust.TokenHash(botToken(r, "")))); err != nil {
-		a.cfg.RefuseTransfer(w, r, err)
+		a.cfg.WriteTransferError(w, r, err)
 	}
 }

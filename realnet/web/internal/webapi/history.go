@@ -378,7 +378,7 @@ func (c *apiCall) formatMessages(in apiChannel, list ...chat.Message) ([]apiMess
 func (c *apiCall) formatMessage(m *chat.Message, idOf func(name string) string) apiMessage {
 	ids := slack.IDs{
 		User:    idOf,
-		Channel: func(room string) string { return idOf(wire.NormalRoomName("#" + room)) },
+		Channel: func(room string) string { return idOf(wire.NormalizeRoomName("#" + room)) },
 		Group:   func(handle string) string { return idOf("@" + handle) },
 	}
 	shown := apiMessage{Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq),

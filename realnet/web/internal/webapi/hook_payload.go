@@ -92,7 +92,7 @@ func conversationOf(channel string) string {
 	if person, ok := strings.CutPrefix(channel, "@"); ok || channel == "" || chat.IsGroup(channel) {
 		return person
 	}
-	return wire.NormalRoomName("#" + strings.TrimPrefix(channel, "#"))
+	return wire.NormalizeRoomName("#" + strings.TrimPrefix(channel, "#"))
 }
 
 func decodeJSON(data []byte) (p payload, ok bool) {

@@ -98,7 +98,7 @@ func TestPayloadsOfSenders(t *testing.T) {
 	imported.namesByID = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
 		m, err := readPayload(p.contentType, []byte(p.body), imported.names())
-		text := chat.Disarm(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })
+		text := chat.EscapeMentions(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
 		}

@@ -71,16 +71,16 @@ func (a hookResponse) write(w http.ResponseWriter, r *http.Request, bodyRead boo
 		w.Header().Set("Parley-Warning", a.warning)
 	}
 	if bodyRead {
-		httpbase.WriteWhole(w, a.status, httpbase.PlainText, a.text)
+		httpbase.WriteWithLength(w, a.status, httpbase.PlainText, a.text)
 	} else {
-		httpbase.AnswerEarly(w, r, a.status, httpbase.PlainText, a.text)
+		httpbase.RespondEarly(w, r, a.status, httpbase.PlainText, a.text)
 	}
 }
 
 // ExplainHook responds to a user who opens a webhook's URL in a browser. It doesn't reveal whether the webhook exists.
 func ExplainHook(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Allow", http.MethodPost)
-	httpbase.WriteWhole(w, http.StatusMethodNotAllowed, httpbase.PlainText,
+	httpbase.WriteWithLength(w, http.StatusMethodNotAllowed, httpbase.PlainText,
 		`A webhook takes POST. Try: curl -d '{"text": "Hello"}' URL`+"\n")
 }
 
@@ -92,7 +92,7 @@ func (a *API) ServeHook(w http.ResponseWriter, r *http.Request) {
 	case !fits:
 		a.recordHookRejection(r, tooLarge).write(w, r, false)
 	case err != nil:
-		tryAgain(fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestWithin), 0).write(w,
+		tryAgain(fmt.Sprintf("the complete request did not arrive within %v", httpbase.RequestTimeout), 0).write(w,
 			r, false)
 	default:
 		a.recordHookRejection(r, a.handleHookPost(r, data)).write(w, r, true)
@@ -166,7 +166,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if post.Body, err = a.cfg.Gateway.Disarm(ctx, post, text.Literals); err != nil {
+		if post.Body, err = a.cfg.Gateway.EscapeMentions(ctx, post, text.Literals); err != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
 	}
@@ -178,7 +178,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	answer.to = to
 	if answer.status == http.StatusOK {
 		answer.warning = a.warningFor(text, post.Body, ids)
-		if a.cfg.Gateway.MissedByPost(ctx, post.Hash, postedIn, post.Body) != "" {
+		if a.cfg.Gateway.ExplainMissedMentions(ctx, post.Hash, postedIn, post.Body) != "" {
 			answer.warning = strings.TrimPrefix(answer.warning+","+mentionMissed, ",")
 		}
 	}
@@ -187,7 +187,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 
 // lookUpForHook resolves the Slack IDs in a webhook's text and stores their names in ids.known.
 func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
-	return a.cfg.Gateway.Look(ctx, func(s *chat.State) {
+	return a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
 		ids.namesByID = s.ImportedNames(ids.wantedIDs)
 		a.addUserGroups(s, 0, ids)
 	})

@@ -95,7 +95,9 @@ const scopes = "app_mentions:read,channels:history,channels:join,channels:manage
 	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
 
 // keyword trims and lower-cases an argument, for comparison with words such as "true".
-func keyword(value string) string { return strings.ToLower(chat.CutText(strings.TrimSpace(value), 16)) }
+func keyword(value string) string {
+	return strings.ToLower(chat.TruncateText(strings.TrimSpace(value), 16))
+}
 
 // isHarmless reports whether an unsupported argument can be ignored without a warning, because the caller wouldn't miss
 // its effect. TestEveryArgumentOfSlack gives the reason for each.
@@ -134,7 +136,7 @@ func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
 type warning struct{ code, detail string }
 
 func (c *apiCall) warn(word, detail string) {
-	if w := (warning{word, chat.CutText(detail, maxNameBytes)}); !slices.Contains(c.warnings, w) {
+	if w := (warning{word, chat.TruncateText(detail, maxNameBytes)}); !slices.Contains(c.warnings, w) {
 		c.warnings = append(c.warnings, w)
 	}
 }

@@ -147,9 +147,9 @@ func FuzzAPIContent(f *testing.F) {
 		if parts := splitText(whole.Text, whole.AttachmentsLine); parts.own != own.Text || parts.text() != whole.Text {
 			t.Errorf("%q is parted into %q", whole.Text, parts)
 		}
-		file := chat.File{Name: chat.FileName(attachments)}
+		file := chat.File{Name: chat.SanitizeFileName(attachments)}
 		m := chat.Message{Program: true, Body: titleLines([]namedFile{{Title: text}}, []chat.File{file})}
-		if title := titleIn(&m, file); m.Body != "" && title != chat.CleanLine(text, maxNameBytes) {
+		if title := titleIn(&m, file); m.Body != "" && title != chat.SanitizeLine(text, maxNameBytes) {
 			t.Errorf("the title is read as %q", title)
 		}
 	})

@@ -82,7 +82,7 @@ func (v botView) resolveIDs(ids ...string) []uint64 {
 		}
 	}
 	if len(foreign) > 0 {
-		imported := v.state.ImportedNumbers(foreign)
+		imported := v.state.ImportedIDs(foreign)
 		for i, id := range ids {
 			numbers[i] = cmp.Or(numbers[i], imported[id])
 		}
@@ -155,9 +155,9 @@ func (v botView) conversationWith(people []uint64) (apiChannel, error) {
 		}
 	}
 	switch {
-	case len(names) < chat.MinGroup:
+	case len(names) < chat.MinGroupDMMembers:
 		return v.channelByNumber(append(people, uint64(v.bot))[0])
-	case len(names) > chat.MaxGroup:
+	case len(names) > chat.MaxGroupDMMembers:
 		return apiChannel{}, slackError("too_many_users", "")
 	}
 	name := strings.Join(names, ",")

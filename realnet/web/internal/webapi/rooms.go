@@ -58,7 +58,7 @@ func (c *apiCall) createRoom() (object, error) {
 		// Reject an unrecognised value, because guessing could make the room public.
 		return nil, slackError("invalid_arguments", "is_private must be true or false")
 	}
-	room := chat.Where{Name: wire.NormalRoomName("#" + name)}
+	room := chat.Where{Name: wire.NormalizeRoomName("#" + name)}
 	return c.changeRoom(chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: c.args.flag("is_private")}, nil)
 }
 

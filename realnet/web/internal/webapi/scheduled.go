@@ -42,7 +42,7 @@ func (c *apiCall) scheduleMessage() (object, error) {
 	}
 	bot := c.userID(c.bot)
 	message := object{"type": "delayed_message", "user": bot, "bot_id": bot, "team": c.teamID(),
-		"text": chat.CutText(c.args["text"], c.maxBody)}
+		"text": chat.TruncateText(c.args["text"], c.maxBody)}
 	return object{"channel": c.channelID(d.in), "scheduled_message_id": c.scheduledID(chat.ScheduledID(r.Result.Seq)),
 		"post_at": due / 1000, "message": message}, nil
 }
@@ -51,7 +51,7 @@ func (c *apiCall) scheduleMessage() (object, error) {
 // longer access.
 func (c *apiCall) deleteScheduledMessage() (object, error) {
 	var refusal error
-	text := chat.CutText(c.args["scheduled_message_id"], maxNameBytes)
+	text := chat.TruncateText(c.args["scheduled_message_id"], maxNameBytes)
 	id := chat.ScheduledID(c.ids.Number(text))
 	if text != c.scheduledID(id) {
 		refusal = slackError("invalid_scheduled_message_id", "")

@@ -44,7 +44,7 @@ func (c *apiCall) openConnection() (object, error) {
 		if tooLong != nil {
 			return nil, slackError("invalid_auth", tooLong.Error())
 		}
-		r := c.cfg.Decide(c.r.WithContext(c.ctx), encoded)
+		r := c.cfg.SendCall(c.r.WithContext(c.ctx), encoded)
 		err = errorOfReply(replica.Reply{Code: r.GetCode(), Why: r.GetWhy(), AfterMs: r.GetAfterMs()})
 	}
 	url := c.ticketURL(SocketPath, apiTicket{Device: append(call.Device[:], secrets.Device[:]...)}, 2*time.Minute)
@@ -116,7 +116,7 @@ type botSocket struct {
 	acked   uint64 // last feed event acknowledged to the cluster
 	// heldMarks holds the delivery receipts of direct messages whose events haven't been acknowledged to the cluster
 	// yet.
-	heldMarks []heldMark
+	heldMarks []heldReceipt
 }
 
 var (
@@ -127,7 +127,7 @@ var (
 )
 
 // silenceTimeout is how long a socket stays open without a pong or an acknowledgement.
-const silenceTimeout = httpbase.PingEvery + 2*httpbase.PongWithin
+const silenceTimeout = httpbase.PingEvery + 2*httpbase.PongTimeout
 
 // ServeSocket serves a Socket Mode WebSocket until it closes.
 func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
@@ -224,7 +224,7 @@ func (s *botSocket) pingLoop() error {
 }
 
 func (s *botSocket) pingPause() time.Duration {
-	if inspect(s, (*redelivery.Machine).IsCrowded) {
+	if inspect(s, (*redelivery.Machine).IsNearlyFull) {
 		return time.Second
 	}
 	return httpbase.PingEvery
@@ -241,7 +241,7 @@ func (s *botSocket) followFeed() error {
 		if attached, err = s.subscribe(); attached {
 			served = time.Now()
 		} else {
-			httpbase.Pause(s.r.Context(), 200*time.Millisecond)
+			httpbase.Sleep(s.r.Context(), 200*time.Millisecond)
 		}
 	}
 	return cmp.Or(err, errNoFeed)
@@ -315,7 +315,7 @@ func (s *botSocket) handleAttached(a *wire.Attached) error {
 
 func (s *botSocket) markProcessed(event uint64) {
 	s.lastProcessed = max(s.lastProcessed, event)
-	s.step(redelivery.Passed{Event: event})
+	s.step(redelivery.OfferedThrough{Event: event})
 }
 
 func (s *botSocket) handlePush(push *wire.Push) error {
@@ -337,7 +337,7 @@ func (s *botSocket) handlePush(push *wire.Push) error {
 	}
 	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
 		s.mu.Lock()
-		s.heldMarks = append(s.heldMarks, heldMark{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
+		s.heldMarks = append(s.heldMarks, heldReceipt{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
 		s.mu.Unlock()
 	}
 	s.markProcessed(e.N)

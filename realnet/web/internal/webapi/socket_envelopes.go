@@ -26,9 +26,9 @@ const (
 	lastNoteTimeout = time.Second
 )
 
-// heldMark is the delivery receipt of a direct message. It is sent to the cluster once the feed cursor passes the
+// heldReceipt is the delivery receipt of a direct message. It is sent to the cluster once the feed cursor passes the
 // message's event.
-type heldMark struct {
+type heldReceipt struct {
 	event uint64
 	chat.Mark
 }
@@ -65,7 +65,7 @@ func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 	deadline := s.machine.Deadline()
 	s.machine.Step(s.now(), in, &out)
 	if out.Cursor != 0 {
-		s.acknowledgeFeed(out.Cursor, out.Hurry)
+		s.acknowledgeFeed(out.Cursor, out.SaveCursorNow)
 	}
 	if s.machine.Deadline() < deadline {
 		s.noteSooner.send()
@@ -73,7 +73,7 @@ func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 	if out.Ping {
 		s.pingNow.send()
 	}
-	if out.Verdict != redelivery.Full && s.stepped != nil {
+	if out.OfferResult != redelivery.Full && s.stepped != nil {
 		close(s.stepped)
 		s.stepped = nil
 	}
@@ -96,7 +96,7 @@ func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	for {
 		stepped := s.nextStep()
 		out := s.step(offer)
-		if out.Verdict != redelivery.Full {
+		if out.OfferResult != redelivery.Full {
 			return out
 		}
 		select {
@@ -153,7 +153,7 @@ func (s *botSocket) offerEnvelope(envelope chat.Envelope, m chat.Message, e apiE
 	id := fmt.Sprintf("Ev%.12X",
 		sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
 	out := s.stepWhenReady(redelivery.Offer{Envelope: envelope, ID: id, ToBot: e.toBot})
-	if out.Verdict != redelivery.Send {
+	if out.OfferResult != redelivery.Send {
 		return s.r.Context().Err()
 	}
 	reason := ""
@@ -212,7 +212,7 @@ func (s *botSocket) redeliverDue() (err error) {
 			return err
 		}
 		if i := slices.IndexFunc(page, isWanted); i < 0 {
-			s.step(redelivery.Gone{Place: e.Place})
+			s.step(redelivery.Undeliverable{Place: e.Place})
 		} else if err := s.redeliver(e, page[i]); err != nil {
 			return err
 		}
@@ -230,7 +230,7 @@ func (s *botSocket) redeliver(envelope chat.Envelope, m chat.Message) error {
 			return s.offerEnvelope(envelope, m, e)
 		}
 	}
-	s.step(redelivery.Gone{Place: envelope.Place})
+	s.step(redelivery.Undeliverable{Place: envelope.Place})
 	return nil
 }
 
@@ -247,7 +247,7 @@ func (s *botSocket) readAcks() error {
 		if ack.Envelope != "" {
 			s.silenceTimer.Reset(silenceTimeout)
 		}
-		s.step(redelivery.Ack{ID: chat.CutText(ack.Envelope, 64)})
+		s.step(redelivery.Ack{ID: chat.TruncateText(ack.Envelope, 64)})
 	}
 }
 
@@ -291,7 +291,7 @@ func (s *botSocket) syncNotes() error {
 		}
 		// After a failure, the redelivery state machine asks for the same write again.
 		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil {
-			httpbase.Pause(ctx, time.Second)
+			httpbase.Sleep(ctx, time.Second)
 		}
 		if err := s.loadDeliveryState(ctx); err != nil {
 			return err
@@ -325,7 +325,7 @@ func (s *botSocket) writeNote(ctx context.Context, out redelivery.Output) error 
 			return err
 		}
 		note.Event = subscriptionFor(in, last.Place.Mention).String()
-		note.Channel = chat.CleanLine(in.Name, chat.MaxRefusalText)
+		note.Channel = chat.SanitizeLine(in.Name, chat.MaxRefusalText)
 		note.Date = time.Now().UnixMilli()
 	}
 	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postTimeout)

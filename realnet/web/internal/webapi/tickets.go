@@ -28,12 +28,12 @@ func (t apiTicket) hash() chat.InviteHash { return chat.InviteHash(t.Hash) }
 
 func (t apiTicket) seal(key []byte) string {
 	plain, _ := json.Marshal(t) // strings and numbers can't fail to marshal
-	return base64.RawURLEncoding.EncodeToString(httpbase.Sealer(key).Seal(nil, nil, plain, nil))
+	return base64.RawURLEncoding.EncodeToString(httpbase.NewAEAD(key).Seal(nil, nil, plain, nil))
 }
 
 func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool) {
 	sealed, _ := base64.RawURLEncoding.DecodeString(text) // Open rejects a partially decoded ticket
-	plain, err := httpbase.Sealer(key).Open(nil, nil, sealed, nil)
+	plain, err := httpbase.NewAEAD(key).Open(nil, nil, sealed, nil)
 	ok = err == nil && json.Unmarshal(plain, &t) == nil && len(t.Hash) == len(chat.InviteHash{}) &&
 		now.Unix() <= t.Until
 	return t, ok
@@ -50,7 +50,7 @@ func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string
 func (a *API) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
 	t, ok := openAPITicket(a.cfg.Gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {
-		httpbase.AnswerEarly(w, r, http.StatusForbidden, httpbase.PlainText,
+		httpbase.RespondEarly(w, r, http.StatusForbidden, httpbase.PlainText,
 			"this URL is invalid or has expired: request a new one\n")
 	}
 	return t, ok

@@ -28,9 +28,9 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 			foreign[id] = true
 		}
 	}
-	// ImportedNumbers scans everything that was imported, so call it only once.
+	// ImportedIDs scans everything that was imported, so call it only once.
 	if len(foreign) > 0 {
-		maps.Copy(numbers, s.ImportedNumbers(foreign))
+		maps.Copy(numbers, s.ImportedIDs(foreign))
 	}
 	return numbers
 }
@@ -51,7 +51,7 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 
 // userGroup finds the user group that the "usergroup" argument names by ID or handle.
 func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
-	text := chat.CutText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
+	text := chat.TruncateText(strings.TrimSpace(c.args["usergroup"]), maxNameBytes)
 	var found bool
 	err := c.withView(func(v botView) {
 		id := chat.UserGroupID(c.userGroupNumbers(v.state, text)[text])
@@ -139,7 +139,7 @@ func (c *apiCall) namesOfUsers(list string) (names []string, refusal error) {
 		for i, number := range v.resolveIDs(ids...) {
 			p, found := v.findAccount(number)
 			if !found {
-				refusal = slackError("invalid_users", "no user has the ID "+chat.CutText(ids[i], 40))
+				refusal = slackError("invalid_users", "no user has the ID "+chat.TruncateText(ids[i], 40))
 			}
 			names = append(names, p.Name)
 		}

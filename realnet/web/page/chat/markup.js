@@ -98,7 +98,7 @@ export const endsInCode = (text) =>
 export const BROADCASTS = ['channel', 'everyone', 'here'];
 
 /**
- * broadcastIn returns the widest broadcast mention in a text, as chat.ReachOf does.
+ * broadcastIn returns the widest broadcast mention in a text, as chat.MentionScopeOf does.
  * @param {string} text
  */
 export function broadcastIn(text) {

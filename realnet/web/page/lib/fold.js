@@ -18,7 +18,7 @@ const SPELLED = /** @type {Record<string, string>} */ ({
 });
 
 /**
- * fold removes differences in case, character width and accents, as accountname.Plain does.
+ * fold removes differences in case, character width and accents, as accountname.Fold does.
  * @param {string} text
  */
 export const fold = (text) =>

@@ -23,8 +23,8 @@ const (
 	BucketSecret = "never/Shown+anywhere0123"
 )
 
-// GiveCredentials writes bucket credentials into the data directory data.
-func GiveCredentials(t testing.TB, data, secret string) {
+// WriteCredentials writes bucket credentials into the data directory data.
+func WriteCredentials(t testing.TB, data, secret string) {
 	t.Helper()
 	text := "AWS_ACCESS_KEY_ID=" + BucketKey + "\r\nAWS_SECRET_ACCESS_KEY=" + secret + "\r\n"
 	if err := os.WriteFile(filepath.Join(data, bucket.CredentialsFile), []byte(text), 0o600); err != nil {

@@ -41,7 +41,7 @@ addRefusals({
   },
 });
 
-// The reason for each value of chat.Pause.
+// The reason for each value of chat.PauseReason.
 const PAUSES = [
   '',
   'its owner’s password, device or token was revoked',

@@ -164,7 +164,7 @@ function fixedZone([, sign, hours, minutes = '0']) {
 
 /**
  * phaseOf returns the phase of a recurrence that includes a given day. For a recurrence every n weeks or months, the
- * phase is the week or month number modulo n. It mirrors chat.Repeat.Including.
+ * phase is the week or month number modulo n. It mirrors chat.Repeat.AlignedTo.
  * @param {Received.Repeat} repeat
  * @param {number} day
  */
