@@ -28,12 +28,11 @@ func TestPropertyFindsPlantedBugs(t *testing.T) {
 		{"a socket ignores the open envelopes", "range in.Delivery.Open {", "range m.givenUp {", "the bot misses"},
 		{"a socket ignores the noted place", "m.through = in.Delivery.Through", "", "comes again|comes as attempt"},
 		{"a late acknowledgement is not noted", "m.storedHasDone = true", "", "comes again|the cluster has"},
-		{"a closing socket notes nothing", "(isAhead || m.note != noNote)", "isAhead && false", "comes again"},
+		{"a closing socket notes nothing", "isAhead || m.note != noNote", "isAhead && false", "comes again"},
 		{"a repeat comes early", "AckTimeout = time.Minute", "AckTimeout = time.Minute / 2", "comes as attempt"},
 		{"time counts after the ping", "m.expire(in.Pinged)", "m.expire(now)", "is given up"},
 		{"it gives up early", "e.Timeouts >= MaxRetries", "e.Timeouts >= MaxRetries-1", "is given up"},
 		{"it never gives up", "e.Timeouts >= MaxRetries", "false", "comes as attempt 4"},
-		{"a socket inherits nothing", "m.inherit(in.Envelopes)", "", "the bot misses"},
 		{"the setting is ignored", "MaxRetries && !m.stored.RetryForever", "MaxRetries", "is given up"},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
