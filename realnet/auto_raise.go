@@ -159,7 +159,7 @@ func (s *Server) backUpBeforeRaise(ctx context.Context) {
 	case result.GetNoLocation():
 	case result.GetError() != "":
 		failure = &backupFailure{result.GetError(), s.now()}
-		s.log.Error("the automatic upgrade is delayed, because the backup before it has failed", "err", failure.why)
+		s.log.Error("the automatic upgrade is postponed because the pre-upgrade backup failed. Fix the backup error to let it continue", "err", failure.why)
 	default:
 		s.log.Info("took a backup before the automatic upgrade", "file", result.GetPath(), "level", s.level.Load())
 	}

@@ -157,7 +157,7 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 		return nil
 	}
 	if err := retire(s.cfg.disk(), s.cfg.Dir, why); err != nil {
-		s.log.Error("cannot mark this store as unusable", "err", err)
+		s.log.Error("cannot mark this server's database as unusable", "err", err)
 	}
 	s.fail("contact the other servers", sqlite.RolledBack(why))
 	return fmt.Errorf("%s has lost data: %s", NodeName(s.home.ID), why)

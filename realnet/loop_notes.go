@@ -74,7 +74,7 @@ func (l *loop) note(n replica.Note) {
 		l.log.Error("quarantined: this server's data is corrupt, and is being replaced with a copy from another server",
 			"index", n.Index, "reason", n.Name)
 	case replica.Refilled:
-		l.log.Info("quarantine over: the data was replaced with a copy from another server", "index", n.Index)
+		l.log.Info("quarantine ended: the data was replaced with a copy from another server", "index", n.Index)
 	case replica.EntriesRotten:
 		l.log.Error("found corrupt log entries on the disk; they will be discarded once they are no longer needed",
 			"up_to", n.Index, "reason", n.Name)

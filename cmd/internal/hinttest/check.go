@@ -69,7 +69,7 @@ func (p Program) Problems(texts []Text) (faults []string, commands int) {
 // command.
 func isFormatLabel(t Text) bool {
 	return (strings.HasPrefix(t.Place, "realnet/") && strings.HasPrefix(t.Text, "parley ")) ||
-		strings.HasPrefix(t.Text, "parley diary")
+		strings.HasPrefix(t.Text, "parley diary") || strings.HasPrefix(t.Text, "parley link\n")
 }
 
 // checkFlagsAndDocPaths checks that flags mentioned without a command, and paths of manual pages, exist.

@@ -132,7 +132,7 @@ func TestBadFiles(t *testing.T) {
 		{"ada", exit.NoSuch, "send nobody --file $D/a.txt", `no such user "nobody"`},
 		{"ada", exit.Data, "send bob --reply 9 --file $D/a.txt", "replying to does not exist"},
 		{"ada", exit.Usage, "send bob --file -", "requires --name"},
-		{"ada", exit.Usage, "send bob - --file - --name n", "not both"},
+		{"ada", exit.Usage, "send bob - --file - --name n", "cannot provide both"},
 		{"ada", exit.Usage, "send bob --lines --file $D/a.txt", "cannot be combined"},
 		{"ada", exit.Usage, "send bob" + strings.Repeat(" --file $D/a.txt", 11), "the limit is 10"},
 		{"ada", exit.Data, "me --photo $D/page.png", `cannot use "page.png" as a photo`},

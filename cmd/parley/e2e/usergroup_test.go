@@ -34,7 +34,7 @@ func TestUserGroupCommands(t *testing.T) {
 		{"ada", 0, "usergroup managers oncall rota --members", "administrators, rota, its members"},
 		{"rota", exit.Usage, "usergroup set oncall", "--nobody"},
 		{"rota", exit.Usage, "usergroup set oncall bob --nobody", "not both"},
-		{"rota", exit.Usage, "usergroup set oncall @", "a name is empty"},
+		{"rota", exit.Usage, "usergroup set oncall @", "one of the names is empty"},
 		{"rota", 0, "usergroup set oncall bob", "@oncall now mentions bob"},
 		{"bob", 0, "usergroup add oncall ada,rota", "Added ada, rota"},
 		{"bob", 0, "usergroup remove oncall rota", "Removed rota from"},

@@ -153,7 +153,7 @@ func TestFailedBackupSetupChangesNothing(t *testing.T) {
 		{"GET /chat/backups/parley-probe", cli.ExitNo, "read from bucket", withAccessKey(setup(location))},
 		{"PUT /chat/backups/parley-files", cli.ExitNo, "nothing was changed, and the new key is not in use",
 			withAccessKey(setup(location))},
-		{"", cli.ExitNo, "the test restore has failed", withAccessKey(setup(location, "--scratch", "/dev/null/scratch"))},
+		{"", cli.ExitNo, "the test restore failed", withAccessKey(setup(location, "--scratch", "/dev/null/scratch"))},
 	} {
 		s3.Refuses.Store(c.refused)
 		mustEnd(t, c.code, c.want, c.cmd)

@@ -142,7 +142,7 @@ func TestFoundRefusesBadInput(t *testing.T) {
 	o := operator{t: t, dir: t.TempDir()}
 	found := "found --metrics off --advertise " + own + " --founders "
 	o.sees("found", cli.ExitUsage, "requires --founders")
-	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not among --founders")
+	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not listed in --founders")
 	o.sees(found+own+","+own, cli.ExitUsage, "both have address")
 	o.sees(found+own+",nowhere", cli.ExitUsage, "is not a valid address")
 	o.sees(found+own+" --secret-file "+mountedSecret(t, "short"), cli.ExitConfig, "needs at least 32")

@@ -127,7 +127,7 @@ func TestFoundersAgreeOnLaterRevocations(t *testing.T) {
 	said := wantOutput(t, cli.ExitOK, restore(0, "--later", late, "--peers", peers),
 		"ada: the password was changed", "No administrator can sign in")
 	token := regexp.MustCompile(`(?m)^parley\d+-\S+$`).FindString(said)
-	wantOutput(t, cli.ExitNo, restore(1, "--cluster", token), "other revocations and erasures")
+	wantOutput(t, cli.ExitNo, restore(1, "--cluster", token), "revocations and erasures on this server differ")
 	for _, i := range []int{1, 2} {
 		wantOutput(t, cli.ExitOK, restore(i, "--cluster", token, "--later", late))
 	}

@@ -186,7 +186,7 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 	last := f.find(s.plan.last)
 	isGap := head.Series != "" && last.isIntact(s.now()) && last.head.Index < plan.Start
 	if isGap && slices.ContainsFunc(survey.Spans, func(st backuplog.Span) bool { return st.To.Index < plan.Start }) {
-		s.log.Warn("continuous backup has a gap, so the server takes a full backup", "before index", plan.Start+1)
+		s.log.Warn("taking a full backup, because continuous backup has a gap", "before index", plan.Start+1)
 	}
 	if checker := s.checker(); checker != nil {
 		checker.ExpectPruning(plan, survey)

@@ -142,7 +142,7 @@ func (s *Service) runPlan(
 	}
 	if before.Dir != plan.Dir {
 		if err := forgetAnnouncements(data.Path); err != nil {
-			log.Error("cannot restart the grace period of the backups in former locations", "err", err)
+			log.Error("cannot save when the backups in former locations expire", "err", err)
 		}
 	}
 	if err == nil && plan.Dir == "" {

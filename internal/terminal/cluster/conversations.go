@@ -67,7 +67,7 @@ func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*r
 		return reply.Listing, err
 	}
 	if reply.Listing == nil || (len(reply.Listing.Conversations) == 0 && (name != "" || reply.Listing.More)) {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the response lists no conversation"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the conversation"}
 	}
 	return reply.Listing, err
 }

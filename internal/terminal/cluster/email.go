@@ -16,7 +16,7 @@ func (s *Session) Email(ctx context.Context) (replica.EmailState, error) {
 		return replica.EmailState{}, err
 	}
 	if reply.Email == nil {
-		return replica.EmailState{}, &problem.Error{Exit: exit.Protocol, Text: "the response has no email settings"}
+		return replica.EmailState{}, &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the email settings"}
 	}
 	return *reply.Email, nil
 }

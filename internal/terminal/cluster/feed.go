@@ -482,7 +482,7 @@ func (r *Reader) forEachMessage(ctx context.Context, p *replica.Push, take func(
 		}
 		if reply.Thread == nil || len(reply.Thread.Messages) == 0 {
 			return &problem.Error{Exit: exit.Bug,
-				Text: fmt.Sprintf("event %d names messages %d to %d, which are not there",
+				Text: fmt.Sprintf("event %d refers to messages %d to %d, which the server did not return",
 					p.Event.N, p.Event.From, p.Event.To)}
 		}
 		for i := range reply.Thread.Messages {

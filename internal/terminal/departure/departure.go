@@ -32,7 +32,7 @@ confirmation, and then makes all these changes atomically:
   bots      Bot tokens that were issued to NAME are revoked, and those bots'
             scheduled messages are held for review.
   reminders NAME's recurring reminders in rooms stop. Room owners and
-            administrators can keep them with parley later take.
+            administrators can keep them with parley later take ID.
 
 Emailed and single-use invites stay valid unless you pass --end-invites. With
 SSO, NAME's confirmed email address can no longer sign in. Use --refuse-address

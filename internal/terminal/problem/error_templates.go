@@ -289,9 +289,9 @@ var sentences = map[string]errorTemplate{
 		"try again later, or contact the server operator"},
 
 	// These codes are returned only to operators and servers.
-	"E_BAD_IMPORT":    {exit.Data, "the cluster rejected that import step", ""},
-	"E_BAD_DOMAIN":    {exit.Data, "invalid domain name", ""},
-	"E_NO_DOMAIN":     {exit.Refused, "no domain is set for this cluster", ""},
+	"E_BAD_IMPORT":    {exit.Data, "the cluster rejected that import step", "run the import again, and report a bug if it fails in the same way"},
+	"E_BAD_DOMAIN":    {exit.Data, "invalid domain name", "pass a DNS name such as chat.example.com"},
+	"E_NO_DOMAIN":     {exit.Refused, "no domain is set for this cluster", "ask the server operator to set one with parleyd domain set NAME"},
 	"E_ORDER_NOT_DUE": {exit.Refused, "no certificate is due for that name", ""},
 	"E_ORDER_ENDED":   {exit.Refused, "that certificate order is no longer active", ""},
 	"E_BAD_CHANGE":    {exit.Refused, "that membership change is not allowed", "run parleyd status to see the servers"},

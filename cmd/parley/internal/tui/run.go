@@ -42,8 +42,8 @@ func Check(a *app.App, first string) error {
 		return &problem.Error{Exit: exit.Usage, Text: "tui needs an interactive terminal and does not support --plain or --json",
 			Hint: "run parley watch to print messages as they arrive"}
 	case !newPainter(a.Getenv).Formats():
-		return &problem.Error{Exit: exit.Usage, Text: "tui needs UTF-8, and the locale has another encoding",
-			Hint: "set LC_ALL=C.UTF-8 if the terminal can show it, or use line mode"}
+		return &problem.Error{Exit: exit.Usage, Text: "parley tui requires a UTF-8 locale",
+			Hint: "set LC_ALL=C.UTF-8 if your terminal supports UTF-8, or use line mode"}
 	case first != "":
 		return cluster.CheckConversation(first)
 	}

@@ -22,7 +22,7 @@ func TestUnsetVariableIsWrongUsage(t *testing.T) {
 		{[]string{"retention", "ops", "--yes"}, "--yes requires a retention period"},
 		{[]string{"hook", "revoke", "ops", ""}, "an argument is empty"},
 		{[]string{"hook", "create", "--room", "ops", ""}, "an argument is empty"},
-		{[]string{"download", "bob", "1", "--output", ""}, "--output is empty"},
+		{[]string{"download", "bob", "1", "--output", ""}, "--output requires a path, or - for standard output"},
 	} {
 		var out strings.Builder
 		a := &app.App{Stdout: &out, Stderr: &out, Getenv: func(name string) string { return env[name] }}

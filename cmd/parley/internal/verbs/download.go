@@ -58,7 +58,7 @@ is complete.`,
 			case err != nil:
 				return err
 			case output == "":
-				return problem.Usage("--output is empty")
+				return problem.Usage("--output requires a path, or - for standard output")
 			case output == "-" && a.Settings.JSON:
 				return problem.Usage("--output - cannot be combined with --json")
 			case output == "-" && a.StdoutIsTerminal():
@@ -248,7 +248,7 @@ func writeError(path string, err error) error {
 		return &problem.Error{Exit: exit.NameTaken, Text: fmt.Sprintf("%q already exists", path),
 			Hint: "remove it, or choose another path with --output"}
 	}
-	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("write %q: %s", path, problem.Cause(err))}
+	return &problem.Error{Exit: exit.IO, Text: fmt.Sprintf("cannot write %q: %s", path, problem.Cause(err))}
 }
 
 func filesCommand(a *app.App) *cobra.Command {

@@ -35,7 +35,7 @@ func listEmailFailures(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 		return r, err
 	}
 	if reply.MailFailures == nil {
-		return r, &problem.Error{Exit: exit.Protocol, Text: "the response has no list of failed emails"}
+		return r, &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the list of failed emails"}
 	}
 	failures := reply.MailFailures
 	for _, f := range overview.MailFailures(failures.List) {

@@ -130,7 +130,7 @@ func handleEmojiLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		// A script may pipe in untrusted lines, which must not be able to upload local files.
 		if !s.StdinIsTerminal() {
 			return cluster.JobResult{}, &problem.Error{Exit: exit.Usage, Text: `\emoji add works only at a terminal`,
-				Hint: "scripts use parley emoji add NAME FILE"}
+				Hint: "in a script, use parley emoji add NAME FILE"}
 		}
 		paths[len(paths)-1] = linemode.ExpandHome(paths[len(paths)-1], s.Getenv)
 		return addEmoji(paths)(ctx, s)
@@ -183,7 +183,7 @@ func addEmoji(words []string) cluster.Job {
 		case len(words) == 2:
 			name = emojiname.Normalize(words[0])
 		case path == "-":
-			return cluster.JobResult{}, problem.Usage("standard input needs a name: parley emoji add NAME -")
+			return cluster.JobResult{}, problem.Usage("an emoji name is required when the image is read from standard input: parley emoji add NAME -")
 		}
 		all, err := s.CustomEmoji(ctx)
 		if err != nil {
@@ -248,7 +248,7 @@ func (a *emojiAdder) addFolder(ctx context.Context, folder string) (cluster.JobR
 	} else {
 		a.result.Failed = &problem.Error{Exit: refusals[0].Exit, Code: refusals[0].Code,
 			Class: refusals[0].Class, Text: summary,
-			Hint: "rename or replace the refused files, and add the folder again"}
+			Hint: "rename or replace the rejected files, and add the folder again"}
 	}
 	return a.result, nil
 }

@@ -43,7 +43,7 @@ without it and the exit code is 1.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			switch file := list[0]; {
 			case file == "":
-				return problem.Usage("FILE is empty")
+				return problem.Usage("FILE must be a path, or - for standard input")
 			case file == "-" && a.Settings.JSON:
 				return problem.Usage("exporting to standard output cannot be combined with --json")
 			case file == "-" && a.StdoutIsTerminal():

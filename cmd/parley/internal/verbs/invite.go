@@ -155,7 +155,7 @@ func fetchInviteList(ctx context.Context, s *cluster.Session) (list replica.Invi
 		return list, err
 	}
 	if reply.Invites == nil {
-		return list, &problem.Error{Exit: exit.Protocol, Text: "the response has no list of invites"}
+		return list, &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the list of invites"}
 	}
 	return *reply.Invites, nil
 }

@@ -134,7 +134,7 @@ func (e *scheduledEdit) upload(store uploader) cluster.Job {
 			return r, nil
 		}
 		if slices.Contains(e.paths, "-") {
-			return r, problem.Usage("--file needs a path here, and cannot read standard input")
+			return r, problem.Usage("--file requires a path here and cannot read standard input")
 		}
 		item, err := findScheduled(ctx, s, e.id)
 		if err != nil {

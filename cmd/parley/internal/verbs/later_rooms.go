@@ -119,7 +119,7 @@ func takeOver(
 	case text == "" && item.Body == "":
 		return nil, "", &problem.Error{Exit: exit.Usage,
 			Text: "the last message of this reminder was deleted, or you cannot read it",
-			Hint: fmt.Sprintf("pass a text: parley later take %d TEXT", item.ID)}
+			Hint: fmt.Sprintf("pass the text to use: parley later take %d TEXT", item.ID)}
 	case text != "":
 		var notes []string
 		text, notes = s.WithAccountNames(ctx, item.To, text, item.Body)

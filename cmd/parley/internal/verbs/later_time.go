@@ -239,8 +239,8 @@ func (t typedTime) checkQuoted(words []string) error {
 	if min(len(whole), len(withLast)) <= len(t.text) || !t.isTime(whole) {
 		return nil
 	}
-	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at received only %q; put a time with spaces in quotes", t.text),
-		Hint: fmt.Sprintf("write --at %s, or quote the text if it starts after %q", shell.Text(whole), t.text)}
+	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("ambiguous time: --at is %q, but the words after it may be part of the time", t.text),
+		Hint: fmt.Sprintf("use --at %s, or put the message text in quotes if you meant %q", shell.Text(whole), t.text)}
 }
 
 // isTime reports whether text is a valid time, even if it is in the past.

@@ -55,7 +55,7 @@ func (p *passwords) flag() string {
 func (p *passwords) next(ctx context.Context, prompt string, twice bool) (string, error) {
 	switch {
 	case p.stdin:
-		password, err := p.read(p.app.Input(), "standard input", problem.Usage("--password-stdin: no line on standard input"))
+		password, err := p.read(p.app.Input(), "standard input", problem.Usage("--password-stdin was passed, but standard input is empty"))
 		p.noteFlaw(password, twice, "the line from standard input")
 		return password, err
 	case p.file != "":

@@ -90,7 +90,7 @@ func begin(a *app.App, cmd *cobra.Command) error {
 	case a.Settings.Record == "", cmd.Annotations[ownServers] != "":
 		return nil
 	case isOffline(cmd):
-		return problem.Usage("%s has nothing to --record", cmd.CommandPath())
+		return problem.Usage("%s does not support --record", cmd.CommandPath())
 	}
 	return a.StartRecording(cmd.Context())
 }

@@ -211,7 +211,7 @@ func (o *sending) check(rest []string) error {
 	case o.lines && len(o.paths) > 0:
 		return problem.Usage("--file cannot be combined with --lines")
 	case isStdin(rest) && slices.Contains(o.paths, "-"):
-		return problem.Usage("standard input can be the text or a file, not both")
+		return problem.Usage("standard input cannot provide both the message text and a file")
 	case !o.lines && words == 0 && len(o.paths) == 0:
 		return &problem.Error{Exit: exit.Usage, Text: "the message text is missing", Hint: "run parley send TO TEXT, or parley send TO - to read the text from standard input"}
 	case words > 1 && rest[words-1] == "-":

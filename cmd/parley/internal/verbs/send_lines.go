@@ -120,7 +120,7 @@ func (l *lineSender) acceptLine(in inputLine) {
 	case in.err == io.EOF:
 		l.input = nil
 	case in.err != nil:
-		l.fail(in.number, &problem.Error{Exit: exit.NoInput, Text: "read standard input: " + problem.Cause(in.err)})
+		l.fail(in.number, &problem.Error{Exit: exit.NoInput, Text: "cannot read standard input: " + problem.Cause(in.err)})
 	case in.text == "":
 		l.emptyLines++
 	default:

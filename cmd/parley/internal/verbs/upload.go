@@ -76,7 +76,7 @@ func outgoingFiles(paths []string, name string, keepLocation bool) (list []outgo
 	case len(paths) > chat.MaxFiles:
 		return nil, problem.Usage("too many attachments: %d, and the limit is %d", len(paths), chat.MaxFiles)
 	case stdin >= 0 && slices.Contains(paths[stdin+1:], "-"):
-		return nil, problem.Usage("standard input can be only one of the files")
+		return nil, problem.Usage("only one --file can be read from standard input")
 	case stdin >= 0 && name == "":
 		return nil, problem.Usage("--file - requires --name NAME to name the attachment")
 	case stdin < 0 && name != "" && len(paths) != 1:
@@ -397,7 +397,7 @@ func requireTerminal(s *cluster.Session, verb string) error {
 		return nil
 	}
 	return &problem.Error{Exit: exit.Usage, Text: verb + " works only at a terminal",
-		Hint: "scripts use parley send TO --file FILE, and parley download CONV NUMBER"}
+		Hint: "in a script, use parley send TO --file FILE and parley download CONV NUMBER"}
 }
 
 // setPhoto uploads a picture and makes it the account's photo. An empty path removes the photo.

@@ -229,7 +229,7 @@ func (c userGroupCall) command() (cmd chat.ChangeUserGroup, err error) {
 		names = names[:1]
 	}
 	if slices.ContainsFunc(names, func(word string) bool { return strings.Trim(word, "@,") == "" }) {
-		return cmd, problem.Usage("a name is empty: nothing was changed")
+		return cmd, problem.Usage("one of the names is empty; nothing was changed")
 	}
 	if cmd.Name, err = userGroupName(c.words[0]); err != nil {
 		return cmd, err

@@ -262,14 +262,14 @@ func readFlagFile(flag, path string, stdin io.Reader, parse func(io.Reader) (str
 	if path != "-" {
 		file, err := os.Open(path)
 		if err != nil {
-			return "", cli.Usage("read %s: %v", flag, errors.Unwrap(err))
+			return "", cli.Usage("cannot read %s: %v", flag, errors.Unwrap(err))
 		}
 		defer file.Close()
 		source = file
 	}
 	text, err := parse(source)
 	if err != nil {
-		return "", cli.Usage("read %s: %v", flag, err)
+		return "", cli.Usage("cannot read %s: %v", flag, err)
 	}
 	return text, nil
 }

@@ -204,7 +204,7 @@ func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOu
 	if f.yes || f.askYesNo(ctx, "Continue?") {
 		return nil
 	}
-	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), hint)
+	return cli.Fail(cli.ExitUsage, errors.New("this change requires confirmation; nothing was changed"), hint)
 }
 
 // askYesNo asks a yes/no question at the terminal. It returns false if standard input is not a terminal.

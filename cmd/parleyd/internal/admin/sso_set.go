@@ -141,7 +141,7 @@ func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider
 	if f.yes || f.askYesNo(ctx, "Continue?") {
 		return nil
 	}
-	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
+	return cli.Fail(cli.ExitUsage, errors.New("this change requires confirmation; nothing was changed"),
 		"a new list replaces the current one, which parleyd sso shows. Add --yes to continue")
 }
 

@@ -103,7 +103,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`stop this server, delete (\S+) in its directory, and start it`,
 		"hold its pod, delete $1 in its directory ({shell}), and end the hold"},
 	{`start the server: it will fetch`, "end the pod's hold, if it has one: the server will fetch"},
-	{`start it, and run parleyd verify`, "end the hold with  {unhold}  and run parleyd verify"},
+	{`start the server and run parleyd verify`, "end the hold with  {unhold}  and run parleyd verify"},
 	{`[,;]? then start the server again`, ". Kubernetes restarts the server automatically"},
 	{`then restart the server`, "then delete its pod, which keeps the volume"},
 	{`restart each server with this version`, "wait until the rollout of this version has ended"},

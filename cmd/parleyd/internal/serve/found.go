@@ -144,7 +144,7 @@ func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	if !slices.Contains(f.founders, f.serve.advertise) {
-		return birth, cli.Fail(cli.ExitUsage, fmt.Errorf("%s is not among --founders", f.serve.advertise),
+		return birth, cli.Fail(cli.ExitUsage, fmt.Errorf("this server's address %s is not listed in --founders", f.serve.advertise),
 			"add it to --founders on all servers. With the Helm chart, increase the replicas value")
 	}
 	listensOnNetwork := f.serve.listen != "" && !exposure.IsLocal(f.serve.listen)

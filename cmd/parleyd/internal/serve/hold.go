@@ -75,7 +75,7 @@ func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 			return true
 		}
 		if err != nil && !failed {
-			log.Error("cannot read --hold-file, so the hold is unchanged", "err", err)
+			log.Error("cannot read --hold-file, so the server is neither stopped nor started. Check the file and its permissions", "err", err)
 		}
 		failed = err != nil
 	}
@@ -111,7 +111,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	watcher.Go(func() {
 		held = file.await(running, true, log)
 		if held {
-			log.Info("stopping the server, because --hold-file requests a hold")
+			log.Info("stopping the server as --hold-file requests; it stays stopped until the hold is removed from that file")
 			stop()
 		}
 	})
@@ -138,7 +138,7 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	file := holdFile(f.holdFile)
 	if bootstrapio.ContainsServer(f.serve.data) {
 		if err := bootstrapio.MakePrivate(f.serve.data); err != nil {
-			log.Error("cannot make the directory private", "err", err)
+			log.Error("cannot restrict the permissions of the data directory", "err", err)
 		}
 	}
 	remembered, _ := setup.Recall(f.serve.data) // the server reports a corrupt file when it starts
@@ -170,6 +170,6 @@ func reexec() error {
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("begin the hold: %w", err),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot put the server on hold: %w", err),
 		"the server has stopped. Run the same command again to start the hold")
 }

@@ -176,7 +176,7 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 	}
 	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()
 	if elsewhere && realnet.IsLoopbackAddress(address) {
-		return "", cli.Usage("other machines cannot reach %s; they see this machine as %s", address, local)
+		return "", cli.Usage("other machines cannot reach %s; they connect to this machine as %s", address, local)
 	}
 	host, port, _ := net.SplitHostPort(address)
 	remedy := fmt.Sprintf("pass  --advertise %s --listen :%s", shell.Word(address), port)

@@ -60,7 +60,7 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return "", cli.Fail(cli.ExitNoServer, fmt.Errorf("no token appeared in %s", file), remedy)
+			return "", cli.Fail(cli.ExitNoServer, fmt.Errorf("timed out waiting for a token to be written to %s", file), remedy)
 		}
 	}
 }

@@ -207,8 +207,8 @@ func (e *exportCommand) publish(ctx context.Context, io cli.Stdio, draft string)
 	}
 	defer f.Close()
 	if err := storage.CopyUntil(ctx, io.Out, f); err != nil {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("write the export to standard output: %w", err),
-			"the output is incomplete, so delete it")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("cannot write the export to standard output: %w", err),
+			"delete the incomplete output, fix the error and try again")
 	}
 	return nil
 }

@@ -225,8 +225,8 @@ func (r importResult) shortfall() error {
 		return cli.Fail(cli.ExitNo,
 			fmt.Errorf("%s could not be downloaded; everything else was imported",
 				overview.Count(r.Files.FailedDownloads, "attachment")),
-			"the report gives the reasons. Before you close Slack, fix them and run this command again with "+
-				"--no-invites, which keeps the invites valid")
+			"see the report for the errors. Fix them while the Slack workspace still exists, and run this command "+
+				"again with --no-invites so that the existing invites stay valid")
 	}
 	return nil
 }

@@ -311,6 +311,6 @@ func explainUnwritten(err error) error {
 	if err == nil {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("write the backup to standard output: %w", err),
-		"the output is incomplete, so delete it")
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot write the backup to standard output: %w", err),
+		"delete the incomplete output, fix the error and try again")
 }

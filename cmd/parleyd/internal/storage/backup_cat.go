@@ -101,7 +101,7 @@ func (c *creation) reportCat(std cli.Stdio) error {
 	fmt.Fprint(std.Err, c.files.list())
 	if n := c.files.unexpected(); n > 0 {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
-			"keep it, because everything else is included")
+			"keep this backup, because it contains everything else")
 	}
 	return nil
 }

@@ -211,7 +211,7 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
-		"keep it, because everything else is included. Start the servers that are down, and create another backup. To see which servers have each file, run parleyd files")
+		"keep this backup, because it contains everything else. Start the servers that are down, and create another backup. To see which servers have each file, run parleyd files")
 }
 
 // backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator

@@ -67,7 +67,7 @@ func backUpNow(ctx context.Context, io cli.Stdio, data string, asJSON bool) erro
 			cli.Size(r.GetBytes()).Rounded(), cli.Either(r.GetEncrypted(), "encrypted", "not encrypted"))
 	}
 	if err == nil && len(r.GetProblems()) > 0 {
-		return cli.Fail(cli.ExitNo, cli.Problems(r.GetProblems()), "the backup was written, so keep it")
+		return cli.Fail(cli.ExitNo, cli.Problems(r.GetProblems()), "the backup itself was written and can be used")
 	}
 	return err
 }

@@ -155,7 +155,7 @@ func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
 	if b.Founds(birth) || !strings.HasPrefix(birth.Backup, b.Sum) { // the restore reports another backup
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, errors.New("the first server found or chose other revocations and erasures than this one"),
+	return cli.Fail(cli.ExitNo, errors.New("the revocations and erasures on this server differ from those on the first server"),
 		"nothing was changed. Pass the same --erasures and --identity, and the first server's backup location with --later. "+
 			"Or restore only one server, and then add the others")
 }

@@ -213,7 +213,7 @@ func (s *backupSetup) awaitFirstBackup(ctx context.Context) error {
 	case err != nil:
 		return cli.ExplainCallError(ctx, s.data, err)
 	case r.GetError() != "":
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the first backup has failed: %s", cli.OneLine(r.GetError())),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the first backup failed: %s", cli.OneLine(r.GetError())),
 			cli.Either(cli.DirOf(s.data).Service && !bucket.IsURL(s.location),
 				"the service may write only to the directories in its ReadWritePaths: see docs/operating/install.md", ""))
 	case r.GetPath() != bucket.OpenStore(s.location, "").Path(r.GetName()):
@@ -248,7 +248,7 @@ func (s *backupSetup) testRestore(ctx context.Context) error {
 	quiet := cli.Stdio{In: s.io.In, Out: &details, Err: &details}
 	if err := verifyBackup(context.WithValue(ctx, backupAccessKey{}, access), quiet, s.location, s.scratch, nil); err != nil {
 		_, _ = goio.WriteString(s.io.Err, details.String())
-		return cli.Fail(cli.ExitNo, fmt.Errorf("the test restore has failed: %w", err), "")
+		return cli.Fail(cli.ExitNo, fmt.Errorf("the test restore failed: %w", err), "")
 	}
 	fmt.Fprintln(s.io.Err, "A test restore from that location with the secret key succeeded.")
 	return nil

@@ -127,7 +127,7 @@ func promptForReplacement(
 		return nil
 	}
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
+		return cli.Fail(cli.ExitUsage, errors.New("the old cluster may still be running; nothing was changed"),
 			"if the old cluster is permanently shut down and this is not a test restore, add "+flag)
 	}
 	answer, err := cli.PromptLine(ctx, io,

@@ -290,7 +290,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
 	if runs {
 		if err := realnet.RescanFiles(ctx, data); err != nil {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("notify the server of the imported files: %w", err),
+			return cli.Fail(cli.ExitNo, fmt.Errorf("cannot notify the server of the imported files: %w", err),
 				"the server will find them when it restarts")
 		}
 	}

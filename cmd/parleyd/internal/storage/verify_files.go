@@ -75,7 +75,7 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the database is intact, but is missing a valid copy of %s",
 		cli.CountOfFiles(t.unexpected())),
 		cli.Either(home.Alone(), filesImportHint,
-			"start it, and run parleyd verify again: then it fetches them from the other servers"))
+			"start the server and run parleyd verify again, so that it fetches them from the other servers"))
 }
 
 const filesImportHint = "to import them from a backup, run parleyd files import SOURCE"
@@ -124,5 +124,5 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("it had no intact copy of %s", cli.CountOfFiles(bad)),
-		"it fetches them from the other servers. parleyd files shows those that are still missing, and "+filesImportHint)
+		"the server is fetching them from the other servers. parleyd files shows those that are still missing, and "+filesImportHint)
 }
