@@ -55,7 +55,7 @@ type SetRole struct {
 	Admin bool
 	Guest bool
 	// Rooms is a comma-separated list of the rooms that a new guest stays in, each with its '#'. From feature level
-	// Level13 on, which a non-empty list requires, the guest is removed from all other rooms.
+	// 13 on, which a non-empty list requires, the guest is removed from all other rooms.
 	Rooms string
 }
 

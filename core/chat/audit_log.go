@@ -58,3 +58,11 @@ var actionTable = &row.Table{
 }
 
 var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams}
+
+// actorName returns the name under which the audit log records a device's command.
+func (s *State) actorName(x execution) string {
+	if s.level >= Level13 && x.device != nil { // a bot's command may have paused that bot
+		return x.caller().name
+	}
+	return s.Whoami(x.id).Name
+}

@@ -232,7 +232,7 @@ func (p *SweepBatch) SkipReferences(messages []Message, rows []row.Row) bool {
 			references++
 			lastRead = max(lastRead, uint64(r.Values[1].Int))
 		case editedTable, editTable:
-			rev, _ := RevisionOf(r) // Deletion reports a corrupt row
+			rev, _ := RevisionOf(r) // BuildDeleteErased reports a corrupt row
 			lastEdit = max(lastEdit, rev.Index)
 		}
 	}

@@ -152,7 +152,7 @@ func (s *State) reachedInviteLimit(by UID) bool {
 func (v *invite) isFounding() bool { return v.by == 0 && v.expires == FirstInviteLifeNs }
 
 // adminUses returns how many of an invite's next uses create an administrator at the given feature level. From level
-// Level12 on, the cluster's founding invite creates none if an administrator can already sign in.
+// 12 on, the cluster's founding invite creates none if an administrator can already sign in.
 func (s *State) adminUses(v *invite, level uint8) uint64 {
 	if level >= Level12 && v.admins == 1 && v.isFounding() && slices.ContainsFunc(s.byKey, s.canSignInAsAdmin) {
 		return 0

@@ -51,7 +51,7 @@ type Claims struct {
 	OldSession   bool   // the provider reused a browser session without recent authentication
 
 	// TokenLifeSec is the refresh token's lifetime, or 0 if the provider does not state it. It requires feature level
-	// Level9.
+	// 9.
 	TokenLifeSec uint64
 
 	// Aliases are additional, unverified usernames and addresses. They can block a departed user, but never admit

@@ -322,7 +322,7 @@ func (s *State) reportRuleLosses(x execution, mayAsk bool) {
 }
 
 // scheduleRefreshes schedules an immediate SSO token refresh for each account. Tokens from before feature level
-// Level9 keep their normal interval.
+// 9 keep their normal interval.
 func (s *State) scheduleRefreshes(at Stamp, accounts []*account) {
 	for _, a := range accounts {
 		if t := s.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {

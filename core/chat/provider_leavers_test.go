@@ -105,7 +105,7 @@ func TestLinksMoveWithTheProvider(t *testing.T) {
 }
 
 // Whoever loses the role loses the administrators' rooms, and so does an account that they have invited. Below level
-// Level9 that waits for the upgrade.
+// 9 that waits for the upgrade.
 func TestWarningRoomEndsWithTheRole(t *testing.T) {
 	for _, level := range []uint8{Upkeep, Level9} {
 		for i := range 3 {

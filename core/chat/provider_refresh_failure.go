@@ -127,7 +127,7 @@ func (s *State) isDeparture(f TokenFailure) bool {
 
 // markUnexplained revokes the invites, reset links and grants of a user whom the identity provider rejected without a
 // clear reason, because many providers use the same error for a departed user and an expired token. From feature level
-// Level10 on, the account is not shown as removed. The user's bots and webhooks are paused until the next sign-in.
+// 10 on, the account is not shown as removed. The user's bots and webhooks are paused until the next sign-in.
 func (s *State) markUnexplained(x execution, a *account) {
 	s.markRejected(a)
 	s.pauseHeldBy(x, a, PausedBySuspension)

@@ -16,7 +16,7 @@ import (
 type sessionToken struct {
 	account UID
 	// signInIndex is the log index of the sign-in that issued the token. It is 0 for a token from before feature level
-	// Level9.
+	// 9.
 	signInIndex uint64
 	version     uint64 // log index of the sign-in, or of the provider's last response
 	text        string

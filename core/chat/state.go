@@ -170,11 +170,7 @@ func (s *State) finish(x execution, cmd Command) {
 	}
 	noteReferences(x.at, x.out)
 	if _, ok := cmd.(audited); ok {
-		name := s.Whoami(x.id).Name
-		if s.level >= Level13 && x.device != nil { // a bot's command may have paused that bot
-			name = x.caller().name
-		}
-		record(x.at, name, cmd, x.out)
+		record(x.at, s.actorName(x), cmd, x.out)
 	}
 }
 

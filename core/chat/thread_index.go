@@ -7,7 +7,7 @@ import (
 )
 
 // ThreadIndex finds an account's unread threads without reading all the threads that it follows. From feature level
-// Level11, every change to an activity also updates unreadThreadTable.
+// 11, every change to an activity also updates unreadThreadTable.
 //
 // Older threads form a backlog, because Apply cannot read their rows. The leader reads them in windows, from the end of
 // each conversation, and proposes an IndexThreads for each window. Readers use the index once the backlog is empty.

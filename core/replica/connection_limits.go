@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// This file contains the policies that a shell uses to protect itself from too many clients. Crowd limits their number,
-// Shed limits the memory that they hold, and TokenBucket limits their rate.
+// This file contains the policies that a shell uses to protect itself from too many clients. ConnLimiter limits their number,
+// ConnsToEvict limits the memory that they hold, and TokenBucket limits their rate.
 
 // ConnLimiter limits the number of connections or sessions on a server, in total and per source address. Authenticated
 // clients are never evicted. When a limit is exceeded, the oldest unauthenticated client is evicted, so that nobody can
@@ -35,8 +35,8 @@ type LimitedConn[T any] struct {
 // ExceededLimit identifies the limit of a ConnLimiter that was exceeded.
 type ExceededLimit uint8
 
-// TotalLimitExceeded means that the total limit (ConnLimiter.MaxTotal) was exceeded, and SourceLimitExceeded that the limit per source address
-// (ConnLimiter.MaxPerSource) was.
+// TotalLimitExceeded means that the total limit (ConnLimiter.MaxTotal) was exceeded, and SourceLimitExceeded that the
+// limit per source address (ConnLimiter.MaxPerSource) was.
 const (
 	WithinLimits ExceededLimit = iota
 	TotalLimitExceeded
@@ -133,7 +133,7 @@ type ConnMemory[T any] struct {
 
 // ConnsToEvict returns the connections to close so that the rest hold at most keep bytes. It starts with the address that holds
 // the most memory, and with that address's largest connection. Unauthenticated connections are closed first, for as
-// long as they hold more than a quarter of keep. Shed modifies the slice all.
+// long as they hold more than a quarter of keep. ConnsToEvict modifies the slice all.
 func ConnsToEvict[T any](all []ConnMemory[T], keep int) (goes []ConnMemory[T]) {
 	type group struct {
 		origin string

@@ -39,7 +39,7 @@ type ContentKind = notify.ContentKind
 const (
 	MessageContent = notify.MessageContent // messages in one conversation
 	SummaryContent = notify.SummaryContent // messages in several conversations
-	TestContent    = notify.TestContent    // the result of TryNotify
+	TrialContent   = notify.TrialContent   // the result of TryNotify
 )
 
 // NotificationOutcome is the result of a request to a push service.

@@ -12,7 +12,7 @@ import (
 	"parley/core/session"
 )
 
-// This file salvages what it can from a corrupt store. Sound rebuilds a consistent set of rows from those that are
+// This file salvages what it can from a corrupt store. SalvageRows rebuilds a consistent set of rows from those that are
 // still intact, and Behind rebuilds the log that follows them. Once that log is applied, FailClosed shuts out whoever may
 // have gained access through a lost row.
 

@@ -214,12 +214,12 @@ func TestOnlyMediaIsInline(t *testing.T) {
 	ada := uploader(t, start(t, Config{}, realnettest.Options{}), 0, "ada").with("Content-Type", "image/png")
 	const download = "Content-Disposition: attachment|Content-Type: application/octet-stream"
 	for _, c := range []struct{ name, content, headers, noPreview string }{
-		{"a.png", "<!doctype html><script>alert(1)</script>", download, "no PNG"},
-		{"a.svg", `<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>`, download, "no PNG"},
+		{"a.png", "<!doctype html><script>alert(1)</script>", download, "not a PNG"},
+		{"a.svg", `<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>`, download, "not a PNG"},
 		{"huge.png", billionPixels(), download, "the limit is 52 million"},
 		{"cut.png", picture(50, 50)[:50], "inline; |image/png", "no preview"},
 		{"a.html", picture(1, 1), "inline; |image/png", ""},
-		{"a.txt", "RIFF\x24\x00\x00\x00WAVEfmt ", "inline; |audio/wav|media-src 'self'", "no PNG"},
+		{"a.txt", "RIFF\x24\x00\x00\x00WAVEfmt ", "inline; |audio/wav|media-src 'self'", "not a PNG"},
 	} {
 		f := ada.upload(c.name, c.content)
 		headers := ada.headers(http.StatusOK, f.path())

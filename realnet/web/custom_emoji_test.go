@@ -32,7 +32,7 @@ func TestEmojiOverHTTP(t *testing.T) {
 		{"party", small + strings.Repeat("x", chat.MaxEmojiBytes), http.StatusRequestEntityTooLarge,
 			"emoji-file=256KiB"},
 		{"party", `<svg xmlns="http://www.w3.org/2000/svg"/>`, http.StatusBadRequest, "holds SVG"},
-		{"party", small[:len(small)-1], http.StatusBadRequest, "cut off"},
+		{"party", small[:len(small)-1], http.StatusBadRequest, "truncated"},
 		{"party", billionPixels(), http.StatusBadRequest, "40000×25000"},
 	} {
 		contains(t, ada.want(bad.status, "POST", path(bad.name), bad.content), bad.says)

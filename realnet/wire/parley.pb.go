@@ -3097,7 +3097,7 @@ type Account struct {
 	Events        uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
 	RetryForever  bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
 	GivenUp       *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
-	Paused        uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
+	Paused        uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.PauseReason; 0: it is not paused
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -19888,7 +19888,7 @@ func (x *ProviderReply) GetReason() string {
 	return ""
 }
 
-// TrialVerdict is a chat.Verdict, with what the provider has said.
+// TrialVerdict is a chat.SignInPreview, with what the provider has said.
 type TrialVerdict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Claims        []byte                 `protobuf:"bytes,1,opt,name=claims,proto3" json:"claims,omitempty"` // a JSON object
@@ -22286,7 +22286,7 @@ type Hook struct {
 	LastDate       int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"`                     // of its last message; 0: it was never used
 	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
 	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
-	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.Pause; 0: it is not paused
+	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.PauseReason; 0: it is not paused
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }

@@ -33,7 +33,8 @@ var (
 
 	// outsidePods matches the files whose texts no pod prints: those of clients, tests, other ways to run a server, and
 	// the table itself.
-	outsidePods = regexp.MustCompile(`^(cmd/parley/|realnet/(client|bot|released)/|core/\w+/\w+test/|.*\.md:|` +
+	outsidePods = regexp.MustCompile(`^(cmd/parley/|realnet/(client|bot)/|core/\w+/\w+test/|.*\.md:|` +
+		`internal/terminal/(app|cluster|editor|exit|localfile|problem|profile|render|textinput)/|` +
 		`cmd/parleyd/internal/(program/|serve/(dev|init)|cli/(hint|pod|pod_hints)\.go))`)
 	// fitsAnyway matches single texts that no pod prints, or that work there.
 	fitsAnyway = regexp.MustCompile(`^(` + strings.Join([]string{

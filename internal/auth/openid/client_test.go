@@ -384,7 +384,7 @@ func TestKeysAreFetchedAgainAfterRotation(t *testing.T) {
 // Check finds a wrong secret. A provider may want the right one in the body, without saying so.
 func TestClientSecret(t *testing.T) {
 	f := start(t, "", Options{})
-	wantError(t, f.Check(t.Context(), oidctest.SecretPrefix+"old"), chat.ProviderAway, "refuses the client")
+	wantError(t, f.Check(t.Context(), oidctest.SecretPrefix+"old"), chat.ProviderAway, "rejected the client")
 	f.behave(at(oidctest.TokenPath, func(w http.ResponseWriter, r *http.Request) {
 		r.Header.Del("Authorization")
 		f.mock.ServeDefault(w, r)

@@ -4,7 +4,7 @@
 // Each founder has a fixed position in a list, and a volume that may be lost and replaced with an empty one. The first
 // founder runs three rounds, each of which needs a response from all other founders:
 //
-//  1. Look. Each founder identifies its volume and reports that it is empty.
+//  1. Discover. Each founder identifies its volume and reports that it is empty.
 //  2. Promise. Each of those volumes, if it is still empty, permanently promises to accept a cluster only from the
 //     first founder's current volume.
 //  3. Create. The first founder saves the new cluster and sends it to those volumes. The first founder is the last to

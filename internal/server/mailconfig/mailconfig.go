@@ -127,7 +127,9 @@ const maxCA = 12 << 10
 // ParseCA returns the certificates in a PEM file, and drops everything else, such as a private key.
 func ParseCA(r io.Reader) (string, error) {
 	text, err := readText(r, 1<<20)
-	if err != nil {
+	if errors.Is(err, textfile.ErrNUL) {
+		return "", fmt.Errorf("%w. If it is a DER certificate, convert it with openssl x509 -inform der", err)
+	} else if err != nil {
 		return "", err
 	}
 	var certificates []byte

@@ -270,7 +270,7 @@ func TestMatches(t *testing.T) {
 		"\nU1": `line 2 has only "U1"`, "U1 eve": `no account named "eve"`, "eve ada": `no user named "eve"`,
 		"bob ada": `matches both "U2" and "U7"`, "U\xe9 ada": "not UTF-8",
 		"ada U1":                "line 1 of the match file: the columns appear to be swapped",
-		"\rada,ada@example.com": "line 2 of the match file: the columns seem",
+		"\rada,ada@example.com": "line 2 of the match file: the columns appear",
 		"Parley,Slack":          "the columns are swapped", "U1,ada,Ada Lovelace": "more than two columns",
 		"U1 ada admin": "more than two columns",
 		"eve;eve;yes":  "more than two columns", "U1,ada@example.com,ada": "more than two columns",

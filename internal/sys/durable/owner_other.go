@@ -4,5 +4,5 @@ package durable
 
 import "os"
 
-// GiveToOwnerOf does nothing on systems without Unix file ownership.
-func GiveToOwnerOf(string, *os.File) error { return nil }
+// ChownToDirOwner does nothing on systems without Unix file ownership.
+func ChownToDirOwner(string, *os.File) error { return nil }

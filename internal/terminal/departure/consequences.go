@@ -30,7 +30,7 @@ type CommandFormatter func(words string) string
 
 // Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
 // account owned before the change, and may be nil. Webhooks and bots are mentioned only for a deletion, which can't be
-// undone. A Watch reports them after any change.
+// undone. A ChangeTracker reports them after any change.
 func (c Cluster) Consequences(b *chat.Belongings, change AccessChange) (lines []string) {
 	if b == nil {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 // Revoking access also ends what that access created. From feature level chat.Level13 on, the cluster does this in
-// the same command, and a TrackChange finds out what has stopped by comparing the account's belongings before and after.
-// Below that level, the TrackChange submits the follow-up commands that the cluster supports, and reports what still works.
+// the same command, and a ChangeTracker finds out what has stopped by comparing the account's belongings before and after.
+// Below that level, the ChangeTracker submits the follow-up commands that the cluster supports, and reports what still works.
 
 // Cluster is a program's connection to the cluster.
 type Cluster struct {

@@ -1,5 +1,5 @@
 // Package attentiontest contains the test cases for read state and unread badges that line mode, parley tui and the
-// web app must all pass. Play runs each case against a real server and one of these clients.
+// web app must all pass. Run runs each case against a real server and one of these clients.
 package attentiontest
 
 // Badge is the state that a client shows for a conversation in its sidebar: the unread badge, the star, and whether the

@@ -49,6 +49,7 @@ var layers = map[string]int{
 	"cmd":                       8,
 
 	"internal/slack/slackid": 3, // the Web API uses it too
+	"internal/text/textio":   5, // it recognises pasted invites
 	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
 
@@ -327,7 +328,7 @@ var rooms = []room{
 	{name: "internal/terminal/textinput", ours: inTerminal("problem") + "internal/text/textio", tests: inTerminal("exit")},
 	{name: "internal/terminal/event", ours: inTerminal("format") + "core/chat core/replica", tests: "internal/testing/mentiontest"},
 	{name: "internal/terminal/attention", ours: inTerminal("event") + "core/chat"},
-	{name: "internal/terminal/render", ours: inTerminal("event format problem safe when") +
+	{name: "internal/terminal/render", ours: inTerminal("event format problem safe") + "internal/text/when " +
 		"internal/text/markup internal/terminal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
 		"linearizability realnet/client core/session",
 		tests: examples},
@@ -348,12 +349,12 @@ var rooms = []room{
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/testing/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention cluster editor event exit format problem localfile profile render safe textinput when") +
+	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention cluster editor event exit format problem localfile profile render safe textinput") + "internal/text/when " +
 		inParley("hideterm linemode") + "internal/text/safename internal/text/textio realnet/client " +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
-	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput when") +
+	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
 		inParley("check demo linemode tui") + "internal/text/settingtext " +
 		"internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
@@ -416,6 +417,7 @@ var rooms = []room{
 	{name: "cmd/parleyd", ours: inParleyd("program")},
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
+			"internal/backup/schedule internal/server/remembered " +
 			"internal/sys/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest internal/terminal/invites " +

@@ -105,7 +105,7 @@ func (c *errorCodes) readFile(name, source string) error {
 		goName := ""
 		if k, ok := constants[comment]; ok && k.name == m[1] {
 			code = k.code
-			if token.IsExported(k.name) && !strings.Contains(name, "/internal/") {
+			if token.IsExported(k.name) && !strings.Contains(name, "internal/") {
 				goName = file.Name.Name + "." + k.name
 			}
 		}

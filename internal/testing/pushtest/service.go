@@ -33,7 +33,7 @@ type Service struct {
 	defaultResponse Response
 }
 
-// Response describes how the service responds to a valid request. The zero QueueResponses accepts the request.
+// Response describes how the service responds to a valid request. The zero Response accepts the request.
 type Response struct {
 	Status int // 0 means 201
 	Header http.Header
@@ -41,7 +41,7 @@ type Response struct {
 	Hold   <-chan struct{} // if set, the response is delayed until this is closed
 }
 
-// NoResponse is an QueueResponses that makes a request hang until the sender gives up.
+// NoResponse is a Response that makes a request hang until the sender gives up.
 var NoResponse = Response{Hold: make(chan struct{})}
 
 // Start runs a service until the test ends.

@@ -151,7 +151,7 @@ func (k *Renewer) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	}
 	end.Name = begin.Name
 	end.Order = begin.Order
-	// Decide waits for a majority. If it fails, orderNext closes the order later.
+	// Propose waits for a majority. If it fails, orderNext closes the order later.
 	_, _ = k.cluster.Propose(ctx, end)
 }
 

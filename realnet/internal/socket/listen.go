@@ -67,7 +67,7 @@ type acceptResult struct {
 
 func listen(ctx context.Context, address string, find lookupFunc, again <-chan time.Time) (net.Listener, error) {
 	name, port, err := net.SplitHostPort(address)
-	if _, bad := net.LookupPort("tcp", port); bad != nil { // Missing would treat LookupPort's DNSError as temporary
+	if _, bad := net.LookupPort("tcp", port); bad != nil { // IsAddressMissing would treat LookupPort's DNSError as temporary
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: &net.AddrError{Err: "invalid port", Addr: address}}
 	}
 	if err != nil || !hostport.IsName(name) {

@@ -12,7 +12,7 @@ import (
 )
 
 // Download reads an attachment for an authorised client. It never returns corrupt data: if the local copy is corrupt,
-// it waits for a repaired copy and continues. Reads fail only with io.EOF or a *Refusal. Only ReadAt is safe for
+// it waits for a repaired copy and continues. Reads fail only with io.EOF or a *Rejection. Only ReadAt is safe for
 // concurrent use.
 type Download struct {
 	File chat.File
@@ -41,7 +41,7 @@ type Source struct {
 	// Fetch waits for a copy that this server may never have received. It is set to nil after it succeeds.
 	Fetch       func() error
 	Repair      func() error      // reports a corrupt or missing copy and waits for a new one
-	ToRejection func(error) error // converts a storage error to a *Refusal
+	ToRejection func(error) error // converts a storage error to a *Rejection
 	HasRoom     func(int64) bool  // reports whether a preview of this size fits on the disk
 	Release     func()            // called by Close
 }

@@ -56,7 +56,7 @@ func buildPayload(n replica.Notification) ([]byte, error) {
 		Title: title, Navigate: targetURL(n), Tag: replacementTag(c), Renotify: true, Timestamp: max(c.Date, 0),
 		Data: messageLocation{uint64(n.Account), uint64(c.Conversation), c.Seq, c.Root},
 	}}
-	if c.Kind != replica.TestContent {
+	if c.Kind != replica.TrialContent {
 		d.Badge = &c.Badge
 		d.Notification.Badge = d.Badge
 	}
@@ -76,7 +76,7 @@ func replacementTag(c replica.Content) string {
 	switch c.Kind {
 	case replica.SummaryContent:
 		return "summary"
-	case replica.TestContent:
+	case replica.TrialContent:
 		return "test"
 	}
 	return fmt.Sprintf("c%d", c.Conversation)
@@ -100,7 +100,7 @@ func targetURL(n replica.Notification) string {
 // never empty, because Safari would reject that.
 func titleAndBody(c replica.Content) (title, body string) {
 	switch c.Kind {
-	case replica.TestContent:
+	case replica.TrialContent:
 		return "Test notification", "Notifications from Parley reach this device."
 	case replica.SummaryContent:
 		return "Unread messages", pluralise(c.Messages, "new message") + " in " + pluralise(c.Conversations, "conversation")

@@ -55,7 +55,7 @@ func TestWording(t *testing.T) {
 			c.Messages = 9
 			c.Conversations = 4
 		}, "Unread messages|9 new messages in 4 conversations||summary"},
-		{func(c *content) { c.Kind = replica.TestContent },
+		{func(c *content) { c.Kind = replica.TrialContent },
 			"Test notification|Notifications from Parley reach this device.||test"},
 	} {
 		n := mentionAt("")
@@ -67,7 +67,7 @@ func TestWording(t *testing.T) {
 		); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
-		if (d.Badge == nil) != (n.Content.Kind == replica.TestContent) {
+		if (d.Badge == nil) != (n.Content.Kind == replica.TrialContent) {
 			t.Errorf("%s: only a test leaves the badge alone", c.want)
 		}
 	}

@@ -153,7 +153,7 @@ func (s *Sender) buildRequest(ctx context.Context, n replica.Notification) (*htt
 		return nil, errBadEndpoint
 	}
 	ttl := messageTTL
-	if n.Content.Kind == replica.TestContent {
+	if n.Content.Kind == replica.TrialContent {
 		ttl = testTTL
 	}
 	req.Header = http.Header{

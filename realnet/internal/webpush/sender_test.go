@@ -347,7 +347,7 @@ func TestDeadlines(t *testing.T) {
 	for _, c := range []struct {
 		content replica.Content
 		want    time.Duration
-	}{{n.Content, 10 * time.Second}, {replica.Content{Kind: replica.TestContent}, 3 * time.Second}} {
+	}{{n.Content, 10 * time.Second}, {replica.Content{Kind: replica.TrialContent}, 3 * time.Second}} {
 		n.Content = c.content
 		before := time.Now()
 		s.Send(t.Context(), n)

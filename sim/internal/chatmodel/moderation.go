@@ -19,7 +19,7 @@ type report struct {
 	by      *Account
 	date    int64
 	reason  versioned[string]
-	text    string // the message's text when it was reported; empty below feature level SafeDefaults
+	text    string // the message's text when it was reported; empty below feature level 13
 }
 
 // isAbout reports whether the account wrote the reported message. a may be nil.

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models which names a new account may take. From feature level SafeDefaults on, nobody can receive the
+// This file models which names a new account may take. From feature level 13 on, nobody can receive the
 // messages that are meant for everyone, or for a deleted account.
 
 // lastBearer returns the newest account or imported placeholder that has or had a name, or nil.

@@ -115,7 +115,7 @@ func (m *Model) refuseStopped(p *Integration) chat.Code {
 	return cmp.Or(when(p.Account.Suspended || makerIsSuspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
 }
 
-// pauseOrphans runs at the upgrade to feature level SafeDefaults. It pauses the tokens of holders who left earlier.
+// pauseOrphans runs at the upgrade to feature level 13. It pauses the tokens of holders who left earlier.
 func (m *Model) pauseOrphans() {
 	for _, p := range m.programs {
 		holder := p.TokenIssuer()

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models what else ends with an account's access, from feature level SafeDefaults on. pauses.go models the
+// This file models what else ends with an account's access, from feature level 13 on. pauses.go models the
 // paused bots and webhooks. The "revocation" checker verifies the purpose of these rules without relying on them.
 
 // revokes reports whether the revocation rules apply. They depend on the cluster's level and not on the entry's,

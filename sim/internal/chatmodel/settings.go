@@ -17,7 +17,7 @@ import (
 type settings struct {
 	passwords    bool
 	registration string
-	chosen       bool // whether registration was set at feature level SafeDefaults or later
+	chosen       bool // whether registration was set at feature level 13 or later
 	multi        versioned[bool]
 	pageAccounts versioned[int]
 	pageMessages versioned[int]

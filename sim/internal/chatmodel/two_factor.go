@@ -31,7 +31,7 @@ type Factor struct {
 	Counter uint64
 
 	added, used int64
-	lastDevice  chat.DeviceID // the last device to add or use a passkey, from feature level SafeDefaults on
+	lastDevice  chat.DeviceID // the last device to add or use a passkey, from feature level 13 on
 }
 
 // RecoveryCodes splits the concatenated recovery codes of an enrolment.

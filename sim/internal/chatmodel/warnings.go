@@ -86,7 +86,7 @@ func (m *Model) postWarning(text string) chat.Result {
 	return m.postToRoom(v, &Account{}, chat.Message{Body: m.noticeText(text)})
 }
 
-// noticeText returns the wording in which a notice is stored, which changed at feature level SafeDefaults.
+// noticeText returns the wording in which a notice is stored, which changed at feature level 13.
 func (m *Model) noticeText(text string) string {
 	if m.Level() < chat.Level13 {
 		return text

@@ -219,7 +219,7 @@ func (n *intentCheck) stepped(step view.Step) {
 		}
 	}
 	for i := range s.Out.Notifications {
-		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.TestContent {
+		if sent := &s.Out.Notifications[i]; sent.Content.Kind == replica.TrialContent {
 			n.checkTestNotificationAccepted(s, session.DeviceID(sent.Device))
 		}
 	}

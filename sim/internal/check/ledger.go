@@ -24,7 +24,7 @@ type Ledger struct {
 	Settings map[string]string // only the settings that have been changed
 	Executed []ExecutedCommand // in log order
 	// FirstUnmodeled is the first entry whose effect the linearizability checker cannot model, or 0.
-	// FirstSafeDefault is the first one for which that is due to feature level SafeDefaults.
+	// FirstSafeDefault is the first one for which that is due to feature level 13.
 	FirstUnmodeled, FirstSafeDefault raft.Index
 	deviceReplacements               []Replacement
 	passwords                        map[chat.UID][]Password

@@ -56,7 +56,7 @@ func (l *Ledger) closedDirectly() []chat.DeviceID {
 	})
 }
 
-// followsSafeDefaults reports whether a command's outcome differs from what it was below feature level SafeDefaults, in
+// followsSafeDefaults reports whether a command's outcome differs from what it was below feature level 13, in
 // a way that a history would show. The linearizability checker has only the earlier rules.
 func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 	m := l.Model
@@ -102,7 +102,7 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 	return false
 }
 
-// leavesReportOpen reports whether a command may have closed a report below feature level SafeDefaults, but has not.
+// leavesReportOpen reports whether a command may have closed a report below feature level 13, but has not.
 func (l *Ledger) leavesReportOpen(e *ExecutedCommand) bool {
 	caller := l.Model.Device(chat.DeviceID(e.Device))
 	return caller != nil && slices.ContainsFunc(l.Model.Reported(), func(msg *chatmodel.Message) bool {

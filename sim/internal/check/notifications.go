@@ -278,7 +278,7 @@ func (n *notifyCheck) answered(a Response) {
 		return
 	}
 	done := &n.senders[a.Server.ID].justAccepted
-	accepted := done.Content.Kind == replica.TestContent && done.Device == chat.DeviceID(a.Call.Device)
+	accepted := done.Content.Kind == replica.TrialContent && done.Device == chat.DeviceID(a.Call.Device)
 	n.k.markOn(accepted, testNotified, a.Server.Name)
 	if applied := a.Reply.Class == session.Applied; applied != accepted && a.Reply.Class != session.NotApplied {
 		n.k.fail(ofNotifications,

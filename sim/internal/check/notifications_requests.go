@@ -68,7 +68,7 @@ func (x *outgoingRequest) findViolation() (rule, why string) {
 	if *x.Notification != want {
 		return "sent a notification with the wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
-	if x.Content.Kind == replica.TestContent {
+	if x.Content.Kind == replica.TrialContent {
 		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
 		return "", ""
 	}

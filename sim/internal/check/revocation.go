@@ -153,7 +153,7 @@ func (r *revocationCheck) createdBy(account chat.UID, kinds ...assetKind) (list 
 }
 
 // end records that the current entry ends the access behind the assets, some of which may be nil. Clusters promise that
-// from feature level SafeDefaults on.
+// from feature level 13 on.
 func (r *revocationCheck) end(assets ...*asset) *accessEnd {
 	end := &accessEnd{at: r.entry.Index}
 	for _, x := range assets {

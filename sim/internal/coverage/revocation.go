@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for the rules of feature level SafeDefaults.
+// Coverage marks for the rules of feature level 13.
 const (
 	HookPaused              plan.Mark = "webhook paused"
 	BotPaused               plan.Mark = "bot paused"
@@ -23,7 +23,7 @@ const (
 	EmptyRoomReclaimed      plan.Mark = "emptied private room given an owner"
 )
 
-// SafeDefaultMarks returns the coverage marks of feature level SafeDefaults.
+// SafeDefaultMarks returns the coverage marks of feature level 13.
 func SafeDefaultMarks() []plan.Mark {
 	return []plan.Mark{
 		HookPaused, BotPaused, PauseAnnounced, PauseEnded, PausedReadRefused, ItemHeldByRevocation, AddressRevoked,

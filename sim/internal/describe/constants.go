@@ -90,7 +90,7 @@ func constantNames(t reflect.Type) []string {
 		return []string{replica.Mentions: "mentions", replica.FollowedThreads: "followed threads", replica.Pins: "pins",
 			replica.Files: "files"}
 	case reflect.TypeFor[replica.ContentKind]():
-		return []string{replica.MessageContent: "message", replica.SummaryContent: "summary", replica.TestContent: "test"}
+		return []string{replica.MessageContent: "message", replica.SummaryContent: "summary", replica.TrialContent: "test"}
 	case reflect.TypeFor[replica.NoteKind]():
 		return []string{replica.SpaceShort: "space short", replica.SpaceGone: "space gone",
 			replica.SpaceBack:   "space back",

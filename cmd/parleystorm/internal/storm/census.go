@@ -86,7 +86,7 @@ func (c *census) walkStruct(v reflect.Value, field string) {
 		c.walk(reflect.NewAt(t.Field(0).Type.Elem().Elem(), v.FieldByName("v").UnsafePointer()), field)
 	case t.PkgPath() == "sync/atomic":
 		c.walk(v.FieldByName("v"), field)
-	case strings.HasPrefix(t.PkgPath(), "parley/realnet"), name == "Crowd":
+	case strings.HasPrefix(t.PkgPath(), "parley/realnet"), name == "ConnLimiter":
 		for i := range t.NumField() {
 			if inner := name + "." + t.Field(i).Name; !slices.Contains(uncounted, inner) {
 				c.walk(v.Field(i), inner)

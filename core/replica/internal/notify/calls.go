@@ -41,5 +41,5 @@ func (n *Notifier) IsSaturated(service string) bool {
 
 // StartTest sends a test notification. Unlike alerts, tests are sent by any replica.
 func (n *Notifier) StartTest(h Host, uid chat.UID, sub *chat.Subscription, t TestCaller) {
-	n.startNotification(h, uid, sub, Content{Kind: TestContent}, true, []TestCaller{t})
+	n.startNotification(h, uid, sub, Content{Kind: TrialContent}, true, []TestCaller{t})
 }

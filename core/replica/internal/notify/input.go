@@ -37,7 +37,7 @@ type Notification struct {
 // Timeout returns how long the shell waits for the push service. It is shorter for a test, because a user is waiting
 // for the result.
 func (n *Notification) Timeout() time.Duration {
-	if n.Content.Kind == TestContent {
+	if n.Content.Kind == TrialContent {
 		return 3 * time.Second
 	}
 	return 10 * time.Second
@@ -71,7 +71,7 @@ type ContentKind uint8
 const (
 	MessageContent ContentKind = iota + 1
 	SummaryContent             // summarises several conversations
-	TestContent
+	TrialContent
 )
 
 // NotificationOutcome is the result of a request to a push service.

@@ -59,8 +59,8 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	for _, c := range g.s.imports.conversations {
 		g.operated(FinishImport{Conversation: c.id, Name: "#old", Archived: true}, OK)
 	}
-	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Sound ends it
-	// Sound then begins a walk for imported edits, which it cannot tell from others
+	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Salvage ends it
+	// Salvage then begins a walk for imported edits, which it cannot tell from others
 	if g.s.LastErasure() == 0 {
 		but = append(but, erasureTable)
 	}
@@ -122,7 +122,7 @@ func TestSoundKeepsErasures(t *testing.T) {
 			salvaged.leader.finish(func() {})
 			salvaged.wantOnlyTextsOf(g.messages())
 
-			// Sound counts replies without those that are swept.
+			// Salvage counts replies without those that are swept.
 			g.wantWholeBack(retentionTable, replyTable, runTable, activeTable).sweep(map[*row.Table]bool{})
 		}
 	})
