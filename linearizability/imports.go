@@ -215,7 +215,7 @@ func (sp *spec) finishDirectImport(s *state, hidden room, a, b int32) string {
 }
 
 // importedConversation describes an imported conversation by its calls. The zero value means that the conversation was not
-// importedConversation.
+// imported.
 type importedConversation struct {
 	begin, finish *operation
 	last          uint64 // sequence number of the last imported message

@@ -18,7 +18,7 @@ type Alert struct {
 	Seq          uint64
 	Root         uint64 // sequence number of the thread's root; 0 if not a thread reply
 	Author       UID
-	Reasons      NotifyReasons
+	Reasons      Reasons
 }
 
 // The maximum number of alerts per account, and per conversation or thread. A notification shows only the newest
@@ -111,7 +111,7 @@ func (s *State) createAlerts(msg *Message, out *Outcome) {
 	var accounts []UID
 	for _, v := range s.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = NotifyReasons{
+		alert.Reasons = Reasons{
 			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}

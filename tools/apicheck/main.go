@@ -51,6 +51,7 @@ func incompatible(oldDir, newDir, manual string) ([]string, error) {
 	}
 	shown := findShown(before, manual)
 	changes := undoMoves(before, after)
+	undoInternalMoves(before, after)
 	for _, c := range apidiff.ModuleChanges(before, after).Changes {
 		if !c.Compatible {
 			changes = append(changes, c.Message)
@@ -74,7 +75,7 @@ func load(dir string, env ...string) (*apidiff.Module, error) {
 		if len(p.Errors) > 0 {
 			return nil, p.Errors[0]
 		}
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+		if p.Name != "main" && !isInternal(p.Types) {
 			module.Path = p.Module.Path
 			module.Packages = append(module.Packages, p.Types)
 		}
@@ -119,6 +120,42 @@ func undoMoves(before, after *apidiff.Module) (merged []string) {
 		}
 	}
 	return merged
+}
+
+// undoInternalMoves restores the old path of each internal package that has moved. Programs can't import it, so they
+// don't depend on its path.
+func undoInternalMoves(before, after *apidiff.Module) {
+	was := internalImports(before)
+	is := internalImports(after)
+	for _, p := range is {
+		isGone := func(old *types.Package) bool {
+			return !slices.ContainsFunc(is, func(q *types.Package) bool { return q.Path() == old.Path() })
+		}
+		i := slices.IndexFunc(was, func(old *types.Package) bool { return old.Name() == p.Name() && isGone(old) })
+		if i < 0 {
+			continue
+		}
+		for _, name := range p.Scope().Names() {
+			if t, ok := p.Scope().Lookup(name).(*types.TypeName); ok && !t.IsAlias() && t.Pkg() == p {
+				move(t, was[i], name)
+			}
+		}
+	}
+}
+
+func internalImports(m *apidiff.Module) (list []*types.Package) {
+	for _, p := range m.Packages {
+		for _, imported := range p.Imports() {
+			if isInternal(imported) && strings.HasPrefix(imported.Path(), m.Path+"/") {
+				list = append(list, imported)
+			}
+		}
+	}
+	return list
+}
+
+func isInternal(p *types.Package) bool {
+	return slices.Contains(strings.Split(p.Path(), "/"), "internal")
 }
 
 // move changes a type's package and name in place, so that all references to the type follow. Its methods move too,

@@ -25,9 +25,9 @@ var released = map[string]string{
 		func (Send) isCommand() {}
 		type Late struct{}
 		type Lost struct{}`,
-	"record":            `package record; import "m/net"; func Of(*net.Client) (k net.Key) { return }`,
-	"internal/sys/disk": `package disk; func Sync() {}`,
-	"cmd/thecommand":    `package main; func Run() {}; func main() {}`,
+	"record":         `package record; import "m/net"; func Of(*net.Client) (k net.Key) { return }`,
+	"internal/disk":  `package disk; func Sync() {}`,
+	"cmd/thecommand": `package main; func Run() {}; func main() {}`,
 }
 
 // moved is a later version that breaks nothing. Types have moved to a public and to an internal package, and one has a
@@ -135,5 +135,22 @@ func TestPlantedBreaks(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// A field's type may move between internal packages, but it may not become another type.
+func TestInternalPackageMayMove(t *testing.T) {
+	version := func(dir, name string) string {
+		return write(t, map[string]string{
+			dir:   `package host; type (Network interface{ Dial() }; Disk interface{ Sync() })`,
+			"net": `package net; import "m/` + dir + `"; type Config struct { Network host.` + name + ` }`,
+		})
+	}
+	before := version("internal/host", "Network")
+	for name, want := range map[string]int{"Network": 0, "Disk": 1} {
+		got, err := incompatible(before, version("internal/sys/host", name), "`net.Config` has `Config.Network`")
+		if err != nil || len(got) != want {
+			t.Errorf("with host.%s: got %q and %v, want %d changes", name, got, err, want)
+		}
 	}
 }
