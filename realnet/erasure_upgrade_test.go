@@ -33,7 +33,7 @@ func TestUpgradeErasesReplacedTexts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if out, err := exec.Command(
-		"tar", "-xzof", "released/testdata/1dd9770/data.tar.gz", "-C", dir,
+		"tar", "-xzof", "../internal/testing/released/testdata/1dd9770/data.tar.gz", "-C", dir,
 	).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, out)
 	}

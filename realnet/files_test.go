@@ -292,8 +292,8 @@ func TestUploadsInProgress(t *testing.T) {
 		refused <- err
 	}()
 	_, err = c.ada.BeginUpload(patient(t), address, 2, "another", 10)
-	wantRefusal(t, err, "E_BUSY", "no more than 1 uploads of one person")
-	wantRefusal(t, <-refused, "E_BUSY", "no more than 2 uploads at once")
+	wantRefusal(t, err, "E_BUSY", "limit of 1 concurrent uploads per user")
+	wantRefusal(t, <-refused, "E_BUSY", "limit of 2 concurrent uploads")
 	end()
 	c.upload(0, 3, someBytes(10))
 }

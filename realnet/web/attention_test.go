@@ -77,7 +77,7 @@ func (s scriptTab) run(call string) goja.Value {
 }
 
 func (s scriptTab) Hear(seq uint64, _ bool) { s.run(fmt.Sprintf("hear(%d)", seq)) }
-func (s scriptTab) MarkUnread(seq uint64)   { s.run(fmt.Sprintf("keepUnread(%d)", seq)) }
+func (s scriptTab) MarkUnread(seq uint64)   { s.run(fmt.Sprintf("markAsUnread(%d)", seq)) }
 func (s scriptTab) Open()                   { s.run("show(0)") }
 func (s scriptTab) OpenThread()             { s.run("show(world.root)") }
 func (s scriptTab) PressKey()               { s.run("pressKey()") }

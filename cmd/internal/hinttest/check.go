@@ -136,7 +136,8 @@ func (p Program) checkCommand(words []string, form Form) (faults []string) {
 		return []string{c.cmd.CommandPath() + " " + fmt.Sprintf(format, args...)}
 	}
 	isValue := func(w string) bool {
-		return !flagWord.MatchString(w) && (literal || argumentPattern.MatchString(w) || w == "off" || w == "latest")
+		isKeyword := w == "off" || w == "latest" || w == "by-date"
+		return !flagWord.MatchString(w) && (literal || argumentPattern.MatchString(w) || isKeyword)
 	}
 	for ; len(words) > 0; words = words[1:] {
 		w := strings.Trim(words[0], "[]")

@@ -85,7 +85,8 @@ func TextsOf(t testing.TB, path, source string) []Text {
 			}
 			text, others, ok := stringValue(n)
 			if command, is := serverDirCommand(n); is {
-				text, ok = command, true
+				text = command
+				ok = true
 			}
 			if ok {
 				texts = append(texts,

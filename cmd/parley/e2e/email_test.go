@@ -90,7 +90,7 @@ func TestEmailInvites(t *testing.T) {
 	p, relay := startWithEmail(t)
 	p.prints("bob", exit.Refused, "invite --email cy@example.test", "only administrators")
 	p.prints("ada", exit.Data, "invite --email cy@example.test,dee", `"dee"`)
-	p.as("ada", exit.Data, "invite --email=")
+	p.as("ada", exit.Usage, "invite --email=")
 	p.as("ada", exit.Usage, "invite --email cy@example.test --uses 2")
 	p.prints("ada", 0, "invite list", "There are no open invites.")
 	p.prints("ada", 0, "invite --guest --email cy@example.test,CY@example.test --email dee@example.test",

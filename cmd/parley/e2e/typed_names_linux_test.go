@@ -62,6 +62,6 @@ func TestSearchForgivesPeople(t *testing.T) {
 		{"ada", 0, "search --json --forgiving drafts", `"hits":1,`},
 		{"ada", 0, "search --json invoice -from:Борис", `"hits":0,`},
 		{"ada", 0, "search --json invoice -in:#general -from:me", `"hits":2,`},
-		{"ada", exit.Data, "search has:pin", "has:pin is no filter"},
+		{"ada", exit.Data, "search has:pin", "has:pin is not a filter"},
 	})
 }

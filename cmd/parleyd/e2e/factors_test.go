@@ -51,7 +51,7 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 		"created for chat.test don't work on any other domain. These users have one: ada")
 	o.sees("domain off", cli.ExitOK, "parleyd user reset-factors NAME")
 	o.sees("user list --json", cli.ExitOK, `"passkeys":1`)
-	o.sees("user reset-factors ada", cli.ExitOK, "ada has no second factor")
+	o.sees("user reset-factors ada", cli.ExitOK, "ada no longer has 2FA")
 	if r, _ := phone.Query(patient(t), replica.Whoami{}); r.Code != string(session.NoSession) {
 		t.Errorf("the phone gets %q", r.Code)
 	}

@@ -253,7 +253,7 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	latest := slices.Max(backups)
 	alone := filepath.Join(t.TempDir(), "moved")
 	a.must(os.Link(latest, alone))
-	says(t, cli.ExitNo, "in the folder parley-files beside it", "backup", "verify", alone)
+	says(t, cli.ExitNo, "in the folder parley-files next to it", "backup", "verify", alone)
 	says(t, cli.ExitOK, "checksums of 1 file", "backup", "verify", alone, "--files", dir)
 	next := restored(t, latest, 1)
 	next.startAll()
@@ -264,7 +264,8 @@ func TestStoredFilesOfScheduledBackups(t *testing.T) {
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--backup-every", "1h"))
 	a.until(0, "The latest backup of n1", "status")
 	a.must(os.RemoveAll(shared))
-	a.until(0, "the latest backup lacks 1 file", "status")
+	s.AwaitText(0, "a restore of the latest backup would lack 1 file")
+	realnettest.Until(t, "the copy to be replaced", func() bool { return cli.Exists(copyIn(shared, kept), "") })
 }
 
 // Recover keeps the server's files, takes more from another directory, lists the rest, and spares those
@@ -331,7 +332,7 @@ func TestStoredFilesKeepAChangeWaiting(t *testing.T) {
 	says(t, cli.ExitUsage, "is not a file ID", "files", "lost", "all", "--data", s.Dirs[0])
 	says(t, cli.ExitNo, "a majority or the bucket has it",
 		"files", "lost", fmt.Sprint(only.ID), fmt.Sprint(safe.ID), "--yes", "--data", s.Dirs[0])
-	says(t, cli.ExitOK, "declared 1 file lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.Dirs[0])
+	says(t, cli.ExitOK, "marked 1 file as lost", "files", "lost", fmt.Sprint(only.ID), "--yes", "--data", s.Dirs[0])
 	if code := remove.Wait(); code != cli.ExitOK {
 		t.Errorf("the removal ended with %d", code)
 	}

@@ -32,9 +32,9 @@ var (
 	touchesFile = regexp.MustCompile(`(?i)\b(delete|remove|rename|edit) (that|the|this) (folder|file|link|directory)\b`)
 
 	// outsidePods matches the files whose texts no pod prints: those of clients, tests, other ways to run a server, and
-	// the table itself.
+	// the table itself. The importer's hints are about the user's own export, which is outside the pod.
 	outsidePods = regexp.MustCompile(`^(cmd/parley/|realnet/(client|bot)/|core/\w+/\w+test/|.*\.md:|` +
-		`internal/terminal/(app|cluster|editor|exit|localfile|problem|profile|render|textinput)/|` +
+		`internal/slack/|internal/terminal/(app|cluster|editor|exit|localfile|problem|profile|render|textinput)/|` +
 		`cmd/parleyd/internal/(program/|serve/(dev|init)|cli/(hint|pod|pod_hints)\.go))`)
 	// fitsAnyway matches single texts that no pod prints, or that work there.
 	fitsAnyway = regexp.MustCompile(`^(` + strings.Join([]string{

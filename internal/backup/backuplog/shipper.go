@@ -218,7 +218,7 @@ func (s *Shipper) logUnshipped() {
 		details = append(details, "changes-since", since.UTC().Format(time.RFC3339))
 	}
 	s.log.Warn("continuous backup is incomplete: the latest changes may exist only on this server's disk. "+
-		"Keep the disk, and start the server again to upload them", details...)
+		"Keep the disk, because the server uploads them at its next start", details...)
 }
 
 // repeat calls work once, and then whenever it is woken or has failed, until done is closed.

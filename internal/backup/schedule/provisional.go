@@ -83,7 +83,7 @@ func (s *Service) checkCopy(plan Plan) error {
 		return nil
 	}
 	return fmt.Errorf("the data directory was copied or moved, so this server doesn't write or prune backups in %s. "+
-		"If the original will never run again, start this server once with --backups %s", plan.Dir, data.Quote(plan.Dir))
+		"If the original will never run again, start the server once with --backups %s", plan.Dir, data.Quote(plan.Dir))
 }
 
 // holdLocation removes the cluster's location from its settings while the cluster is an unconfirmed restore. The server

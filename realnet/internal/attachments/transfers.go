@@ -149,7 +149,7 @@ func (s *Service) takeSlot(
 	most, ofOne := slots.Limits()
 	if errors.Is(err, transfer.ErrUserBusy) {
 		most = ofOne
-		what += " of one person"
+		what += " per user"
 	}
 	return nil, &transfer.Rejection{Code: string(replica.Busy), Retryable: true,
 		Why: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}

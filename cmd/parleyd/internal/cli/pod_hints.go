@@ -34,6 +34,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`check the firewall and --advertise, and that its process is not stopped\. Behind NAT, [^"\n]*`,
 		"DNS may need a minute to find a new pod. If this lasts, check the cluster's DNS and the network policies"},
 	{`check the name and the firewall between`, "wait a minute for DNS, and check the network policies between"},
+	{`stop all servers, install this version on each, and start them`, "{upgrade}, and delete all pods at once"},
 	{`no firewall is in the way`, "no network policy is in the way"},
 	{`If another program uses that address, move this server with --advertise HOST:PORT`,
 		"If not, a flag in extraArgs or another container of the pod has its port"},

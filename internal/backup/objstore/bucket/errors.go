@@ -76,7 +76,7 @@ func networkRemedy(err error) string {
 	case errors.As(err, new(*net.DNSError)):
 		return ": check the host in the URL, and this machine's DNS"
 	case op != nil && op.Op == "dial":
-		return ": check the host and the port in the URL, that the service is running, and that no firewall blocks it"
+		return ": check the host and the port in the URL, that the service is running, and that no firewall is in the way"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return ": check the host in the URL and this machine's clock, or set SSL_CERT_FILE to a private CA's root certificate"
 	case errors.Is(err, http.ErrSchemeMismatch):
