@@ -73,7 +73,7 @@ func (l *loop) status() *wire.StatusReply {
 	l.describeSyncs(reply)
 	reply.Crashes = l.recentCrashes()
 	reply.Machine = machineID(h.Secret)
-	reply.Level13 = l.safeDefaults()
+	reply.SafeDefaults = l.safeDefaults()
 	reply.WebPending = l.cfg.Web != nil && !l.webIsOpen.Load()
 	reply.DateMs = l.cfg.WallDate()
 	reply.Posts = l.posts.describe()

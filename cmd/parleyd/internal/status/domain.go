@@ -24,7 +24,7 @@ type siteView struct {
 	OpenAccess string `json:"open_access,omitempty"` // not a health problem, because it may be intended
 
 	// Level13 names the settings that a server overrides because nobody has chosen their stored value.
-	Level13          []string `json:"safe_defaults,omitempty"`
+	SafeDefaults     []string `json:"safe_defaults,omitempty"`
 	safeDefaultNotes []string
 }
 

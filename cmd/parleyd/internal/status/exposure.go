@@ -26,8 +26,8 @@ func exposureOf(r *wire.StatusReply) string {
 
 func (v *siteView) addSafeDefaults(r *wire.StatusReply) {
 	for _, name := range r.GetSafeDefaults() {
-		if !slices.Contains(v.Level13, name) {
-			v.Level13 = append(v.Level13, name)
+		if !slices.Contains(v.SafeDefaults, name) {
+			v.SafeDefaults = append(v.SafeDefaults, name)
 			v.safeDefaultNotes = append(v.safeDefaultNotes, exposure.SafeDefault(name, r.GetLevel()))
 		}
 	}
