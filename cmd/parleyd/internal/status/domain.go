@@ -23,7 +23,7 @@ type siteView struct {
 
 	OpenAccess string `json:"open_access,omitempty"` // not a health problem, because it may be intended
 
-	// Level13 names the settings that a server overrides because nobody has chosen their stored value.
+	// SafeDefaults names the settings that a server overrides because nobody has chosen their stored value.
 	SafeDefaults     []string `json:"safe_defaults,omitempty"`
 	safeDefaultNotes []string
 }
