@@ -64,7 +64,7 @@ func (s *Server) recallTenure(cfg *replica.Config, rec *replica.Recovered) {
 	tenure, err := readTenure(s.cfg.disk(), s.cfg.Dir)
 	previous, unknown := s.lives.previous()
 	if err = errors.Join(err, unknown); err != nil {
-		s.log.Warn("cannot tell how long this server has run this version, so the wait for the automatic upgrade restarts",
+		s.log.Warn("cannot determine how long this version has been running, so the automatic upgrade timer restarts",
 			"err", err)
 	} else {
 		cfg.SupportedFor = tenure.Length(s.knows(), previous, s.cfg.WallDate())

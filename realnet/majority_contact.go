@@ -22,7 +22,7 @@ const defaultStaleFor = 10 * 24 * time.Hour
 func (s *Server) recallContact(cfg *replica.Config) {
 	r, err := lastcontact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
-		s.log.Warn("cannot read when this server last had contact with a majority, so --stale-for counts from this start",
+		s.log.Warn("cannot read the time of this server's last contact with a majority, so --stale-for counts from this start",
 			"err", err)
 	}
 	cfg.StaleFor = s.staleFor()
@@ -49,7 +49,7 @@ func (s *Server) watchContact(ctx context.Context) {
 			writeAt = s.now() + s.staleFor()/100
 			if err := lastcontact.Write(s.cfg.disk(), s.cfg.Dir, s.cfg.WallDate(), cutOff); err != nil &&
 				s.refusals.IsNews(lastcontact.Name, s.now()) {
-				s.log.Warn("cannot save when this server last had contact with a majority", "err", err)
+				s.log.Warn("cannot save the time of this server's last contact with a majority", "err", err)
 			}
 		}
 		if ended {

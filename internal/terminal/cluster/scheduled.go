@@ -52,7 +52,7 @@ func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.
 func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.Details) (*replica.ScheduledList, error) {
 	reply, err := s.Query(ctx, q, d)
 	if err == nil && reply.Scheduled == nil {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the list"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's response is incomplete; try again"}
 	}
 	return reply.Scheduled, err
 }

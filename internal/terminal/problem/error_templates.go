@@ -174,7 +174,7 @@ var sentences = map[string]errorTemplate{
 	"E_PROOF_NEEDED": {exit.Refused, "you need to sign in again with the method that your team requires",
 		"run parley whoami to see what your account still needs"},
 	"E_BAD_PROOF": {exit.Refused, "the sign-in was rejected",
-		"run the command again; a browser must approve it for the same account"},
+		"run the command again, and approve the sign-in in a browser that is signed in to the same account"},
 	"E_PROOF_SPENT": {exit.Refused, "that sign-in has expired or has already been used", "run the command again"},
 	"E_PROVIDER_AWAY": {exit.NotApplied, "the SSO provider is not responding",
 		"try again later, or contact the server operator"},

@@ -137,7 +137,7 @@ func queryDevices(ctx context.Context, s *cluster.Session, name string) (*replic
 // requireList returns a protocol error if a successful response is missing its list.
 func requireList[T any](list *T, err error) (*T, error) {
 	if err == nil && list == nil {
-		err = &problem.Error{Exit: exit.Protocol, Text: "the server's response is missing the list"}
+		err = &problem.Error{Exit: exit.Protocol, Text: "the server's response is incomplete; try again"}
 	}
 	return list, err
 }

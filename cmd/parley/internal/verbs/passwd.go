@@ -87,7 +87,7 @@ func readPasswordChange(ctx context.Context, s *cluster.Session, pw *passwords) 
 	}
 	if isLinked(ctx, s, policy) {
 		return "", "", &problem.Error{Exit: exit.Refused, Code: string(chat.CompanySignIn),
-			Text: "this account uses SSO and has no password"}
+			Text: "this account uses SSO and has no password", Hint: "change your password at your SSO provider"}
 	}
 	if current, err = pw.next(ctx, "Present password: ", false); err != nil {
 		return "", "", err

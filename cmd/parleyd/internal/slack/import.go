@@ -186,7 +186,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	result.needsFileChoice = export.FilesAtSlack() > 0 && !f.download && !f.skipFiles
 	if result.needsFileChoice && !f.dryRun && !f.verify {
 		return cli.Fail(cli.ExitUsage,
-			fmt.Errorf("the export doesn't contain %s, only links to Slack. Nothing was imported",
+			fmt.Errorf("the export links to %s at Slack but doesn't include the files. Nothing was imported",
 				overview.Count(export.FilesAtSlack(), "attachment")),
 			"pass --download-files to download them from Slack, or --skip-files to import only their names")
 	}

@@ -86,7 +86,7 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 	case encrypted && accessOf(ctx).identities == nil:
 		return cli.Fail(cli.ExitNo,
 			fmt.Errorf("%s is encrypted, so its key is needed to add the attachments", found.Path()),
-			"add  --identity - < FILE  with the file that age-keygen wrote")
+			"pass the secret key on standard input:  --identity - < FILE")
 	default:
 		err = c.catWithFiles(ctx, std, found.Path(), encrypted)
 	}
