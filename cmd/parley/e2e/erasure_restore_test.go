@@ -68,7 +68,7 @@ func TestPendingRemovalEndsWithItsHistory(t *testing.T) {
 		said := next()
 		p.does("ada send bob after", 0)
 		if got := p.does("bob history #ops", 0); strings.Contains(got, "removed") ||
-			!strings.Contains(said, "given up") {
+			!strings.Contains(said, "was cancelled") {
 			t.Fatalf("command %d says\n%sand the history is\n%s", i, said, got)
 		}
 	}
@@ -105,7 +105,7 @@ func TestRemovalEndsWhenAnotherProcessCrosses(t *testing.T) {
 			p.does("ada send #ops innocent", 0)
 		}}
 	}
-	p.does("ada remove #ops 2", exit.Protocol, "given up")
+	p.does("ada remove #ops 2", exit.Protocol, "was cancelled")
 	p.does("bob history #ops", 0, "innocent")
 }
 
@@ -115,9 +115,9 @@ func TestLookUpEndsWithItsHistory(t *testing.T) {
 	tier.Again(t, "race")
 	p := newInProcess(t)
 	for _, run := range []func(){
-		func() { p.does("ada remove #ops last --yes", exit.Protocol, "given up") },
-		func() { p.types("ada", "\\remove-message #ops . --yes\n", exit.Protocol, "given up") },
-		func() { p.does("ada unsend #ops last", exit.Protocol, "given up") },
+		func() { p.does("ada remove #ops last --yes", exit.Protocol, "was cancelled") },
+		func() { p.types("ada", "\\remove-message #ops . --yes\n", exit.Protocol, "was cancelled") },
+		func() { p.does("ada unsend #ops last", exit.Protocol, "was cancelled") },
 	} {
 		restore := backUp(t, p.servers)
 		p.does("ada send #ops lost", 0)

@@ -129,6 +129,10 @@ func createOldRefreshTokens(t *testing.T, s site, old binaries) {
 	if len(provider.unspent()) != 2 || strings.Contains(rows, "provider_token") {
 		t.Fatalf("the release has the tokens %q, want two that have not moved:\n%s", provider.unspent(), rows)
 	}
+	// The release renews sam's token, which is long overdue.
+	tokens := saved[map[string]string](s, "tokens")
+	tokens["sam"] = without(provider.unspent(), []string{tokens["uma"]})[0]
+	s.save("tokens", tokens)
 }
 
 func (s site) isSignedIn(name string) bool {
