@@ -1,7 +1,6 @@
 package chat
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -69,7 +68,7 @@ func (s *State) revokeForeignPasskeys(x execution, a *account, keep Keep) {
 	var names []string
 	for _, k := range slices.Clone(a.factors().passkeys) {
 		if !s.isCallersCredential(x, a, k.id) {
-			names = append(names, fmt.Sprintf("%q", k.Name))
+			names = append(names, quote(k.Name))
 			s.dropPasskey(a, k)
 		}
 	}

@@ -81,7 +81,7 @@ func (c ImportAccount) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("gave %s the history of %q in an import", out.Name, c.Source)
+	return fmt.Sprintf("gave %s the history of %s in an import", out.Name, quote(c.Source))
 }
 
 func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Result {

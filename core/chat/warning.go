@@ -69,9 +69,9 @@ func (c Warn) apply(s *State, x execution) {
 
 func (c Warn) audit(*Outcome) string {
 	if c.Text == "" {
-		return fmt.Sprintf("ended the warning %q", c.Topic)
+		return "ended the warning " + quote(c.Topic)
 	}
-	return fmt.Sprintf("warned the administrators: %q", c.Text)
+	return "warned the administrators: " + quote(c.Text)
 }
 
 // Warnings returns the topics of the open warnings.
