@@ -44,6 +44,9 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # each step compiles other things, so each has a cache of its own
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: actions/cache@v4
         with:
           key: ${{ matrix.step }}-${{ hashFiles('**/go.mod', 'internal/testing/proctest/releases.txt') }}
@@ -125,6 +128,9 @@ jobs:
         with:
           go-version-file: go.mod
       - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: .ci/nightly ${{ matrix.part }}
   plain: # like a new contributor: only Go, empty caches, other platforms
     strategy:

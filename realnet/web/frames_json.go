@@ -2,8 +2,7 @@ package web
 
 import (
 	"encoding/base64"
-
-	"github.com/go-json-experiment/json/jsontext"
+	"encoding/json/jsontext"
 )
 
 // Frames are sent to the web app in a JSON form that is convenient for scripts. Unlike in protobuf JSON, 64-bit

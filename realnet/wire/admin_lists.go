@@ -118,22 +118,22 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 		givenUp, tooLong := decodeGivenUp(a.GetGivenUp())
 		err = errors.Join(err, tooLong)
 		return chat.Account{Name: a.GetName(), UID: chat.UID(a.GetUid()), Admin: a.GetAdmin(),
-				Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
-				Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(),
-				Recreated: a.GetRecreated(),
-				Guest:     a.GetGuest(),
-				Bot:       a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(),
-				TokenHolder: a.GetTokenHolder(),
-				Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
-				PasskeyHost: a.GetPasskeyHost(),
-				Email:       a.GetEmail(), Paused: chat.PauseReason(enumByte(a.GetPaused())),
-				OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
-				Options: chat.BotOptions{
-					RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),
-					Events: chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
-				},
-			}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()),
-				text("host", a.GetPasskeyHost()))
+			Suspended: a.GetSuspended(), FileBytes: a.GetFileBytes(),
+			Devices: limit(a.GetDevices()), Online: a.GetOnline(), Queued: a.GetQueued(),
+			Recreated: a.GetRecreated(),
+			Guest:     a.GetGuest(),
+			Bot:       a.GetBot(), HasToken: a.GetHasToken(), Unclaimed: a.GetUnclaimed(),
+			TokenHolder: a.GetTokenHolder(),
+			Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
+			PasskeyHost: a.GetPasskeyHost(),
+			Email:       a.GetEmail(), Paused: chat.PauseReason(enumByte(a.GetPaused())),
+			OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
+			Options: chat.BotOptions{
+				RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),
+				Events: chat.EventSet(a.GetEvents()), RetryForever: a.GetRetryForever(),
+			},
+		}, errors.Join(err, text("name", a.GetName()), text("holder of a token", a.GetTokenHolder()),
+			text("host", a.GetPasskeyHost()))
 	})
 	return &replica.AccountList{Accounts: list, Next: w.GetNext()}, errors.Join(err, text("name", w.GetNext()))
 }

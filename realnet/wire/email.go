@@ -102,10 +102,10 @@ func encodeEmailState(e *replica.EmailState) *EmailState {
 
 func decodeEmailState(w *EmailState) (*replica.EmailState, error) {
 	return &replica.EmailState{
-			Address: w.GetAddress(), Pending: w.GetPending(), FromSSO: w.GetFromSso(), Off: w.GetOff(),
-			Bounced: w.GetBounced(), Available: w.GetAvailable(), Resets: w.GetResets(), Offered: w.GetOffered(),
-		}, errors.Join(text("address", w.GetAddress()), text("pending address", w.GetPending()),
-			text("offered address", w.GetOffered()))
+		Address: w.GetAddress(), Pending: w.GetPending(), FromSSO: w.GetFromSso(), Off: w.GetOff(),
+		Bounced: w.GetBounced(), Available: w.GetAvailable(), Resets: w.GetResets(), Offered: w.GetOffered(),
+	}, errors.Join(text("address", w.GetAddress()), text("pending address", w.GetPending()),
+		text("offered address", w.GetOffered()))
 }
 
 // EncodeMailFailures converts a list of failed emails, which may be nil.

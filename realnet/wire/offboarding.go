@@ -95,19 +95,19 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 		texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
 		texts("user groups", w.GetUserGroups()), texts("user groups", w.GetEmptiedGroups()), badReminders, badBotItems)
 	return &chat.Belongings{
-			UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
-			Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
-			Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
-			Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
-			ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
-			WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
-			EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders, BotItems: botItems,
-			Scheduled: w.GetScheduled(), HeldItems: w.GetHeldItems(), PausedBots: clone(w.GetPausedBots()),
-			SharedInvites: shared, Address: w.GetAddress(), AddressDevice: addressDevice,
-			Successor: w.GetSuccessor(), MemberOf: clone(w.GetMemberOf()), OtherRooms: limit(w.GetOtherRooms()),
-			Passkeys: limit(w.GetPasskeys()),
-		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
-			texts("bots", w.GetOtherBots()), badShared, badAddress)
+		UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
+		Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
+		Rooms: rooms.Rooms, Hooks: hooks.Hooks, Invites: invites, Devices: devices.Devices,
+		Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
+		ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
+		WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
+		EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders, BotItems: botItems,
+		Scheduled: w.GetScheduled(), HeldItems: w.GetHeldItems(), PausedBots: clone(w.GetPausedBots()),
+		SharedInvites: shared, Address: w.GetAddress(), AddressDevice: addressDevice,
+		Successor: w.GetSuccessor(), MemberOf: clone(w.GetMemberOf()), OtherRooms: limit(w.GetOtherRooms()),
+		Passkeys: limit(w.GetPasskeys()),
+	}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
+		texts("bots", w.GetOtherBots()), badShared, badAddress)
 }
 
 func encodeBotItems(list []chat.BotItems) (w []*BotItems) {

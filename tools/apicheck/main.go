@@ -41,7 +41,8 @@ func main() {
 
 // incompatible returns apidiff's messages about the names that the manual shows, sorted.
 func incompatible(oldDir, newDir, manual string) ([]string, error) {
-	before, err := load(oldDir, "GOFLAGS=-buildvcs=false") // as internal/testing/proctest builds it, so Go compiles it once
+	// As internal/testing/proctest builds it, so that Go compiles it once.
+	before, err := load(oldDir, "GOFLAGS=-buildvcs=false", "GOEXPERIMENT=nojsonv2")
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", oldDir, err)
 	}

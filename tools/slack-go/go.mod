@@ -1,6 +1,6 @@
 module slack-go
 
-go 1.26.0
+go 1.27.0
 
 require github.com/slack-go/slack v0.36.0
 

@@ -2,9 +2,8 @@ package archive
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"io"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // IsBlank reports whether a JSON text contains only empty values. For example, Slack writes [""] for an empty list.

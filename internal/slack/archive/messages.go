@@ -2,12 +2,11 @@ package archive
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"io"
 	"sync"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // smallFileBytes is the size limit for the fast path of Messages. Records scans each record to find its end, and Decode

@@ -257,7 +257,7 @@ var rooms = []room{
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
-		modules: websocket + " github.com/evanw/esbuild github.com/go-json-experiment/json google.golang.org/grpc/mem google.golang.org/protobuf",
+		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
@@ -281,7 +281,7 @@ var rooms = []room{
 	{name: "internal/backup/objstore", ours: "internal/sys/junkfiles internal/sys/durable"},
 	{name: "internal/text/safename"},
 	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
-		modules: "github.com/dustin/go-humanize github.com/go-json-experiment/json github.com/klauspost/compress golang.org/x/text"},
+		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
 		"internal/slack/exporter internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
@@ -439,7 +439,7 @@ var rooms = []room{
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
 		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",
-		modules: websocket + " github.com/go-json-experiment/json"},
+		modules: websocket},
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
 	{name: "cmd/parleystorm/internal/storm", ours: "cmd/internal/exitcode internal/sys/host internal/sys/process " +
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +

@@ -102,7 +102,9 @@ async function transact(change, mayRepeat = true) {
     database = null;
     if (mayRepeat) return transact(change, false);
     if (!reloadOffer.isConnected) $('banner').after(reloadOffer);
-    throw new Error(`This browser could not save your message: ${/** @type {Error | null} */ (error)?.message}`);
+    throw new Error(`This browser could not save your message: ${/** @type {Error | null} */ (error)?.message}`, {
+      cause: error,
+    });
   }
 }
 
