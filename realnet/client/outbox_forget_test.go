@@ -56,8 +56,7 @@ func TestOutboxForgetsSettledTextsAtClose(t *testing.T) {
 func TestOutboxForgetsSettledTextsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		aMinute := func() {
-			time.Sleep(compactionDelay) // of the test's own clock
-			synctest.Wait()
+			synctest.Sleep(compactionDelay) // of the test's own clock
 		}
 		dir := t.TempDir()
 		killed := openOutbox(t, dir)

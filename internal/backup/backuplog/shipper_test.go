@@ -91,8 +91,7 @@ func (f *fakeServer) commit(data []byte, files ...logtap.File) {
 
 // advance advances the virtual clock.
 func advance(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (f *fakeServer) wantSegments(t *testing.T, n int, when string) {

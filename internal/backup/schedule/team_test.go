@@ -147,8 +147,7 @@ func (m *team) attach() {
 func (m *team) pass(d, tick time.Duration) {
 	for ; d > 0; d -= tick {
 		m.step(m.t.Context())
-		time.Sleep(tick)
-		synctest.Wait()
+		synctest.Sleep(tick)
 	}
 }
 

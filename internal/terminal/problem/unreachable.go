@@ -99,8 +99,8 @@ func Cause(err error) string {
 		inner := errors.Unwrap(err)
 		if inner == nil {
 			text := err.Error()
-			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC nests errors in the message text
-				text = strings.Trim(text[i+len("desc = "):], `"`)
+			if _, inner, ok := strings.CutLast(text, "desc = "); ok { // gRPC nests errors in the message text
+				text = strings.Trim(inner, `"`)
 			}
 			return text
 		}

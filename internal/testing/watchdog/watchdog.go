@@ -147,7 +147,7 @@ func (r *run) stack() (calls []string) {
 		for i := 1; i < len(lines) && len(calls) < stackCalls; i++ {
 			if position, ok := strings.CutPrefix(lines[i], "\t"); ok {
 				position, _, _ = strings.Cut(position, " +0x")
-				function := lines[i-1][:max(0, strings.LastIndex(lines[i-1], "("))]
+				function, _, _ := strings.CutLast(lines[i-1], "(")
 				calls = append(calls, position+" "+function[strings.LastIndex(function, "/")+1:])
 			}
 		}

@@ -103,8 +103,7 @@ func (s *scene) shape(link Link) (hindered bool) {
 
 // pass moves the clock, and lets all that is due happen.
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (s *scene) write(c net.Conn, text string) {
