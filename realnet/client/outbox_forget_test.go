@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"parley/core/session"
 )

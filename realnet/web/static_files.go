@@ -176,7 +176,7 @@ var staticFiles = sync.OnceValue(func() map[string]*staticFile {
 
 func (f *staticFile) compress() []byte {
 	var gzipped bytes.Buffer
-	w := gzip.NewWriter(&gzipped) // higher levels make these files no smaller
+	w, _ := gzip.NewWriterLevel(&gzipped, gzip.BestCompression) // the level is valid
 	_, _ = w.Write(f.plain)
 	_ = w.Close()
 	return gzipped.Bytes()

@@ -40,7 +40,7 @@ const (
 type PeersClient interface {
 	// Link carries messages one way, from the dialer. The other direction carries the handshake:
 	//
-	//	acceptor: challenge    dialer: hello    acceptor: welcome    dialer: messages …
+	//   acceptor: challenge    dialer: hello    acceptor: welcome    dialer: messages …
 	//
 	// A dialer opens two links to each peer: one for the protocol, one (bulk) for snapshot chunks,
 	// so that these never delay a heartbeat.
@@ -137,7 +137,7 @@ func (c *peersClient) TestMail(ctx context.Context, in *MailRequest, opts ...grp
 type PeersServer interface {
 	// Link carries messages one way, from the dialer. The other direction carries the handshake:
 	//
-	//	acceptor: challenge    dialer: hello    acceptor: welcome    dialer: messages …
+	//   acceptor: challenge    dialer: hello    acceptor: welcome    dialer: messages …
 	//
 	// A dialer opens two links to each peer: one for the protocol, one (bulk) for snapshot chunks,
 	// so that these never delay a heartbeat.
@@ -562,7 +562,7 @@ const (
 type FilesClient interface {
 	// Upload takes one file:
 	//
-	//	client: head    server: go-ahead    client: data …, sum    server: file
+	//   client: head    server: go-ahead    client: data …, sum    server: file
 	//
 	// A refusal can come in the place of either answer, or between them, and ends the call.
 	Upload(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UploadPart, UploadReply], error)
@@ -618,7 +618,7 @@ type Files_DownloadClient = grpc.ServerStreamingClient[DownloadPart]
 type FilesServer interface {
 	// Upload takes one file:
 	//
-	//	client: head    server: go-ahead    client: data …, sum    server: file
+	//   client: head    server: go-ahead    client: data …, sum    server: file
 	//
 	// A refusal can come in the place of either answer, or between them, and ends the call.
 	Upload(grpc.BidiStreamingServer[UploadPart, UploadReply]) error

@@ -32,7 +32,8 @@ func decodeOne(text string, p *Plan) error {
 	case !isSyntax:
 		return errorAt(text, offsetOfBadValue(text, err), err)
 	}
-	at := max(int(syntax.Offset)-1, 0)
+	_, size := utf8.DecodeLastRuneInString(text[:syntax.Offset]) // the offset is after the invalid character
+	at := int(syntax.Offset) - size
 	before := strings.TrimRight(text[:at], jsonSpace)
 	if strings.HasSuffix(before, ",") && strings.IndexAny(text[at:], "]}") == 0 {
 		return errorAt(text, len(before)-1, fmt.Errorf("JSON allows no comma before a closing bracket: %w", err))

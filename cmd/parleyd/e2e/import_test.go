@@ -108,7 +108,7 @@ func TestImportDoesNotLoseDataSilently(t *testing.T) {
 		t.Fatal(err)
 	}
 	command := "import slack " + filepath.Join(dir, "export")
-	o.sees(command, cli.ExitUsage, "doesn't contain 1 attachment")
+	o.sees(command, cli.ExitUsage, "links to 1 attachment")
 	o.sees(command+" --dry-run", cli.ExitOK, "or --skip-files")
 	o.sees(command+" --skip-files --download-files", cli.ExitUsage, "cannot be combined")
 	o.sees(command+" --skip-files --match "+filepath.Join(dir, "empty.csv"), cli.ExitUsage, "contains no matches")

@@ -21,7 +21,7 @@ func TestOneWording(t *testing.T) {
 	}{
 		{"user list", "the server is not running", false},
 		{"serve --metrics off --log xml", "--log must be text or json", false},
-		{"invite --uses ten", `invalid value "ten" for --uses: expected a number`, false},
+		{"invite --uses ten", `invalid value "ten" for --uses: must be an integer`, false},
 		{"verify", "No corruption found.", true},
 	} {
 		for _, stdoutIsTerminal := range []bool{false, true} {

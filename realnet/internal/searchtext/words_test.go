@@ -62,15 +62,15 @@ func TestEveryLetterFolds(t *testing.T) {
 // Whoever changes the terms must change Version, or servers would keep an index that queries do not fit.
 func TestVersionNamesTheRules(t *testing.T) {
 	t.Parallel()
-	if !strings.HasSuffix(Version, "/15.0.0/15.0.0") {
-		tier.Lacks(t, "the tables of Unicode 15, or a new sum: other tables change Version by themselves")
+	if !strings.HasSuffix(Version, "/17.0.0/17.0.0") {
+		tier.Lacks(t, "the tables of Unicode 17, or a new sum: other tables change Version by themselves")
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, Terms("don’t C++17 C# ASP.NET +1 мой ёж 1️⃣ 🇩🇪🇪🇸 👍🏽 ไหม้"))
 	for r := range rune(0x20000) {
 		fmt.Fprintln(sum, Terms("a"+string(r)+"b"))
 	}
-	if got, want := fmt.Sprintf("%s %.8x", Version, sum.Sum(nil)), "3/15.0.0/15.0.0 978b6b67a52bf56f"; got != want {
+	if got, want := fmt.Sprintf("%s %.8x", Version, sum.Sum(nil)), "3/17.0.0/17.0.0 f3fd29d7b78b1e6f"; got != want {
 		t.Errorf("got %s, want %s: give other terms another Version", got, want)
 	}
 }

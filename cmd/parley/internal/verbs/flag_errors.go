@@ -3,7 +3,6 @@ package verbs
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -24,7 +23,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		p.Text = fmt.Sprintf("invalid value %.100q for --%s: %s",
-			invalid.GetValue(), invalid.GetFlag().Name, expectedValue(invalid))
+			invalid.GetValue(), invalid.GetFlag().Name, invalid.Unwrap())
 	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
@@ -40,21 +39,6 @@ func badFlag(cmd *cobra.Command, err error) error {
 		p.Hint = problem.DidYouMean("--", problem.SimilarFlags(name, cmd.Flags()), p.Hint)
 	}
 	return p
-}
-
-// expectedValue explains why a flag's value is invalid, without the internals of packages strconv and time.
-func expectedValue(err *pflag.InvalidValueError) string {
-	switch kind := err.GetFlag().Value.Type(); {
-	case errors.Is(err, strconv.ErrRange):
-		return "the number is too large"
-	case kind == "bool":
-		return "expected true or false"
-	case errors.Is(err, strconv.ErrSyntax):
-		return "expected a whole number"
-	case strings.HasPrefix(err.Unwrap().Error(), "time: "): // package time has no error type for durations
-		return "expected a duration such as 10s or 2m"
-	}
-	return err.Unwrap().Error()
 }
 
 // exclusiveGroups is the annotation in which cobra's MarkFlagsMutuallyExclusive lists a flag's groups.

@@ -14,11 +14,11 @@ import (
 // Errors show no internals of cobra, pflag or strconv, and a usage error names the missing argument.
 func TestFlagErrors(t *testing.T) {
 	for line, want := range map[string]string{
-		"history bob --limit x":                    `invalid value "x" for --limit: expected a whole number`,
-		"history bob --limit 99999999999999999999": `invalid value "99999999999999999999" for --limit: the number is too large`,
-		"invite --admin=maybe":                     `invalid value "maybe" for --admin: expected true or false`,
+		"history bob --limit x":                    `invalid value "x" for --limit: must be an integer`,
+		"history bob --limit 99999999999999999999": `invalid value "99999999999999999999" for --limit: must be an integer`,
+		"invite --admin=maybe":                     `invalid value "maybe" for --admin: must be true or false`,
 		"invite --expires soon":                    `invalid value "soon" for --expires: expected a duration such as 12h or 7d, up to 365d`,
-		"status --timeout 5":                       `invalid value "5" for --timeout: expected a duration such as 10s or 2m`,
+		"status --timeout 5":                       `invalid value "5" for --timeout: must be a duration like "30s" or "5m"`,
 		"audit --resend --dismiss":                 "--dismiss cannot be combined with --resend",
 		"send bob --reply x hi":                    `invalid value "x" for --reply: expected a message number or last`,
 		"history bob -x":                           "unknown flag -x",

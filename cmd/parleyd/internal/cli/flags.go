@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -30,13 +29,7 @@ func JSONFlag(flags *pflag.FlagSet, asJSON *bool) *pflag.Flag {
 // ExplainFlagError converts an error from parsing the flags of cmd to a usage error without Go's own terms.
 func ExplainFlagError(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		cause := invalid.Unwrap()
-		if number, ok := errors.AsType[*strconv.NumError](cause); ok && errors.Is(cause, strconv.ErrSyntax) {
-			cause = errors.New(Either(number.Func == "ParseBool", "expected true or false", "expected a number"))
-		} else if ok {
-			cause = number.Err
-		}
-		err = fmt.Errorf("invalid value %.80q for --%s: %w", invalid.GetValue(), invalid.GetFlag().Name, cause)
+		err = fmt.Errorf("invalid value %.80q for --%s: %w", invalid.GetValue(), invalid.GetFlag().Name, invalid.Unwrap())
 	}
 	return Fail(ExitUsage, err, "run "+cmd.CommandPath()+" --help to list its flags")
 }
