@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,6 +49,7 @@ type receipts struct {
 	mu            disk.Mutex
 	folder        queue             // only its directory is used
 	highestByPath map[string]uint64 // caches the results of highest
+	unsaved       map[string][]byte // by path, the lines whose write or sync has failed
 }
 
 func locationPrefix(location objstore.Store) string {
@@ -58,34 +60,46 @@ func (rs *receipts) path(location objstore.Store, in Subfolder) string {
 	return filepath.Join(rs.folder.dir, locationPrefix(location)+in.String())
 }
 
-// add appends receipts. It ignores errors, so that a full disk doesn't stop the uploads.
+// add appends receipts. A disk error must not stop the uploads, so what can't be saved waits for the next call.
 func (rs *receipts) add(location objstore.Store, in Subfolder, list ...receipt) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	delete(rs.highestByPath, rs.path(location, in))
-	if rs.folder.create() != nil {
-		return
+	isRetry := len(rs.unsaved) > 0
+	path := rs.path(location, in)
+	for _, r := range list {
+		line, _ := json.Marshal(r) // plain data can't fail to marshal
+		// The newline comes first, because a crash may have torn the previous line.
+		rs.unsaved[path] = append(append(rs.unsaved[path], '\n'), line...)
 	}
-	f, err := rs.folder.disk.Open(rs.path(location, in), os.O_CREATE|os.O_WRONLY)
+	for _, path := range slices.Sorted(maps.Keys(rs.unsaved)) {
+		delete(rs.highestByPath, path)
+		if rs.appendLines(path, rs.unsaved[path], isRetry) == nil {
+			delete(rs.unsaved, path)
+		}
+	}
+}
+
+// appendLines durably appends to a file. A retry also syncs the file's name, which the earlier attempt may have created.
+func (rs *receipts) appendLines(path string, lines []byte, isRetry bool) error {
+	if err := rs.folder.create(); err != nil {
+		return err
+	}
+	f, err := rs.folder.disk.Open(path, os.O_CREATE|os.O_WRONLY)
 	if err != nil {
-		return
+		return err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return
+		return err
 	}
-	var text []byte
-	for _, r := range list {
-		line, _ := json.Marshal(r) // plain data can't fail to marshal
-		// The newline comes first, because a crash may have torn the previous line.
-		text = append(append(text, '\n'), line...)
+	if _, err := f.WriteAt(lines, info.Size()); err != nil {
+		return err
 	}
-	_, _ = f.WriteAt(text, info.Size())
-	_ = f.Sync()
-	if info.Size() == 0 {
-		_ = rs.folder.disk.Sync(rs.folder.dir)
+	if err := f.Sync(); err != nil || (info.Size() > 0 && !isRetry) {
+		return err
 	}
+	return rs.folder.disk.Sync(rs.folder.dir)
 }
 
 // load returns the receipts of a subfolder by name, and the log index up to which it was pruned.
@@ -155,6 +169,7 @@ func (rs *receipts) removeUpTo(location objstore.Store, in Subfolder, index uint
 		return false
 	}
 	delete(rs.highestByPath, path)
+	delete(rs.unsaved, path)
 	_ = rs.folder.disk.Remove(path) // the next survey tries again
 	return true
 }

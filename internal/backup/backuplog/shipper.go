@@ -135,7 +135,7 @@ func Open(c Config) *Shipper {
 	s.attachments.removeDrafts()
 	dir := filepath.Dir(s.segments.dir)
 	s.receipts = &receipts{folder: queue{disk: c.Disk, dir: filepath.Join(dir, "receipts")},
-		highestByPath: map[string]uint64{}}
+		highestByPath: map[string]uint64{}, unsaved: map[string][]byte{}}
 	s.sealer.unsealed = loadStamp(c.Disk, dir, "unsealed-since-")
 	s.sealer.unprotected = loadStamp(c.Disk, dir, "unprotected-since-")
 	s.state.unprotectedSince = s.sealer.unprotected.at
