@@ -23,5 +23,7 @@ linters:
     rules:
       - linters: [errcheck] # these statements have no way to receive a result
         source: '^\s*(go|defer) '
+      - linters: [staticcheck] # backups use X25519 keys, which every version of age can decrypt
+        text: 'SA1019: filippo.io/age.\w+X25519'
     # .ci/lint appends the paths in .ci/old-files.txt, so keep this key last.
     paths:

@@ -23,7 +23,13 @@ func TestNearMissesOfKeys(t *testing.T) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
+	hybrid, err := age.GenerateHybridIdentity() // the default of age-keygen 1.4
+	if err != nil {
+		t.Fatal(err)
+	}
 	for text, want := range map[string]string{
+		hybrid.Recipient().String():          "post-quantum",
+		hybrid.String():                      "the secret key",
 		"\ufeff# ada, at home\r\nPUB\r\n":    "",
 		"PUB\t# ada":                         "",
 		`"PUB"; 'PUB'`:                       "",

@@ -80,6 +80,9 @@ func explainRecipient(text, word string) error {
 	const form = "A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it"
 	_, statErr := os.Stat(word)
 	switch {
+	case strings.HasPrefix(word, "age1pq1"):
+		return errors.New("that is a post-quantum key, and only X25519 keys are supported. " +
+			"Create one with age-keygen -pq=false, or let parleyd backup setup create it")
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
 		return errors.New("that is an SSH key, and only age keys are supported. " + form)
 	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) ||
@@ -93,7 +96,10 @@ func explainRecipient(text, word string) error {
 }
 
 // IsSecret reports whether text contains an age secret key.
-func IsSecret(text string) bool { return strings.Contains(strings.ToUpper(text), "AGE-SECRET-KEY-1") }
+func IsSecret(text string) bool {
+	text = strings.ToUpper(text)
+	return strings.Contains(text, "AGE-SECRET-KEY-1") || strings.Contains(text, "AGE-SECRET-KEY-PQ-1")
+}
 
 // String returns the keys, sorted and comma-separated, or "" if r is nil.
 func (r *Recipients) String() string {
