@@ -36,7 +36,10 @@ type flooder struct {
 }
 
 func measureFloods(ctx context.Context, o *options) (rows []string, err error) {
-	service := pushmock.Start(0)
+	service, err := pushmock.Start(0)
+	if err != nil {
+		return nil, err
+	}
 	defer service.Close()
 	roots, hosts, err := o.trustCertificates(service)
 	if err != nil {

@@ -177,7 +177,10 @@ func (a *audience) notify(ctx context.Context, s *pushmock.Service) (mentionTimi
 
 // measureChannelMention measures a normal load run in which the author mentions all users once per round.
 func measureChannelMention(ctx context.Context, o *options) (rows []string, err error) {
-	s := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
+	s, err := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
 	defer s.Close()
 	err = withAudience(ctx, o, 1, []*pushmock.Service{s, s}, func(a *audience) (err error) {
 		leader := a.own.leader(ctx, a.author.client.Status)
@@ -266,9 +269,15 @@ const (
 // measureSilentService gives each user one device at a push service that never responds, and one at a service that
 // does. Each round sends a burst of mentions and, once the working service has received them, times one more mention.
 func measureSilentService(ctx context.Context, o *options) (rows []string, err error) {
-	silent := pushmock.Start(pushmock.Never)
-	other := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
+	silent, err := pushmock.Start(pushmock.Never)
+	if err != nil {
+		return nil, err
+	}
 	defer silent.Close()
+	other, err := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
+	if err != nil {
+		return nil, err
+	}
 	defer other.Close()
 	err = withAudience(ctx, o, silentRooms, []*pushmock.Service{silent, other}, func(a *audience) error {
 		first := a.own.maxStats(ctx)

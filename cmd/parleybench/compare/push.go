@@ -43,7 +43,10 @@ func (o *options) pushes(ctx context.Context) (string, error) {
 }
 
 func (o *options) pushRounds(ctx context.Context, latency time.Duration) (took []time.Duration, err error) {
-	s := pushmock.Start(latency)
+	s, err := pushmock.Start(latency)
+	if err != nil {
+		return nil, err
+	}
 	defer s.Close()
 	private, public, err := webpush.GenerateVAPIDKeys()
 	if err != nil {

@@ -6,12 +6,17 @@ package pushmock
 import (
 	"bytes"
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"strconv"
 	"sync"
 	"time"
@@ -22,7 +27,8 @@ const Never = time.Duration(1<<63 - 1)
 
 // Service is a mock push service and its subscribed devices.
 type Service struct {
-	server  *httptest.Server
+	server  *http.Server
+	root    *x509.Certificate
 	latency time.Duration
 
 	mu      sync.Mutex // guards the fields below
@@ -38,32 +44,56 @@ type Counts struct {
 	Latest   time.Time
 }
 
-// Start starts a service that responds to each request with 201 after the given latency.
-func Start(latency time.Duration) *Service {
-	s := &Service{latency: latency}
-	s.server = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
-	s.server.EnableHTTP2 = true
-	s.server.Config.ErrorLog = log.New(io.Discard, "", 0) // silence errors from senders dropping unused connections
-	s.server.StartTLS()
-	return s
+// Start starts a service that responds to each request with 201 after the given latency. It doesn't use httptest, which
+// would link package testing into the benchmark.
+func Start(latency time.Duration) (*Service, error) {
+	cert, err := selfSigned()
+	if err != nil {
+		return nil, err
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	s := &Service{latency: latency, root: cert.Leaf}
+	s.server = &http.Server{
+		Addr:      l.Addr().String(),
+		Handler:   http.HandlerFunc(s.serve),
+		TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}},
+		ErrorLog:  log.New(io.Discard, "", 0), // silence errors from senders dropping unused connections
+	}
+	go s.server.ServeTLS(l, "", "")
+	return s, nil
+}
+
+func selfSigned() (cert tls.Certificate, err error) {
+	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
+	template := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().AddDate(1, 0, 0)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return cert, err
+	}
+	leaf, err := x509.ParseCertificate(der)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }
 
 // Close stops the service and aborts its open requests.
-func (s *Service) Close() {
-	s.server.CloseClientConnections()
-	s.server.Close()
-}
+func (s *Service) Close() { s.server.Close() }
 
 // Host returns the service's host and port.
-func (s *Service) Host() string { return s.server.Listener.Addr().String() }
+func (s *Service) Host() string { return s.server.Addr }
 
 // Root returns the PEM certificate that a sender must trust.
 func (s *Service) Root() []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.server.Certificate().Raw})
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.root.Raw})
 }
 
 // Client returns an HTTP/2 client that trusts the service.
-func (s *Service) Client() *http.Client { return s.server.Client() }
+func (s *Service) Client() *http.Client {
+	roots := x509.NewCertPool()
+	roots.AddCert(s.root)
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
+}
 
 // Counts returns the current request counts.
 func (s *Service) Counts() Counts {
@@ -77,7 +107,7 @@ func (s *Service) Subscribe() *Device {
 	d := newDevice()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	d.Endpoint = s.server.URL + "/" + strconv.Itoa(len(s.devices))
+	d.Endpoint = "https://" + s.Host() + "/" + strconv.Itoa(len(s.devices))
 	s.devices = append(s.devices, d)
 	return d
 }
