@@ -179,7 +179,9 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 		t.Errorf("of a server that does not know what an upgrade is: %v", err)
 	}
 	older.Stop()
-	<-ended
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
 }
 
 // A new cluster has the newest level without anybody asking for it.

@@ -79,7 +79,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		t.Error("it does not end")
 	}
 	stop()
-	<-other
+	t.Log("the other server ended with", <-other)
 	first.witness.writing.Unlock()
 	h.comeBack(t)
 }
