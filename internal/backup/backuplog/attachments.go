@@ -228,9 +228,13 @@ func (s *Shipper) recordMissing(object item, name attachmentName, why string) er
 func (s *Shipper) keepSpoolingAttachments(ctx context.Context) {
 	tick := time.NewTicker(spoolAfter / 4)
 	defer tick.Stop()
+	retries := time.Tick(retryReceiptsEvery)
 	for {
 		select {
 		case <-tick.C:
+		case <-retries:
+			s.receipts.retry()
+			continue
 		case <-ctx.Done():
 			return
 		}

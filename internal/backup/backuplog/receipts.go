@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/backup/objstore"
 	"parley/internal/sys/disk"
@@ -19,6 +20,8 @@ import (
 // each object that it uploads. The receipts of one subfolder of one location are the lines of a file in the spool. A
 // later line replaces an earlier one with the same name. A lost receipt is harmless, because a Checker writes one for
 // any object that has none.
+
+const retryReceiptsEvery = 4 * time.Second
 
 // receipt describes an object as it was uploaded, and what was last found in its place.
 type receipt struct {
@@ -52,6 +55,15 @@ type receipts struct {
 	unsaved       map[string][]byte // by path, the lines whose write or sync has failed
 }
 
+func newReceipts(d disk.Disk, dir string) *receipts {
+	rs := &receipts{folder: queue{disk: d, dir: dir}, highestByPath: map[string]uint64{}, unsaved: map[string][]byte{}}
+	names, _ := d.Names(dir) // it may not exist yet
+	for _, name := range names {
+		rs.unsaved[filepath.Join(dir, name)] = nil // the previous process may have died before its sync
+	}
+	return rs
+}
+
 func locationPrefix(location objstore.Store) string {
 	return fmt.Sprintf("%08x_", crc32.Checksum([]byte(location.Path("")), castagnoli))
 }
@@ -60,7 +72,7 @@ func (rs *receipts) path(location objstore.Store, in Subfolder) string {
 	return filepath.Join(rs.folder.dir, locationPrefix(location)+in.String())
 }
 
-// add appends receipts. A disk error must not stop the uploads, so what can't be saved waits for the next call.
+// add appends receipts. A disk error must not stop the uploads, so what can't be saved waits for a retry.
 func (rs *receipts) add(location objstore.Store, in Subfolder, list ...receipt) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -71,6 +83,17 @@ func (rs *receipts) add(location objstore.Store, in Subfolder, list ...receipt) 
 		// The newline comes first, because a crash may have torn the previous line.
 		rs.unsaved[path] = append(append(rs.unsaved[path], '\n'), line...)
 	}
+	rs.save(isRetry)
+}
+
+// retry saves the receipts that a disk error or a crash has left unsynced.
+func (rs *receipts) retry() {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.save(true)
+}
+
+func (rs *receipts) save(isRetry bool) {
 	for _, path := range slices.Sorted(maps.Keys(rs.unsaved)) {
 		delete(rs.highestByPath, path)
 		if rs.appendLines(path, rs.unsaved[path], isRetry) == nil {
@@ -141,6 +164,7 @@ func (rs *receipts) subfolders(location objstore.Store) (found []Subfolder) {
 		if in, ok := parseSubfolder(rest); ok && isHere {
 			found = append(found, in)
 		} else {
+			delete(rs.unsaved, filepath.Join(rs.folder.dir, name))
 			_ = rs.folder.disk.Remove(filepath.Join(rs.folder.dir, name))
 		}
 	}

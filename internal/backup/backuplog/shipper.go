@@ -134,8 +134,7 @@ func Open(c Config) *Shipper {
 	s.segments.removeDrafts()
 	s.attachments.removeDrafts()
 	dir := filepath.Dir(s.segments.dir)
-	s.receipts = &receipts{folder: queue{disk: c.Disk, dir: filepath.Join(dir, "receipts")},
-		highestByPath: map[string]uint64{}, unsaved: map[string][]byte{}}
+	s.receipts = newReceipts(c.Disk, filepath.Join(dir, "receipts"))
 	s.sealer.unsealed = loadStamp(c.Disk, dir, "unsealed-since-")
 	s.sealer.unprotected = loadStamp(c.Disk, dir, "unprotected-since-")
 	s.state.unprotectedSince = s.sealer.unprotected.at
