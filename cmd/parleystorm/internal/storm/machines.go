@@ -291,7 +291,7 @@ func (c *machines) cut(r *round, blocks func(from, to endpointID) bool) (heal fu
 }
 
 // diskComplaint matches what a server logs about a disk that is full or fails.
-var diskComplaint = regexp.MustCompile(`the disk is full|has run out of room|cannot read or write its data`)
+var diskComplaint = regexp.MustCompile(`the disk is full|has run out of disk space|cannot read or write its data`)
 
 // excuses only what the storm has done to a disk. A slow one excuses nothing.
 func (c *machines) excuses(v *server, logged []byte) bool {
