@@ -385,7 +385,7 @@ var rooms = []room{
 		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
 		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/storage", ours: "internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
+	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +

@@ -17,6 +17,7 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
+	"parley/internal/sys/process"
 	"parley/internal/terminal/shell"
 )
 
@@ -73,7 +74,7 @@ func runSelf(ctx context.Context, args []string) (output []byte, code int) {
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let the child remove its temporary files
 	cmd.WaitDelay = time.Second
-	output, err = cmd.CombinedOutput()
+	output, err = process.BoundOutput(cmd) // an orphan would keep writing in the data directory
 	if err == nil {
 		return output, 0
 	}
