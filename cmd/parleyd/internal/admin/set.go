@@ -186,7 +186,7 @@ func (f *setFlags) checkContinuousBackup(ctx context.Context, set chat.Set) erro
 	}
 	if turnsOn && is(backupcrypt.Setting, setup.Off) {
 		return cli.Fail(cli.ExitNo, errors.New("continuous backup must be encrypted, but backup-recipient is off"),
-			"create a key with age-keygen, and run  parleyd set backup-recipient KEY")
+			"create a key with age-keygen -pq=false, and run  parleyd set backup-recipient KEY")
 	} else if !turnsOn && is(continuousBackup, "on") {
 		return cli.Fail(cli.ExitNo, errors.New("backup-recipient cannot be off while continuous backup is on"),
 			"turn that off first:  parleyd set backup-continuous off")

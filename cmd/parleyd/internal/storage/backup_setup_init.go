@@ -78,7 +78,7 @@ func (i *InitialSetup) check() error {
 		return cli.Usage("--backup-setup is for the first server. On this one, run parleyd backup setup once it is running")
 	case i.setup.recipient == "" && (changed("serve") || changed("token-file")):
 		return cli.Usage("with --serve or --token-file, a new secret key would end up in a log. " +
-			"Create a key with age-keygen, and pass its public key as --backup-recipient")
+			"Create a key with age-keygen -pq=false, and pass its public key as --backup-recipient")
 	}
 	return nil
 }
