@@ -251,7 +251,8 @@ var rooms = []room{
 		tests: "core/raft"},
 	{name: "realnet/web/internal/httpbase", ours: "realnet"},
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
-	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "core/chat core/replica core/session " +
+	{name: "realnet/web/internal/hookformat", ours: "core/chat internal/text/markup realnet/slack"},
+	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
 		"internal/slack/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +

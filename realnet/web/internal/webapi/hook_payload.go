@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"mime"
 	"mime/multipart"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/slack"
+	"parley/realnet/web/internal/hookformat"
 	"parley/realnet/wire"
 )
 
@@ -36,6 +38,8 @@ type payload struct {
 	Channel   slack.String `json:"channel"`
 	LinkNames slack.String `json:"link_names"`
 	Parse     slack.String `json:"parse"`
+
+	source []byte // the whole JSON object, unless the fields came from a form
 }
 
 // hookMessage is a payload after conversion to Parley's text format.
@@ -44,7 +48,10 @@ type hookMessage struct {
 	text slack.Post
 }
 
-func readPayload(contentType string, body []byte, names slack.Names) (hookMessage, error) {
+// readPayload converts a Slack message or, if the body has no such content, an event in a service's own format. The
+// order matters, because Gitea sends its Slack messages with GitHub's headers.
+func readPayload(header http.Header, body []byte, names slack.Names) (hookMessage, error) {
+	contentType := header.Get("Content-Type")
 	p, ok := decodeJSON(toUTF8(contentType, body))
 	if !ok {
 		p, ok = decodeForm(contentType, body)
@@ -62,7 +69,18 @@ func readPayload(contentType string, body []byte, names slack.Names) (hookMessag
 		channel = "@" + names.User(channel)
 	}
 	mentionsOff := turnsMentionsOff(string(p.LinkNames), string(p.Parse))
-	return hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names)}, nil
+	m := hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names)}
+	if m.text.Text != "" || p.source == nil {
+		return m, nil
+	}
+	text, err := hookformat.Convert(header, p.source)
+	if errors.Is(err, hookformat.ErrUnknownFormat) {
+		return m, nil
+	}
+	if err != nil {
+		return hookMessage{}, err
+	}
+	return hookMessage{m.to, text}, nil
 }
 
 // toUTF8 decodes data from the charset that its byte-order mark or else contentType declares. Without either, data is
@@ -103,6 +121,7 @@ func decodeJSON(data []byte) (p payload, ok bool) {
 		data = escapeControls(data)
 	}
 	ok = json.Unmarshal(data, &p) == nil
+	p.source = data
 	return p, ok
 }
 
@@ -141,8 +160,8 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 	}
 	content := slack.Content{Body: slack.String(form.Get("text")), Attachments: []byte(form.Get("attachments")),
 		Blocks: []byte(form.Get("blocks"))}
-	p := payload{content, slack.String(form.Get("channel")), slack.String(form.Get("link_names")),
-		slack.String(form.Get("parse"))}
+	p := payload{Content: content, Channel: slack.String(form.Get("channel")),
+		LinkNames: slack.String(form.Get("link_names")), Parse: slack.String(form.Get("parse"))}
 	return p, form.Has("text") || form.Has("attachments") || form.Has("blocks")
 }
 

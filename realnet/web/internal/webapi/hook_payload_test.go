@@ -92,12 +92,14 @@ var payloads = []struct{ sender, contentType, body, to, text string }{ // text "
 	{"nesting", asJSON, `{"blocks":` + strings.Repeat("[", 10_001) + strings.Repeat("]", 10_001) + "}", "", "invalid"},
 }
 
+func withType(contentType string) http.Header { return http.Header{"Content-Type": {contentType}} }
+
 // Each sender's way to post gives its text.
 func TestPayloadsOfSenders(t *testing.T) {
 	imported := newSlackIDs()
 	imported.namesByID = map[string]string{"U1": "ada", "C1": "#ops"}
 	for _, p := range payloads {
-		m, err := readPayload(p.contentType, []byte(p.body), imported.names())
+		m, err := readPayload(withType(p.contentType), []byte(p.body), imported.names())
 		text := chat.EscapeMentions(m.text.Text, m.text.Literals, MaxPayload, func(string) bool { return true })
 		if err != nil {
 			text = "invalid"
@@ -111,7 +113,7 @@ func TestPayloadsOfSenders(t *testing.T) {
 // A JSON body may have a byte order mark, CRLF or UTF-16.
 func TestPayloadEncodings(t *testing.T) {
 	encodingtest.Check(t, "{\n\"text\": \"Tür 🎉\"\n}\n", func(body string) (hookMessage, error) {
-		return readPayload(asJSON, []byte(body), slack.Names{})
+		return readPayload(withType(asJSON), []byte(body), slack.Names{})
 	})
 }
 
@@ -121,7 +123,7 @@ func FuzzHookPayload(f *testing.F) {
 		f.Add(p.contentType, []byte(p.body))
 	}
 	f.Fuzz(func(t *testing.T, contentType string, body []byte) {
-		m, err := readPayload(contentType, body, slack.Names{})
+		m, err := readPayload(withType(contentType), body, slack.Names{})
 		to := m.to
 		text := m.text.Text
 		isAcceptable := utf8.ValidString(to) && utf8.ValidString(text) && !strings.Contains(to+text, "\x00")
@@ -129,7 +131,7 @@ func FuzzHookPayload(f *testing.F) {
 			t.Errorf("%q to %q: %v", text, to, err)
 		}
 		if len(body) > 0 && body[0] == '{' && !strings.Contains(strings.ToLower(contentType), "charset") {
-			marked, _ := readPayload(contentType, append([]byte("\ufeff"), body...), slack.Names{})
+			marked, _ := readPayload(withType(contentType), append([]byte("\ufeff"), body...), slack.Names{})
 			if marked.text.Text != text {
 				t.Errorf("%q, but %q after a byte-order mark", text, marked.text.Text)
 			}

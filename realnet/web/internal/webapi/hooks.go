@@ -20,6 +20,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/slack"
 	"parley/realnet/trust"
+	"parley/realnet/web/internal/hookformat"
 	"parley/realnet/web/internal/httpbase"
 )
 
@@ -37,6 +38,9 @@ const (
 	// idempotency key, so the message is stored once, whereas the sender's own retry may have no key. Many senders give
 	// up after ten seconds.
 	postTimeout = 8 * time.Second
+
+	// eventIgnored is the warning for a service's event that doesn't become a message.
+	eventIgnored = "event_ignored"
 )
 
 // hookResponse is the HTTP response to a webhook post. The body uses Slack's error code where there is one.
@@ -137,7 +141,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	}
 	ids := newSlackIDs()
 	read := func() (hookMessage, error) {
-		return readPayload(r.Header.Get("Content-Type"), body, ids.names())
+		return readPayload(r.Header, body, ids.names())
 	}
 	m, err := a.convertPayload(ctx, len(body), read)
 	if err == nil && !ids.isEmpty() {
@@ -154,7 +158,12 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	switch {
 	case errors.Is(err, errInvalidPayload):
 		return invalidPayload
-	case errors.Is(err, errUnmarkedUTF16):
+	case errors.Is(err, hookformat.ErrIgnored):
+		// Services disable a webhook that keeps failing, but the sender must still learn that its URL was revoked.
+		checked := send(replica.Post{CheckOnly: true})
+		checked.warning = eventIgnored
+		return checked
+	case errors.Is(err, errUnmarkedUTF16), errors.Is(err, hookformat.ErrIncomplete):
 		return hookResponse{status: invalidPayload.status, text: invalidPayload.text + ": " + err.Error()}
 	case err != nil:
 		return tryAgain("the server is busy with other large payloads", 0)
