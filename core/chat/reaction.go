@@ -49,9 +49,6 @@ func (c React) apply(s *State, x execution) {
 		return
 	}
 	s.saveActivity(x, sub)
-	if x.out.Activity != nil {
-		emitReactionEvents(s, x, sub.view, c)
-	}
 	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
 }
 
@@ -67,11 +64,11 @@ const (
 )
 
 const (
-	// MaxShownReactors is the maximum length of Reaction.Names, unless the reader asks for all.
+	// MaxShownReactors is the maximum length of Reaction.Names.
 	MaxShownReactors = 20
-	// MaxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
+	// maxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
 	// of the limits on emoji and members.
-	MaxTotalReactions = 5000
+	maxTotalReactions = 5000
 	maxReactionBytes  = 64
 )
 
@@ -104,8 +101,8 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	case i >= 0 && slices.Contains(a.reactions[i].by, by):
 	case i < 0 && s.isAtLimit(limitReactions, len(a.reactions)):
 		return s.limitError(limitReactions, TooManyReactions)
-	case total >= MaxTotalReactions:
-		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", MaxTotalReactions)}
+	case total >= maxTotalReactions:
+		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", maxTotalReactions)}
 	}
 	a.addReaction(emoji, by)
 	return Result{}
@@ -126,11 +123,10 @@ func (a *activity) removeReaction(emoji string, by UID) {
 	}
 }
 
-// showReactions lists up to maxNames users for each emoji.
-func (s *State) showReactions(viewer UID, reactions []reaction, maxNames int) (list []Reaction) {
+func (s *State) showReactions(viewer UID, reactions []reaction) (list []Reaction) {
 	for _, r := range reactions {
 		shown := Reaction{Emoji: r.emoji, Count: len(r.by), Mine: slices.Contains(r.by, viewer)}
-		for _, uid := range r.by[:min(len(r.by), maxNames)] {
+		for _, uid := range r.by[:min(len(r.by), s.sizes.ShownReactors)] {
 			shown.Names = append(shown.Names, s.ShownName(uid))
 		}
 		list = append(list, shown)

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -11,17 +12,22 @@ import (
 // Sub names a subscription at one server; the caller numbers them upwards and uses none twice.
 type Sub uint64
 
-// Window is how many events a subscription may be ahead of its acknowledgements.
+// Window is the default for how many events a subscription may be ahead of its acknowledgements.
 const Window = 1024
 
-// Page is how many events are loaded from rows at a time.
+// Page is the default for how many events are loaded from rows at a time.
 const Page = 256
 
 // Hub is the server half: all subscriptions of one replica. The zero value is empty and ready.
 type Hub struct {
 	subs      []subscription   // by Sub
 	byAccount map[uint64][]Sub // in order of attaching; looked up, never ranged over
+
+	window, page int // 0: Window and Page
 }
+
+// NewHub returns an empty Hub that uses the given values in place of Window and Page.
+func NewHub(window, page int) Hub { return Hub{window: window, page: page} }
 
 type subscription struct {
 	sub     Sub
@@ -118,7 +124,7 @@ func (h *Hub) attach(in Attach, out *Output) {
 		h.byAccount = map[uint64][]Sub{}
 	}
 	h.byAccount[in.Account] = append(h.byAccount[in.Account], in.Sub)
-	h.subs[len(h.subs)-1].load(out)
+	h.load(&h.subs[len(h.subs)-1], out)
 }
 
 func (h *Hub) grown(in Grown, out *Output) {
@@ -130,12 +136,12 @@ func (h *Hub) grown(in Grown, out *Output) {
 		}
 		s := &h.subs[at]
 		s.length = in.N
-		if s.next == in.N && !s.loading && s.open() {
+		if s.next == in.N && !s.loading && h.open(s) {
 			out.Pushes = append(out.Pushes, Push{Sub: id, N: in.N})
 			s.next++
 			continue
 		}
-		s.load(out)
+		h.load(s, out)
 	}
 }
 
@@ -153,14 +159,14 @@ func (h *Hub) loaded(in Loaded, out *Output) {
 		out.Pushes = append(out.Pushes, Push{Sub: s.sub, N: n})
 	}
 	s.next = in.To + 1
-	s.load(out)
+	h.load(s, out)
 }
 
 // acked believes a reader about itself only as far as events were pushed to it.
 func (h *Hub) acked(in Acked, out *Output) {
 	if s := h.find(in.Sub); s != nil {
 		s.acked = max(s.acked, min(in.N, s.next-1))
-		s.load(out)
+		h.load(s, out)
 	}
 }
 
@@ -219,21 +225,24 @@ func (h *Hub) find(id Sub) *subscription {
 	return nil
 }
 
-func (s *subscription) open() bool { return s.next <= s.acked+Window }
+func (h *Hub) open(s *subscription) bool { return s.next <= h.windowEnd(s) }
+
+// windowEnd returns the last event that may be pushed before the next acknowledgement.
+func (h *Hub) windowEnd(s *subscription) uint64 { return s.acked + uint64(cmp.Or(h.window, Window)) }
 
 // load asks for what is there and allowed, unless that is under way already.
-func (s *subscription) load(out *Output) {
-	if s.loading || s.next > s.length || !s.open() {
+func (h *Hub) load(s *subscription, out *Output) {
+	if s.loading || s.next > s.length || !h.open(s) {
 		return
 	}
 	s.loading = true
-	to := min(s.length, s.acked+Window, s.next+Page-1)
+	to := min(s.length, h.windowEnd(s), s.next+uint64(cmp.Or(h.page, Page))-1)
 	out.Loads = append(out.Loads, Load{Sub: s.sub, Account: s.account, From: s.next, To: to})
 }
 
 // Clone returns a copy that shares nothing with h.
 func (h *Hub) Clone() *Hub {
-	c := &Hub{subs: slices.Clone(h.subs), byAccount: maps.Clone(h.byAccount)}
+	c := &Hub{subs: slices.Clone(h.subs), byAccount: maps.Clone(h.byAccount), window: h.window, page: h.page}
 	for i := range c.subs {
 		a := c.subs[i].account
 		c.byAccount[a] = slices.Clone(h.byAccount[a])
@@ -271,9 +280,9 @@ func (h *Hub) Check() error {
 			return fmt.Errorf("feed: subscription %d acknowledged %d, next is %d", s.sub, s.acked, s.next)
 		case s.next > max(s.length, s.acked)+1:
 			return fmt.Errorf("feed: subscription %d at %d of %d", s.sub, s.next, s.length)
-		case s.next > s.acked+Window+1:
+		case s.next > h.windowEnd(&s)+1:
 			return fmt.Errorf("feed: subscription %d at %d, acknowledged %d", s.sub, s.next, s.acked)
-		case !s.loading && s.next <= s.length && s.open():
+		case !s.loading && s.next <= s.length && h.open(&s):
 			return fmt.Errorf("feed: subscription %d idle at %d of %d", s.sub, s.next, s.length)
 		}
 	}

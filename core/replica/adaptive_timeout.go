@@ -77,7 +77,7 @@ func (m *Machine) oldestChangeTimeoutAt() time.Duration {
 }
 
 // isOperatorCommandProposed reports whether this leader's log has an unapplied operator command with the sequence
-// number seq. More copies would have no effect, and on slow disks they would reach maxOperatorEntries and block the
+// number seq. More copies would have no effect, and on slow disks they would reach Limits.OperatorEntries and block the
 // next command.
 func (m *Machine) isOperatorCommandProposed(seq uint64) bool {
 	return len(m.operatorEntries) > 0 && m.operatorSeq == seq

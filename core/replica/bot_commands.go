@@ -45,8 +45,6 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 		m.refuse(a.call, string(chat.TooLarge), a.out)
 	case m.isOverQuota(caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
-	case isExemptFromRate(q.Command):
-		rs.add(m, a.call, Relay{Post: post})
 	default:
 		if after := m.pacePost(post, func() time.Duration { return rs.commandRateDelay(m, bot, q.Hash) }); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
@@ -99,17 +97,17 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 			Command: post.InnerCommand()}}
 	known, stored := m.chat.FindPost(post.Hash, post.Key)
 	_, underWay := m.door.waiting[w.ask()]
-	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.applied > m.store.durable+maxBehind {
+	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.isStoreBehind() {
 		return
 	}
 	inLine := 0
 	for i := range m.door.batch {
 		inLine += int(flag(m.door.batch[i].post != nil))
 	}
-	if inLine >= maxRelays {
+	if inLine >= m.cfg.Limits.Relays {
 		return
 	}
-	if !rs.wasReceivedHere(post) && !isExemptFromRate(w.call.Command) {
+	if !rs.wasReceivedHere(post) {
 		// Charge the bot's rate limit. The bot's devices share this token bucket, so the command delays them too.
 		chargeAdmittedCommand(m, m.now, usage{known.UID, writing})
 	}

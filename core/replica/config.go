@@ -81,6 +81,8 @@ type Config struct {
 	// level automatically: see internal/autoraise. Servers use DefaultRaiseAfter. With 0 it never agrees.
 	RaiseAfter   time.Duration
 	SupportedFor time.Duration // how much of that time had passed at this start: see Tenure
+
+	Limits Limits
 }
 
 func (c Config) withDefaults() Config {
@@ -106,5 +108,6 @@ func (c Config) withDefaults() Config {
 	c.DrainAbove = cmp.Or(c.DrainAbove, 32)
 	c.DrainEvery = cmp.Or(c.DrainEvery, 8*time.Millisecond)
 	c.Raft.Base = cmp.Or(c.Raft.Base, 200*time.Millisecond)
+	c.Limits = c.Limits.WithDefaults()
 	return c
 }

@@ -36,7 +36,7 @@ type VoterDigest struct {
 
 // comparing is what was heard lately, oldest index first.
 type comparing struct {
-	list    []Digests     // Invariant: at most maxCompared, indexes grow
+	list    []Digests     // Invariant: at most Limits.ComparedDigests, indexes grow
 	split   bool          // nobody is known to be right …
 	splitAt raft.Index    // … at this index, which stays in the list however old it gets; 0: none
 	copy    bool          // the rows here are a copy, not proven yet
@@ -50,7 +50,6 @@ type comparing struct {
 }
 
 const (
-	maxCompared = 16
 	repeatAfter = time.Second // then twice as long, and so on
 	maxRepeats  = 6
 	splitEvery  = 5 * time.Second
@@ -76,7 +75,7 @@ func (m *Machine) compared(now time.Duration, at raft.Index, digest row.Digest, 
 		return
 	}
 	c := &m.comparing
-	c.learn(at, VoterDigest{m.cfg.Raft.ID, digest, c.copy}, m.cfg.Raft.ID)
+	c.learn(at, VoterDigest{m.cfg.Raft.ID, digest, c.copy}, m.cfg.Raft.ID, m.cfg.Limits.ComparedDigests)
 	d := c.at(at)
 	if d == nil { // others are far ahead, and have forgotten it as well
 		return
@@ -117,7 +116,7 @@ func (c *comparing) at(i raft.Index) *Digests {
 }
 
 // learn notes a digest. Who was refilled holds something else than before, and only its own word says so.
-func (c *comparing) learn(at raft.Index, v VoterDigest, from raft.ID) {
+func (c *comparing) learn(at raft.Index, v VoterDigest, from raft.ID, maxCompared int) {
 	i, known := slices.BinarySearchFunc(c.list, at, func(d Digests, at raft.Index) int { return compareUint(uint64(d.Index), uint64(at)) })
 	if !known {
 		list := slices.Clone(c.list)
@@ -158,7 +157,7 @@ func (m *Machine) digestsTold(now time.Duration, from raft.ID, d *Digests, out *
 	c := &m.comparing
 	for _, v := range d.Of {
 		if v.Voter != m.cfg.Raft.ID && m.raft.MembersAt(d.Index).Has(v.Voter) {
-			c.learn(d.Index, v, from)
+			c.learn(d.Index, v, from, m.cfg.Limits.ComparedDigests)
 		}
 	}
 	if here := c.at(d.Index); here != nil && !d.Answer && len(here.Of) > len(d.Of) {

@@ -26,6 +26,8 @@ type door struct {
 	origins map[string]contacts     // the same for first contacts, by address
 	guesses map[guesser]guessed     // the same for wrong passwords
 
+	maxBuckets int // Limits.RateBuckets
+
 	broadcastUntil time.Duration // when the last pause after a broadcast ends
 }
 
@@ -45,8 +47,6 @@ type waiting struct {
 	evidence chat.Evidence
 	guesses  []guesser // whom it costs a guess if its password is wrong
 	lookup   lookup    // what is still to be read for the evidence
-	// reservesBlocks is set once the command is known to read or replace a message's buttons: see interactions.go.
-	reservesBlocks bool
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
 	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go
@@ -192,10 +192,6 @@ func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 // busyAfter is when asking again is worth while, if the queue for passwords was full.
 const busyAfter = 200 * time.Millisecond
 
-// maxBehind is how far the stored rows may be behind before commands are turned away: the disk does
-// not keep up, and what waits for it is in memory.
-const maxBehind = 16 << 10
-
 // enqueue is the last stage: the command is proposed at the end of the Step, unless the same one is
 // under way already.
 func (m *Machine) enqueue(w waiting, out *Output) {
@@ -205,7 +201,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}
 	}
-	if m.applied > m.store.durable+maxBehind {
+	if m.isStoreBehind() {
 		m.busy(&w, out)
 		return
 	}

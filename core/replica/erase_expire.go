@@ -45,8 +45,8 @@ func (e *expirer) expire(m *Machine, out *Output) {
 		}
 		e.beginSurvey(m, out)
 	}
-	if len(e.survey.expiries)+len(e.survey.importedExpiries) < maxProbes {
-		if ranges := e.survey.nextRanges(m.chat); len(ranges) > 0 {
+	if len(e.survey.expiries)+len(e.survey.importedExpiries) < m.cfg.Limits.ExpiryProbes {
+		if ranges := e.survey.nextRanges(m.chat, m.cfg.Limits.ExpiryProbes); len(ranges) > 0 {
 			e.read = m.startRead(ranges, out)
 			return
 		}
@@ -106,9 +106,6 @@ type survey struct {
 	isForErasure bool
 }
 
-// maxProbes is the number of conversations that are searched concurrently.
-const maxProbes = loadingEach
-
 // expirySearch is the state of the binary search for the last expired message in one conversation.
 type expirySearch struct {
 	chat.RetentionCandidate
@@ -141,7 +138,7 @@ func (v *survey) nextCommand(s *chat.State) chat.Command {
 
 // nextRanges collects the results of the conversations whose search has finished, starts searching further ones, and
 // returns one row range to read for each active search. It returns no ranges once all conversations have been searched.
-func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
+func (v *survey) nextRanges(s *chat.State, maxProbes int) (ranges []row.Range) {
 	probes := v.probes
 	v.probes = nil
 	v.expiries = slices.Clip(v.expiries)

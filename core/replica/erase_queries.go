@@ -76,7 +76,7 @@ const (
 // IsValid reports whether k is a valid PreviewKind.
 func (k PreviewKind) IsValid() bool { return PreviewRetention <= k && k <= PreviewAccount }
 
-func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 0 }
+func (PreviewErasure) price(m *Machine) (messages, bytes int) { return m.cfg.Limits.ExpiryProbes, 0 }
 
 func (q PreviewErasure) answer(m *Machine, a asking) {
 	if m.requireAdmin(a) {
@@ -128,7 +128,7 @@ func previewFetched(m *Machine, f fetch, v view, out *Output) {
 // continuePreview issues the next read of an erasure preview's search for expired messages. When the search is
 // finished, it moves on to counting the pinned messages among them.
 func continuePreview(m *Machine, f fetch, v survey, out *Output) {
-	if ranges := v.nextRanges(m.chat); len(ranges) > 0 {
+	if ranges := v.nextRanges(m.chat, m.cfg.Limits.ExpiryProbes); len(ranges) > 0 {
 		f.step = readsAges
 		f.survey = &v
 		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)
@@ -188,7 +188,7 @@ func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 
 // countPins reads the next ranges of pins, or responds to the preview if none remain.
 func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
-	if n := min(len(pins.remaining), maxProbes); n > 0 {
+	if n := min(len(pins.remaining), m.cfg.Limits.ExpiryProbes); n > 0 {
 		f.step = readsPins
 		f.pins = &pinCount{pins.remaining[n:], pins.found}
 		m.charge(&m.turns.people[f.place], reading, time.Duration(n)*costOfMessage)

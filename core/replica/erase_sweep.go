@@ -42,10 +42,7 @@ type sweeper struct {
 const (
 	firstPieceSize = 64
 	maxPieceSize   = 256
-	// maxSkips limits how many ranges of messages a scan for erased content may pass without recording its progress in
-	// the log. A new leader has to read those ranges again.
-	maxSkips      = 64
-	maxSweepPause = 250 * time.Millisecond
+	maxSweepPause  = 250 * time.Millisecond
 )
 
 // canStartPiece reports whether the sweeper can start on the next range of messages. This replica must be the leader,
@@ -160,8 +157,8 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 			bytes += len(v.Str)
 		}
 	}
-	w.nextPieceSize = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextPieceSize, firstPieceSize),
-		maxPieceSize), rangesAtLeast)
+	w.nextPieceSize = max(min(uint64(m.cfg.Limits.PieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextPieceSize, firstPieceSize),
+		maxPieceSize), uint64(m.cfg.Limits.PieceMessages))
 	if p.Walk != 0 {
 		return w.proposeBlanking(m, messages, others, out)
 	}
@@ -172,7 +169,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 	step, err := chat.BuildDeleteErased(p, messages, others)
 	// The entry deletes only some of the messages that were read, so read fewer next time.
 	if step.To < p.To {
-		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), rangesAtLeast)
+		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), uint64(m.cfg.Limits.PieceMessages))
 	}
 	if err == nil {
 		w.propose(m, step, out)
@@ -192,7 +189,7 @@ func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []
 		return b.Activity != "" && changing[b.Message.Index]
 	}):
 		w.delayNextPiece(m.now)
-	case len(step.Messages) == 0 && w.consecutiveSkips < maxSkips:
+	case len(step.Messages) == 0 && w.consecutiveSkips < m.cfg.Limits.SweepSkips:
 		w.lastSkipped = w.piece
 		w.consecutiveSkips++
 		w.delayNextPiece(m.now)

@@ -43,14 +43,10 @@ type lookup struct {
 	isThreadReply bool // whether the command replies in the message's thread
 	// awaitingUserGroups holds the message while the user groups that it mentions are being read.
 	awaitingUserGroups *chat.Message
-	awaitsButton       bool // the button of a click is being read
 
 	// count is used for a chat.MarkRead, which needs a count of the account's own messages instead of a single message.
 	count ownMessageCounter
 }
-
-// maxLookups limits the commands whose messages are read concurrently.
-const maxLookups = 16
 
 // lookupFor returns what the leader must read from the store before it proposes a command. The result is zero if Apply
 // needs no stored data for the command or will reject it anyway.
@@ -134,7 +130,7 @@ type evidencePass struct {
 // be proposed now. deviceWaits means that an earlier command from the same device is blocked, in which case the message
 // is only prefetched.
 func (p *evidencePass) gatherEvidence(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
-	if p.fetches < maxLookups {
+	if p.fetches < m.cfg.Limits.Lookups {
 		m.continueLookup(w, out)
 	}
 	if w.lookup.seq != 0 {
@@ -144,7 +140,7 @@ func (p *evidencePass) gatherEvidence(m *Machine, w *waiting, deviceWaits bool, 
 	if deviceWaits {
 		return false
 	}
-	if w.lookup.count.inProgress() && p.countsInProgress < maxConcurrentCounts {
+	if w.lookup.count.inProgress() && p.countsInProgress < m.cfg.Limits.OwnMessageCounts {
 		m.continueCount(w, out)
 	}
 	if w.lookup.count.inProgress() {
@@ -172,10 +168,10 @@ func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	return free
 }
 
-// changes returns the log index of the message whose reactions, pin or thread the command may change, or whose
-// buttons it uses. It returns 0 if there is no such message or it has not been read yet.
+// changes returns the log index of the message whose reactions, pin or thread the command may change. It returns 0 if
+// there is no such message or it has not been read yet.
 func (w *waiting) changes() uint64 {
-	if (!w.lookup.needsActivity && !w.reservesBlocks) || w.evidence.Message == nil {
+	if !w.lookup.needsActivity || w.evidence.Message == nil {
 		return 0
 	}
 	return w.evidence.Message.Index
@@ -222,7 +218,7 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 // message. It replaces any version that they have read or are reading.
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
-		if w := &d.batch[i]; w.lookup.needsActivity && w.changes() == changed.Message {
+		if w := &d.batch[i]; w.changes() == changed.Message {
 			w.setActivityEvidence(changed.Bytes)
 		}
 	}
@@ -237,11 +233,7 @@ func (w *waiting) setActivityEvidence(bytes string) {
 // is complete or a read from the store has started.
 func (m *Machine) continueLookup(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
-		// An edit may have deleted the rows, so these two reads merge the overlay into the store's result.
-		if l.awaitsButton {
-			l.read = m.startRead(chat.BlocksRanges(l.conversation, l.seq, l.seq), out)
-			return
-		}
+		// An edit may have deleted the row, so this read merges the overlay into the store's result.
 		if l.awaitingUserGroups != nil {
 			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq)),
 				out)
@@ -289,8 +281,6 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 	switch {
 	case l.count.inProgress():
 		m.handleCountRows(w, v.allStored())
-	case l.awaitsButton:
-		err = w.handleBlocksRows(v.current())
 	case l.awaitingUserGroups != nil:
 		err = w.handleUserGroupRows(v.current(), m.chat)
 	default:
@@ -355,10 +345,7 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	w.evidence.Unsent = msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg
-	w.reservesBlocks = w.usesBlocks(&msg, s)
-	_, isClick := w.call.Command.(chat.Interact)
-	w.lookup.awaitsButton = isClick && w.reservesBlocks
-	if !w.lookup.needsActivity && !w.lookup.awaitsButton {
+	if !w.lookup.needsActivity {
 		w.lookup = lookup{}
 	}
 }

@@ -104,17 +104,6 @@ type turn struct {
 
 // These limits let a user's small requests run concurrently, while large ones run one after another.
 const (
-	// This limits the messages being read from the store for one user. A single larger page may run alone.
-	loadingEach = 64
-	// loadingAll limits the messages being read from the store for all users together.
-	loadingAll = 1024
-	// This limits one user's proposed but uncommitted commands. A single larger command may be proposed alone.
-	maxUncommittedBytesPerUser = 256 << 10
-
-	pieceBytes = 256 << 10
-	// readEffortPerStep limits the reading done in one Step, during which all other inputs wait. Its unit is roughly a
-	// microsecond.
-	readEffortPerStep    = 512
 	perUserMemoryDivisor = 8   // one user gets at most this fraction of a memory budget
 	perName              = 64  // the approximate size of a name in a response
 	perMessage           = 128 // the approximate size of a message, excluding its body
@@ -266,12 +255,12 @@ const (
 func (t *turns) decideRead(i, messages, bytes int, cfg *Config) readDecision {
 	p := &t.people[i]
 	switch {
-	case p.loading > 0 && p.loading+messages > loadingEach,
+	case p.loading > 0 && p.loading+messages > cfg.Limits.LoadingPerUser,
 		p.owed > 0 && bytes > 0 && p.owed+bytes > min(cfg.AnswerBytes/perUserMemoryDivisor, cfg.AnswerBytes-t.owed):
 		return userAtLimit
 	case t.owed > 0 && bytes > 0 && t.owed+bytes > cfg.AnswerBytes:
 		return memoryAtLimit
-	case t.loading > 0 && t.loading+messages > loadingAll:
+	case t.loading > 0 && t.loading+messages > cfg.Limits.Loading:
 		return storeAtLimit
 	}
 	return readAllowed
@@ -306,7 +295,7 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 			t.blockedOnMemory = short
 			break
 		}
-		if effort >= readEffortPerStep {
+		if effort >= m.cfg.Limits.ReadEffort {
 			break
 		}
 		i := t.ring[at]
@@ -410,10 +399,10 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 	switch {
 	case r.rest != nil:
 		// The memory for a read's response was reserved when the read started.
-		return min(len(r.rest.left), r.rest.atOnce()), 0
+		return min(len(r.rest.left), r.rest.atOnce(&m.cfg.Limits)), 0
 	case r.load != nil:
 		n := int(r.load.load.To - r.load.load.From + 1)
-		return min(n, loadingEach), n * m.maxMessageBytes()
+		return min(n, m.cfg.Limits.LoadingPerUser), n * m.maxMessageBytes()
 	}
 	return r.call.Query.price(m)
 }

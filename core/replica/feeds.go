@@ -51,17 +51,13 @@ type attaching struct {
 }
 
 const (
-	feedsShare = 64   // an account gets at most one of so many parts of all feeds
-	maxWaiting = 1024 // attaches that wait for this replica to catch up: each Step tries them all, and strangers can send them
+	feedsShare = 64 // an account gets at most one of so many parts of all feeds
 )
-
-// maxMarks bounds what one subscription may have to report.
-const maxMarks = 1024
 
 func (m *Machine) attach(now time.Duration, in Attach, out *Output) {
 	switch {
 	case m.tryAttach(now, in, out):
-	case len(m.feeds.waiting) >= maxWaiting:
+	case len(m.feeds.waiting) >= m.cfg.Limits.WaitingAttaches:
 		m.decline(in, Resume, out)
 	default:
 		m.feeds.waiting = append(m.feeds.waiting, attaching{in, now + m.cfg.HoldCalls})
@@ -214,13 +210,6 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 		}
 		p.Message = msg
 	}
-	if e.Kind == chat.InteractionEvent {
-		p.Interaction = m.chat.Interactions().Waiting(e.Index)
-		return p
-	}
-	if e.Actor != 0 {
-		p.Author = m.chat.ShownName(e.Actor)
-	}
 	var direct bool
 	if p.Members, direct = m.chat.Members(e.Conversation); !direct {
 		if p.Room = m.chat.RoomName(e.Conversation); p.Message != nil {
@@ -247,11 +236,11 @@ func (m *Machine) ack(now time.Duration, in Ack, out *Output) {
 		if s.roomEvents >= cmp.Or(m.cfg.Sizes.RoomQueue, chat.RoomQueue)/2 { // else a busy room would defer what this reader could take
 			s.waits, s.roomEvents = true, 0
 		}
-		m.heard.hurry = m.heard.hurry || s.waits || m.feeds.hub.Acknowledged(sub) >= s.told+urgentAfter
+		m.heard.hurry = m.heard.hurry || s.waits || m.feeds.hub.Acknowledged(sub) >= s.told+uint64(m.cfg.Limits.UrgentAcks)
 		uid, _, _ := m.chat.DeviceState(s.device)
 		for _, mark := range in.Marks {
 			if members, ok := m.chat.Members(mark.Conversation); ok && (members[0] == uid || members[1] == uid) {
-				s.raise(mark)
+				s.raise(mark, m.cfg.Limits.FeedMarks)
 			}
 		}
 		return
@@ -269,7 +258,7 @@ func (m *Machine) forgetDecided(s *subscription) {
 	}
 }
 
-func (s *subscription) raise(mark chat.Mark) {
+func (s *subscription) raise(mark chat.Mark, maxMarks int) {
 	for i := range s.marks {
 		if s.marks[i].Conversation == mark.Conversation {
 			s.risen = s.risen || mark.Seq > s.marks[i].Seq

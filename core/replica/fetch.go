@@ -37,14 +37,13 @@ type fetch struct {
 	size     int       // … and the bytes of their bodies
 	fresh    []row.Row // those of this piece that the store did not have when it was asked
 
-	// A third step gets their edits, activities, mentions and blocks, if there can be any.
+	// A third step gets their edits, activities and mentions, if there can be any.
 	editing        bool
 	edits          edits
 	withEdits      bool                  // they were asked for
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 	mentions       mentions
-	blocks         chat.FetchedBlocks
 
 	load      *load      // a feed's Load
 	filter    Filter     // a Search's …
@@ -92,24 +91,21 @@ func (m *Machine) done(f *fetch) {
 
 // fetchMessages is the second step: it gets the messages that these entries made, in their order.
 func (m *Machine) fetchMessages(f fetch, entries []uint64, out *Output) {
-	f.messages, f.left, f.loading = true, entries, min(len(entries), loadingEach)
+	f.messages, f.left, f.loading = true, entries, min(len(entries), m.cfg.Limits.LoadingPerUser)
 	m.fetchMore(f, out)
 }
 
 // atOnce is how many messages are read next: so many that others need not wait for long.
-func (f *fetch) atOnce() int {
+func (f *fetch) atOnce(l *Limits) int {
 	if len(f.got) == 0 {
-		return loadingEach
+		return l.LoadingPerUser
 	}
-	return min(max(pieceBytes*len(f.got)/(f.size+1), rangesAtLeast), loadingAll/2)
+	return min(max(l.PieceBytes*len(f.got)/(f.size+1), l.PieceMessages), l.Loading/2)
 }
-
-// rangesAtLeast is how many messages cost the store little more than one.
-const rangesAtLeast = 16
 
 // fetchMore gets the next piece. What is not stored yet is taken from memory, often all.
 func (m *Machine) fetchMore(f fetch, out *Output) {
-	n := min(len(f.left), f.atOnce())
+	n := min(len(f.left), f.atOnce(&m.cfg.Limits))
 	entries := f.left[:n]
 	f.left, f.fresh = f.left[n:], nil
 	var ranges []row.Range

@@ -61,8 +61,7 @@ type Entries struct {
 }
 
 const (
-	askMissing    = 100 * time.Millisecond
-	missingAtOnce = 256 << 10 // bytes
+	askMissing = 100 * time.Millisecond
 )
 
 func markOf(e *raft.Entry) raft.Mark {
@@ -426,7 +425,7 @@ func (m *Machine) mended(now time.Duration, saved Saved, out *Output) {
 func (m *Machine) missingAsked(from raft.ID, in *Missing, out *Output) {
 	answer := Entries{From: in.From}
 	if m.mending == nil {
-		answer.List, answer.Gone = m.raft.Entries(in.From, missingAtOnce)
+		answer.List, answer.Gone = m.raft.Entries(in.From, m.cfg.Limits.RepairBytes)
 		answer.Gone = answer.Gone && !m.unfit() // there are no rows to send either: another may have some
 	} else {
 		for _, e := range m.mending.rec.Raft.Entries {

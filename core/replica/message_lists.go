@@ -43,7 +43,7 @@ func (k ListKind) IsValid() bool { return Mentions <= k && k <= Files }
 func (q ListMessages) limit() int { return clampPage(q.Limit, 20, 100) }
 
 func (q ListMessages) price(m *Machine) (messages, bytes int) {
-	return min(q.limit(), loadingEach), q.limit() * m.maxMessageBytes()
+	return min(q.limit(), m.cfg.Limits.LoadingPerUser), q.limit() * m.maxMessageBytes()
 }
 
 // ranges returns the index ranges to read for the page. Only Mentions can need more than one range.

@@ -139,8 +139,8 @@ type ActionList struct {
 
 func (q ListActions) limit() int { return clampPage(q.Limit, 100, 500) }
 
-func (q ListActions) price(*Machine) (messages, bytes int) {
-	return loadingEach, q.limit() * listItemBytes
+func (q ListActions) price(m *Machine) (messages, bytes int) {
+	return m.cfg.Limits.LoadingPerUser, q.limit() * listItemBytes
 }
 
 func (q ListActions) answer(m *Machine, a asking) {

@@ -113,9 +113,9 @@ func (TryNotify) answer(m *Machine, a asking) {
 			"the cluster was restored from a backup, and sends no notifications until an operator confirms the restore")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
-	case n.JoinTest(&sub, caller):
+	case n.JoinTest(m.notifyHost(), &sub, caller):
 		// Clients retry a query after a short timeout, so a retry joins the test that is in progress.
-	case n.IsSaturated(sub.Service.Name):
+	case n.IsSaturated(m.notifyHost(), sub.Service.Name):
 		refuse(PushFailed, sub.Service.Name+" has not responded to the server's earlier requests yet")
 	default:
 		if after := m.door.spend(m.now, usage{a.uid, testingPush}, pushTestInterval, pushTestBurst); after != 0 {

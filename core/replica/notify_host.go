@@ -62,7 +62,7 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 			m.stop("read message %d of conversation %d: %v; verify the store", alert.Seq, alert.Conversation, err)
 			return
 		}
-		n.TextFetched(&alert, &msg)
+		n.TextFetched(m.notifyHost(), &alert, &msg)
 	}
 }
 

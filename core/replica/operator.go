@@ -47,10 +47,6 @@ type operation struct {
 const (
 	resendInterval   = 250 * time.Millisecond
 	operationTimeout = 3 * time.Second
-
-	// maxOperatorEntries limits the unapplied operator entries in a leader's log. Most are resent copies of one
-	// command, so without a limit a slow log would receive more copies and become slower still.
-	maxOperatorEntries = 32
 )
 
 // queueOperatorCommand assigns the next sequence number to an operator's command and queues it for forwarding to the
@@ -113,7 +109,7 @@ func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.c
 // the sender will resend it.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
 	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
-	if len(m.operatorEntries) >= maxOperatorEntries || m.isOperatorCommandProposed(cmd.Seq) {
+	if len(m.operatorEntries) >= m.cfg.Limits.OperatorEntries || m.isOperatorCommandProposed(cmd.Seq) {
 		return
 	}
 	if m.leads() && m.ready && !m.isOutOfService() && chat.LevelOf(cmd) <= m.chat.Level() {

@@ -30,10 +30,6 @@ type ownMessageCounter struct {
 	overlayRows []row.Row
 }
 
-// maxConcurrentCounts limits the mark-as-read commands for which the leader counts the user's own messages
-// concurrently. It is separate from maxLookups, so that counting doesn't delay edits.
-const maxConcurrentCounts = 2
-
 func (m *Machine) ownMessageCounterFor(c *Call) ownMessageCounter {
 	mark, ok := c.Command.(chat.MarkRead)
 	if !ok {
@@ -47,7 +43,9 @@ func (m *Machine) ownMessageCounterFor(c *Call) ownMessageCounter {
 func (c *ownMessageCounter) inProgress() bool { return c.countedThrough < c.To }
 
 // pieceEnd returns the sequence number of the last message in the next batch to count.
-func (c *ownMessageCounter) pieceEnd() uint64 { return min(c.To, c.countedThrough+loadingEach) }
+func (c *ownMessageCounter) pieceEnd(l *Limits) uint64 {
+	return min(c.To, c.countedThrough+uint64(l.LoadingPerUser))
+}
 
 // continueCount counts a user's own messages from rows in memory, until the count is complete or a read from the store
 // has started.
@@ -78,7 +76,7 @@ func (m *Machine) nextCountRanges(c *ownMessageCounter) (ranges []row.Range) {
 	if c.logIndexes != nil {
 		return ranges
 	}
-	from, to := c.countedThrough+1, c.pieceEnd()
+	from, to := c.countedThrough+1, c.pieceEnd(&m.cfg.Limits)
 	recent := m.chat.Places(c.Conversation, from, to)
 	if uint64(len(recent)) > to-from {
 		c.logIndexes = recent

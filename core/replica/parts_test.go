@@ -131,7 +131,7 @@ func TestBuckets(t *testing.T) {
 func TestTheLogIsCutInHalves(t *testing.T) {
 	var l logSize
 	for i := raft.Index(1); i <= 1000; i++ {
-		l.add(&raft.Entry{Index: i, Data: make([]byte, 36)})
+		l.add(&raft.Entry{Index: i, Data: make([]byte, 36)}, 256)
 	}
 	for _, c := range []struct {
 		bytes, entries int
@@ -139,13 +139,13 @@ func TestTheLogIsCutInHalves(t *testing.T) {
 	}{
 		{1 << 20, 2000, 1000, 0}, {50_000, 2000, 1000, 767}, {1 << 20, 500, 1000, 511}, {50_000, 2000, 600, 511}, {1, 1, 0, 0},
 	} {
-		if got := l.excess(c.bytes, c.entries, c.durable, cutAtOnce); got != c.want {
+		if got := l.excess(c.bytes, c.entries, c.durable, 1024); got != c.want {
 			t.Errorf("keeping %d bytes or %d entries, durable %d: cut to %d, want %d", c.bytes, c.entries, c.durable, got, c.want)
 		}
 	}
 	before := l.bytes
 	l.cut(511)
-	if l.compact != 511 || l.bytes >= before || l.excess(1<<30, 2000, 1000, cutAtOnce) != 0 {
+	if l.compact != 511 || l.bytes >= before || l.excess(1<<30, 2000, 1000, 1024) != 0 {
 		t.Errorf("after the cut: %d, %d bytes", l.compact, l.bytes)
 	}
 }

@@ -51,7 +51,7 @@ type guessed struct {
 // If a bucket is empty, it returns an error code and the time to wait.
 func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	d := &m.door
-	if d.guesses == nil || len(d.guesses) >= maxBuckets {
+	if d.guesses == nil || len(d.guesses) >= m.cfg.Limits.RateBuckets {
 		d.guesses = map[guesser]guessed{}
 	}
 	who, stranger := m.guesser(&w.call)

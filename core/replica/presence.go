@@ -26,10 +26,8 @@ type presence struct {
 
 const (
 	tellEvery   = time.Second
-	urgentAfter = 1000 // events acknowledged and not told
 	renewEvery  = 8 * time.Second
 	expireEvery = time.Second
-	maxLeft     = 4096 // beyond, a reader has to say it again when it comes back
 )
 
 // tellPresence reports what moved here since the last time, and everybody now and then.
@@ -43,7 +41,7 @@ func (m *Machine) tellPresence(now time.Duration, out *Output) {
 	for i := range m.feeds.subs {
 		s := &m.feeds.subs[i]
 		acked := m.feeds.hub.Acknowledged(s.sub)
-		if due && (acked > s.told || s.risen || now >= s.toldAt+renewEvery || s.toldAt == 0) || acked >= s.told+urgentAfter || s.waits {
+		if due && (acked > s.told || s.risen || now >= s.toldAt+renewEvery || s.toldAt == 0) || acked >= s.told+uint64(m.cfg.Limits.UrgentAcks) || s.waits {
 			items = append(items, m.heardItem(s, acked))
 			waited = waited || s.waits
 			s.told, s.toldAt, s.risen, s.waits = acked, now, false, false
@@ -68,7 +66,7 @@ func (m *Machine) tellPresence(now time.Duration, out *Output) {
 // leaves keeps the last word of a subscription that goes: what its reader has must not stay in the queue for that.
 func (m *Machine) leaves(s *subscription) {
 	acked := m.feeds.hub.Acknowledged(s.sub)
-	if (acked > s.told || s.risen || s.waits) && len(m.heard.left) < maxLeft {
+	if (acked > s.told || s.risen || s.waits) && len(m.heard.left) < m.cfg.Limits.DepartedFeeds {
 		m.heard.left = append(m.heard.left, m.heardItem(s, acked))
 		m.heard.hurry = true
 	}
@@ -98,7 +96,7 @@ func (m *Machine) hearItems(items []chat.HeardItem, waited bool) {
 	}
 	p := &m.heard
 	for _, it := range items {
-		if _, _, open := m.chat.DeviceState(it.Device); !open || len(it.Marks) > maxMarks {
+		if _, _, open := m.chat.DeviceState(it.Device); !open || len(it.Marks) > m.cfg.Limits.FeedMarks {
 			continue
 		}
 		i, ok := slices.BinarySearchFunc(p.items, it.Device, func(a chat.HeardItem, d chat.DeviceID) int {
@@ -108,15 +106,15 @@ func (m *Machine) hearItems(items []chat.HeardItem, waited bool) {
 			p.items = slices.Insert(p.items, i, it)
 			continue
 		}
-		p.items[i] = joinItems(p.items[i], it)
+		p.items[i] = joinItems(p.items[i], it, m.cfg.Limits.FeedMarks)
 	}
 	for _, it := range items {
 		uid, _, open := m.chat.DeviceState(it.Device)
-		p.urgent = p.urgent || open && (waited || it.Cursor >= m.chat.Cursor(uid)+urgentAfter)
+		p.urgent = p.urgent || open && (waited || it.Cursor >= m.chat.Cursor(uid)+uint64(m.cfg.Limits.UrgentAcks))
 	}
 }
 
-func joinItems(a, b chat.HeardItem) chat.HeardItem {
+func joinItems(a, b chat.HeardItem, maxMarks int) chat.HeardItem {
 	if b.Epoch > a.Epoch {
 		return b
 	}
@@ -126,7 +124,7 @@ func joinItems(a, b chat.HeardItem) chat.HeardItem {
 	a.Cursor = max(a.Cursor, b.Cursor)
 	s := subscription{marks: slices.Clone(a.Marks)}
 	for _, mark := range b.Marks {
-		s.raise(mark)
+		s.raise(mark, maxMarks)
 	}
 	a.Marks = s.marks[:min(len(s.marks), maxMarks)]
 	return a

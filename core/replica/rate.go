@@ -13,13 +13,11 @@ import (
 
 // First contacts from one address: so many at once, then one in contactEvery. Those that came to nothing
 // leave a tombstone, of which there is room for 10,000; the others may leave one when they log out, of
-// which there is room for 100,000. Both stay for seven days, in which contactBurst and contactEvery let
+// which there is room for 100,000. Both stay for seven days, in which Limits.Contacts and contactEvery let
 // 61,480 through. Only what was refused in the log, and wrong passwords, counts as vain: an office
 // behind one address may all come at nine. Where sends are not limited, these are not.
 const (
 	contactEvery = 10 * time.Second
-	vainBurst    = 100
-	contactBurst = 1000
 	contactAgain = 500 * time.Millisecond // those that found only the vain bucket empty: others may give back
 )
 
@@ -32,9 +30,6 @@ const (
 
 // contacts is when the buckets of an address will be full again.
 type contacts struct{ all, vain, refused time.Duration }
-
-// maxBuckets bounds what is remembered; forgetting is generous, never unfair.
-const maxBuckets = 1 << 16
 
 // marksPerSend is how many read marks an account may set for each message that it may send. They have a bucket of their own.
 const marksPerSend = 4
@@ -70,7 +65,7 @@ func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 
 // spend takes one cell from a bucket of an account, or says how long it has to wait for one.
 func (d *door) spend(now time.Duration, u usage, cell time.Duration, burst int) (after time.Duration) {
-	if d.rates == nil || len(d.rates) >= maxBuckets {
+	if d.rates == nil || len(d.rates) >= d.maxBuckets {
 		d.rates = map[usage]time.Duration{}
 	}
 	d.rates[u], after = spend(now, d.rates[u], cell, burst)
@@ -131,18 +126,18 @@ func (m *Machine) rateContact(now time.Duration, origin string) (Code, time.Dura
 	if m.chat.Settings().SendPerSec == 0 {
 		return "", 0
 	}
-	if m.door.origins == nil || len(m.door.origins) >= maxBuckets {
+	if m.door.origins == nil || len(m.door.origins) >= m.cfg.Limits.RateBuckets {
 		m.door.origins = map[string]contacts{}
 	}
 	was := m.door.origins[origin]
 	if _, after := spend(now, was.refused, refusedEvery, refusedBurst); after > 0 && refused <= session.MaxRefused/2 {
 		return Rate, after
 	}
-	all, after := spend(now, was.all, contactEvery, contactBurst)
+	all, after := spend(now, was.all, contactEvery, m.cfg.Limits.Contacts)
 	if after > 0 {
 		return Rate, after
 	}
-	vain, after := spend(now, was.vain, contactEvery, vainBurst)
+	vain, after := spend(now, was.vain, contactEvery, m.cfg.Limits.VainContacts)
 	if after > 0 {
 		return Rate, min(after, contactAgain)
 	}

@@ -117,14 +117,6 @@ func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 	})
 }
 
-const (
-	// maxRelays limits both the posts and import batches that a replica is forwarding, and those that a leader has
-	// proposed but not applied.
-	maxRelays = 256
-	// maxImportBatches limits the unapplied import batches, so that interactive messages queue behind few entries.
-	maxImportBatches = 2
-)
-
 // canAccept reports whether another post or import batch can be accepted for forwarding to the leader. If not, it
 // responds to the query with an error.
 func (rs *relays) canAccept(m *Machine, a asking) bool {
@@ -135,7 +127,7 @@ func (rs *relays) canAccept(m *Machine, a asking) bool {
 		m.refuseFor(a.call, Differ, time.Second, a.out)
 	case m.room.short:
 		m.refuseFor(a.call, NoSpace, spaceAfter, a.out)
-	case len(rs.waiting) >= maxRelays:
+	case len(rs.waiting) >= m.cfg.Limits.Relays:
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
 		return true
@@ -196,7 +188,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	isEmpty := r.Post == nil && len(r.Messages) == 0
-	hasRoom := !m.room.short && len(rs.proposed) < maxRelays
+	hasRoom := !m.room.short && len(rs.proposed) < m.cfg.Limits.Relays
 	hasSameName := func(p proposedRelay) bool { return p.id == r.id() }
 	if isEmpty || !m.decides() || !hasRoom || slices.ContainsFunc(rs.proposed, hasSameName) {
 		return
@@ -227,7 +219,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 // interactive messages.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
-		if _, stored := m.chat.FindPost(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
+		if _, stored := m.chat.FindPost(r.Post.Hash, r.Post.Key); stored != 0 || m.isStoreBehind() {
 			return nil
 		}
 		return []chat.Command{*r.Post}
@@ -236,7 +228,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	for _, p := range rs.proposed {
 		batches += int(flag(p.id.conversation != 0))
 	}
-	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.IsImportPaused() {
+	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 || m.chat.IsImportPaused() {
 		return nil
 	}
 	for _, msg := range notImported(m, r.Messages) {

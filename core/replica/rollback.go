@@ -165,7 +165,7 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 // confirmAttach requests a read index if a client that wants to open an event feed has seen a later log position than
 // this replica. That shows whether the client is ahead of the whole cluster, which means a rollback.
 func (m *Machine) confirmAttach(now time.Duration, in Attach) {
-	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < maxWaiting {
+	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < m.cfg.Limits.WaitingAttaches {
 		m.askRead(now, pendingRead{attach: &in})
 	}
 }

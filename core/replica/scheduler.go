@@ -52,11 +52,7 @@ type ownEntry struct {
 }
 
 const (
-	maxInFlightPerAccount = 64
-	// maxInFlightWeight limits the approximate number of rows that the scheduler's unapplied entries write. The last
-	// entry may exceed it.
-	maxInFlightWeight = 4096
-	bytesPerRow       = 256
+	bytesPerRow = 256
 
 	// maxNotifyDelay is how long a notification to an author may wait for more of their scheduled messages to be sent.
 	maxNotifyDelay = 10 * time.Second
@@ -112,12 +108,12 @@ func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 func (s *scheduler) enqueueDue(m *Machine, date int64) {
 	// Wait if half of the allowed backlog of unsaved entries is in use. The other half is left for interactive
 	// messages.
-	if m.applied > m.store.durable+maxBehind/2 {
+	if m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 {
 		s.checkBy(m.now + minRetryDelay)
 		return
 	}
 	busy := map[chat.UID]bool{}
-	room := deliveryBudget{m.chat.Schedules().MaxInFlight(), maxInFlightWeight}
+	room := deliveryBudget{m.chat.Schedules().MaxInFlight(), m.cfg.Limits.ScheduledWeight}
 	for _, f := range s.inFlight {
 		busy[f.account] = true
 		room.consume(f)
@@ -194,7 +190,7 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 // limit and the in-flight budget allow.
 func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room *deliveryBudget) {
 	l := m.chat.Schedules()
-	for c, repeat := range l.DueOf(uid, date, maxInFlightPerAccount) {
+	for c, repeat := range l.DueOf(uid, date, m.cfg.Limits.ScheduledPerAccount) {
 		c.Fork = m.cfg.Fork
 		if repeat != (chat.Repeat{}) {
 			zone, known := m.wall.Zone(repeat.Zone, date)

@@ -24,16 +24,13 @@ type Scrubbed struct {
 	Entry   raft.Index // EntryDamaged: the damage lies at or below
 }
 
-// scrubRows is how many rows or entries make a piece: some ten milliseconds of work.
-const scrubRows = 4096
-
 func (m *Machine) scrub(now time.Duration, out *Output) {
 	s := &m.scrubbing
 	if s.out || now < s.at || m.unfit() {
 		return
 	}
 	s.out = true
-	out.Scrub = scrubRows
+	out.Scrub = m.cfg.Limits.ScrubbedRows
 }
 
 func (m *Machine) scrubDeadline() time.Duration {

@@ -212,10 +212,6 @@ type Matched struct {
 
 func (Matched) isInput() {}
 
-// maxConcurrentMatches limits the Match requests in progress, of which each user may have one. They don't count towards
-// the store's read limits, so a slow search index delays no other reads.
-const maxConcurrentMatches = 16
-
 func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
 
 // search validates a Search and sends the corresponding Match to the shell.
@@ -285,7 +281,7 @@ func (m *Machine) canStartMatch(place int) bool {
 	n := 0
 	for i := range m.fetches.out {
 		if f := &m.fetches.out[i]; f.at == awaitingIndex {
-			if n++; n == maxConcurrentMatches || f.place == place {
+			if n++; n == m.cfg.Limits.Matches || f.place == place {
 				return false
 			}
 		}

@@ -97,7 +97,7 @@ func (m *Machine) charge(p *userQueue, kind workKind, cost time.Duration) {
 	if isUnlimited || u.uid == 0 || small || s.isOnlyActiveAccount(u.uid, m.now) {
 		return
 	}
-	if s.full == nil || len(s.full) >= maxBuckets {
+	if s.full == nil || len(s.full) >= m.cfg.Limits.RateBuckets {
 		s.full = map[usage]time.Duration{}
 	}
 	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*quotaWindow)
@@ -148,7 +148,7 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 		if c, ok := t.openCalls[k]; ok && !c.proposed {
 			p := &t.people[c.place]
 			if p.commandsDeferred = p.commandsDeferred ||
-				(p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > maxUncommittedBytesPerUser) ||
+				(p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > m.cfg.Limits.UncommittedBytesPerUser) ||
 				m.isOverQuota(p, writing); p.commandsDeferred {
 				later = append(later, batch[i])
 				continue
@@ -174,9 +174,6 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	return batch[:n], later
 }
 
-// maxHashesPerUser limits one user's passwords that are waiting to be hashed, to half of the shell's queue.
-const maxHashesPerUser = 8
-
 // mayHash reports whether a call's password may be hashed now, and charges the user for it if so. Correct passwords are
 // charged too, because they take as long to hash as wrong ones.
 func (m *Machine) mayHash(c *Call) bool {
@@ -186,7 +183,7 @@ func (m *Machine) mayHash(c *Call) bool {
 		return true
 	}
 	p := &m.turns.people[ticket.place]
-	if p.pendingHashes >= maxHashesPerUser || m.isOverQuota(p, hashing) {
+	if p.pendingHashes >= m.cfg.Limits.HashesPerUser || m.isOverQuota(p, hashing) {
 		return false
 	}
 	m.charge(p, hashing, costOfPassword)

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica"
 )
 
 // Plan is the complete input of a simulation run: its participants, conditions, faults and operations. A plan can be
@@ -128,7 +129,13 @@ type Knobs struct {
 
 	TakeBursts bool `json:"take_bursts,omitempty"` // as in replica.Config
 
-	Sizes chat.Sizes `json:"sizes,omitzero"`
+	KeepLog int `json:"keep_log,omitempty"` // bytes of log entries kept behind the applied index
+	Feeds   int `json:"feeds,omitempty"`    // feeds per account and server
+	// BusyHashersPpm is how often a server's password workers are too busy for a request during the fault phase.
+	BusyHashersPpm uint32 `json:"busy_hashers_ppm,omitempty"`
+
+	Sizes  chat.Sizes     `json:"sizes,omitzero"`
+	Limits replica.Limits `json:"limits,omitzero"`
 
 	// These fields are as in replica.Config.
 	ShortDelay Span `json:"short_delay,omitempty"`

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -135,6 +136,8 @@ func (k *Knobs) check() error {
 		return errors.New("knobs: keep_entries, max_append, max_queue, window and page are at least 1")
 	case k.SnapshotChunk < 0 || k.MaxInflight < 0 || k.MaxUncommitted < 0 || k.DigestEvery < 0:
 		return errors.New("knobs: snapshot_chunk, max_inflight, max_uncommitted and digest_every are not negative")
+	case k.KeepLog < 0 || k.Feeds < 0:
+		return errors.New("knobs: keep_log and feeds are not negative")
 	case k.Lease <= 0 || k.Effects <= 0:
 		return errors.New("knobs: lease and effects are more than nothing")
 	case k.MaxDevices < 0 || k.MaxDevices > 64:
@@ -148,7 +151,7 @@ func (k *Knobs) check() error {
 	case k.DriftPpm < 0 || k.DriftPpm > 100_000:
 		return fmt.Errorf("knobs: drift of %d ppm, want 0 to 100000", k.DriftPpm)
 	}
-	return k.Sizes.Check()
+	return cmp.Or(k.Sizes.Check(), k.Limits.Check())
 }
 
 func (n *Network) check() error {

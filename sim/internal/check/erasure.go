@@ -160,7 +160,8 @@ func (k *Checks) checkPurgeProgress(step view.Step) {
 	now := k.w.LocalTime(s)
 	after := time.Duration(k.w.Plan().Knobs.PurgeAfter)
 	if l.incarnation != s.Life {
-		*l = purgeState{incarnation: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
+		cfg := k.w.Config(s)
+		*l = purgeState{incarnation: s.Life, keepsLog: cfg.KeepEntries >= 1<<20 && cfg.KeepLog == 0}
 	}
 	if n := len(l.applied); n == 0 || l.applied[n-1].index < s.Status.Applied {
 		l.applied = append(l.applied, appliedTime{s.Status.Applied, now})

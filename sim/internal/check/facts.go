@@ -145,7 +145,7 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 			s.ID)
 	case s.Machine.Raft().Starved() && !f.diskFull && !f.stateInvalid:
 		k.fail(ofLatency, "n%d reported having no space for the leader's entries, but its disk is not full", s.ID)
-	case st.Crowded && st.Applied <= st.Durable+maxPendingBatches:
+	case st.Crowded && int(st.Applied-st.Durable) <= k.leastCrowdedEntries():
 		k.fail(ofLatency, "n%d reports too many unsaved rows, but only the rows of %d entries are unsaved",
 			s.ID, st.Applied-st.Durable)
 	case st.Raft.Patience > timing.LongestTimeout:
@@ -166,9 +166,15 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 	}
 }
 
-// maxPendingBatches is how many batches of rows may wait for the disk before the replica holds back entries. Each batch
-// covers at least one entry.
-const maxPendingBatches = 8
+// leastCrowdedEntries returns how many entries' rows may always wait for the disk before the replica holds back
+// entries. Each batch covers at least one entry, but one entry can exceed a tiny limit in bytes.
+func (k *Checks) leastCrowdedEntries() int {
+	l := &k.w.Plan().Knobs.Limits
+	if l.SealedBytes != 0 {
+		return 0
+	}
+	return cmp.Or(l.SealedBatches, 8)
+}
 
 // recordInput updates a server's facts from an input.
 func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {

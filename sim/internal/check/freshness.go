@@ -3,6 +3,7 @@ package check
 import (
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -107,6 +108,7 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 			k.fail(ofFreshness,
 				"n%d rejected a stale read only %v after hearing from a majority, although it may serve one for %v",
 				s.ID, now-c.earliest, limit)
+		case r == nil && s.Status.Level < chat.FloorLevel: // the call waits for the feature level, and is then decided
 		case (r == nil || r.Class != session.NotApplied) && now-c.latest > limit:
 			k.fail(ofFreshness, "n%d served a stale read %v after last hearing from a majority, but the limit is %v",
 				s.ID, now-c.latest, limit)

@@ -51,6 +51,7 @@ var checkers = [...]func() Checker{
 	laterChecker,
 	emailChecker,
 	revocationChecker,
+	limitsChecker,
 }
 
 // Evaluations counts how often each checker has evaluated a rule. A checker with a count of zero cannot have found

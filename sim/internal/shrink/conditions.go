@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -53,6 +54,7 @@ func (s *shrinker) resetKnobs() {
 		resetFields(s, func(p *plan.Plan) *plan.Network { return &p.Network }, plan.ReliableNetwork())
 		resetFields(s, func(p *plan.Plan) *plan.Knobs { return &p.Knobs }, plain)
 		resetFields(s, func(p *plan.Plan) *chat.Sizes { return &p.Knobs.Sizes }, chat.Sizes{})
+		resetFields(s, func(p *plan.Plan) *replica.Limits { return &p.Knobs.Limits }, replica.Limits{})
 	}
 }
 

@@ -6,7 +6,12 @@ import (
 	"parley/sim/plan"
 )
 
-func sizesFeature() world.Feature { return world.Feature{Name: "sizes", Mix: addSizes} }
+func sizesFeature() world.Feature {
+	return world.Feature{Name: "sizes", Mix: func(p *plan.Plan, r *plan.Roll) {
+		addSizes(p, r)
+		addReplicaLimits(p, r)
+	}}
+}
 
 // addSizes makes the chat's size limits tiny in two plans of three, so that the code that handles overflow runs under
 // faults.
@@ -50,4 +55,31 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.Sections = tiny(3)
 	z.SectionConversations = tiny(2)
 	return z
+}
+
+// addReplicaLimits makes a third of the replica's limits tiny in two plans of three. It draws every field of replica.Limits,
+// so a new limit needs no code here unless a value from 1 to 3 is unsuitable.
+func addReplicaLimits(p *plan.Plan, r *plan.Roll) {
+	if r.UpTo(3) == 0 {
+		return
+	}
+	l := &p.Knobs.Limits
+	for _, field := range l.Fields() {
+		if r.UpTo(3) == 0 {
+			*field.Value = min(field.Least+pick(r, 0, 0, 1, 2), field.Default)
+		}
+	}
+	l.Contacts *= 16
+	l.VainContacts *= 4
+	l.BatchBytes *= 2000
+	l.SealedBytes *= 2000
+	l.CompactedEntries *= 4
+	// A batch of rows is sealed after DigestEvery entries. As in production, several batches must fit, or commands
+	// would be rejected until the batching delay ends.
+	l.UnsavedEntries *= 2 * p.Knobs.DigestEvery
+	p.Knobs.KeepLog = pick(r, 0, 0, 4000)
+	p.Knobs.BusyHashersPpm = pick[uint32](r, 0, 0, 200_000)
+	if !p.Multi { // a client may need two feeds, and all of an account's clients may be on one server
+		p.Knobs.Feeds = pick(r, 0, 0, 2)
+	}
 }

@@ -88,6 +88,9 @@ func planOfJobs(old *plan.Plan, r *plan.Roll) plan.Plan {
 	p.Knobs.SnapshotChunk = 3000
 	p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
 	p.Knobs.Effects = plan.Span(time.Duration(1+19*r.UpTo(2)) * time.Millisecond)
+	p.Knobs.Limits = old.Knobs.Limits
+	p.Knobs.Limits.UnsavedEntries = 0 // it depends on DigestEvery
+	p.Knobs.Limits.FeedWindow = 0     // the chat fuzzer's readers rarely acknowledge events
 	p.Knobs.Sizes = old.Knobs.Sizes
 	// Use the default sweep sizes, because the jobs' rooms are long enough to need many steps anyway.
 	p.Knobs.Sizes.SweptMessages = 0

@@ -195,6 +195,7 @@ func (w *World) config(s *Server) replica.Config {
 		BroadcastBytes: w.Plan.Knobs.BroadcastBytes, TakeBursts: w.Plan.Knobs.TakeBursts,
 		StallAfter: time.Duration(w.Plan.Knobs.StallAfter),
 		DrainAbove: 1, DrainEvery: time.Duration(w.Plan.Knobs.DrainEvery),
+		Limits: w.Plan.Knobs.Limits, KeepLog: w.Plan.Knobs.KeepLog, Feeds: w.Plan.Knobs.Feeds,
 	}
 	s.StallAfter = cfg.StallAfter
 	if w.crowd != nil { // the epilogue sends many calls at once, so use the production limits
@@ -465,6 +466,12 @@ func (s *Server) shellDelay() time.Duration {
 	return s.w.dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shellDraws).Between(10*time.Microsecond, timing.LongestRead)
 }
 
+// areHashersBusy reports whether the password workers turn a request away.
+func (s *Server) areHashersBusy(request uint64) bool {
+	w := s.w
+	return !w.healed && w.Roll("busy hashers", uint64(s.ID)<<48|request).Ppm(w.Plan.Knobs.BusyHashersPpm)
+}
+
 // handlePasswords simulates a real server's password workers. The fake hash is cheap, and is salted so that two hashes
 // of one password differ.
 func (s *Server) handlePasswords(out *replica.Output) {
@@ -472,7 +479,8 @@ func (s *Server) handlePasswords(out *replica.Output) {
 		p := s.passwords[call{v.Conn, v.Call}]
 		ok := v.Hash != "" && verify(v.Hash, p.old)
 		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "verified", func() {
-			s.take(replica.Verified{ID: v.ID, OK: ok})
+			isBusy := s.areHashersBusy(v.ID)
+			s.take(replica.Verified{ID: v.ID, OK: ok && !isBusy, Busy: isBusy})
 		})
 	}
 	for _, h := range out.Hashes {
@@ -480,7 +488,7 @@ func (s *Server) handlePasswords(out *replica.Output) {
 		s.shellDraws++
 		hash := fmt.Sprintf("%x$%s", s.w.dice.Draw(shellPurpose, uint64(s.ID)<<56, s.shellDraws), p.new)
 		s.later(s.shellDelay()+time.Duration(s.w.Plan.Knobs.Hashing), "hashed", func() {
-			s.take(replica.Hashed{ID: h.ID, Hash: hash})
+			s.take(replica.Hashed{ID: h.ID, Hash: hash, Busy: s.areHashersBusy(h.ID)})
 		})
 	}
 	for _, f := range out.Forget {

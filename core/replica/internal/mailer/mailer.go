@@ -88,11 +88,6 @@ const (
 	bounceDelay = time.Second
 	// rejectionWarningDelay is how long the relay must reject everyone before Status reports it.
 	rejectionWarningDelay = 2 * time.Second
-
-	// maxCheckedPerStep limits the emails that one step examines, because a long step delays chat messages.
-	maxCheckedPerStep = 256
-	// maxNotedPerEntry limits the failures in one log entry.
-	maxNotedPerEntry = 32
 )
 
 // Deadline returns the time at which RunDue next has work.
@@ -189,7 +184,7 @@ func (m *Mailer) isDue(a *deliveryState, now time.Duration) bool {
 func (m *Mailer) sendReadyEmails(h Host) {
 	m.sendAt = part.Never
 	for checked := 0; len(m.readyEmails) > 0; checked++ {
-		if checked == maxCheckedPerStep {
+		if checked == h.Limits().EmailsPerStep {
 			m.sendAt = h.Now() + time.Millisecond
 			return
 		}
@@ -316,4 +311,10 @@ func (m *Mailer) Summary() string {
 	}
 	return fmt.Sprint(m.lastID, m.inFlight, len(m.attempts), m.readyEmails, m.nextScanAt, m.sendAt,
 		m.proposedIndex, m.pace, m.refusals, m.resume)
+}
+
+// AddUsage adds the attempts and refusals, which have a limit.
+func (m *Mailer) AddUsage(u *part.Usages) {
+	u.Add("email attempts", len(m.inFlight), MaxInFlight+1)
+	u.Add("refused recipients", len(m.refusals), maxRefusals)
 }

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/replica/internal/part"
 )
 
 // fakeLeader is a Host that applies every proposal immediately.
@@ -23,6 +24,7 @@ type fakeLeader struct {
 }
 
 func (l *fakeLeader) Now() time.Duration     { return l.now }
+func (l *fakeLeader) Limits() *part.Limits   { return new(part.Limits{}.WithDefaults()) }
 func (l *fakeLeader) ClusterNow() int64      { return int64(l.now) }
 func (l *fakeLeader) Epoch() uint64          { return 1 + l.restores }
 func (l *fakeLeader) Chat() *chat.State      { return l.state }

@@ -16,7 +16,7 @@ func (p *scanResults) add(h Host, id chat.LetterID, a *deliveryState) {
 		return
 	}
 	if a.needsNote(h.Chat().Mail().HasFailed(id)) {
-		if len(p.failures) == maxNotedPerEntry {
+		if len(p.failures) == h.Limits().EmailFailuresPerEntry {
 			return
 		}
 		p.failures = append(p.failures, chat.FailedItem{Letter: id, Reason: a.reason, IsFinal: isFinal})

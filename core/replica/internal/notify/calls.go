@@ -20,14 +20,11 @@ func (n *Notifier) ProposeKey(h Host) { h.Propose(chat.SetPushKey{Key: n.spareKe
 // TestCaller identifies a call that is waiting for the result of a test notification.
 type TestCaller struct{ Conn, ID uint64 }
 
-// maxTesters is how many calls can wait for the same test.
-const maxTesters = 8
-
 // JoinTest adds a call to the test that is already running for a subscription. It returns false if there is no such
 // test, or if too many calls are waiting for it.
-func (n *Notifier) JoinTest(sub *chat.Subscription, t TestCaller) bool {
+func (n *Notifier) JoinTest(h Host, sub *chat.Subscription, t TestCaller) bool {
 	i := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil })
-	if i < 0 || len(n.requests[i].testers) >= maxTesters {
+	if i < 0 || len(n.requests[i].testers) >= h.Limits().PushTesters {
 		return false
 	}
 	n.requests[i].testers = append(slices.Clip(n.requests[i].testers), t)
@@ -35,8 +32,8 @@ func (n *Notifier) JoinTest(sub *chat.Subscription, t TestCaller) bool {
 }
 
 // IsSaturated reports whether a push service has reached the limit for open requests.
-func (n *Notifier) IsSaturated(service string) bool {
-	return n.findOrAddService(service).inFlight >= maxRequestsPerService
+func (n *Notifier) IsSaturated(h Host, service string) bool {
+	return n.findOrAddService(service).inFlight >= h.Limits().PushesPerService
 }
 
 // StartTest sends a test notification. Unlike alerts, tests are sent by any replica.

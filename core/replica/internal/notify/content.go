@@ -18,7 +18,6 @@ const (
 	summaryAfterDelays       = 30
 
 	maxNotifiedText = 4000 // in bytes; no push payload can hold more
-	maxCachedTexts  = 256  // also limits the texts that are fetched at once
 )
 
 // contentOf returns the notification for the alerts that are due. complete is false if the message's text has to be
@@ -50,7 +49,7 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 	if h.Chat().NotifySettings(uid).HideText {
 		return c, true
 	}
-	text, ok := n.texts.get(alert)
+	text, ok := n.texts.get(h, alert)
 	c.Date = text.date
 	c.Text = text.body
 	return c, ok
@@ -70,11 +69,11 @@ type cachedText struct {
 }
 
 // get returns the cached text of an alert's message. On a miss, it adds the alert to the list of texts to fetch.
-func (t *textCache) get(alert *chat.Alert) (cachedText, bool) {
+func (t *textCache) get(h Host, alert *chat.Alert) (cachedText, bool) {
 	if i := slices.IndexFunc(t.list, func(text cachedText) bool { return text.message == alert.Message }); i >= 0 {
 		return t.list[i], true
 	}
-	if len(t.alertsToFetch) < maxCachedTexts && !slices.ContainsFunc(t.alertsToFetch, func(a chat.Alert) bool {
+	if len(t.alertsToFetch) < h.Limits().PushTexts && !slices.ContainsFunc(t.alertsToFetch, func(a chat.Alert) bool {
 		return a.Message == alert.Message
 	}) {
 		t.alertsToFetch = append(t.alertsToFetch, *alert)
@@ -102,11 +101,11 @@ func (n *Notifier) fetchTexts(h Host) {
 }
 
 // TextFetched caches the current text of the message that an alert refers to.
-func (n *Notifier) TextFetched(alert *chat.Alert, msg *chat.Message) {
+func (n *Notifier) TextFetched(h Host, alert *chat.Alert, msg *chat.Message) {
 	t := &n.texts
 	body := strings.ToValidUTF8(msg.Body[:min(len(msg.Body), maxNotifiedText)], "")
 	t.list = append(t.list, cachedText{alert.Message, msg.Date, strings.Clone(body)})
-	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxCachedTexts, 0))
+	t.list = slices.Delete(t.list, 0, max(len(t.list)-h.Limits().PushTexts, 0))
 }
 
 // IsSilent reports whether an account's alerts must wait, because notifications are paused, the account is in quiet

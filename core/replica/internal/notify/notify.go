@@ -90,12 +90,6 @@ const (
 	maxBackoff      = 5 * time.Minute
 	maxRetryAfter   = time.Hour // upper bound for a service's Retry-After
 
-	// maxRequestsPerService limits the open requests to one push service, so that an unresponsive service ties up no
-	// more than that and doesn't affect the others.
-	maxRequestsPerService = 128
-	// maxStartsPerRound limits the requests that one round starts per service, because encrypting a burst of
-	// notifications would delay chat messages.
-	maxStartsPerRound = 8
 )
 
 // isSender reports whether this replica is responsible for sending notifications.
@@ -166,8 +160,8 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 		return
 	}
 	service := n.findOrAddService(sub.Service.Name)
-	blocked := silent || h.Now() < t.sendAt || service.inFlight >= maxRequestsPerService ||
-		service.startedInRound == maxStartsPerRound
+	blocked := silent || h.Now() < t.sendAt || service.inFlight >= h.Limits().PushesPerService ||
+		service.startedInRound == h.Limits().PushesPerRound
 	due := dueAlerts(h, t, sub.Device, alerts, blocked)
 	if len(due) == 0 || blocked {
 		return
@@ -176,7 +170,7 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 	if n.HoldsLease(h) && complete {
 		t.openRequestID = n.startNotification(h, uid, sub, content, t.needsShortPayload, nil)
 		n.nextAccount = uid + 1
-		if service.startedInRound++; service.startedInRound == maxStartsPerRound {
+		if service.startedInRound++; service.startedInRound == h.Limits().PushesPerRound {
 			n.runRoundBy(nextRoundTime(h))
 		}
 	}
@@ -373,4 +367,19 @@ func (n *Notifier) Summary() string {
 		return ""
 	}
 	return fmt.Sprint(n.lastID, len(n.requests), n.subs, n.nextRoundAt, n.nextCommitAt, n.leaseUntil, len(n.texts.list))
+}
+
+// AddUsage adds the requests and texts that have a limit.
+func (n *Notifier) AddUsage(u *part.Usages, l *part.Limits) {
+	var requests, testers int
+	for i := range n.services {
+		requests = max(requests, n.services[i].inFlight)
+	}
+	for i := range n.requests {
+		testers = max(testers, len(n.requests[i].testers))
+	}
+	u.Add("requests to one push service", requests, l.PushesPerService)
+	u.Add("calls that wait for one test notification", testers, l.PushTesters)
+	u.Add("cached notification texts", len(n.texts.list), l.PushTexts)
+	u.Add("notification texts to fetch", len(n.texts.alertsToFetch), l.PushTexts)
 }

@@ -17,7 +17,7 @@
 // The entry names the version of the token that it replaces, so a duplicate or late entry has no effect.
 //
 // Until that entry is committed, the new token exists only in the leader's memory. To limit what a crash can lose, at
-// most maxRefreshes jobs are open at a time, and the leader starts no request while its log cannot accept the result.
+// most Limits.Refreshes jobs are open at a time, and the leader starts no request while its log cannot accept the result.
 // A cluster that was restored from a backup sends no requests until an operator confirms the restore, because a test
 // restore must not use up the tokens of the live cluster.
 //

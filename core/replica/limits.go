@@ -1,0 +1,51 @@
+package replica
+
+import "parley/core/replica/internal/part"
+
+// Limits bounds what a replica keeps in memory, has in progress and does in one step. A zero field means its default.
+type Limits = part.Limits
+
+// Usages lists what a replica holds of each thing that has a limit: What it is, how much is Used, and the Limit.
+type Usages = part.Usages
+
+// Usage replaces the contents of a list with the replica's usage after the last Step. The list always has the same
+// items in the same order. A replica is faulty if it exceeds a limit.
+func (m *Machine) Usage(u *Usages) {
+	*u = (*u)[:0]
+	l := &m.cfg.Limits
+	u.Add("open calls", m.turns.open, totalCallsFactor*m.cfg.OpenCalls)
+	u.Add("rate buckets of accounts", len(m.door.rates), l.RateBuckets)
+	u.Add("rate buckets of addresses", len(m.door.origins), l.RateBuckets)
+	u.Add("time quotas", len(m.shares.full), l.RateBuckets)
+	u.Add("unapplied operator entries", len(m.operatorEntries), l.OperatorEntries)
+	u.Add("forwarded posts", len(m.relays.waiting), l.Relays)
+	u.Add("compared digests", len(m.comparing.list), l.ComparedDigests)
+	u.Add("waiting feeds", len(m.feeds.waiting), l.WaitingAttaches)
+	u.Add("departed feeds", len(m.heard.left), l.DepartedFeeds)
+	m.addUsersUsage(u)
+	m.files.AddUsage(u, l)
+	m.notifier.AddUsage(u, l)
+	m.mailer.AddUsage(u)
+	m.refresher.AddUsage(u, l)
+}
+
+// addUsersUsage adds the limits that apply to each user or feed, with the usage of the busiest.
+func (m *Machine) addUsersUsage(u *Usages) {
+	var calls, hashes, marks, searches int
+	for i := range m.turns.people {
+		calls = max(calls, m.turns.people[i].open)
+		hashes = max(hashes, m.turns.people[i].pendingHashes)
+	}
+	for i := range m.feeds.subs {
+		marks = max(marks, len(m.feeds.subs[i].marks))
+	}
+	for i := range m.fetches.out {
+		if m.fetches.out[i].at == awaitingIndex {
+			searches++
+		}
+	}
+	u.Add("open calls of one user", calls, m.cfg.OpenCalls)
+	u.Add("passwords of one user", hashes, m.cfg.Limits.HashesPerUser)
+	u.Add("read positions of one feed", marks, m.cfg.Limits.FeedMarks)
+	u.Add("searches", searches, m.cfg.Limits.Matches)
+}
