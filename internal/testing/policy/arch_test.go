@@ -27,6 +27,7 @@ const (
 	goja       = `github.com/dop251/goja`
 	chromedp   = `github.com/chromedp`
 	testscript = `github.com/rogpeppe/go-internal`
+	mcpSDK     = `github.com/modelcontextprotocol/go-sdk`
 	websocket  = `github.com/coder/websocket`
 )
 
@@ -355,8 +356,10 @@ var rooms = []room{
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
+	{name: "cmd/parley/internal/mcp", ours: inTerminal("cluster event exit format problem render textinput") +
+		"core/chat core/replica realnet/client", modules: mcpSDK},
 	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
-		inParley("check demo linemode tui") + "internal/text/settingtext " +
+		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
 		"internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
@@ -364,7 +367,7 @@ var rooms = []room{
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/testing/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
-		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " +
+		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " + mcpSDK + " " +
 			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.

@@ -64,6 +64,7 @@ var exampleUsage = map[string][]string{
 	},
 	"mark read":   {"parley mark read '#ops'", "parley mark read '#ops' --thread 12"},
 	"mark unread": {"parley mark unread '#ops' 12"},
+	"mcp":         {"parley mcp", "parley mcp --rooms ops,dev --write"},
 	"me": {
 		"parley me --name 'Zoë Müller' --title Operations",
 		"parley me --status 'at lunch' --until 14:00",

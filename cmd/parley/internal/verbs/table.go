@@ -186,6 +186,7 @@ var mainVerbs = []verb{
 		command: readCommand},
 	{use: "watch [CONV…]", short: "Stream messages as they arrive", group: groupMessages,
 		arguments: []argument{argConversations}, command: watchCommand},
+	{use: "mcp", short: "Let a coding agent use this account through MCP", group: groupMessages, command: mcpCommand},
 	{use: "outbox retry", short: "Retry pending commands until their results are known", command: retryCommand},
 	{use: "outbox resend", short: "Resend unconfirmed messages from your last session", command: resendCommand},
 	{use: "outbox void", short: "Cancel pending commands, or show their results if already applied",
