@@ -129,7 +129,11 @@ var everyCall = map[string]struct {
 	"answer_email_offer": {command: chat.AnswerEmailOffer{}},
 	"show_email":         {query: replica.ShowEmail{}},
 
-	"list_mail_failures": {query: replica.ListMailFailures{}, admin: true},
+	"interact":            {command: chat.Interact{In: chat.Where{Name: "#general"}, Command: "/deploy"}},
+	"handle_interaction":  {command: chat.HandleInteraction{ID: 1, Step: chat.ClaimInteraction}},
+	"set_slash_command":   {command: chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy"}}, admin: true},
+	"list_slash_commands": {query: replica.ListSlashCommands{}},
+	"list_mail_failures":  {query: replica.ListMailFailures{}, admin: true},
 
 	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
 	"list_user_groups":  {query: replica.ListUserGroups{}},

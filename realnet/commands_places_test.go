@@ -50,11 +50,11 @@ func wantPlaces(t *testing.T) {
 			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
-			`Void LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
-		{ofClients, "realnet/web/page", "{ %s: ", ``},
+			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
+		{ofClients, "realnet/web/page", "{ %s: ", `HandleInteraction`},
 		{ofOperators, "cmd/parleyd internal/slack internal/terminal/departure internal/terminal/invites " +
 			"internal/terminal/overview realnet/trust", "chat.%s{",
-			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery RemoveEmoji
+			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery NoteSkipped RemoveEmoji
 			RequestReset StopMail`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "internal/terminal/cluster/login.go", "chat.%s{", ``},
@@ -64,7 +64,7 @@ func wantPlaces(t *testing.T) {
 			`Identity Invites Notify File Survey Preview Email`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
 		{fieldsOf[chat.Message](), "internal/terminal/event", ".%s", `Index Time Date Chain Program`},
-		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER`},
+		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER INTERACTION REACTION_ADDED REACTION_REMOVED`},
 		{codes, "realnet/web/page", "%s", `E_ORDER_NOT_DUE E_ORDER_ENDED E_BAD_DOMAIN E_NO_DOMAIN E_BAD_FILE E_QUOTA E_BAD_IMPORT E_DEVICE_IN_USE
 			E_NOT_BLOCKED E_BAD_INVITE`},
 	} {
@@ -128,7 +128,7 @@ func sourceIn(t *testing.T, paths string) string {
 
 // unjudged are the commands and fields whose examples may lose a value without a change to their line in a history.
 var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe RevokeInvite Offboard.Refuse MarkThread.Back
-	Signup.Token Signup.Label Login.Token Login.Label UseReset.Token UseReset.Label Send.ToUID Send.Files ChangeRoom.User ChangeRoom.Owner
+	Signup.Token Signup.Label Login.Token Login.Label UseReset.Token UseReset.Label Send.ToUID Send.Files Send.Blocks Edit.Blocks ChangeRoom.User ChangeRoom.Owner
 	CreateInvite.Hash CreateInvite.Uses CreateInvite.LifeNs CreateInvite.Admin SetRole.Guest EndDevices.Device CreateReset.Hash
 	CreateReset.LifeNs SetNotifyLevel.Level SetRoomOption.Option ReportMessage.Reason SetRetention.Seconds SignIn.Token SignIn.Label
 	Schedule.Kind Schedule.Due Schedule.ToUID Schedule.Files Schedule.About Schedule.AboutSeq ChangeScheduled.Body ChangeScheduled.Due

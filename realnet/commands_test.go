@@ -123,7 +123,8 @@ func wantInfo(t *testing.T, cmd chat.Command) {
 	ofImport := slices.Contains([]string{"BeginImport", "FinishImport", "UpdateImport", "NoteImport",
 		"SetClaimAddress", "FinishRestore", "FinishLimitedImport"},
 		typeName(cmd)) // RecordImport tells of them all at once
-	ofServer := slices.Contains([]string{"NoteRefusal", "NoteDelivery", "RequestReset", "StopMail"}, typeName(cmd))
+	ofServer := slices.Contains([]string{"NoteRefusal", "NoteDelivery", "NoteSkipped", "RequestReset", "StopMail"},
+		typeName(cmd))
 	if info.From.Any(chat.FromAdmins|chat.FromOperators) && !ofImport && !ofServer &&
 		chat.Audit(cmd, &chat.Outcome{Name: "eve", Result: chat.Result{Sent: true}}) == "" {
 		t.Error("it has no method audit, so the server's log would not tell of it")
@@ -322,8 +323,13 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 	for _, cmd := range list {
 		switch c := cmd.(type) {
 		case chat.Send:
+			c.Blocks = ""
+			older = append(older, c)
 			c.Placement = chat.InConversation
 			c.Files = ""
+			older = append(older, c)
+		case chat.Edit:
+			c.Blocks = ""
 			older = append(older, c)
 		case chat.Post:
 			c.AttachmentsLine = 0

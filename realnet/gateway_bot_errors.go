@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 )
 
-// This file replicates each bot's most recent API error ("refusal") through the log, so that every server can display
+// This file replicates each bot's and webhook's most recent error ("refusal") through the log, so that every server can display
 // it. Rejected calls don't count against any rate limit, so these log entries have their own token bucket: refusalBurst
 // at once, then one per refusalEvery.
 const (
@@ -26,18 +26,18 @@ type refusalQueue struct {
 	wake    chan struct{}
 }
 
-// NoteRefusal records an error as the most recent one of the bot with this token. It ignores unknown tokens and doesn't
-// wait for replication.
+// NoteRefusal records an error as the most recent one of the bot or webhook with this token. It ignores unknown tokens
+// and doesn't wait for replication.
 func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string) {
-	isBot := func(state *chat.State) bool {
-		_, code := state.BotOf(hash)
-		return code != chat.NoSuchHook
+	isKnown := func(state *chat.State) bool {
+		r, _ := state.FindPost(hash, chat.PostKey{})
+		return r.Code == chat.OK
 	}
 	line := func(text string) string {
 		return chat.SanitizeLine(chat.TruncateText(text, 1<<10), chat.MaxRefusalText)
 	}
 	// Check the token, or unauthenticated clients could fill the queue.
-	if g.server.testLocalState(isBot) {
+	if g.server.testLocalState(isKnown) {
 		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
 			Date: g.server.cfg.WallDate()}
 		g.refusals.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})

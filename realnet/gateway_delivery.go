@@ -17,3 +17,13 @@ func (g *Gateway) NoteDelivery(ctx context.Context, c chat.NoteDelivery) error {
 	}
 	return err
 }
+
+// NoteSkipped counts the events that a bot's socket has skipped because of their age. It waits for the commit until ctx
+// is done, and is safe to retry.
+func (g *Gateway) NoteSkipped(ctx context.Context, c chat.NoteSkipped) error {
+	r, err := g.server.askUntilDecided(ctx, replica.Operate{Command: c})
+	if err == nil && r.Code != "" {
+		return fmt.Errorf("count a bot's skipped events: %s", r.Code)
+	}
+	return err
+}

@@ -42,6 +42,27 @@ func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.Se
 	return wire.EncodeSettings(&replica.SettingList{Settings: settings}), err
 }
 
+// ReadSlashCommands asks the server running in dir for all slash commands, sorted by name.
+func ReadSlashCommands(ctx context.Context, dir string) ([]chat.SlashCommand, error) {
+	cc, err := dialAdmin(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	defer cc.Close()
+	reply, err := wire.NewAdminClient(cc).SlashCommands(ctx, &wire.ListSlashCommands{})
+	if err != nil {
+		return nil, adminError(err, ErrNoMajority)
+	}
+	list, err := wire.DecodeSlashCommands(reply)
+	return list.Commands, err
+}
+
+// SlashCommands implements wire.AdminServer.
+func (a *admin) SlashCommands(ctx context.Context, _ *wire.ListSlashCommands) (*wire.SlashCommandList, error) {
+	list, err := readChat(ctx, a.server, func(s *chat.State) []chat.SlashCommand { return s.SlashCommands().All() })
+	return wire.EncodeSlashCommands(&replica.SlashCommandList{Commands: list}), err
+}
+
 // ReadAccounts iterates over the accounts in name order, starting at from, by querying the server running in dir. An
 // error ends the iteration.
 func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account, error] {

@@ -58,12 +58,17 @@ type StoredActivity struct {
 // checked that the viewer may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
-	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions))}
+	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions), s.sizes.ShownReactors)}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
 	s.showThread(viewer, &a.threadOfReplies, shown)
 	return shown
+}
+
+// AllReactions returns a message's reactions with the names of all users who reacted.
+func (s *State) AllReactions(viewer UID, stored *StoredActivity) []Reaction {
+	return s.showReactions(viewer, s.withoutErased(stored.activity.reactions), MaxTotalReactions)
 }
 
 // activityTarget is the message whose reactions, pin or thread a command changes, together with the caller's view of

@@ -29,7 +29,7 @@ func TestReactionsAreBounded(t *testing.T) {
 	w := withLimits(t)
 	w.send("ada", General, "hi")
 	full := activity{reactions: []reaction{{emoji: "👍"}}}
-	for i := range maxTotalReactions - 1 {
+	for i := range MaxTotalReactions - 1 {
 		full.reactions[0].by = append(full.reactions[0].by, UID(1000+i))
 	}
 	react := React{In: general, Seq: 1, Emoji: "👍"}

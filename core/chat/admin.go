@@ -382,6 +382,8 @@ type Account struct {
 	Email string `json:"email,omitempty"` // confirmed or SSO-verified address
 
 	Paused PauseReason `json:"paused,omitempty"` // why a bot is paused
+
+	Skipped uint64 `json:"skipped,omitempty"` // events that a bot's sockets have skipped because of their age
 }
 
 func (s *State) isUnclaimed(a *account) bool {
@@ -404,6 +406,7 @@ func (s *State) Accounts(from string, limit int) (list []Account) {
 		shown.Options = s.BotOptions(a.uid)
 		shown.LastRefusal = s.botRecord(a.uid).refusal
 		shown.GivenUp = s.deliveryRecord(a.uid).givenUp
+		shown.Skipped = backlogOf(s, a.uid).skipped
 		a.factors().describeInAccount(&shown)
 		link, linked := s.linkOf(a)
 		shown.Linked = linked

@@ -63,6 +63,7 @@ func (c CreateBot) apply(s *State, x execution) {
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
 		s.setToken(s.markProgram(a), c.Hash)
 		s.recordTokenHolder(x, s.program(a.uid))
+		limitBacklog(s, x.at, a.uid)
 		x.out.Result = Result{UID: a.uid, Recreated: a.recreated}
 		x.out.Name = a.name
 	}

@@ -123,6 +123,7 @@ func (s *State) retireProgram(a *account) {
 		s.setToken(p, InviteHash{})
 		s.evictPostKeys(p, len(p.posts))
 		s.botOptions.rows.removeAll(s, a)
+		s.bots.removeAll(s, a)
 		s.Schedules().dropNotices(a)
 	}
 }

@@ -36,6 +36,8 @@ func isBotCommand(cmd Command, level uint8) bool {
 		return level >= Level10 && c.Kind == ScheduledMessage
 	case ChangeScheduled, ManageScheduled:
 		return level >= Level10
+	case HandleInteraction:
+		return level >= Level13
 	case Pin:
 		return level >= Level9
 	case ChangeUserGroup:

@@ -31,7 +31,8 @@ func (r BotRefusal) clone() BotRefusal {
 	return BotRefusal{strings.Clone(r.Error), strings.Clone(r.Method), strings.Clone(r.Channel), r.Date}
 }
 
-// NoteRefusal records the most recent rejected call of the bot whose token has this hash. The bot may be suspended.
+// NoteRefusal records the most recent rejected call of the bot or webhook whose token has this hash, even if it is
+// suspended or paused.
 type NoteRefusal struct {
 	Hash    InviteHash
 	Refusal BotRefusal
@@ -52,7 +53,7 @@ func (NoteRefusal) decode(r *reader) Command {
 }
 
 func (c NoteRefusal) apply(s *State, x execution) {
-	switch b, found := s.botWithToken(c.Hash); {
+	switch b, found := c.record(s, x.at.Level); {
 	case !found:
 		x.out.Result.Code = NoSuchHook
 	case c.Refusal.Error == "" || !c.Refusal.isValid():
@@ -63,6 +64,14 @@ func (c NoteRefusal) apply(s *State, x execution) {
 	}
 }
 
+// record returns the record in which the error is stored. Webhooks have one from feature level 13 on.
+func (c NoteRefusal) record(s *State, level uint8) (botRecord, bool) {
+	if p := s.programs.byHash[c.Hash]; p != nil && p.isHook() && level >= Level13 {
+		return s.botRecord(p.account.uid), true
+	}
+	return s.botWithToken(c.Hash)
+}
+
 func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 	if p := s.programs.byHash[hash]; p != nil && p.room == 0 {
 		return s.botRecord(p.account.uid), true
@@ -71,11 +80,16 @@ func (s *State) botWithToken(hash InviteHash) (botRecord, bool) {
 }
 
 // ShouldRecordRefusal reports whether a rejected call should be written to the log. It limits identical errors to one entry
-// per minute.
+// per minute, and all errors of a webhook, whose URL any member can obtain, to one in hookRefusalEveryMs.
 func (s *State) ShouldRecordRefusal(c NoteRefusal) bool {
-	b, found := s.botWithToken(c.Hash)
+	const hookRefusalEveryMs = 10_000
+	b, found := c.record(s, s.level)
 	last := b.refusal
-	if ageMs := c.Refusal.Date - last.Date; max(ageMs, -ageMs) < minuteMs {
+	ageMs := max(c.Refusal.Date-last.Date, last.Date-c.Refusal.Date)
+	if found && s.program(b.account).isHook() && last.Error != "" && ageMs < hookRefusalEveryMs {
+		return false
+	}
+	if ageMs < minuteMs {
 		last.Date = c.Refusal.Date
 	}
 	return found && last != c.Refusal

@@ -20,7 +20,7 @@ func (l *laterBotOptions) value(bot UID, option BotOption) uint64 {
 // change sets one bot option to a value that the caller has already range-checked. It rejects an option that is newer
 // than the log entry's feature level.
 func (l *laterBotOptions) change(s *State, x execution, bot *account, c SetBotOption) {
-	if x.at.Level < c.Option.level() {
+	if x.at.Level < c.level() {
 		x.out.Result = Result{Code: BadSetting}
 	} else if l.storeOption(s, botOptionValue{bot.uid, c.Option, c.Value}) {
 		x.out.Name = bot.name
@@ -49,7 +49,8 @@ var botOptionState = func() *table {
 	t.forget = func(s *State, d deletion) { rows(s).removeAll(s, d.account) }
 	t.salvage = func(m *mender, stored []row.Row) {
 		for i, r := range stored {
-			salvagedAt(BotOption(r.Values[1].Int).level(), t.loadRow)(m, stored[i:i+1])
+			set := SetBotOption{Option: BotOption(r.Values[1].Int), Value: uint64(r.Values[2].Int)}
+			salvagedAt(set.level(), t.loadRow)(m, stored[i:i+1])
 		}
 	}
 	return t

@@ -45,7 +45,7 @@ func (o BotOption) Max() uint64 {
 	case BotEditEvents, BotLegacyAPI, BotRetryForever, BotLegacyMentions, BotLegacyRetries:
 		return 1
 	case BotEvents:
-		return uint64(allEvents)
+		return uint64(knownEvents)
 	}
 	return 0
 }
@@ -69,8 +69,16 @@ type SetBotOption struct {
 }
 
 func (c SetBotOption) info() Info {
-	return Info{Kind: 143, Name: "setbotoption", Level: c.Option.level(),
+	return Info{Kind: 143, Name: "setbotoption", Level: c.level(),
 		From: FromAdmins | FromOperators, Rate: Unlimited}
+}
+
+// level returns the feature level that introduced the option or, if that is newer, its value.
+func (c SetBotOption) level() uint8 {
+	if c.Option == BotEvents && c.Value > uint64(allEvents) && c.Value <= uint64(knownEvents) {
+		return Level13
+	}
+	return c.Option.level()
 }
 
 func (c SetBotOption) appendTo(b []byte) []byte {
@@ -164,7 +172,7 @@ func (s *State) BotOptions(bot UID) BotOptions {
 	return o
 }
 
-// botRecord holds a live bot's options and last error. It has no row until either is set.
+// botRecord holds a live bot's options and last error, or a webhook's last error. It has no row until one is set.
 type botRecord struct {
 	account UID
 	// options holds only the options that existed at feature level 9. Newer ones are in laterBotOptions.
@@ -181,8 +189,18 @@ func (s *State) botRecord(uid UID) botRecord {
 var botTable = &row.Table{Name: "bot", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(botRecord))}
 
 var botState = func() *table {
-	t := rowSetTable(botTable, func(s *State) *rowSet[botRecord] { return &s.bots }, validatingDecoder((*State).canHaveBotRecord))
-	t.salvage = salvagedAt(Level9, t.loadRow)
+	// Deleting an account needs no work here, because retireProgram deletes its row.
+	t := unownedRowSetTable(botTable, Level9, func(s *State) *rowSet[botRecord] { return &s.bots },
+		validatingDecoder((*State).canHaveBotRecord))
+	t.salvage = func(m *mender, rows []row.Row) {
+		for i, r := range rows {
+			level := Level9
+			if !m.s.byUID(UID(r.Values[0].Int)).isLiving() { // a webhook's row
+				level = Level13
+			}
+			salvagedAt(level, t.loadRow)(m, rows[i:i+1])
+		}
+	}
 	return t
 }()
 
@@ -203,5 +221,6 @@ func (b botRecord) row() row.Row { return rowOf(botTable, &b) }
 
 func (s *State) canHaveBotRecord(b botRecord) bool {
 	inRange := b.options.RepeatSec <= BotRepeatWindow.Max() && b.options.BacklogSec <= BotBacklog.Max()
-	return s.IsProgram(b.account) && inRange && b.refusal.isValid()
+	p := s.program(b.account)
+	return p != nil && (p.account.isLiving() || p.isHook()) && inRange && b.refusal.isValid()
 }

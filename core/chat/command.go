@@ -47,6 +47,7 @@ var commands = []Command{
 	IndexThreads{},
 	AgeImports{}, ExpireImported{},
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
+	NoteSkipped{}, Interact{}, HandleInteraction{}, ExpireInteractions{}, SetSlashCommand{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{}, FinishLimitedImport{},
 	Schedule{}, ChangeScheduled{}, ManageScheduled{}, HoldScheduled{}, Fire{}, TellWriter{},

@@ -121,11 +121,12 @@
 //	erase.go erase_account.go erase_blank.go erase_delete.go erase_preview.go moderation.go report.go retention.go
 //	room_delete.go retention_imports.go report_text.go
 //
-// Bots and webhooks, which the code calls programs, can post with only a token. They may use accounts, rooms and
-// messages.
+// Bots and webhooks, which the code calls programs, can post with only a token. Bots also receive clicks and slash
+// commands. They may use accounts, rooms, messages and the notices of scheduling.
 //
 //	bot_accounts.go bot.go webhook.go post.go post_layout.go bot_command.go bot_options.go bot_option_rows.go
-//	bot_legacy.go bot_events.go bot_last_error.go bot_delivery.go post_key.go
+//	bot_legacy.go bot_events.go bot_last_error.go bot_delivery.go post_key.go bot_backlog.go blocks.go interaction.go
+//	interaction_records.go slash_command.go
 //
 // Imports copy accounts and conversations from another chat system. They may use accounts, bots, rooms, messages,
 // activities, files and erasure.

@@ -17,20 +17,36 @@ type Edit struct {
 	In   Where
 	Seq  uint64
 	Body string
+	// Blocks replace the buttons of a bot's message, so an edit without blocks removes them.
+	Blocks EncodedBlocks
 }
 
 func (c Edit) info() Info {
-	return Info{
+	info := Info{
 		Kind: 16, Name: "edit", Level: Rooms, From: FromAccounts, Rate: Writing,
-		Bytes: len(c.Body), In: c.In, Seq: c.Seq, NeedsMessage: true,
+		Bytes: len(c.Body) + len(c.Blocks), In: c.In, Seq: c.Seq, NeedsMessage: true,
 	}
+	if c.Blocks != "" {
+		info.Level = Level13
+	}
+	return info
 }
 
 func (c Edit) appendTo(b []byte) []byte {
-	return appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Body)
+	b = appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Body)
+	if c.Blocks != "" {
+		b = appendText(b, string(c.Blocks))
+	}
+	return b
 }
 
-func (Edit) decode(r *reader) Command { return Edit{In: r.where(), Seq: r.number(), Body: r.text()} }
+func (Edit) decode(r *reader) Command {
+	c := Edit{In: r.where(), Seq: r.number(), Body: r.text()}
+	if len(r.rest) > 0 {
+		c.Blocks = EncodedBlocks(r.nonEmptyText())
+	}
+	return c
+}
 
 func (c Edit) apply(s *State, x execution) {
 	s.applyRevision(x, c, false)
@@ -72,7 +88,7 @@ func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, ind
 func (s *State) applyRevision(x execution, c Edit, unsend bool) {
 	v, code := s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
-		code = s.refuseEdit(v, c.Body)
+		code = cmp.Or(s.refuseEdit(v, c.Body), c.Blocks.refuse(v.viewer))
 	}
 	if code == OK {
 		code = s.refuseRevision(x, v, c.Seq, unsend)
@@ -81,6 +97,7 @@ func (s *State) applyRevision(x execution, c Edit, unsend bool) {
 	if code == OK {
 		msg := *x.evidence.Message
 		msg.Body = c.Body
+		msg.Blocks = c.Blocks
 		s.rewrite(x, v, msg)
 	}
 }
@@ -113,14 +130,16 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		s.startBlankingWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
+	saveBlocks(s, at, &msg, out)
 	v.thread.edited = true
+	var mentions []mentionChange
 	if v.room != nil && (msg.Unsent() || at.Level >= Teams) {
-		s.reviseMentions(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
+		mentions = s.reviseMentions(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
 	} else if v.room == nil {
 		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
 	}
 	dropMentions(s, &msg, out)
-	s.emitEditEvents(v, &msg, out)
+	s.emitEditEvents(at, v, &msg, mentions, out)
 }
 
 // appendEdit appends the rows that store a message's current text.
@@ -146,6 +165,7 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
 	s.touchUnsent(u.index)
 	s.dropLayout(&msg, x.out)
+	s.Interactions().withdrawClicks(&msg)
 }
 
 // ReplacedBody replaces the original text in the row of an edited message. Only readers who may not see the current
@@ -190,13 +210,16 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
-	case x.at.Time-msg.Time >= EditWindowNs && !s.ignoresEditWindow(x.at, unsend):
+	case x.at.Time-msg.Time >= EditWindowNs && !s.ignoresEditWindow(x.at, v.viewer, unsend):
 		return TooLate
 	}
 	return s.refuseUnsent(x.evidence)
 }
 
-func (s *State) ignoresEditWindow(at Stamp, unsend bool) bool {
+func (s *State) ignoresEditWindow(at Stamp, author *account, unsend bool) bool {
+	if author.program && at.Level >= Level13 { // or a bot could never remove its old buttons
+		return true
+	}
 	if unsend {
 		return s.settings.UnsendAlways && at.Level >= Teams
 	}
@@ -226,14 +249,19 @@ func (s *State) wasJustUnsent(message uint64) bool {
 	return found
 }
 
-func (s *State) emitEditEvents(v view, msg *Message, out *Outcome) {
+func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentionChange, out *Outcome) {
 	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq,
 		To: msg.Seq, Said: msg.Index}
 	if v.room != nil {
 		s.touchRoom(v.room)
 		for _, m := range v.room.members {
 			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
-				s.tell(m.account, e, out)
+				own := e
+				if at.Level >= Level13 && m.account.program && isNewMention(mentions, m, msg.Seq) {
+					own.NewMention = true
+					own.Date = at.Date
+				}
+				s.tell(m.account, own, out)
 			}
 		}
 		return
@@ -249,6 +277,12 @@ func (s *State) emitEditEvents(v view, msg *Message, out *Outcome) {
 	if !p.blocks(v.viewer) || msg.RemovedBy != "" {
 		s.tell(p, e, out)
 	}
+}
+
+// isNewMention reports whether an edit has added a mention of a member. If the message is older than all mentions that the
+// member's read marker keeps, it is unknown whether the earlier text had the mention too.
+func isNewMention(changes []mentionChange, m *membership, seq uint64) bool {
+	return slices.Contains(changes, mentionChange{m, true, true}) && m.mentions.has(seq)
 }
 
 // FollowsEdits reports whether an account's feed may show a message with a text that is newer than its event. It may

@@ -175,6 +175,8 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
+		dropBlocks(s, &msg, out)
+		s.Interactions().withdrawClicks(&msg)
 		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {

@@ -79,6 +79,7 @@ func (s *State) SweepRanges(p SweepBatch) (ranges []row.Range) {
 		ranges = append(ranges, messageNoteRange(c.id, p.From, p.To))
 		ranges = append(ranges, WithKeyCopies(LayoutRange(c.id, p.From, p.To))...)
 		ranges = append(ranges, WithKeyCopies(MentionRange(c.id, p.From, p.To))...)
+		ranges = append(ranges, BlocksRanges(c.id, p.From, p.To)...)
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
 			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey,
@@ -107,6 +108,7 @@ var sweptTables = []*row.Table{
 	messageTable, editTable, editedTable, editLogTable, removalTable, referenceTable,
 	activityTable, activityKeyTable, pinTable, followedTable, replyTable, runTable, mentionTable,
 	messageNoteTable, sharedMentionTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable,
+	blocksTable, blocksKeyTable,
 }
 
 // maxSweepStepRows is roughly the number of rows that one DeleteErased command deletes. It is small because all
@@ -313,7 +315,7 @@ func (d *deletionBatch) addRelatedRows(r row.Row) error {
 		for _, listed := range append(a.activity.indexRows(&d.messages[a.Seq-first]), r, a.keyRow()) {
 			d.addRow(a.Message, listed)
 		}
-	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable:
+	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable, blocksTable, blocksKeyTable:
 		d.addRow(uint64(r.Values[2].Int), r)
 	case runTable:
 		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {

@@ -62,7 +62,7 @@ type ImportedReaction struct {
 const (
 	// MaxImportedEmoji and MaxImportedReactions limit the distinct emoji and the total reactions on one message.
 	MaxImportedEmoji     = 200
-	MaxImportedReactions = maxTotalReactions
+	MaxImportedReactions = MaxTotalReactions
 
 	maxOpenThreads = 100_000 // per conversation
 )

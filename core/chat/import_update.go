@@ -386,7 +386,7 @@ func (a *activity) amend(added *activity, step *LateImport) {
 	}
 	for _, r := range added.reactions {
 		for _, uid := range r.by {
-			if total++; total <= maxTotalReactions {
+			if total++; total <= MaxTotalReactions {
 				a.addReaction(r.emoji, uid)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"parley/core/row"
 )
 
-// Most messages have no layout and mention no user group, so a reader could not tell that such a row was lost. From
+// Most messages have no layout or blocks and mention no user group, so a reader could not tell that such a row was lost. From
 // feature level 11 on, a second table therefore duplicates the keys of those rows. A key without its row
 // indicates corruption. A row without its key is valid, because it may have been written at an earlier level.
 
@@ -19,10 +19,12 @@ var (
 	keyCopyColumns    = numberColumns("conversation", "seq", "message")
 	layoutKeyTable    = &row.Table{Name: "message_layout_key", Key: 2, Later: true, Columns: keyCopyColumns}
 	mentionedKeyTable = &row.Table{Name: "mentioned_key", Key: 2, Later: true, Columns: keyCopyColumns}
+	blocksKeyTable    = &row.Table{Name: "message_blocks_key", Key: 2, Later: true, Columns: keyCopyColumns}
 
 	layoutKeys       = keyCopy{layoutKeyTable, layoutTable}
 	groupMentionKeys = keyCopy{mentionedKeyTable, mentionedTable}
-	keyCopies        = []keyCopy{layoutKeys, groupMentionKeys}
+	blocksKeys       = keyCopy{blocksKeyTable, blocksTable}
+	keyCopies        = []keyCopy{layoutKeys, groupMentionKeys, blocksKeys}
 )
 
 func (c keyCopy) state() *table {
@@ -73,7 +75,7 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	}
 }
 
-// WithKeyCopies returns the given database range, which must be a LayoutRange or MentionRange. It adds the range of
+// WithKeyCopies returns the given database range, which must be of a table with duplicated keys. It adds the range of
 // the duplicated keys, which reveal a lost row.
 func WithKeyCopies(r row.Range) []row.Range {
 	for _, c := range keyCopies {

@@ -42,7 +42,8 @@ const (
 	// Level12 notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
 	Level12 uint8 = 12
-	// Level13 makes a revocation end what the revoked access created (revoke.go), and closes several leaks.
+	// Level13 makes a revocation end what the revoked access created (revoke.go), closes several leaks, and adds
+	// buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored

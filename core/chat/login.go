@@ -35,6 +35,7 @@ func (c Login) apply(s *State, x execution) {
 	a := s.names[fold(c.Name)]
 	if x.out.Result = s.refuseLogin(x, a, c); x.out.Result.Code == OK {
 		s.enter(x, a, c.Label)
+		recordFirstSocket(s, x.at, a, c.Label)
 	}
 }
 

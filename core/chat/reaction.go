@@ -49,6 +49,9 @@ func (c React) apply(s *State, x execution) {
 		return
 	}
 	s.saveActivity(x, sub)
+	if x.out.Activity != nil {
+		emitReactionEvents(s, x, sub.view, c)
+	}
 	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
 }
 
@@ -64,11 +67,11 @@ const (
 )
 
 const (
-	// MaxShownReactors is the maximum length of Reaction.Names.
+	// MaxShownReactors is the maximum length of Reaction.Names, unless the reader asks for all.
 	MaxShownReactors = 20
-	// maxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
+	// MaxTotalReactions caps the reactions on one message. It bounds the size of the row that stores them, regardless
 	// of the limits on emoji and members.
-	maxTotalReactions = 5000
+	MaxTotalReactions = 5000
 	maxReactionBytes  = 64
 )
 
@@ -101,8 +104,8 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	case i >= 0 && slices.Contains(a.reactions[i].by, by):
 	case i < 0 && s.isAtLimit(limitReactions, len(a.reactions)):
 		return s.limitError(limitReactions, TooManyReactions)
-	case total >= maxTotalReactions:
-		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", maxTotalReactions)}
+	case total >= MaxTotalReactions:
+		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", MaxTotalReactions)}
 	}
 	a.addReaction(emoji, by)
 	return Result{}
@@ -123,10 +126,11 @@ func (a *activity) removeReaction(emoji string, by UID) {
 	}
 }
 
-func (s *State) showReactions(viewer UID, reactions []reaction) (list []Reaction) {
+// showReactions lists up to maxNames users for each emoji.
+func (s *State) showReactions(viewer UID, reactions []reaction, maxNames int) (list []Reaction) {
 	for _, r := range reactions {
 		shown := Reaction{Emoji: r.emoji, Count: len(r.by), Mine: slices.Contains(r.by, viewer)}
-		for _, uid := range r.by[:min(len(r.by), s.sizes.ShownReactors)] {
+		for _, uid := range r.by[:min(len(r.by), maxNames)] {
 			shown.Names = append(shown.Names, s.ShownName(uid))
 		}
 		list = append(list, shown)

@@ -20,12 +20,14 @@ type Send struct {
 	Placement Placement // unless it is InConversation, the message is a reply in the thread of message ReplyTo
 
 	Files FileIDs // stored ones that the sender has uploaded. Body must name them: see WithFiles
+
+	Blocks EncodedBlocks // buttons, which only a bot may send
 }
 
 func (c Send) info() Info {
 	info := Info{
 		Kind: 6, Name: "send", Level: FirstLevel, From: FromAccounts, Rate: Writing,
-		Bytes: len(c.Body), In: Where{Name: c.To}, Account: c.To,
+		Bytes: len(c.Body) + len(c.Blocks), In: Where{Name: c.To}, Account: c.To,
 	}
 	if c.ReplyTo != 0 && (IsRoom(c.To) || IsGroup(c.To)) { // it mentions whom it answers
 		info.Seq, info.NeedsMessage = c.ReplyTo, true
@@ -36,30 +38,44 @@ func (c Send) info() Info {
 	if c.Files != "" {
 		info.Level = Teams
 	}
+	if c.Blocks != "" {
+		info.Level = Level13
+	}
 	if !c.Placement.Known() {
 		info.From = 0 // no replica could read it from the log
 	}
 	return info
 }
 
-// filesFollow is added to the byte of the placement if a list of files stands behind it.
-const filesFollow = 4
+// These bits are added to the byte of the placement if a list of files, or blocks, follow it.
+const (
+	filesFollow  = 4
+	blocksFollow = 8
+)
 
 func (c Send) appendTo(b []byte) []byte {
 	b = appendNumber(appendText(appendNumber(appendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
+	b = appendLater(b, byte(c.Placement)|byte(filesFollow*bit(c.Files != "")|blocksFollow*bit(c.Blocks != "")))
 	if c.Files != "" {
-		return appendText(append(b, byte(c.Placement)|filesFollow), string(c.Files))
+		b = appendText(b, string(c.Files))
 	}
-	return appendLater(b, byte(c.Placement))
+	if c.Blocks != "" {
+		b = appendText(b, string(c.Blocks))
+	}
+	return b
 }
 
 func (Send) decode(r *reader) Command {
 	c := Send{To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number()}
-	last := r.later(byte(InBoth) | filesFollow)
-	if c.Placement = Placement(last &^ filesFollow); last&filesFollow != 0 {
-		c.Files = FileIDs(r.text())
+	last := r.later(byte(InBoth) | filesFollow | blocksFollow)
+	c.Placement = Placement(last &^ (filesFollow | blocksFollow))
+	if last&filesFollow != 0 {
+		c.Files = FileIDs(r.nonEmptyText())
 	}
-	if !c.Placement.Known() || last&filesFollow != 0 && c.Files == "" {
+	if last&blocksFollow != 0 {
+		c.Blocks = EncodedBlocks(r.nonEmptyText())
+	}
+	if !c.Placement.Known() {
 		r.fail(errCanonical)
 	}
 	if r.lender != nil { // see State.Decode
@@ -70,6 +86,10 @@ func (Send) decode(r *reader) Command {
 }
 
 func (c Send) apply(s *State, x execution) {
+	if c.Blocks != "" {
+		sendWithBlocks(s, x, c)
+		return
+	}
 	if c.Files != "" {
 		s.sendFiles(x, c)
 		return

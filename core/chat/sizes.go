@@ -66,6 +66,9 @@ type Sizes struct {
 
 	Sections             int `json:"sections,omitempty"`              // custom sections in one sidebar
 	SectionConversations int `json:"section_conversations,omitempty"` // total in one sidebar
+
+	Interactions  int `json:"interactions,omitempty"` // clicks and slash commands per user in about a minute
+	SlashCommands int `json:"slash_commands,omitempty"`
 }
 
 // sizeField associates a field of Sizes with its name and default.
@@ -113,6 +116,8 @@ func (z *Sizes) fields() []sizeField {
 		{"custom_emoji", &z.CustomEmoji, MaxCustomEmoji},
 		{"sections", &z.Sections, maxSections},
 		{"section_conversations", &z.SectionConversations, maxSectionConversations},
+		{"interactions", &z.Interactions, maxInteractions},
+		{"slash_commands", &z.SlashCommands, MaxSlashCommands},
 	}
 }
 

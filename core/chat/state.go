@@ -76,7 +76,11 @@ type State struct {
 
 	botOptions laterBotOptions
 	deliveries rowSet[deliveryRecord]
+	backlogs   rowSet[backlogRecord]
 	imports    imports
+
+	interactions  rowSet[interactionRecord]
+	slashCommands rowSet[slashCommandRecord]
 
 	provider  Provider
 	links     rowSet[providerLink]

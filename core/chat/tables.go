@@ -49,6 +49,7 @@ var tables = []*table{
 	pausedProgramState, credentialDeviceState, singleInviteState, chosenSettingState,
 	releasedNameState, reportTextState,
 	backupLocationState, offSiteBackupState,
+	blocksState, blocksKeys.state(), interactionTableState, slashCommandState, backlogState,
 }
 
 // Tables lists the row kinds of the chat.

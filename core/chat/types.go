@@ -52,7 +52,8 @@ type Evidence struct {
 	UnknownZone bool
 	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string
-	// Text is the current text of Message, for a command for which State.NeedsText holds.
+	// Text is the current text of Message, for a command for which State.NeedsText holds. For a click, it is the
+	// clicked button instead: see FetchedBlocks.ClickEvidence.
 	Text string
 }
 
@@ -203,6 +204,8 @@ func (k EventKind) Level() uint8 {
 		return Rooms
 	case k == ErasedEvent:
 		return Teams
+	case InteractionEvent <= k && k <= ReactionRemovedEvent:
+		return Level13
 	}
 	return 0
 }
@@ -218,6 +221,12 @@ type Event struct {
 	From, To     uint64 // sequence numbers; equal for a message
 
 	Said uint64 // EditEvent: the position of the message
+
+	// These are only in the feeds of bots.
+	Actor      UID    // reaction events: who reacted
+	Emoji      string // reaction events
+	NewMention bool   // EditEvent: the edit has added a mention of the bot
+	Date       int64  // reaction events, and an EditEvent with NewMention
 }
 
 // Message is one message as it is stored.
@@ -249,6 +258,8 @@ type Message struct {
 	// These are for the account that reads the message. See MentionsReader.
 	Mention     Mention
 	MentionedAs string // the user groups in the text through which it is Mentioned: in lower case, with commas between them
+
+	Blocks EncodedBlocks // the buttons of a bot's message, as they are now
 }
 
 // Unsent says that the message has lost its text: it was taken back or removed, or its author was erased.

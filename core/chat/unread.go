@@ -159,11 +159,12 @@ func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 
 // reviseMentions updates the mentions of an edited or deleted message. earlier contains the user groups of the previous
 // text.
-func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome) {
+func (s *State) reviseMentions(
+	at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome,
+) (changes []mentionChange) {
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
 	named := s.mentionedMembers(at, r, from, msg.Body, groups)
 	keeps := keepsMentions(msg, at.Level)
-	var changes []mentionChange
 	for _, m := range r.members {
 		switch isNamed := lookup(named, m.account.uid, compareMember) != nil; {
 		case m.mentions.has(msg.Seq):
@@ -175,6 +176,7 @@ func (s *State) reviseMentions(at Stamp, r *room, from *account, msg *Message, e
 	}
 	s.updateMentionLists(at, msg, changes, out)
 	saveRoomMentions(at, msg, changes, groups, out)
+	return changes
 }
 
 // namedMembers returns the members other than from that a body mentions by name, sorted by UID.

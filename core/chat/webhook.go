@@ -283,6 +283,8 @@ type Hook struct {
 	RoomArchived   bool
 
 	Paused PauseReason // posts are rejected unless this is 0
+
+	Refusal BotRefusal // the most recent rejected post; zero if none
 }
 
 func (s *State) describeHook(p *program) Hook {
@@ -292,6 +294,7 @@ func (s *State) describeHook(p *program) Hook {
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.pauseOf(p.account.uid),
 		MakerSuspended: maker.suspended && (s.level < Level13 || s.pauseOf(p.account.uid) != 0),
+		Refusal:        s.botRecord(p.account.uid).refusal,
 	}
 }
 

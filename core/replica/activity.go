@@ -79,10 +79,14 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
+	msg.Blocks = f.blocks.Of(&msg)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
 		return cmp.Compare(a.Message, index)
 	}); found {
 		msg.Activity = m.chat.Activity(uid, &f.activities[i])
+		if q, _ := f.call.Query.(History); q.AllReactors {
+			msg.Activity.Reactions = m.chat.AllReactions(uid, &f.activities[i])
+		}
 		if msg.Unsent() {
 			msg.Activity.Reactions = nil
 			msg.Activity.PinnedBy = ""
@@ -93,7 +97,7 @@ func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message
 
 // messageSize estimates the size of a message in a response, in bytes.
 func messageSize(msg *chat.Message) int {
-	n := perMessage + len(msg.Body) + len(msg.MentionedAs)
+	n := perMessage + len(msg.Body) + len(msg.MentionedAs) + len(msg.Blocks)
 	for _, name := range msg.Files.Names() {
 		n += perMessage + len(name)
 	}

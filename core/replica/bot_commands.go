@@ -45,6 +45,8 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 		m.refuse(a.call, string(chat.TooLarge), a.out)
 	case m.isOverQuota(caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
+	case isExemptFromRate(q.Command):
+		rs.add(m, a.call, Relay{Post: post})
 	default:
 		if after := m.pacePost(post, func() time.Duration { return rs.commandRateDelay(m, bot, q.Hash) }); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
@@ -107,7 +109,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	if inLine >= m.cfg.Limits.Relays {
 		return
 	}
-	if !rs.wasReceivedHere(post) {
+	if !rs.wasReceivedHere(post) && !isExemptFromRate(w.call.Command) {
 		// Charge the bot's rate limit. The bot's devices share this token bucket, so the command delays them too.
 		chargeAdmittedCommand(m, m.now, usage{known.UID, writing})
 	}

@@ -140,6 +140,7 @@
 //
 //   - relay.go: forwarding commands without a device to the leader until they are applied.
 //   - webhooks.go, import.go: posts from webhooks and bots, and imported messages.
+//   - interactions.go: buttons and slash commands.
 //   - bot_commands.go: posts that carry a command.
 //   - bot_layout.go: locating the attachments in a bot's message.
 //

@@ -47,6 +47,8 @@ type waiting struct {
 	evidence chat.Evidence
 	guesses  []guesser // whom it costs a guess if its password is wrong
 	lookup   lookup    // what is still to be read for the evidence
+	// reservesBlocks is set once the command is known to read or replace a message's buttons: see interactions.go.
+	reservesBlocks bool
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
 	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// This file reads the mutable parts of messages. A message's edits, activity (reactions, pin and thread) and mentions
-// are stored apart from its row, in other tables. After the message rows, a fetch reads all of these in one further
+// This file reads the mutable parts of messages. A message's edits, activity (reactions, pin and thread), mentions
+// and blocks are stored in other tables. After the message rows, a fetch reads all of these in one further
 // request to the store.
 
 // fetchEdits starts reading the edits, reactions and mentions of the messages that a fetch has already loaded (f.got).
@@ -42,6 +42,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 		f.withActivities = len(activities) > 0
 	}
 	ranges = append(ranges, f.mentionRanges(m.chat)...)
+	ranges = append(ranges, f.blocksRanges(m.chat)...)
 	if f.editing = len(ranges) > 0; f.editing {
 		m.fetch(f, ranges, out)
 	}
@@ -58,11 +59,15 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read mentions: %v; verify the store", err)
 		return
 	}
+	if f.blocks, rows, err = chat.BlocksOf(rows); err != nil {
+		m.stop("read blocks: %v; verify the store", err)
+		return
+	}
 	if f.edits, err = chat.RevisionsOf(rows); err != nil {
 		m.stop("read edits: %v; verify the store", err)
 		return
 	}
-	if f.missesMentions(m.chat) {
+	if f.missesMentions(m.chat) || f.missesBlocks(m.chat) {
 		m.fetchEdits(f, out)
 		return
 	}
@@ -122,11 +127,12 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 // shown returns the message of an event as the event's account should see it. If the text was edited after
 // the event and the account may not see that edit, the body is chat.ReplacedBody. Intermediate revisions are not
 // stored.
-func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
-	msg := m.chat.WithRevisions(first, edits)
+func (m *Machine) shown(e *chat.Event, first chat.Message, f *fetch) *chat.Message {
+	msg := m.chat.WithRevisions(first, f.edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
-		msg = mentions.annotate(e.Account, msg)
+		msg = f.mentions.annotate(e.Account, msg)
+		msg.Blocks = f.blocks.Of(&msg)
 	default:
 		msg = msg.Replaced()
 	}

@@ -43,6 +43,7 @@ type lookup struct {
 	isThreadReply bool // whether the command replies in the message's thread
 	// awaitingUserGroups holds the message while the user groups that it mentions are being read.
 	awaitingUserGroups *chat.Message
+	awaitsButton       bool // the button of a click is being read
 
 	// count is used for a chat.MarkRead, which needs a count of the account's own messages instead of a single message.
 	count ownMessageCounter
@@ -168,10 +169,10 @@ func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	return free
 }
 
-// changes returns the log index of the message whose reactions, pin or thread the command may change. It returns 0 if
-// there is no such message or it has not been read yet.
+// changes returns the log index of the message whose reactions, pin or thread the command may change, or whose
+// buttons it uses. It returns 0 if there is no such message or it has not been read yet.
 func (w *waiting) changes() uint64 {
-	if !w.lookup.needsActivity || w.evidence.Message == nil {
+	if (!w.lookup.needsActivity && !w.reservesBlocks) || w.evidence.Message == nil {
 		return 0
 	}
 	return w.evidence.Message.Index
@@ -218,7 +219,7 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 // message. It replaces any version that they have read or are reading.
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
-		if w := &d.batch[i]; w.changes() == changed.Message {
+		if w := &d.batch[i]; w.lookup.needsActivity && w.changes() == changed.Message {
 			w.setActivityEvidence(changed.Bytes)
 		}
 	}
@@ -233,7 +234,11 @@ func (w *waiting) setActivityEvidence(bytes string) {
 // is complete or a read from the store has started.
 func (m *Machine) continueLookup(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
-		// An edit may have deleted the row, so this read merges the overlay into the store's result.
+		// An edit may have deleted the rows, so these two reads merge the overlay into the store's result.
+		if l.awaitsButton {
+			l.read = m.startRead(chat.BlocksRanges(l.conversation, l.seq, l.seq), out)
+			return
+		}
 		if l.awaitingUserGroups != nil {
 			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq)),
 				out)
@@ -281,6 +286,8 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 	switch {
 	case l.count.inProgress():
 		m.handleCountRows(w, v.allStored())
+	case l.awaitsButton:
+		err = w.handleBlocksRows(v.current())
 	case l.awaitingUserGroups != nil:
 		err = w.handleUserGroupRows(v.current(), m.chat)
 	default:
@@ -345,7 +352,10 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	w.evidence.Unsent = msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg
-	if !w.lookup.needsActivity {
+	w.reservesBlocks = w.usesBlocks(&msg, s)
+	_, isClick := w.call.Command.(chat.Interact)
+	w.lookup.awaitsButton = isClick && w.reservesBlocks
+	if !w.lookup.needsActivity && !w.lookup.awaitsButton {
 		w.lookup = lookup{}
 	}
 }

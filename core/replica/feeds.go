@@ -210,6 +210,13 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 		}
 		p.Message = msg
 	}
+	if e.Kind == chat.InteractionEvent {
+		p.Interaction = m.chat.Interactions().Waiting(e.Index)
+		return p
+	}
+	if e.Actor != 0 {
+		p.Author = m.chat.ShownName(e.Actor)
+	}
 	var direct bool
 	if p.Members, direct = m.chat.Members(e.Conversation); !direct {
 		if p.Room = m.chat.RoomName(e.Conversation); p.Message != nil {

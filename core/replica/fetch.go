@@ -37,13 +37,14 @@ type fetch struct {
 	size     int       // … and the bytes of their bodies
 	fresh    []row.Row // those of this piece that the store did not have when it was asked
 
-	// A third step gets their edits, activities and mentions, if there can be any.
+	// A third step gets their edits, activities, mentions and blocks, if there can be any.
 	editing        bool
 	edits          edits
 	withEdits      bool                  // they were asked for
 	activities     []chat.StoredActivity // by message
 	withActivities bool                  // they were asked for
 	mentions       mentions
+	blocks         chat.FetchedBlocks
 
 	load      *load      // a feed's Load
 	filter    Filter     // a Search's …

@@ -27,6 +27,9 @@ type History struct {
 	// another page.
 	Root           uint64
 	WithoutReplies bool // omit replies that appear only in their threads
+
+	// AllReactors lists all users of each reaction instead of the first chat.MaxShownReactors. It sets Limit to 1.
+	AllReactors bool
 }
 
 func (q History) price(m *Machine) (messages, bytes int) {
@@ -124,6 +127,9 @@ func (m *Machine) fetchPage(f fetch, c *Call, q History, t *Thread, out *Output)
 }
 
 func (m *Machine) pageLimit(q History) uint64 {
+	if q.AllReactors {
+		return 1
+	}
 	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 

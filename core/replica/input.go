@@ -300,6 +300,8 @@ type Reply struct {
 	Email *EmailState // ShowEmail
 
 	MailFailures *MailFailureList // ListMailFailures
+
+	SlashCommands *SlashCommandList // ListSlashCommands
 }
 
 // Page is a page of names in key order.
@@ -338,7 +340,7 @@ type Push struct {
 	Message   *chat.Message // message events
 	Recreated int64         // a message event that is the first with a re-created account: see chat.Result
 
-	Room, Author string // a room's event has these instead of Members and Names; Author is that of Message
+	Room, Author string // a room's event has these instead of Members and Names; Author is that of Message, or who reacted
 
 	// Read is the present state of a conversation. A Push with it is no event: Event is zero. See Attach.Reads.
 	Read *chat.Summary
@@ -352,6 +354,9 @@ type Push struct {
 	Erased        bool // that to ListErased may have changed, or a retention has
 
 	UserGroupsChanged bool // the answer to ListUserGroups may have changed. Only for an Attach.Level that knows user groups
+
+	// Interaction is what a chat.InteractionEvent announces, or nil if it can no longer be claimed.
+	Interaction *chat.Interaction
 }
 
 // IsEvent says whether p has a number in its feed.

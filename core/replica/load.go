@@ -48,7 +48,7 @@ func (m *Machine) loadFetched(f fetch, rows []row.Row, out *Output) {
 		}
 		messages[i] = msg
 	}
-	m.pushLoaded(l, messages, f.edits, f.mentions, out)
+	m.pushLoaded(l, messages, &f, out)
 }
 
 func (m *Machine) eventsFetched(f fetch, rows []row.Row, out *Output) {
@@ -111,7 +111,7 @@ func (m *Machine) dropped(l feed.Load) bool {
 }
 
 // pushLoaded hands the hub events that were loaded. Messages come in the order of the log.
-func (m *Machine) pushLoaded(l *load, messages []chat.Message, edits edits, mentions mentions, out *Output) {
+func (m *Machine) pushLoaded(l *load, messages []chat.Message, f *fetch, out *Output) {
 	pushes := make([]Push, 0, len(l.events))
 	for _, e := range l.events {
 		var msg *chat.Message
@@ -122,7 +122,7 @@ func (m *Machine) pushLoaded(l *load, messages []chat.Message, edits edits, ment
 				m.stop("feed of account %d: event %d points at a message that is not there: entry %d", e.Account, e.N, index)
 				return
 			}
-			msg = m.shown(&e, messages[i], edits, mentions)
+			msg = m.shown(&e, messages[i], f)
 		}
 		pushes = append(pushes, m.whole(e, msg))
 	}

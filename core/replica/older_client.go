@@ -22,7 +22,7 @@ func (a *Attach) knows() uint8 {
 // level returns the feature level that a client must support to understand the event.
 func (p *Push) level() uint8 {
 	if chat.IsGroup(p.Room) {
-		return chat.Teams
+		return max(p.Event.Kind.Level(), chat.Teams)
 	}
 	if p.Room != "" {
 		return max(p.Event.Kind.Level(), chat.Rooms)
@@ -99,6 +99,10 @@ func (m *Machine) describeEvent(p *Push) string {
 		return fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
 	case chat.ErasedEvent:
 		return "a message was erased before it reached you"
+	case chat.InteractionEvent:
+		return "someone used a button or slash command"
+	case chat.ReactionAddedEvent, chat.ReactionRemovedEvent:
+		return p.Author + " changed a reaction"
 	case chat.JoinedEvent:
 		return "you are a member now"
 	case chat.LeftEvent, chat.RemovedEvent:

@@ -52,6 +52,8 @@ func (r *Reply) listItems() int {
 		return len(r.Choices.List) + len(r.Choices.Sections)
 	case r.MailFailures != nil:
 		return len(r.MailFailures.List)
+	case r.SlashCommands != nil:
+		return len(r.SlashCommands.Commands)
 	case r.Emoji != nil:
 		return len(r.Emoji.List)
 	case r.UserGroups != nil:

@@ -102,7 +102,7 @@ func postRateDelay(m *Machine, program chat.UID) time.Duration {
 // an identical post, because another post with the same key may have a different text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.pauseAfterRemotePost(m, c)
-	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
+	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" && !isExemptFromRate(c.InnerCommand()) {
 		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
 		if did := chat.Audit(c.InnerCommand(), &m.outcome); did != "" {
 			m.noteAdministered(m.chat.ShownName(bot), did, out)

@@ -27,6 +27,12 @@ func scheduledOrGroupCommand(cmd chat.Command) lin.Event {
 		return manageReminder(c)
 	case chat.ChangeUserGroup:
 		return changeUserGroup(c)
+	case chat.Interact:
+		return otherCommand("interact")
+	case chat.HandleInteraction:
+		return otherCommand("handle-interaction")
+	case chat.SetSlashCommand:
+		return otherCommand("set-slash-command")
 	case chat.AddEmoji:
 		return otherCommand("add-emoji")
 	case chat.RemoveEmoji:

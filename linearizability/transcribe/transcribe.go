@@ -441,6 +441,8 @@ func PushKind(p *replica.Push) string {
 		return lin.PushLeft
 	case chat.OwnerEvent, chat.MemberEvent:
 		return "role"
+	case chat.InteractionEvent, chat.ReactionAddedEvent, chat.ReactionRemovedEvent:
+		return "bot"
 	}
 	return "undeliverable"
 }

@@ -111,6 +111,9 @@ func appendPushJSON(b []byte, m *wire.Push) []byte {
 	b = append(strconv.AppendBool(append(b, `"notifyChanged":`...), m.GetNotifyChanged()), ',')
 	b = append(strconv.AppendBool(append(b, `"erased":`...), m.GetErased()), ',')
 	b = append(strconv.AppendBool(append(b, `"userGroupsChanged":`...), m.GetUserGroupsChanged()), ',')
+	if v := m.GetInteraction(); v != nil {
+		b = append(appendInteractionJSON(append(b, `"interaction":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -208,6 +211,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 		b = append(appendMailFailureListJSON(append(b, `"mailFailures":`...), v), ',')
 	}
 	b = append(strconv.AppendBool(append(b, `"forwarded":`...), m.GetForwarded()), ',')
+	if v := m.GetSlashCommands(); v != nil {
+		b = append(appendSlashCommandListJSON(append(b, `"slashCommands":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -284,6 +290,10 @@ func appendEventJSON(b []byte, m *wire.Event) []byte {
 	b = append(strconv.AppendUint(append(b, `"from":`...), m.GetFrom(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"to":`...), m.GetTo(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"said":`...), m.GetSaid(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"actor":`...), m.GetActor(), 10), ',')
+	b = append(appendText(append(b, `"emoji":`...), m.GetEmoji()), ',')
+	b = append(strconv.AppendBool(append(b, `"newMention":`...), m.GetNewMention()), ',')
+	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -315,6 +325,9 @@ func appendMessageJSON(b []byte, m *wire.Message) []byte {
 	b = append(strconv.AppendBool(append(b, `"program":`...), m.GetProgram()), ',')
 	b = append(appendEnum(append(b, `"mention":`...), m.GetMention()), ',')
 	b = append(appendText(append(b, `"mentionedAs":`...), m.GetMentionedAs()), ',')
+	if v := m.GetBlocks(); v != nil {
+		b = append(appendBlocksJSON(append(b, `"blocks":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -364,6 +377,24 @@ func appendTypistJSON(b []byte, m *wire.Typist) []byte {
 	b = append(strconv.AppendUint(append(b, `"root":`...), m.GetRoot(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
 	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendInteractionJSON(b []byte, m *wire.Interaction) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"user":`...), m.GetUser(), 10), ',')
+	b = append(appendText(append(b, `"userName":`...), m.GetUserName()), ',')
+	b = append(strconv.AppendUint(append(b, `"conversation":`...), m.GetConversation(), 10), ',')
+	b = append(appendText(append(b, `"room":`...), m.GetRoom()), ',')
+	b = append(strconv.AppendUint(append(b, `"seq":`...), m.GetSeq(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"version":`...), m.GetVersion(), 10), ',')
+	if v := m.GetButton(); v != nil {
+		b = append(appendButtonJSON(append(b, `"button":`...), v), ',')
+	}
+	b = append(appendText(append(b, `"command":`...), m.GetCommand()), ',')
+	b = append(appendText(append(b, `"text":`...), m.GetText()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -821,6 +852,16 @@ func appendMailFailureListJSON(b []byte, m *wire.MailFailureList) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendSlashCommandListJSON(b []byte, m *wire.SlashCommandList) []byte {
+	b = append(b, '{')
+	b = append(b, `"commands":[`...)
+	for _, v := range m.GetCommands() {
+		b = append(appendSlashCommandJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -853,6 +894,32 @@ func appendFileJSON(b []byte, m *wire.File) []byte {
 	b = append(strconv.AppendUint(append(b, `"width":`...), uint64(m.GetWidth()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"height":`...), uint64(m.GetHeight()), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"lost":`...), m.GetLost()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendBlocksJSON(b []byte, m *wire.Blocks) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"json":`...), m.GetJson()), ',')
+	b = append(b, `"buttons":[`...)
+	for _, v := range m.GetButtons() {
+		b = append(appendButtonJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
+func appendButtonJSON(b []byte, m *wire.Button) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"blockId":`...), m.GetBlockId()), ',')
+	b = append(appendText(append(b, `"actionId":`...), m.GetActionId()), ',')
+	b = append(appendText(append(b, `"label":`...), m.GetLabel()), ',')
+	b = append(appendText(append(b, `"value":`...), m.GetValue()), ',')
+	b = append(appendText(append(b, `"url":`...), m.GetUrl()), ',')
+	b = append(appendEnum(append(b, `"style":`...), m.GetStyle()), ',')
+	b = append(appendText(append(b, `"confirmTitle":`...), m.GetConfirmTitle()), ',')
+	b = append(appendText(append(b, `"confirmText":`...), m.GetConfirmText()), ',')
+	b = append(appendText(append(b, `"confirmYes":`...), m.GetConfirmYes()), ',')
+	b = append(appendText(append(b, `"confirmNo":`...), m.GetConfirmNo()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -937,6 +1004,7 @@ func appendAccountJSON(b []byte, m *wire.Account) []byte {
 	if v := m.GetGivenUp(); v != nil {
 		b = append(appendGivenUpJSON(append(b, `"givenUp":`...), v), ',')
 	}
+	b = append(strconv.AppendUint(append(b, `"skipped":`...), m.GetSkipped(), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
 	return closeJSON(b, '}')
 }
@@ -1084,6 +1152,9 @@ func appendHookJSON(b []byte, m *wire.Hook) []byte {
 	b = append(strconv.AppendBool(append(b, `"makerSuspended":`...), m.GetMakerSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"roomArchived":`...), m.GetRoomArchived()), ',')
 	b = append(strconv.AppendUint(append(b, `"paused":`...), uint64(m.GetPaused()), 10), ',')
+	if v := m.GetRefusal(); v != nil {
+		b = append(appendBotRefusalJSON(append(b, `"refusal":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -1177,6 +1248,15 @@ func appendMailFailureJSON(b []byte, m *wire.MailFailure) []byte {
 	b = append(appendText(append(b, `"address":`...), m.GetAddress()), ',')
 	b = append(appendText(append(b, `"reason":`...), m.GetReason()), ',')
 	b = append(strconv.AppendInt(append(b, `"ageNs":`...), m.GetAgeNs(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendSlashCommandJSON(b []byte, m *wire.SlashCommand) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(appendText(append(b, `"description":`...), m.GetDescription()), ',')
+	b = append(appendText(append(b, `"hint":`...), m.GetHint()), ',')
+	b = append(appendText(append(b, `"bot":`...), m.GetBot()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -157,6 +157,10 @@ declare namespace Sent {
     resendInvite: ResendInvite;
     answerEmailOffer: AnswerEmailOffer;
     listMailFailures: ListMailFailures;
+    interact: Interact;
+    handleInteraction: HandleInteraction;
+    setSlashCommand: SetSlashCommand;
+    listSlashCommands: ListSlashCommands;
   };
 
   type Way =
@@ -199,6 +203,7 @@ declare namespace Sent {
     replyTo?: number | `${bigint}`;
     placement?: Placement;
     files?: Array<number | `${bigint}`>;
+    blocks?: Base64;
   };
 
   type Placement =
@@ -273,6 +278,7 @@ declare namespace Sent {
     in?: Where;
     seq?: number | `${bigint}`;
     body?: string;
+    blocks?: Base64;
   };
 
   type Unsend = {
@@ -330,6 +336,7 @@ declare namespace Sent {
     conversation?: number | `${bigint}`;
     root?: number | `${bigint}`;
     withoutReplies?: boolean;
+    allReactors?: boolean;
   };
 
   type Whoami = Record<string, never>;
@@ -879,6 +886,35 @@ declare namespace Sent {
 
   type ListMailFailures = Record<string, never>;
 
+  type Interact = {
+    in?: Where;
+    seq?: number | `${bigint}`;
+    version?: number | `${bigint}`;
+    button?: number | `${bigint}`;
+    command?: string;
+    text?: string;
+    date?: number | `${bigint}`;
+  };
+
+  type HandleInteraction = {
+    id?: number | `${bigint}`;
+    step?: number;
+  };
+
+  type SetSlashCommand = {
+    command?: SlashCommand;
+    remove?: boolean;
+  };
+
+  type SlashCommand = {
+    name?: string;
+    description?: string;
+    hint?: string;
+    bot?: string;
+  };
+
+  type ListSlashCommands = Record<string, never>;
+
   type Attach = {
     sub?: number | `${bigint}`;
     device?: Base64;
@@ -1011,6 +1047,7 @@ declare namespace Received {
     notifyChanged: boolean;
     erased: boolean;
     userGroupsChanged: boolean;
+    interaction?: Interaction;
   };
 
   type Event = {
@@ -1022,6 +1059,10 @@ declare namespace Received {
     from: number;
     to: number;
     said: number;
+    actor: number;
+    emoji: string;
+    newMention: boolean;
+    date: number;
   };
 
   type EventKind =
@@ -1035,7 +1076,10 @@ declare namespace Received {
     | 'EVENT_KIND_REMOVED'
     | 'EVENT_KIND_OWNER'
     | 'EVENT_KIND_MEMBER'
-    | 'EVENT_KIND_ERASED' | number;
+    | 'EVENT_KIND_ERASED'
+    | 'EVENT_KIND_INTERACTION'
+    | 'EVENT_KIND_REACTION_ADDED'
+    | 'EVENT_KIND_REACTION_REMOVED' | number;
 
   type Message = {
     index: number;
@@ -1058,6 +1102,7 @@ declare namespace Received {
     program: boolean;
     mention: Mention;
     mentionedAs: string;
+    blocks?: Blocks;
   };
 
   type Placement =
@@ -1100,6 +1145,30 @@ declare namespace Received {
     | 'MENTION_NO'
     | 'MENTION_YES' | number;
 
+  type Blocks = {
+    json: string;
+    buttons: Array<Button>;
+  };
+
+  type Button = {
+    blockId: string;
+    actionId: string;
+    label: string;
+    value: string;
+    url: string;
+    style: ButtonStyle;
+    confirmTitle: string;
+    confirmText: string;
+    confirmYes: string;
+    confirmNo: string;
+  };
+
+  type ButtonStyle =
+    | 'BUTTON_STYLE_DEFAULT'
+    | 'BUTTON_STYLE_PRIMARY'
+    | 'BUTTON_STYLE_DANGER'
+    | 'BUTTON_STYLE_UNAVAILABLE' | number;
+
   type Summary = {
     id: number;
     name: string;
@@ -1139,6 +1208,20 @@ declare namespace Received {
     root: number;
     uid: number;
     name: string;
+  };
+
+  type Interaction = {
+    id: number;
+    date: number;
+    user: number;
+    userName: string;
+    conversation: number;
+    room: string;
+    seq: number;
+    version: number;
+    button?: Button;
+    command: string;
+    text: string;
   };
 
   type Reply = {
@@ -1182,6 +1265,7 @@ declare namespace Received {
     email?: EmailState;
     mailFailures?: MailFailureList;
     forwarded: boolean;
+    slashCommands?: SlashCommandList;
   };
 
   type Class =
@@ -1343,6 +1427,7 @@ declare namespace Received {
     events: number;
     retryForever: boolean;
     givenUp?: GivenUp;
+    skipped: number;
     paused: number;
   };
 
@@ -1546,6 +1631,7 @@ declare namespace Received {
     makerSuspended: boolean;
     roomArchived: boolean;
     paused: number;
+    refusal?: BotRefusal;
   };
 
   type Belongings = {
@@ -1711,6 +1797,17 @@ declare namespace Received {
     address: string;
     reason: string;
     ageNs: number;
+  };
+
+  type SlashCommandList = {
+    commands: Array<SlashCommand>;
+  };
+
+  type SlashCommand = {
+    name: string;
+    description: string;
+    hint: string;
+    bot: string;
   };
 
   type Closing = {

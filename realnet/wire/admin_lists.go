@@ -104,7 +104,7 @@ func EncodeAccounts(l *replica.AccountList) *AccountsReply {
 				RepeatSec: a.Options.RepeatSec, BacklogSec: a.Options.BacklogSec, EditEvents: a.Options.EditEvents,
 				Events: uint32(a.Options.Events), RetryForever: a.Options.RetryForever,
 				LastRefusal: encodeBotRefusal(a.LastRefusal), GivenUp: encodeGivenUp(a.GivenUp),
-				Email: a.Email, Paused: uint32(a.Paused),
+				Email: a.Email, Paused: uint32(a.Paused), Skipped: a.Skipped,
 				OutsideRules: a.OutsideRules, InDoubt: a.InDoubt, App: a.App, Passkeys: uint32(a.Passkeys),
 				PasskeyHost: a.PasskeyHost})
 	}
@@ -126,7 +126,7 @@ func DecodeAccounts(w *AccountsReply) (*replica.AccountList, error) {
 			TokenHolder: a.GetTokenHolder(),
 			Linked:      a.GetLinked(), Removed: a.GetRemoved(), App: a.GetApp(), Passkeys: limit(a.GetPasskeys()),
 			PasskeyHost: a.GetPasskeyHost(),
-			Email:       a.GetEmail(), Paused: chat.PauseReason(enumByte(a.GetPaused())),
+			Email:       a.GetEmail(), Paused: chat.PauseReason(enumByte(a.GetPaused())), Skipped: a.GetSkipped(),
 			OutsideRules: a.GetOutsideRules(), InDoubt: a.GetInDoubt(), LastRefusal: refusal, GivenUp: givenUp,
 			Options: chat.BotOptions{
 				RepeatSec: a.GetRepeatSec(), BacklogSec: a.GetBacklogSec(), EditEvents: a.GetEditEvents(),

@@ -120,7 +120,7 @@ func encodeHooks(l *replica.HookList) *HookList {
 		w.Hooks = append(w.Hooks, &Hook{
 			Id: uint64(h.ID), Name: h.Name, Room: uint64(h.Room), RoomName: h.RoomName, Maker: h.Maker, Date: h.Date,
 			LastDate: h.LastDate, Paused: uint32(h.Paused),
-			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived,
+			MakerSuspended: h.MakerSuspended, RoomArchived: h.RoomArchived, Refusal: encodeBotRefusal(h.Refusal),
 		})
 	}
 	return w
@@ -128,14 +128,16 @@ func encodeHooks(l *replica.HookList) *HookList {
 
 func decodeHooks(w *HookList) (*replica.HookList, error) {
 	list, err := decodeEach("webhooks", w.GetHooks(), func(m *Hook) (chat.Hook, error) {
+		refusal, err := decodeBotRefusal(m.GetRefusal())
 		h := chat.Hook{
 			ID: chat.UID(m.GetId()), Name: m.GetName(), Room: chat.ConversationID(m.GetRoom()),
 			RoomName: m.GetRoomName(), Maker: m.GetMaker(),
 			Date: m.GetDate(), LastDate: m.GetLastDate(), MakerSuspended: m.GetMakerSuspended(),
 			RoomArchived: m.GetRoomArchived(),
 			Paused:       chat.PauseReason(enumByte(m.GetPaused())),
+			Refusal:      refusal,
 		}
-		return h, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker})
+		return h, errors.Join(err, texts("names of a webhook", []string{h.Name, h.RoomName, h.Maker}))
 	})
 	return &replica.HookList{Hooks: list}, err
 }

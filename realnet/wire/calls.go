@@ -151,6 +151,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo,
 				Placement: Placement(c.Placement),
 				Files:     convertNumbers[uint64](c.Files.List()),
+				Blocks:    []byte(c.Blocks),
 			}}
 		},
 		func(w *Call) (chat.Send, error) {
@@ -160,6 +161,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				ReplyTo:   m.GetReplyTo(),
 				Placement: chat.Placement(enumByte(m.GetPlacement())),
 				Files:     chat.FileIDsOf(convertNumbers[chat.FileID](m.GetFiles())...),
+				Blocks:    chat.EncodedBlocks(m.GetBlocks()),
 			}, nil
 		},
 		func(c chat.Send) error {
@@ -169,7 +171,8 @@ var callCodecs = slices.Concat([]*callCodec{
 			if !c.Placement.Known() {
 				return unknown("send: placement %d is not known", c.Placement)
 			}
-			return errors.Join(text("recipient", c.To), atMost("bytes of the list of files", len(c.Files), MaxText))
+			return errors.Join(text("recipient", c.To), atMost("bytes of the list of files", len(c.Files), MaxText),
+				atMost("bytes of the blocks", len(c.Blocks), MaxBody))
 		},
 	),
 	call(
@@ -179,14 +182,16 @@ var callCodecs = slices.Concat([]*callCodec{
 	),
 	call(
 		func(c chat.Edit) *Call_Edit {
-			return &Call_Edit{&Edit{In: encodeWhere(c.In), Seq: c.Seq, Body: []byte(c.Body)}}
+			return &Call_Edit{&Edit{In: encodeWhere(c.In), Seq: c.Seq, Body: []byte(c.Body), Blocks: []byte(c.Blocks)}}
 		},
 		func(w *Call) (chat.Edit, error) {
 			m := w.GetEdit()
-			return chat.Edit{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Body: string(m.GetBody())}, nil
+			return chat.Edit{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Body: string(m.GetBody()),
+				Blocks: chat.EncodedBlocks(m.GetBlocks())}, nil
 		},
 		func(c chat.Edit) error {
-			return errors.Join(text("conversation", c.In.Name), atMost("bytes of the body", len(c.Body), MaxBody))
+			return errors.Join(text("conversation", c.In.Name), atMost("bytes of the body", len(c.Body), MaxBody),
+				atMost("bytes of the blocks", len(c.Blocks), MaxBody))
 		},
 	),
 	call(
@@ -213,7 +218,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]),
 				Conversation: uint64(q.Conversation),
 				After:        q.After, Before: q.Before, Latest: q.Latest, Limit: encodeLimit(q.Limit), Root: q.Root,
-				WithoutReplies: q.WithoutReplies,
+				WithoutReplies: q.WithoutReplies, AllReactors: q.AllReactors,
 			}}
 		},
 		func(w *Call) (replica.History, error) {
@@ -222,7 +227,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				With: NormalizeRoomName(m.GetWith()), Members: members(m.GetMemberA(), m.GetMemberB()),
 				Conversation: chat.ConversationID(m.GetConversation()),
 				After:        m.GetAfter(), Before: m.GetBefore(), Latest: m.GetLatest(), Limit: limit(m.GetLimit()),
-				Root: m.GetRoot(), WithoutReplies: m.GetWithoutReplies(),
+				Root: m.GetRoot(), WithoutReplies: m.GetWithoutReplies(), AllReactors: m.GetAllReactors(),
 			}, nil
 		},
 		func(q replica.History) error { return text("with", q.With) },
@@ -439,7 +444,7 @@ var callCodecs = slices.Concat([]*callCodec{
 }, conversationCodecs, preferenceCodecs, fileCodecs, emojiCodecs, notifyCodecs, erasureCodecs,
 	botAndHookCodecs, offboardingCodecs,
 	signInCodecs, factorCodecs,
-	scheduledCodecs, userGroupCodecs, emailCodecs)
+	scheduledCodecs, userGroupCodecs, emailCodecs, interactionCodecs)
 
 // codecsByType finds the codec of a command or query by its core type or by any of its protobuf oneof types.
 var codecsByType = func() map[reflect.Type]*callCodec {

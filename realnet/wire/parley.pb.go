@@ -694,6 +694,10 @@ const (
 	EventKind_EVENT_KIND_OWNER         EventKind = 8
 	EventKind_EVENT_KIND_MEMBER        EventKind = 9
 	EventKind_EVENT_KIND_ERASED        EventKind = 10 // in the place of an event whose message is gone, with all before it
+	// Only bots get these.
+	EventKind_EVENT_KIND_INTERACTION      EventKind = 11
+	EventKind_EVENT_KIND_REACTION_ADDED   EventKind = 12
+	EventKind_EVENT_KIND_REACTION_REMOVED EventKind = 13
 )
 
 // Enum value maps for EventKind.
@@ -710,19 +714,25 @@ var (
 		8:  "EVENT_KIND_OWNER",
 		9:  "EVENT_KIND_MEMBER",
 		10: "EVENT_KIND_ERASED",
+		11: "EVENT_KIND_INTERACTION",
+		12: "EVENT_KIND_REACTION_ADDED",
+		13: "EVENT_KIND_REACTION_REMOVED",
 	}
 	EventKind_value = map[string]int32{
-		"EVENT_KIND_UNSPECIFIED":   0,
-		"EVENT_KIND_MESSAGE":       1,
-		"EVENT_KIND_UNDELIVERABLE": 2,
-		"EVENT_KIND_CATCH_UP":      3,
-		"EVENT_KIND_EDIT":          4,
-		"EVENT_KIND_JOINED":        5,
-		"EVENT_KIND_LEFT":          6,
-		"EVENT_KIND_REMOVED":       7,
-		"EVENT_KIND_OWNER":         8,
-		"EVENT_KIND_MEMBER":        9,
-		"EVENT_KIND_ERASED":        10,
+		"EVENT_KIND_UNSPECIFIED":      0,
+		"EVENT_KIND_MESSAGE":          1,
+		"EVENT_KIND_UNDELIVERABLE":    2,
+		"EVENT_KIND_CATCH_UP":         3,
+		"EVENT_KIND_EDIT":             4,
+		"EVENT_KIND_JOINED":           5,
+		"EVENT_KIND_LEFT":             6,
+		"EVENT_KIND_REMOVED":          7,
+		"EVENT_KIND_OWNER":            8,
+		"EVENT_KIND_MEMBER":           9,
+		"EVENT_KIND_ERASED":           10,
+		"EVENT_KIND_INTERACTION":      11,
+		"EVENT_KIND_REACTION_ADDED":   12,
+		"EVENT_KIND_REACTION_REMOVED": 13,
 	}
 )
 
@@ -1192,6 +1202,58 @@ func (x PreviewKind) Number() protoreflect.EnumNumber {
 // Deprecated: Use PreviewKind.Descriptor instead.
 func (PreviewKind) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{19}
+}
+
+type ButtonStyle int32
+
+const (
+	ButtonStyle_BUTTON_STYLE_DEFAULT     ButtonStyle = 0
+	ButtonStyle_BUTTON_STYLE_PRIMARY     ButtonStyle = 1
+	ButtonStyle_BUTTON_STYLE_DANGER      ButtonStyle = 2
+	ButtonStyle_BUTTON_STYLE_UNAVAILABLE ButtonStyle = 3 // an unsupported control, which cannot be clicked
+)
+
+// Enum value maps for ButtonStyle.
+var (
+	ButtonStyle_name = map[int32]string{
+		0: "BUTTON_STYLE_DEFAULT",
+		1: "BUTTON_STYLE_PRIMARY",
+		2: "BUTTON_STYLE_DANGER",
+		3: "BUTTON_STYLE_UNAVAILABLE",
+	}
+	ButtonStyle_value = map[string]int32{
+		"BUTTON_STYLE_DEFAULT":     0,
+		"BUTTON_STYLE_PRIMARY":     1,
+		"BUTTON_STYLE_DANGER":      2,
+		"BUTTON_STYLE_UNAVAILABLE": 3,
+	}
+)
+
+func (x ButtonStyle) Enum() *ButtonStyle {
+	p := new(ButtonStyle)
+	*p = x
+	return p
+}
+
+func (x ButtonStyle) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ButtonStyle) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[20].Descriptor()
+}
+
+func (ButtonStyle) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[20]
+}
+
+func (x ButtonStyle) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ButtonStyle.Descriptor instead.
+func (ButtonStyle) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
 type TunnelFrame struct {
@@ -3097,7 +3159,8 @@ type Account struct {
 	Events        uint32      `protobuf:"varint,885,opt,name=events,proto3" json:"events,omitempty"` // a chat.EventSet
 	RetryForever  bool        `protobuf:"varint,886,opt,name=retry_forever,json=retryForever,proto3" json:"retry_forever,omitempty"`
 	GivenUp       *GivenUp    `protobuf:"bytes,887,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
-	Paused        uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.PauseReason; 0: it is not paused
+	Skipped       uint64      `protobuf:"varint,888,opt,name=skipped,proto3" json:"skipped,omitempty"` // events that its sockets have skipped because of their age
+	Paused        uint32      `protobuf:"varint,293,opt,name=paused,proto3" json:"paused,omitempty"`   // a chat.PauseReason; 0: it is not paused
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3333,6 +3396,13 @@ func (x *Account) GetGivenUp() *GivenUp {
 		return x.GivenUp
 	}
 	return nil
+}
+
+func (x *Account) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
 }
 
 func (x *Account) GetPaused() uint32 {
@@ -4660,6 +4730,10 @@ type Call struct {
 	//	*Call_ResendInvite
 	//	*Call_AnswerEmailOffer
 	//	*Call_ListMailFailures
+	//	*Call_Interact
+	//	*Call_HandleInteraction
+	//	*Call_SetSlashCommand
+	//	*Call_ListSlashCommands
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5833,6 +5907,42 @@ func (x *Call) GetListMailFailures() *ListMailFailures {
 	return nil
 }
 
+func (x *Call) GetInteract() *Interact {
+	if x != nil {
+		if x, ok := x.What.(*Call_Interact); ok {
+			return x.Interact
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetHandleInteraction() *HandleInteraction {
+	if x != nil {
+		if x, ok := x.What.(*Call_HandleInteraction); ok {
+			return x.HandleInteraction
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetSetSlashCommand() *SetSlashCommand {
+	if x != nil {
+		if x, ok := x.What.(*Call_SetSlashCommand); ok {
+			return x.SetSlashCommand
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListSlashCommands() *ListSlashCommands {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListSlashCommands); ok {
+			return x.ListSlashCommands
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -6293,6 +6403,22 @@ type Call_ListMailFailures struct {
 	ListMailFailures *ListMailFailures `protobuf:"bytes,1270,opt,name=list_mail_failures,json=listMailFailures,proto3,oneof"`
 }
 
+type Call_Interact struct {
+	Interact *Interact `protobuf:"bytes,1600,opt,name=interact,proto3,oneof"`
+}
+
+type Call_HandleInteraction struct {
+	HandleInteraction *HandleInteraction `protobuf:"bytes,1601,opt,name=handle_interaction,json=handleInteraction,proto3,oneof"`
+}
+
+type Call_SetSlashCommand struct {
+	SetSlashCommand *SetSlashCommand `protobuf:"bytes,1602,opt,name=set_slash_command,json=setSlashCommand,proto3,oneof"`
+}
+
+type Call_ListSlashCommands struct {
+	ListSlashCommands *ListSlashCommands `protobuf:"bytes,1603,opt,name=list_slash_commands,json=listSlashCommands,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -6520,6 +6646,14 @@ func (*Call_ResendInvite) isCall_What() {}
 func (*Call_AnswerEmailOffer) isCall_What() {}
 
 func (*Call_ListMailFailures) isCall_What() {}
+
+func (*Call_Interact) isCall_What() {}
+
+func (*Call_HandleInteraction) isCall_What() {}
+
+func (*Call_SetSlashCommand) isCall_What() {}
+
+func (*Call_ListSlashCommands) isCall_What() {}
 
 // SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
 type SignIn struct {
@@ -7358,6 +7492,7 @@ type Send struct {
 	ReplyTo       uint64                 `protobuf:"varint,4,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
 	Placement     Placement              `protobuf:"varint,5,opt,name=placement,proto3,enum=parley.v1.Placement" json:"placement,omitempty"`
 	Files         []uint64               `protobuf:"varint,6,rep,packed,name=files,proto3" json:"files,omitempty"` // The body ends with a line for each: see chat.WithFiles
+	Blocks        []byte                 `protobuf:"bytes,7,opt,name=blocks,proto3" json:"blocks,omitempty"`       // a bot's buttons, as chat.EncodedBlocks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7430,6 +7565,13 @@ func (x *Send) GetPlacement() Placement {
 func (x *Send) GetFiles() []uint64 {
 	if x != nil {
 		return x.Files
+	}
+	return nil
+}
+
+func (x *Send) GetBlocks() []byte {
+	if x != nil {
+		return x.Blocks
 	}
 	return nil
 }
@@ -7542,6 +7684,7 @@ type History struct {
 	Conversation   uint64                 `protobuf:"varint,8,opt,name=conversation,proto3" json:"conversation,omitempty"`                             // instead of with, which may also be "#room", or a group
 	Root           uint64                 `protobuf:"varint,210,opt,name=root,proto3" json:"root,omitempty"`                                           // only this message and the replies in its thread
 	WithoutReplies bool                   `protobuf:"varint,211,opt,name=without_replies,json=withoutReplies,proto3" json:"without_replies,omitempty"` // only what is shown in the conversation itself
+	AllReactors    bool                   `protobuf:"varint,1600,opt,name=all_reactors,json=allReactors,proto3" json:"all_reactors,omitempty"`         // one message, with all users of each reaction
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -7642,6 +7785,13 @@ func (x *History) GetRoot() uint64 {
 func (x *History) GetWithoutReplies() bool {
 	if x != nil {
 		return x.WithoutReplies
+	}
+	return false
+}
+
+func (x *History) GetAllReactors() bool {
+	if x != nil {
+		return x.AllReactors
 	}
 	return false
 }
@@ -9552,6 +9702,7 @@ type Edit struct {
 	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Body          []byte                 `protobuf:"bytes,3,opt,name=body,proto3" json:"body,omitempty"`
+	Blocks        []byte                 `protobuf:"bytes,4,opt,name=blocks,proto3" json:"blocks,omitempty"` // as in Send; they replace the message's buttons
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9603,6 +9754,13 @@ func (x *Edit) GetSeq() uint64 {
 func (x *Edit) GetBody() []byte {
 	if x != nil {
 		return x.Body
+	}
+	return nil
+}
+
+func (x *Edit) GetBlocks() []byte {
+	if x != nil {
+		return x.Blocks
 	}
 	return nil
 }
@@ -12923,39 +13081,40 @@ type Reply struct {
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Leader        uint64                 `protobuf:"varint,6,opt,name=leader,proto3" json:"leader,omitempty"` // E_NOT_LEADER: who leads, 0 if nobody known
 	LeaderAddress string                 `protobuf:"bytes,7,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
-	AfterMs       int64                  `protobuf:"varint,8,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"`                 // E_RATE, E_BUSY: worth asking again then
-	Expected      uint64                 `protobuf:"varint,9,opt,name=expected,proto3" json:"expected,omitempty"`                              // E_SEQ_GAP
-	Replayed      bool                   `protobuf:"varint,10,opt,name=replayed,proto3" json:"replayed,omitempty"`                             // the recorded answer of an earlier attempt
-	Result        *Result                `protobuf:"bytes,11,opt,name=result,proto3" json:"result,omitempty"`                                  // commands
-	Page          *Page                  `protobuf:"bytes,12,opt,name=page,proto3" json:"page,omitempty"`                                      // List
-	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                                  // History
-	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`                              // Whoami
-	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                                    // Search, ListMessages
-	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                                        // for people. E_OLDER_SERVER: who is behind. E_NO_SESSION: as Closing.by
-	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                                      // the account that a Send or Login named, if it is spelled otherwise
-	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                                // ListConversations, ListRooms, ListMembers
-	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                                   // of the log up to index: see Call.anchor. 0: none
-	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                                // ListInvites
-	Devices       *DeviceList            `protobuf:"bytes,140,opt,name=devices,proto3" json:"devices,omitempty"`                               // ListDevices
-	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`                             // list_accounts
-	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                                   // ListAllRooms
-	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`                             // list_settings
-	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`                               // ListChoices
-	Factors       *FactorList            `protobuf:"bytes,170,opt,name=factors,proto3" json:"factors,omitempty"`                               // ListFactors
-	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                                 // ListPeople
-	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                                 // ShowNotify
-	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                                 // ListErased
-	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`                               // PreviewErasure
-	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`                               // ListReports
-	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`                               // ListActions
-	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                                   // ListHooks
-	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`                         // ListBelongings
-	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                           // ListScheduled, ListRoomReminders
-	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`       // ListUserGroups
-	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                                   // ListEmoji
-	Email         *EmailState            `protobuf:"bytes,960,opt,name=email,proto3" json:"email,omitempty"`                                   // ShowEmail
-	MailFailures  *MailFailureList       `protobuf:"bytes,961,opt,name=mail_failures,json=mailFailures,proto3" json:"mail_failures,omitempty"` // ListMailFailures
-	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                          // the reply is the leader's: see Call.forward_to
+	AfterMs       int64                  `protobuf:"varint,8,opt,name=after_ms,json=afterMs,proto3" json:"after_ms,omitempty"`                     // E_RATE, E_BUSY: worth asking again then
+	Expected      uint64                 `protobuf:"varint,9,opt,name=expected,proto3" json:"expected,omitempty"`                                  // E_SEQ_GAP
+	Replayed      bool                   `protobuf:"varint,10,opt,name=replayed,proto3" json:"replayed,omitempty"`                                 // the recorded answer of an earlier attempt
+	Result        *Result                `protobuf:"bytes,11,opt,name=result,proto3" json:"result,omitempty"`                                      // commands
+	Page          *Page                  `protobuf:"bytes,12,opt,name=page,proto3" json:"page,omitempty"`                                          // List
+	Thread        *Thread                `protobuf:"bytes,13,opt,name=thread,proto3" json:"thread,omitempty"`                                      // History
+	Identity      *Identity              `protobuf:"bytes,14,opt,name=identity,proto3" json:"identity,omitempty"`                                  // Whoami
+	Found         *Found                 `protobuf:"bytes,60,opt,name=found,proto3" json:"found,omitempty"`                                        // Search, ListMessages
+	Why           string                 `protobuf:"bytes,15,opt,name=why,proto3" json:"why,omitempty"`                                            // for people. E_OLDER_SERVER: who is behind. E_NO_SESSION: as Closing.by
+	Name          string                 `protobuf:"bytes,16,opt,name=name,proto3" json:"name,omitempty"`                                          // the account that a Send or Login named, if it is spelled otherwise
+	Listing       *Listing               `protobuf:"bytes,17,opt,name=listing,proto3" json:"listing,omitempty"`                                    // ListConversations, ListRooms, ListMembers
+	Check         uint64                 `protobuf:"varint,18,opt,name=check,proto3" json:"check,omitempty"`                                       // of the log up to index: see Call.anchor. 0: none
+	Invites       *InviteList            `protobuf:"bytes,70,opt,name=invites,proto3" json:"invites,omitempty"`                                    // ListInvites
+	Devices       *DeviceList            `protobuf:"bytes,140,opt,name=devices,proto3" json:"devices,omitempty"`                                   // ListDevices
+	Accounts      *AccountsReply         `protobuf:"bytes,141,opt,name=accounts,proto3" json:"accounts,omitempty"`                                 // list_accounts
+	Rooms         *RoomList              `protobuf:"bytes,142,opt,name=rooms,proto3" json:"rooms,omitempty"`                                       // ListAllRooms
+	Settings      *SettingsReply         `protobuf:"bytes,143,opt,name=settings,proto3" json:"settings,omitempty"`                                 // list_settings
+	Choices       *ChoiceList            `protobuf:"bytes,144,opt,name=choices,proto3" json:"choices,omitempty"`                                   // ListChoices
+	Factors       *FactorList            `protobuf:"bytes,170,opt,name=factors,proto3" json:"factors,omitempty"`                                   // ListFactors
+	People        *People                `protobuf:"bytes,210,opt,name=people,proto3" json:"people,omitempty"`                                     // ListPeople
+	Notify        *NotifyState           `protobuf:"bytes,250,opt,name=notify,proto3" json:"notify,omitempty"`                                     // ShowNotify
+	Erased        *ErasedList            `protobuf:"bytes,270,opt,name=erased,proto3" json:"erased,omitempty"`                                     // ListErased
+	Preview       *ErasurePreview        `protobuf:"bytes,271,opt,name=preview,proto3" json:"preview,omitempty"`                                   // PreviewErasure
+	Reports       *ReportList            `protobuf:"bytes,272,opt,name=reports,proto3" json:"reports,omitempty"`                                   // ListReports
+	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`                                   // ListActions
+	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                                       // ListHooks
+	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`                             // ListBelongings
+	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                               // ListScheduled, ListRoomReminders
+	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`           // ListUserGroups
+	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                                       // ListEmoji
+	Email         *EmailState            `protobuf:"bytes,960,opt,name=email,proto3" json:"email,omitempty"`                                       // ShowEmail
+	MailFailures  *MailFailureList       `protobuf:"bytes,961,opt,name=mail_failures,json=mailFailures,proto3" json:"mail_failures,omitempty"`     // ListMailFailures
+	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                              // the reply is the leader's: see Call.forward_to
+	SlashCommands *SlashCommandList      `protobuf:"bytes,1600,opt,name=slash_commands,json=slashCommands,proto3" json:"slash_commands,omitempty"` // ListSlashCommands
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13268,6 +13427,13 @@ func (x *Reply) GetForwarded() bool {
 		return x.Forwarded
 	}
 	return false
+}
+
+func (x *Reply) GetSlashCommands() *SlashCommandList {
+	if x != nil {
+		return x.SlashCommands
+	}
+	return nil
 }
 
 // Result is the answer to a command; which fields count depends on it.
@@ -13800,6 +13966,7 @@ type Message struct {
 	Program       bool                   `protobuf:"varint,290,opt,name=program,proto3" json:"program,omitempty"`                               // its author is a bot or a webhook
 	Mention       Mention                `protobuf:"varint,930,opt,name=mention,proto3,enum=parley.v1.Mention" json:"mention,omitempty"`
 	MentionedAs   string                 `protobuf:"bytes,931,opt,name=mentioned_as,json=mentionedAs,proto3" json:"mentioned_as,omitempty"` // the user groups in the text through which it mentions the reader: lower case, with commas
+	Blocks        *Blocks                `protobuf:"bytes,1600,opt,name=blocks,proto3" json:"blocks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13974,6 +14141,13 @@ func (x *Message) GetMentionedAs() string {
 	return ""
 }
 
+func (x *Message) GetBlocks() *Blocks {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
 // Event is one place in an account's feed.
 type Event struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13984,7 +14158,11 @@ type Event struct {
 	Conversation  uint64                 `protobuf:"varint,5,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	From          uint64                 `protobuf:"varint,6,opt,name=from,proto3" json:"from,omitempty"`
 	To            uint64                 `protobuf:"varint,7,opt,name=to,proto3" json:"to,omitempty"`
-	Said          uint64                 `protobuf:"varint,8,opt,name=said,proto3" json:"said,omitempty"` // an edit: the position of its message
+	Said          uint64                 `protobuf:"varint,8,opt,name=said,proto3" json:"said,omitempty"`   // an edit: the position of its message
+	Actor         uint64                 `protobuf:"varint,9,opt,name=actor,proto3" json:"actor,omitempty"` // a reaction: who reacted
+	Emoji         string                 `protobuf:"bytes,10,opt,name=emoji,proto3" json:"emoji,omitempty"`
+	NewMention    bool                   `protobuf:"varint,11,opt,name=new_mention,json=newMention,proto3" json:"new_mention,omitempty"` // an edit in a bot's feed: it has added a mention of the bot
+	Date          int64                  `protobuf:"varint,12,opt,name=date,proto3" json:"date,omitempty"`                               // of a reaction, and of an edit with new_mention
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14071,6 +14249,34 @@ func (x *Event) GetTo() uint64 {
 func (x *Event) GetSaid() uint64 {
 	if x != nil {
 		return x.Said
+	}
+	return 0
+}
+
+func (x *Event) GetActor() uint64 {
+	if x != nil {
+		return x.Actor
+	}
+	return 0
+}
+
+func (x *Event) GetEmoji() string {
+	if x != nil {
+		return x.Emoji
+	}
+	return ""
+}
+
+func (x *Event) GetNewMention() bool {
+	if x != nil {
+		return x.NewMention
+	}
+	return false
+}
+
+func (x *Event) GetDate() int64 {
+	if x != nil {
+		return x.Date
 	}
 	return 0
 }
@@ -14190,6 +14396,7 @@ type Push struct {
 	NotifyChanged     bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"`               // instead of an event: the answer to ShowNotify or ListChoices has changed
 	Erased            bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                                  // instead of an event: the answer to ListErased may have changed, or a retention has
 	UserGroupsChanged bool                   `protobuf:"varint,930,opt,name=user_groups_changed,json=userGroupsChanged,proto3" json:"user_groups_changed,omitempty"` // the same for ListUserGroups; only to clients that know feature level 10
+	Interaction       *Interaction           `protobuf:"bytes,1600,opt,name=interaction,proto3" json:"interaction,omitempty"`                                        // what an interaction event announces, if it can still be claimed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -14355,6 +14562,13 @@ func (x *Push) GetUserGroupsChanged() bool {
 		return x.UserGroupsChanged
 	}
 	return false
+}
+
+func (x *Push) GetInteraction() *Interaction {
+	if x != nil {
+		return x.Interaction
+	}
+	return nil
 }
 
 // Closing ends a feed from the server's side. A Detach need not follow.
@@ -22286,7 +22500,8 @@ type Hook struct {
 	LastDate       int64                  `protobuf:"varint,7,opt,name=last_date,json=lastDate,proto3" json:"last_date,omitempty"`                     // of its last message; 0: it was never used
 	MakerSuspended bool                   `protobuf:"varint,100,opt,name=maker_suspended,json=makerSuspended,proto3" json:"maker_suspended,omitempty"` // its posts are refused while one of these two is set
 	RoomArchived   bool                   `protobuf:"varint,101,opt,name=room_archived,json=roomArchived,proto3" json:"room_archived,omitempty"`
-	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"` // a chat.PauseReason; 0: it is not paused
+	Paused         uint32                 `protobuf:"varint,8,opt,name=paused,proto3" json:"paused,omitempty"`  // a chat.PauseReason; 0: it is not paused
+	Refusal        *BotRefusal            `protobuf:"bytes,9,opt,name=refusal,proto3" json:"refusal,omitempty"` // its last rejected post
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -22389,6 +22604,13 @@ func (x *Hook) GetPaused() uint32 {
 		return x.Paused
 	}
 	return 0
+}
+
+func (x *Hook) GetRefusal() *BotRefusal {
+	if x != nil {
+		return x.Refusal
+	}
+	return nil
 }
 
 // SetHookOption is always rejected, because webhooks no longer have settings.
@@ -24783,6 +25005,647 @@ func (x *MailStatus) GetFailure() string {
 	return ""
 }
 
+// Blocks is the interactive part of a bot's message.
+type Blocks struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Json          string                 `protobuf:"bytes,1,opt,name=json,proto3" json:"json,omitempty"` // the layout in Slack's format, only for the bot
+	Buttons       []*Button              `protobuf:"bytes,2,rep,name=buttons,proto3" json:"buttons,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Blocks) Reset() {
+	*x = Blocks{}
+	mi := &file_parley_proto_msgTypes[290]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Blocks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Blocks) ProtoMessage() {}
+
+func (x *Blocks) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[290]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Blocks.ProtoReflect.Descriptor instead.
+func (*Blocks) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{290}
+}
+
+func (x *Blocks) GetJson() string {
+	if x != nil {
+		return x.Json
+	}
+	return ""
+}
+
+func (x *Blocks) GetButtons() []*Button {
+	if x != nil {
+		return x.Buttons
+	}
+	return nil
+}
+
+type Button struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	BlockId  string                 `protobuf:"bytes,1,opt,name=block_id,json=blockId,proto3" json:"block_id,omitempty"` // adjacent buttons with the same ID form one row
+	ActionId string                 `protobuf:"bytes,2,opt,name=action_id,json=actionId,proto3" json:"action_id,omitempty"`
+	Label    string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Value    string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	Url      string                 `protobuf:"bytes,5,opt,name=url,proto3" json:"url,omitempty"` // a page that the click also opens
+	Style    ButtonStyle            `protobuf:"varint,6,opt,name=style,proto3,enum=parley.v1.ButtonStyle" json:"style,omitempty"`
+	// If any of these is set, ask for confirmation before sending the click.
+	ConfirmTitle  string `protobuf:"bytes,7,opt,name=confirm_title,json=confirmTitle,proto3" json:"confirm_title,omitempty"`
+	ConfirmText   string `protobuf:"bytes,8,opt,name=confirm_text,json=confirmText,proto3" json:"confirm_text,omitempty"`
+	ConfirmYes    string `protobuf:"bytes,9,opt,name=confirm_yes,json=confirmYes,proto3" json:"confirm_yes,omitempty"`
+	ConfirmNo     string `protobuf:"bytes,10,opt,name=confirm_no,json=confirmNo,proto3" json:"confirm_no,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Button) Reset() {
+	*x = Button{}
+	mi := &file_parley_proto_msgTypes[291]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Button) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Button) ProtoMessage() {}
+
+func (x *Button) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[291]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Button.ProtoReflect.Descriptor instead.
+func (*Button) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{291}
+}
+
+func (x *Button) GetBlockId() string {
+	if x != nil {
+		return x.BlockId
+	}
+	return ""
+}
+
+func (x *Button) GetActionId() string {
+	if x != nil {
+		return x.ActionId
+	}
+	return ""
+}
+
+func (x *Button) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *Button) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *Button) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Button) GetStyle() ButtonStyle {
+	if x != nil {
+		return x.Style
+	}
+	return ButtonStyle_BUTTON_STYLE_DEFAULT
+}
+
+func (x *Button) GetConfirmTitle() string {
+	if x != nil {
+		return x.ConfirmTitle
+	}
+	return ""
+}
+
+func (x *Button) GetConfirmText() string {
+	if x != nil {
+		return x.ConfirmText
+	}
+	return ""
+}
+
+func (x *Button) GetConfirmYes() string {
+	if x != nil {
+		return x.ConfirmYes
+	}
+	return ""
+}
+
+func (x *Button) GetConfirmNo() string {
+	if x != nil {
+		return x.ConfirmNo
+	}
+	return ""
+}
+
+// Interact clicks a button or, if seq is 0, runs a slash command.
+type Interact struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // the larger of index and edited, of the message as it was displayed
+	Button        uint64                 `protobuf:"varint,4,opt,name=button,proto3" json:"button,omitempty"`   // counted from 0
+	Command       string                 `protobuf:"bytes,5,opt,name=command,proto3" json:"command,omitempty"`  // such as "/deploy"
+	Text          string                 `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	Date          int64                  `protobuf:"varint,7,opt,name=date,proto3" json:"date,omitempty"` // when the user acted; the call is rejected a minute later
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Interact) Reset() {
+	*x = Interact{}
+	mi := &file_parley_proto_msgTypes[292]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Interact) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Interact) ProtoMessage() {}
+
+func (x *Interact) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[292]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Interact.ProtoReflect.Descriptor instead.
+func (*Interact) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{292}
+}
+
+func (x *Interact) GetIn() *Where {
+	if x != nil {
+		return x.In
+	}
+	return nil
+}
+
+func (x *Interact) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Interact) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Interact) GetButton() uint64 {
+	if x != nil {
+		return x.Button
+	}
+	return 0
+}
+
+func (x *Interact) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *Interact) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Interact) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+type HandleInteraction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Step          uint32                 `protobuf:"varint,2,opt,name=step,proto3" json:"step,omitempty"` // a chat.InteractionStep
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HandleInteraction) Reset() {
+	*x = HandleInteraction{}
+	mi := &file_parley_proto_msgTypes[293]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HandleInteraction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HandleInteraction) ProtoMessage() {}
+
+func (x *HandleInteraction) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[293]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HandleInteraction.ProtoReflect.Descriptor instead.
+func (*HandleInteraction) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{293}
+}
+
+func (x *HandleInteraction) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *HandleInteraction) GetStep() uint32 {
+	if x != nil {
+		return x.Step
+	}
+	return 0
+}
+
+// Interaction is a click or slash command as its bot receives it.
+type Interaction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Date          int64                  `protobuf:"varint,2,opt,name=date,proto3" json:"date,omitempty"`
+	User          uint64                 `protobuf:"varint,3,opt,name=user,proto3" json:"user,omitempty"`
+	UserName      string                 `protobuf:"bytes,4,opt,name=user_name,json=userName,proto3" json:"user_name,omitempty"`
+	Conversation  uint64                 `protobuf:"varint,5,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Room          string                 `protobuf:"bytes,6,opt,name=room,proto3" json:"room,omitempty"`
+	Seq           uint64                 `protobuf:"varint,7,opt,name=seq,proto3" json:"seq,omitempty"`
+	Version       uint64                 `protobuf:"varint,8,opt,name=version,proto3" json:"version,omitempty"`
+	Button        *Button                `protobuf:"bytes,9,opt,name=button,proto3" json:"button,omitempty"`
+	Command       string                 `protobuf:"bytes,10,opt,name=command,proto3" json:"command,omitempty"`
+	Text          string                 `protobuf:"bytes,11,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Interaction) Reset() {
+	*x = Interaction{}
+	mi := &file_parley_proto_msgTypes[294]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Interaction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Interaction) ProtoMessage() {}
+
+func (x *Interaction) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[294]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Interaction.ProtoReflect.Descriptor instead.
+func (*Interaction) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{294}
+}
+
+func (x *Interaction) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Interaction) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *Interaction) GetUser() uint64 {
+	if x != nil {
+		return x.User
+	}
+	return 0
+}
+
+func (x *Interaction) GetUserName() string {
+	if x != nil {
+		return x.UserName
+	}
+	return ""
+}
+
+func (x *Interaction) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
+	}
+	return 0
+}
+
+func (x *Interaction) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Interaction) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Interaction) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Interaction) GetButton() *Button {
+	if x != nil {
+		return x.Button
+	}
+	return nil
+}
+
+func (x *Interaction) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *Interaction) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+type SlashCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // with its slash
+	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"` // describes the arguments
+	Bot           string                 `protobuf:"bytes,4,opt,name=bot,proto3" json:"bot,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SlashCommand) Reset() {
+	*x = SlashCommand{}
+	mi := &file_parley_proto_msgTypes[295]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SlashCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SlashCommand) ProtoMessage() {}
+
+func (x *SlashCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[295]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SlashCommand.ProtoReflect.Descriptor instead.
+func (*SlashCommand) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{295}
+}
+
+func (x *SlashCommand) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SlashCommand) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *SlashCommand) GetHint() string {
+	if x != nil {
+		return x.Hint
+	}
+	return ""
+}
+
+func (x *SlashCommand) GetBot() string {
+	if x != nil {
+		return x.Bot
+	}
+	return ""
+}
+
+// SetSlashCommand registers, updates or removes a slash command. It is for administrators.
+type SetSlashCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Command       *SlashCommand          `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
+	Remove        bool                   `protobuf:"varint,2,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetSlashCommand) Reset() {
+	*x = SetSlashCommand{}
+	mi := &file_parley_proto_msgTypes[296]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetSlashCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetSlashCommand) ProtoMessage() {}
+
+func (x *SetSlashCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[296]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetSlashCommand.ProtoReflect.Descriptor instead.
+func (*SetSlashCommand) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{296}
+}
+
+func (x *SetSlashCommand) GetCommand() *SlashCommand {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
+func (x *SetSlashCommand) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+type ListSlashCommands struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSlashCommands) Reset() {
+	*x = ListSlashCommands{}
+	mi := &file_parley_proto_msgTypes[297]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSlashCommands) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSlashCommands) ProtoMessage() {}
+
+func (x *ListSlashCommands) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[297]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSlashCommands.ProtoReflect.Descriptor instead.
+func (*ListSlashCommands) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{297}
+}
+
+type SlashCommandList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Commands      []*SlashCommand        `protobuf:"bytes,1,rep,name=commands,proto3" json:"commands,omitempty"` // by name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SlashCommandList) Reset() {
+	*x = SlashCommandList{}
+	mi := &file_parley_proto_msgTypes[298]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SlashCommandList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SlashCommandList) ProtoMessage() {}
+
+func (x *SlashCommandList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[298]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SlashCommandList.ProtoReflect.Descriptor instead.
+func (*SlashCommandList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{298}
+}
+
+func (x *SlashCommandList) GetCommands() []*SlashCommand {
+	if x != nil {
+		return x.Commands
+	}
+	return nil
+}
+
 var File_parley_proto protoreflect.FileDescriptor
 
 const file_parley_proto_rawDesc = "" +
@@ -24924,7 +25787,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\tR\x04from\"S\n" +
 	"\rAccountsReply\x12.\n" +
 	"\baccounts\x18\x01 \x03(\v2\x12.parley.v1.AccountR\baccounts\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x94\a\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xaf\a\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -24958,7 +25821,8 @@ const file_parley_proto_rawDesc = "" +
 	"\flast_refusal\x18\xf3\x06 \x01(\v2\x15.parley.v1.BotRefusalR\vlastRefusal\x12\x17\n" +
 	"\x06events\x18\xf5\x06 \x01(\rR\x06events\x12$\n" +
 	"\rretry_forever\x18\xf6\x06 \x01(\bR\fretryForever\x12.\n" +
-	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12\x17\n" +
+	"\bgiven_up\x18\xf7\x06 \x01(\v2\x12.parley.v1.GivenUpR\agivenUp\x12\x19\n" +
+	"\askipped\x18\xf8\x06 \x01(\x04R\askipped\x12\x17\n" +
 	"\x06paused\x18\xa5\x02 \x01(\rR\x06pausedJ\x06\b\xf4\x06\x10\xf5\x06J\x06\b\xca\a\x10\xcb\aJ\x06\b\xcb\a\x10\xcc\a\"\x1d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\"K\n" +
@@ -25046,7 +25910,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xd17\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xf19\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -25203,7 +26067,11 @@ const file_parley_proto_rawDesc = "" +
 	"show_email\x18\xe7\t \x01(\v2\x14.parley.v1.ShowEmailH\x00R\tshowEmail\x12?\n" +
 	"\rresend_invite\x18\xec\t \x01(\v2\x17.parley.v1.ResendInviteH\x00R\fresendInvite\x12L\n" +
 	"\x12answer_email_offer\x18\xed\t \x01(\v2\x1b.parley.v1.AnswerEmailOfferH\x00R\x10answerEmailOffer\x12L\n" +
-	"\x12list_mail_failures\x18\xf6\t \x01(\v2\x1b.parley.v1.ListMailFailuresH\x00R\x10listMailFailuresB\x06\n" +
+	"\x12list_mail_failures\x18\xf6\t \x01(\v2\x1b.parley.v1.ListMailFailuresH\x00R\x10listMailFailures\x122\n" +
+	"\binteract\x18\xc0\f \x01(\v2\x13.parley.v1.InteractH\x00R\binteract\x12N\n" +
+	"\x12handle_interaction\x18\xc1\f \x01(\v2\x1c.parley.v1.HandleInteractionH\x00R\x11handleInteraction\x12I\n" +
+	"\x11set_slash_command\x18\xc2\f \x01(\v2\x1a.parley.v1.SetSlashCommandH\x00R\x0fsetSlashCommand\x12O\n" +
+	"\x13list_slash_commands\x18\xc3\f \x01(\v2\x1c.parley.v1.ListSlashCommandsH\x00R\x11listSlashCommandsB\x06\n" +
 	"\x04what\"b\n" +
 	"\x06SignIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -25253,19 +26121,20 @@ const file_parley_proto_rawDesc = "" +
 	"\vkeep_others\x18\x02 \x01(\bR\n" +
 	"keepOthers\x12\x12\n" +
 	"\x04keep\x18\x03 \x01(\rR\x04keep\"\x0f\n" +
-	"\rDeleteAccount\"\xa6\x01\n" +
+	"\rDeleteAccount\"\xbe\x01\n" +
 	"\x04Send\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\x12\x15\n" +
 	"\x06to_uid\x18\x02 \x01(\x04R\x05toUid\x12\x12\n" +
 	"\x04body\x18\x03 \x01(\fR\x04body\x12\x19\n" +
 	"\breply_to\x18\x04 \x01(\x04R\areplyTo\x122\n" +
 	"\tplacement\x18\x05 \x01(\x0e2\x14.parley.v1.PlacementR\tplacement\x12\x14\n" +
-	"\x05files\x18\x06 \x03(\x04R\x05files\"\x06\n" +
+	"\x05files\x18\x06 \x03(\x04R\x05files\x12\x16\n" +
+	"\x06blocks\x18\a \x01(\fR\x06blocks\"\x06\n" +
 	"\x04Void\"J\n" +
 	"\x04List\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x92\x02\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xb6\x02\n" +
 	"\aHistory\x12\x12\n" +
 	"\x04with\x18\x01 \x01(\tR\x04with\x12\x19\n" +
 	"\bmember_a\x18\x02 \x01(\x04R\amemberA\x12\x19\n" +
@@ -25276,7 +26145,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05limit\x18\a \x01(\rR\x05limit\x12\"\n" +
 	"\fconversation\x18\b \x01(\x04R\fconversation\x12\x13\n" +
 	"\x04root\x18\xd2\x01 \x01(\x04R\x04root\x12(\n" +
-	"\x0fwithout_replies\x18\xd3\x01 \x01(\bR\x0ewithoutReplies\"\b\n" +
+	"\x0fwithout_replies\x18\xd3\x01 \x01(\bR\x0ewithoutReplies\x12\"\n" +
+	"\fall_reactors\x18\xc0\f \x01(\bR\vallReactors\"\b\n" +
 	"\x06Whoami\"/\n" +
 	"\x03Set\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -25413,11 +26283,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12\x14\n" +
 	"\x05topic\x18\x04 \x01(\fR\x05topic\x12\x18\n" +
 	"\aprivate\x18\x05 \x01(\bR\aprivate\x12\x14\n" +
-	"\x05owner\x18\x06 \x01(\bR\x05owner\"N\n" +
+	"\x05owner\x18\x06 \x01(\bR\x05owner\"f\n" +
 	"\x04Edit\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
-	"\x04body\x18\x03 \x01(\fR\x04body\"<\n" +
+	"\x04body\x18\x03 \x01(\fR\x04body\x12\x16\n" +
+	"\x06blocks\x18\x04 \x01(\fR\x06blocks\"<\n" +
 	"\x06Unsend\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"R\n" +
@@ -25696,7 +26567,7 @@ const file_parley_proto_rawDesc = "" +
 	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\x12\x13\n" +
 	"\x04mail\x18\xe2\t \x01(\bR\x04mail\x12 \n" +
 	"\vmail_resets\x18\xe3\t \x01(\bR\n" +
-	"mailResets\"\xec\f\n" +
+	"mailResets\"\xb1\r\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -25741,7 +26612,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05emoji\x18\xb6\a \x01(\v2\x14.parley.v1.EmojiListR\x05emoji\x12,\n" +
 	"\x05email\x18\xc0\a \x01(\v2\x15.parley.v1.EmailStateR\x05email\x12@\n" +
 	"\rmail_failures\x18\xc1\a \x01(\v2\x1a.parley.v1.MailFailureListR\fmailFailures\x12\x1d\n" +
-	"\tforwarded\x18\xd4\a \x01(\bR\tforwarded\"\xcf\x03\n" +
+	"\tforwarded\x18\xd4\a \x01(\bR\tforwarded\x12C\n" +
+	"\x0eslash_commands\x18\xc0\f \x01(\v2\x1b.parley.v1.SlashCommandListR\rslashCommands\"\xcf\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -25794,7 +26666,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vno_password\x18\xa2\x01 \x01(\bR\n" +
 	"noPassword\x12\x1e\n" +
 	"\n" +
-	"must_enrol\x18\xaa\x01 \x01(\bR\tmustEnrol\"\xe2\x04\n" +
+	"must_enrol\x18\xaa\x01 \x01(\bR\tmustEnrol\"\x8e\x05\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\"\n" +
 	"\fconversation\x18\x02 \x01(\x04R\fconversation\x12\x10\n" +
@@ -25817,7 +26689,8 @@ const file_parley_proto_rawDesc = "" +
 	"\rauthor_erased\x18\x8f\x02 \x01(\bR\fauthorErased\x12\x19\n" +
 	"\aprogram\x18\xa2\x02 \x01(\bR\aprogram\x12-\n" +
 	"\amention\x18\xa2\a \x01(\x0e2\x12.parley.v1.MentionR\amention\x12\"\n" +
-	"\fmentioned_as\x18\xa3\a \x01(\tR\vmentionedAs\"\xcb\x01\n" +
+	"\fmentioned_as\x18\xa3\a \x01(\tR\vmentionedAs\x12*\n" +
+	"\x06blocks\x18\xc0\f \x01(\v2\x11.parley.v1.BlocksR\x06blocks\"\xac\x02\n" +
 	"\x05Event\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\x04R\aaccount\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12(\n" +
@@ -25826,7 +26699,13 @@ const file_parley_proto_rawDesc = "" +
 	"\fconversation\x18\x05 \x01(\x04R\fconversation\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\a \x01(\x04R\x02to\x12\x12\n" +
-	"\x04said\x18\b \x01(\x04R\x04said\"\xa9\x01\n" +
+	"\x04said\x18\b \x01(\x04R\x04said\x12\x14\n" +
+	"\x05actor\x18\t \x01(\x04R\x05actor\x12\x14\n" +
+	"\x05emoji\x18\n" +
+	" \x01(\tR\x05emoji\x12\x1f\n" +
+	"\vnew_mention\x18\v \x01(\bR\n" +
+	"newMention\x12\x12\n" +
+	"\x04date\x18\f \x01(\x03R\x04date\"\xa9\x01\n" +
 	"\bAttached\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12!\n" +
@@ -25834,7 +26713,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05epoch\x18\x05 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05check\x18\a \x01(\x04R\x05check\"\xdc\x04\n" +
+	"\x05check\x18\a \x01(\x04R\x05check\"\x97\x05\n" +
 	"\x04Push\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12&\n" +
 	"\x05event\x18\x02 \x01(\v2\x10.parley.v1.EventR\x05event\x12\x14\n" +
@@ -25855,7 +26734,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06typist\x18\xd3\x01 \x01(\v2\x11.parley.v1.TypistR\x06typist\x12&\n" +
 	"\x0enotify_changed\x18\xfa\x01 \x01(\bR\rnotifyChanged\x12\x17\n" +
 	"\x06erased\x18\x8e\x02 \x01(\bR\x06erased\x12/\n" +
-	"\x13user_groups_changed\x18\xa2\a \x01(\bR\x11userGroupsChanged\"\xac\x01\n" +
+	"\x13user_groups_changed\x18\xa2\a \x01(\bR\x11userGroupsChanged\x129\n" +
+	"\vinteraction\x18\xc0\f \x01(\v2\x16.parley.v1.InteractionR\vinteraction\"\xac\x01\n" +
 	"\aClosing\x12\x10\n" +
 	"\x03sub\x18\x01 \x01(\x04R\x03sub\x12 \n" +
 	"\x03why\x18\x02 \x01(\x0e2\x0e.parley.v1.WhyR\x03why\x12\x0e\n" +
@@ -26531,7 +27411,7 @@ const file_parley_proto_rawDesc = "" +
 	"\tListHooks\x12$\n" +
 	"\x04room\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x04room\"1\n" +
 	"\bHookList\x12%\n" +
-	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\x90\x02\n" +
+	"\x05hooks\x18\x01 \x03(\v2\x0f.parley.v1.HookR\x05hooks\"\xc1\x02\n" +
 	"\x04Hook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -26542,7 +27422,8 @@ const file_parley_proto_rawDesc = "" +
 	"\tlast_date\x18\a \x01(\x03R\blastDate\x12'\n" +
 	"\x0fmaker_suspended\x18d \x01(\bR\x0emakerSuspended\x12#\n" +
 	"\rroom_archived\x18e \x01(\bR\froomArchived\x12\x16\n" +
-	"\x06paused\x18\b \x01(\rR\x06pausedJ\x06\b\xca\a\x10\xcb\a\"M\n" +
+	"\x06paused\x18\b \x01(\rR\x06paused\x12/\n" +
+	"\arefusal\x18\t \x01(\v2\x15.parley.v1.BotRefusalR\arefusalJ\x06\b\xca\a\x10\xcb\a\"M\n" +
 	"\rSetHookOption\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06option\x18\x02 \x01(\rR\x06option\x12\x14\n" +
@@ -26730,7 +27611,59 @@ const file_parley_proto_rawDesc = "" +
 	"\abounced\x18\x04 \x01(\x04R\abounced\x12\x16\n" +
 	"\x06failed\x18\x05 \x01(\x04R\x06failed\x12$\n" +
 	"\x0efailing_for_ms\x18\x06 \x01(\x03R\ffailingForMs\x12\x18\n" +
-	"\afailure\x18\a \x01(\tR\afailure*\xaa\x02\n" +
+	"\afailure\x18\a \x01(\tR\afailure\"I\n" +
+	"\x06Blocks\x12\x12\n" +
+	"\x04json\x18\x01 \x01(\tR\x04json\x12+\n" +
+	"\abuttons\x18\x02 \x03(\v2\x11.parley.v1.ButtonR\abuttons\"\xb4\x02\n" +
+	"\x06Button\x12\x19\n" +
+	"\bblock_id\x18\x01 \x01(\tR\ablockId\x12\x1b\n" +
+	"\taction_id\x18\x02 \x01(\tR\bactionId\x12\x14\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\tR\x05value\x12\x10\n" +
+	"\x03url\x18\x05 \x01(\tR\x03url\x12,\n" +
+	"\x05style\x18\x06 \x01(\x0e2\x16.parley.v1.ButtonStyleR\x05style\x12#\n" +
+	"\rconfirm_title\x18\a \x01(\tR\fconfirmTitle\x12!\n" +
+	"\fconfirm_text\x18\b \x01(\tR\vconfirmText\x12\x1f\n" +
+	"\vconfirm_yes\x18\t \x01(\tR\n" +
+	"confirmYes\x12\x1d\n" +
+	"\n" +
+	"confirm_no\x18\n" +
+	" \x01(\tR\tconfirmNo\"\xb2\x01\n" +
+	"\bInteract\x12 \n" +
+	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
+	"\x06button\x18\x04 \x01(\x04R\x06button\x12\x18\n" +
+	"\acommand\x18\x05 \x01(\tR\acommand\x12\x12\n" +
+	"\x04text\x18\x06 \x01(\tR\x04text\x12\x12\n" +
+	"\x04date\x18\a \x01(\x03R\x04date\"7\n" +
+	"\x11HandleInteraction\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04step\x18\x02 \x01(\rR\x04step\"\x9f\x02\n" +
+	"\vInteraction\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\x04R\x04user\x12\x1b\n" +
+	"\tuser_name\x18\x04 \x01(\tR\buserName\x12\"\n" +
+	"\fconversation\x18\x05 \x01(\x04R\fconversation\x12\x12\n" +
+	"\x04room\x18\x06 \x01(\tR\x04room\x12\x10\n" +
+	"\x03seq\x18\a \x01(\x04R\x03seq\x12\x18\n" +
+	"\aversion\x18\b \x01(\x04R\aversion\x12)\n" +
+	"\x06button\x18\t \x01(\v2\x11.parley.v1.ButtonR\x06button\x12\x18\n" +
+	"\acommand\x18\n" +
+	" \x01(\tR\acommand\x12\x12\n" +
+	"\x04text\x18\v \x01(\tR\x04text\"j\n" +
+	"\fSlashCommand\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
+	"\x04hint\x18\x03 \x01(\tR\x04hint\x12\x10\n" +
+	"\x03bot\x18\x04 \x01(\tR\x03bot\"\\\n" +
+	"\x0fSetSlashCommand\x121\n" +
+	"\acommand\x18\x01 \x01(\v2\x17.parley.v1.SlashCommandR\acommand\x12\x16\n" +
+	"\x06remove\x18\x02 \x01(\bR\x06remove\"\x13\n" +
+	"\x11ListSlashCommands\"G\n" +
+	"\x10SlashCommandList\x123\n" +
+	"\bcommands\x18\x01 \x03(\v2\x17.parley.v1.SlashCommandR\bcommands*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +
@@ -26815,7 +27748,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x0eMENTION_UNTOLD\x10\x00\x12\x0e\n" +
 	"\n" +
 	"MENTION_NO\x10\x01\x12\x0f\n" +
-	"\vMENTION_YES\x10\x02*\x93\x02\n" +
+	"\vMENTION_YES\x10\x02*\xef\x02\n" +
 	"\tEventKind\x12\x1a\n" +
 	"\x16EVENT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12EVENT_KIND_MESSAGE\x10\x01\x12\x1c\n" +
@@ -26828,7 +27761,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x10EVENT_KIND_OWNER\x10\b\x12\x15\n" +
 	"\x11EVENT_KIND_MEMBER\x10\t\x12\x15\n" +
 	"\x11EVENT_KIND_ERASED\x10\n" +
-	"*\xbd\x01\n" +
+	"\x12\x1a\n" +
+	"\x16EVENT_KIND_INTERACTION\x10\v\x12\x1d\n" +
+	"\x19EVENT_KIND_REACTION_ADDED\x10\f\x12\x1f\n" +
+	"\x1bEVENT_KIND_REACTION_REMOVED\x10\r*\xbd\x01\n" +
 	"\x03Why\x12\x13\n" +
 	"\x0fWHY_UNSPECIFIED\x10\x00\x12\x0e\n" +
 	"\n" +
@@ -26879,7 +27815,12 @@ const file_parley_proto_rawDesc = "" +
 	"\x18PREVIEW_KIND_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PREVIEW_KIND_RETENTION\x10\x01\x12\x15\n" +
 	"\x11PREVIEW_KIND_ROOM\x10\x02\x12\x18\n" +
-	"\x14PREVIEW_KIND_ACCOUNT\x10\x032\xae\x02\n" +
+	"\x14PREVIEW_KIND_ACCOUNT\x10\x03*x\n" +
+	"\vButtonStyle\x12\x18\n" +
+	"\x14BUTTON_STYLE_DEFAULT\x10\x00\x12\x18\n" +
+	"\x14BUTTON_STYLE_PRIMARY\x10\x01\x12\x17\n" +
+	"\x13BUTTON_STYLE_DANGER\x10\x02\x12\x1c\n" +
+	"\x18BUTTON_STYLE_UNAVAILABLE\x10\x032\xae\x02\n" +
 	"\x05Peers\x126\n" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply\x12?\n" +
@@ -26894,13 +27835,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x06Status\x12\x18.parley.v1.StatusRequest\x1a\x16.parley.v1.StatusReply2\x87\x01\n" +
 	"\x05Files\x12;\n" +
 	"\x06Upload\x12\x15.parley.v1.UploadPart\x1a\x16.parley.v1.UploadReply(\x010\x01\x12A\n" +
-	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xf3\f\n" +
+	"\bDownload\x12\x1a.parley.v1.DownloadRequest\x1a\x17.parley.v1.DownloadPart0\x012\xbf\r\n" +
 	"\x05Admin\x12;\n" +
 	"\x06Backup\x12\x18.parley.v1.BackupRequest\x1a\x15.parley.v1.BackupPart0\x01\x12B\n" +
 	"\tBackUpNow\x12\x18.parley.v1.BackupRequest\x1a\x19.parley.v1.BackUpNowReply0\x01\x129\n" +
 	"\n" +
 	"ReportTask\x12\x0f.parley.v1.Task\x1a\x1a.parley.v1.ReportTaskReply\x12@\n" +
-	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12@\n" +
+	"\bSettings\x12\x1a.parley.v1.SettingsRequest\x1a\x18.parley.v1.SettingsReply\x12J\n" +
+	"\rSlashCommands\x12\x1c.parley.v1.ListSlashCommands\x1a\x1b.parley.v1.SlashCommandList\x12@\n" +
 	"\bAccounts\x12\x1a.parley.v1.AccountsRequest\x1a\x18.parley.v1.AccountsReply\x128\n" +
 	"\aInvites\x12\x16.parley.v1.ListInvites\x1a\x15.parley.v1.InviteList\x123\n" +
 	"\aDevices\x12\x16.parley.v1.ListDevices\x1a\x10.parley.v1.Reply\x129\n" +
@@ -26940,8 +27882,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 290)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 21)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 299)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                  // 0: parley.v1.RaftKind
 	(Way)(0),                       // 1: parley.v1.Way
@@ -26963,717 +27905,743 @@ var file_parley_proto_goTypes = []any{
 	(ReminderOp)(0),                // 17: parley.v1.ReminderOp
 	(NotifyLevel)(0),               // 18: parley.v1.NotifyLevel
 	(PreviewKind)(0),               // 19: parley.v1.PreviewKind
-	(*TunnelFrame)(nil),            // 20: parley.v1.TunnelFrame
-	(*MeetRequest)(nil),            // 21: parley.v1.MeetRequest
-	(*MeetReply)(nil),              // 22: parley.v1.MeetReply
-	(*PeerFrame)(nil),              // 23: parley.v1.PeerFrame
-	(*PageNote)(nil),               // 24: parley.v1.PageNote
-	(*PeerChallenge)(nil),          // 25: parley.v1.PeerChallenge
-	(*PeerHello)(nil),              // 26: parley.v1.PeerHello
-	(*Roster)(nil),                 // 27: parley.v1.Roster
-	(*JoinRequest)(nil),            // 28: parley.v1.JoinRequest
-	(*JoinReply)(nil),              // 29: parley.v1.JoinReply
-	(*ChangeRequest)(nil),          // 30: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),           // 31: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),                // 32: parley.v1.PeerKey
-	(*PeerSeen)(nil),               // 33: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),            // 34: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),            // 35: parley.v1.PeerMessage
-	(*RaisePoll)(nil),              // 36: parley.v1.RaisePoll
-	(*OperatorCommand)(nil),        // 37: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),        // 38: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),          // 39: parley.v1.SettingsReply
-	(*Setting)(nil),                // 40: parley.v1.Setting
-	(*AccountsRequest)(nil),        // 41: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),          // 42: parley.v1.AccountsReply
-	(*Account)(nil),                // 43: parley.v1.Account
-	(*Missing)(nil),                // 44: parley.v1.Missing
-	(*Entries)(nil),                // 45: parley.v1.Entries
-	(*Digests)(nil),                // 46: parley.v1.Digests
-	(*VoterDigest)(nil),            // 47: parley.v1.VoterDigest
-	(*Refill)(nil),                 // 48: parley.v1.Refill
-	(*RaftMessage)(nil),            // 49: parley.v1.RaftMessage
-	(*RaftMark)(nil),               // 50: parley.v1.RaftMark
-	(*Presence)(nil),               // 51: parley.v1.Presence
-	(*HeardItem)(nil),              // 52: parley.v1.HeardItem
-	(*Mark)(nil),                   // 53: parley.v1.Mark
-	(*Chunk)(nil),                  // 54: parley.v1.Chunk
-	(*ChunkAck)(nil),               // 55: parley.v1.ChunkAck
-	(*ClientFrame)(nil),            // 56: parley.v1.ClientFrame
-	(*Beats)(nil),                  // 57: parley.v1.Beats
-	(*Beat)(nil),                   // 58: parley.v1.Beat
-	(*Screen)(nil),                 // 59: parley.v1.Screen
-	(*ClientHello)(nil),            // 60: parley.v1.ClientHello
-	(*Call)(nil),                   // 61: parley.v1.Call
-	(*SignIn)(nil),                 // 62: parley.v1.SignIn
-	(*FreshProof)(nil),             // 63: parley.v1.FreshProof
-	(*LinkProvider)(nil),           // 64: parley.v1.LinkProvider
-	(*Unlink)(nil),                 // 65: parley.v1.Unlink
-	(*ApproveDevice)(nil),          // 66: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil),   // 67: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),              // 68: parley.v1.AddFactor
-	(*RemoveFactor)(nil),           // 69: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),           // 70: parley.v1.ResetFactors
-	(*ListFactors)(nil),            // 71: parley.v1.ListFactors
-	(*FactorList)(nil),             // 72: parley.v1.FactorList
-	(*Factor)(nil),                 // 73: parley.v1.Factor
-	(*Signup)(nil),                 // 74: parley.v1.Signup
-	(*Login)(nil),                  // 75: parley.v1.Login
-	(*Logout)(nil),                 // 76: parley.v1.Logout
-	(*Passwd)(nil),                 // 77: parley.v1.Passwd
-	(*DeleteAccount)(nil),          // 78: parley.v1.DeleteAccount
-	(*Send)(nil),                   // 79: parley.v1.Send
-	(*Void)(nil),                   // 80: parley.v1.Void
-	(*List)(nil),                   // 81: parley.v1.List
-	(*History)(nil),                // 82: parley.v1.History
-	(*Whoami)(nil),                 // 83: parley.v1.Whoami
-	(*Set)(nil),                    // 84: parley.v1.Set
-	(*Search)(nil),                 // 85: parley.v1.Search
-	(*Found)(nil),                  // 86: parley.v1.Found
-	(*IndexBuild)(nil),             // 87: parley.v1.IndexBuild
-	(*Hit)(nil),                    // 88: parley.v1.Hit
-	(*Block)(nil),                  // 89: parley.v1.Block
-	(*Unblock)(nil),                // 90: parley.v1.Unblock
-	(*ListBlocked)(nil),            // 91: parley.v1.ListBlocked
-	(*CreateInvite)(nil),           // 92: parley.v1.CreateInvite
-	(*SetRole)(nil),                // 93: parley.v1.SetRole
-	(*Suspend)(nil),                // 94: parley.v1.Suspend
-	(*Resume)(nil),                 // 95: parley.v1.Resume
-	(*ResetPassword)(nil),          // 96: parley.v1.ResetPassword
-	(*CleanRooms)(nil),             // 97: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),             // 98: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),           // 99: parley.v1.RevokeInvite
-	(*ListInvites)(nil),            // 100: parley.v1.ListInvites
-	(*InviteList)(nil),             // 101: parley.v1.InviteList
-	(*OpenInvite)(nil),             // 102: parley.v1.OpenInvite
-	(*ListDevices)(nil),            // 103: parley.v1.ListDevices
-	(*DeviceList)(nil),             // 104: parley.v1.DeviceList
-	(*Device)(nil),                 // 105: parley.v1.Device
-	(*EndDevices)(nil),             // 106: parley.v1.EndDevices
-	(*CreateReset)(nil),            // 107: parley.v1.CreateReset
-	(*UseReset)(nil),               // 108: parley.v1.UseReset
-	(*ListAllRooms)(nil),           // 109: parley.v1.ListAllRooms
-	(*RoomList)(nil),               // 110: parley.v1.RoomList
-	(*RoomOverview)(nil),           // 111: parley.v1.RoomOverview
-	(*Where)(nil),                  // 112: parley.v1.Where
-	(*ChangeRoom)(nil),             // 113: parley.v1.ChangeRoom
-	(*Edit)(nil),                   // 114: parley.v1.Edit
-	(*Unsend)(nil),                 // 115: parley.v1.Unsend
-	(*MarkRead)(nil),               // 116: parley.v1.MarkRead
-	(*ListConversations)(nil),      // 117: parley.v1.ListConversations
-	(*ListRooms)(nil),              // 118: parley.v1.ListRooms
-	(*ListMembers)(nil),            // 119: parley.v1.ListMembers
-	(*Summary)(nil),                // 120: parley.v1.Summary
-	(*RoomMember)(nil),             // 121: parley.v1.RoomMember
-	(*Listing)(nil),                // 122: parley.v1.Listing
-	(*React)(nil),                  // 123: parley.v1.React
-	(*Pin)(nil),                    // 124: parley.v1.Pin
-	(*Follow)(nil),                 // 125: parley.v1.Follow
-	(*MarkThread)(nil),             // 126: parley.v1.MarkThread
-	(*SetProfile)(nil),             // 127: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),          // 128: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),        // 129: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),         // 130: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),          // 131: parley.v1.UserGroupList
-	(*UserGroup)(nil),              // 132: parley.v1.UserGroup
-	(*UserGroupMember)(nil),        // 133: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),          // 134: parley.v1.SetRoomOption
-	(*SetChoice)(nil),              // 135: parley.v1.SetChoice
-	(*ListChoices)(nil),            // 136: parley.v1.ListChoices
-	(*ChoiceList)(nil),             // 137: parley.v1.ChoiceList
-	(*Choice)(nil),                 // 138: parley.v1.Choice
-	(*Section)(nil),                // 139: parley.v1.Section
-	(*ChangeSidebar)(nil),          // 140: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),           // 141: parley.v1.ListMessages
-	(*ListPeople)(nil),             // 142: parley.v1.ListPeople
-	(*People)(nil),                 // 143: parley.v1.People
-	(*Person)(nil),                 // 144: parley.v1.Person
-	(*Typing)(nil),                 // 145: parley.v1.Typing
-	(*Typist)(nil),                 // 146: parley.v1.Typist
-	(*Activity)(nil),               // 147: parley.v1.Activity
-	(*Reaction)(nil),               // 148: parley.v1.Reaction
-	(*ActivityChange)(nil),         // 149: parley.v1.ActivityChange
-	(*Attach)(nil),                 // 150: parley.v1.Attach
-	(*Ack)(nil),                    // 151: parley.v1.Ack
-	(*Detach)(nil),                 // 152: parley.v1.Detach
-	(*ServerFrame)(nil),            // 153: parley.v1.ServerFrame
-	(*ServerHello)(nil),            // 154: parley.v1.ServerHello
-	(*Ancestor)(nil),               // 155: parley.v1.Ancestor
-	(*Member)(nil),                 // 156: parley.v1.Member
-	(*Policy)(nil),                 // 157: parley.v1.Policy
-	(*Reply)(nil),                  // 158: parley.v1.Reply
-	(*Result)(nil),                 // 159: parley.v1.Result
-	(*Page)(nil),                   // 160: parley.v1.Page
-	(*Thread)(nil),                 // 161: parley.v1.Thread
-	(*Identity)(nil),               // 162: parley.v1.Identity
-	(*Message)(nil),                // 163: parley.v1.Message
-	(*Event)(nil),                  // 164: parley.v1.Event
-	(*Attached)(nil),               // 165: parley.v1.Attached
-	(*Push)(nil),                   // 166: parley.v1.Push
-	(*Closing)(nil),                // 167: parley.v1.Closing
-	(*StatusRequest)(nil),          // 168: parley.v1.StatusRequest
-	(*StatusReply)(nil),            // 169: parley.v1.StatusReply
-	(*RaiseStatus)(nil),            // 170: parley.v1.RaiseStatus
-	(*DomainStatus)(nil),           // 171: parley.v1.DomainStatus
-	(*OldName)(nil),                // 172: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),    // 173: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),      // 174: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),              // 175: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),      // 176: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),         // 177: parley.v1.RollbackReport
-	(*MemberStatus)(nil),           // 178: parley.v1.MemberStatus
-	(*BackupStatus)(nil),           // 179: parley.v1.BackupStatus
-	(*ContinuousBackupStatus)(nil), // 180: parley.v1.ContinuousBackupStatus
-	(*BackupRequest)(nil),          // 181: parley.v1.BackupRequest
-	(*BackUpNowReply)(nil),         // 182: parley.v1.BackUpNowReply
-	(*BackupResult)(nil),           // 183: parley.v1.BackupResult
-	(*Task)(nil),                   // 184: parley.v1.Task
-	(*ReportTaskReply)(nil),        // 185: parley.v1.ReportTaskReply
-	(*UpgradeRequest)(nil),         // 186: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),           // 187: parley.v1.UpgradeReply
-	(*BackupPart)(nil),             // 188: parley.v1.BackupPart
-	(*BackupHead)(nil),             // 189: parley.v1.BackupHead
-	(*File)(nil),                   // 190: parley.v1.File
-	(*Repeat)(nil),                 // 191: parley.v1.Repeat
-	(*Schedule)(nil),               // 192: parley.v1.Schedule
-	(*ChangeScheduled)(nil),        // 193: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),        // 194: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),          // 195: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),          // 196: parley.v1.ListScheduled
-	(*ManageReminder)(nil),         // 197: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),      // 198: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),          // 199: parley.v1.ScheduledList
-	(*Scheduled)(nil),              // 200: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),        // 201: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),              // 202: parley.v1.LogSurvey
-	(*Pledge)(nil),                 // 203: parley.v1.Pledge
-	(*PledgeNotice)(nil),           // 204: parley.v1.PledgeNotice
-	(*HistoryCheck)(nil),           // 205: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),           // 206: parley.v1.ClockMessage
-	(*AddEmoji)(nil),               // 207: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),            // 208: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),              // 209: parley.v1.ListEmoji
-	(*EmojiList)(nil),              // 210: parley.v1.EmojiList
-	(*CustomEmoji)(nil),            // 211: parley.v1.CustomEmoji
-	(*DropFile)(nil),               // 212: parley.v1.DropFile
-	(*SetPhoto)(nil),               // 213: parley.v1.SetPhoto
-	(*UploadHead)(nil),             // 214: parley.v1.UploadHead
-	(*UploadPart)(nil),             // 215: parley.v1.UploadPart
-	(*UploadReply)(nil),            // 216: parley.v1.UploadReply
-	(*DownloadRequest)(nil),        // 217: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),           // 218: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),       // 219: parley.v1.FetchFileRequest
-	(*FilePart)(nil),               // 220: parley.v1.FilePart
-	(*FileReport)(nil),             // 221: parley.v1.FileReport
-	(*FileCount)(nil),              // 222: parley.v1.FileCount
-	(*FileStatus)(nil),             // 223: parley.v1.FileStatus
-	(*FileSurvey)(nil),             // 224: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),           // 225: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),     // 226: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),      // 227: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),            // 228: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),       // 229: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),         // 230: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),         // 231: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),           // 232: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),        // 233: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),          // 234: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),           // 235: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),         // 236: parley.v1.NotifySettings
-	(*SetNotify)(nil),              // 237: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),         // 238: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),             // 239: parley.v1.AskPushKey
-	(*Subscribe)(nil),              // 240: parley.v1.Subscribe
-	(*Unsubscribe)(nil),            // 241: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),             // 242: parley.v1.ShowNotify
-	(*TryNotify)(nil),              // 243: parley.v1.TryNotify
-	(*NotifyState)(nil),            // 244: parley.v1.NotifyState
-	(*ConversationLevel)(nil),      // 245: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),          // 246: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),      // 247: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),          // 248: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),          // 249: parley.v1.ReportMessage
-	(*DismissReport)(nil),          // 250: parley.v1.DismissReport
-	(*DeleteRoom)(nil),             // 251: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),           // 252: parley.v1.EraseAccount
-	(*EraseUser)(nil),              // 253: parley.v1.EraseUser
-	(*ReleaseName)(nil),            // 254: parley.v1.ReleaseName
-	(*SetRetention)(nil),           // 255: parley.v1.SetRetention
-	(*ListErased)(nil),             // 256: parley.v1.ListErased
-	(*ErasedList)(nil),             // 257: parley.v1.ErasedList
-	(*ErasedSpan)(nil),             // 258: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),         // 259: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),         // 260: parley.v1.ErasurePreview
-	(*ListReports)(nil),            // 261: parley.v1.ListReports
-	(*ReportList)(nil),             // 262: parley.v1.ReportList
-	(*Report)(nil),                 // 263: parley.v1.Report
-	(*ListActions)(nil),            // 264: parley.v1.ListActions
-	(*ActionList)(nil),             // 265: parley.v1.ActionList
-	(*Action)(nil),                 // 266: parley.v1.Action
-	(*ErasureStatus)(nil),          // 267: parley.v1.ErasureStatus
-	(*OldDirectory)(nil),           // 268: parley.v1.OldDirectory
-	(*CreateHook)(nil),             // 269: parley.v1.CreateHook
-	(*RevokeHook)(nil),             // 270: parley.v1.RevokeHook
-	(*ListHooks)(nil),              // 271: parley.v1.ListHooks
-	(*HookList)(nil),               // 272: parley.v1.HookList
-	(*Hook)(nil),                   // 273: parley.v1.Hook
-	(*SetHookOption)(nil),          // 274: parley.v1.SetHookOption
-	(*TakeHook)(nil),               // 275: parley.v1.TakeHook
-	(*Offboard)(nil),               // 276: parley.v1.Offboard
-	(*ResumeProgram)(nil),          // 277: parley.v1.ResumeProgram
-	(*ListBelongings)(nil),         // 278: parley.v1.ListBelongings
-	(*Belongings)(nil),             // 279: parley.v1.Belongings
-	(*BotItems)(nil),               // 280: parley.v1.BotItems
-	(*LeftReminder)(nil),           // 281: parley.v1.LeftReminder
-	(*CreateBot)(nil),              // 282: parley.v1.CreateBot
-	(*SetBotToken)(nil),            // 283: parley.v1.SetBotToken
-	(*SetBotOption)(nil),           // 284: parley.v1.SetBotOption
-	(*BotRefusal)(nil),             // 285: parley.v1.BotRefusal
-	(*GivenUp)(nil),                // 286: parley.v1.GivenUp
-	(*Relay)(nil),                  // 287: parley.v1.Relay
-	(*ImportSiteRequest)(nil),      // 288: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),        // 289: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),    // 290: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),      // 291: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),            // 292: parley.v1.ImportBatch
-	(*PostCounts)(nil),             // 293: parley.v1.PostCounts
-	(*MailRequest)(nil),            // 294: parley.v1.MailRequest
-	(*MailReply)(nil),              // 295: parley.v1.MailReply
-	(*MailTrial)(nil),              // 296: parley.v1.MailTrial
-	(*SetEmail)(nil),               // 297: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),           // 298: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),            // 299: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),         // 300: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),             // 301: parley.v1.MailInvite
-	(*ResendInvite)(nil),           // 302: parley.v1.ResendInvite
-	(*AnswerEmailOffer)(nil),       // 303: parley.v1.AnswerEmailOffer
-	(*ShowEmail)(nil),              // 304: parley.v1.ShowEmail
-	(*EmailState)(nil),             // 305: parley.v1.EmailState
-	(*ListMailFailures)(nil),       // 306: parley.v1.ListMailFailures
-	(*MailFailureList)(nil),        // 307: parley.v1.MailFailureList
-	(*MailFailure)(nil),            // 308: parley.v1.MailFailure
-	(*MailStatus)(nil),             // 309: parley.v1.MailStatus
+	(ButtonStyle)(0),               // 20: parley.v1.ButtonStyle
+	(*TunnelFrame)(nil),            // 21: parley.v1.TunnelFrame
+	(*MeetRequest)(nil),            // 22: parley.v1.MeetRequest
+	(*MeetReply)(nil),              // 23: parley.v1.MeetReply
+	(*PeerFrame)(nil),              // 24: parley.v1.PeerFrame
+	(*PageNote)(nil),               // 25: parley.v1.PageNote
+	(*PeerChallenge)(nil),          // 26: parley.v1.PeerChallenge
+	(*PeerHello)(nil),              // 27: parley.v1.PeerHello
+	(*Roster)(nil),                 // 28: parley.v1.Roster
+	(*JoinRequest)(nil),            // 29: parley.v1.JoinRequest
+	(*JoinReply)(nil),              // 30: parley.v1.JoinReply
+	(*ChangeRequest)(nil),          // 31: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),           // 32: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),                // 33: parley.v1.PeerKey
+	(*PeerSeen)(nil),               // 34: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),            // 35: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),            // 36: parley.v1.PeerMessage
+	(*RaisePoll)(nil),              // 37: parley.v1.RaisePoll
+	(*OperatorCommand)(nil),        // 38: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),        // 39: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),          // 40: parley.v1.SettingsReply
+	(*Setting)(nil),                // 41: parley.v1.Setting
+	(*AccountsRequest)(nil),        // 42: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),          // 43: parley.v1.AccountsReply
+	(*Account)(nil),                // 44: parley.v1.Account
+	(*Missing)(nil),                // 45: parley.v1.Missing
+	(*Entries)(nil),                // 46: parley.v1.Entries
+	(*Digests)(nil),                // 47: parley.v1.Digests
+	(*VoterDigest)(nil),            // 48: parley.v1.VoterDigest
+	(*Refill)(nil),                 // 49: parley.v1.Refill
+	(*RaftMessage)(nil),            // 50: parley.v1.RaftMessage
+	(*RaftMark)(nil),               // 51: parley.v1.RaftMark
+	(*Presence)(nil),               // 52: parley.v1.Presence
+	(*HeardItem)(nil),              // 53: parley.v1.HeardItem
+	(*Mark)(nil),                   // 54: parley.v1.Mark
+	(*Chunk)(nil),                  // 55: parley.v1.Chunk
+	(*ChunkAck)(nil),               // 56: parley.v1.ChunkAck
+	(*ClientFrame)(nil),            // 57: parley.v1.ClientFrame
+	(*Beats)(nil),                  // 58: parley.v1.Beats
+	(*Beat)(nil),                   // 59: parley.v1.Beat
+	(*Screen)(nil),                 // 60: parley.v1.Screen
+	(*ClientHello)(nil),            // 61: parley.v1.ClientHello
+	(*Call)(nil),                   // 62: parley.v1.Call
+	(*SignIn)(nil),                 // 63: parley.v1.SignIn
+	(*FreshProof)(nil),             // 64: parley.v1.FreshProof
+	(*LinkProvider)(nil),           // 65: parley.v1.LinkProvider
+	(*Unlink)(nil),                 // 66: parley.v1.Unlink
+	(*ApproveDevice)(nil),          // 67: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil),   // 68: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),              // 69: parley.v1.AddFactor
+	(*RemoveFactor)(nil),           // 70: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),           // 71: parley.v1.ResetFactors
+	(*ListFactors)(nil),            // 72: parley.v1.ListFactors
+	(*FactorList)(nil),             // 73: parley.v1.FactorList
+	(*Factor)(nil),                 // 74: parley.v1.Factor
+	(*Signup)(nil),                 // 75: parley.v1.Signup
+	(*Login)(nil),                  // 76: parley.v1.Login
+	(*Logout)(nil),                 // 77: parley.v1.Logout
+	(*Passwd)(nil),                 // 78: parley.v1.Passwd
+	(*DeleteAccount)(nil),          // 79: parley.v1.DeleteAccount
+	(*Send)(nil),                   // 80: parley.v1.Send
+	(*Void)(nil),                   // 81: parley.v1.Void
+	(*List)(nil),                   // 82: parley.v1.List
+	(*History)(nil),                // 83: parley.v1.History
+	(*Whoami)(nil),                 // 84: parley.v1.Whoami
+	(*Set)(nil),                    // 85: parley.v1.Set
+	(*Search)(nil),                 // 86: parley.v1.Search
+	(*Found)(nil),                  // 87: parley.v1.Found
+	(*IndexBuild)(nil),             // 88: parley.v1.IndexBuild
+	(*Hit)(nil),                    // 89: parley.v1.Hit
+	(*Block)(nil),                  // 90: parley.v1.Block
+	(*Unblock)(nil),                // 91: parley.v1.Unblock
+	(*ListBlocked)(nil),            // 92: parley.v1.ListBlocked
+	(*CreateInvite)(nil),           // 93: parley.v1.CreateInvite
+	(*SetRole)(nil),                // 94: parley.v1.SetRole
+	(*Suspend)(nil),                // 95: parley.v1.Suspend
+	(*Resume)(nil),                 // 96: parley.v1.Resume
+	(*ResetPassword)(nil),          // 97: parley.v1.ResetPassword
+	(*CleanRooms)(nil),             // 98: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),             // 99: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),           // 100: parley.v1.RevokeInvite
+	(*ListInvites)(nil),            // 101: parley.v1.ListInvites
+	(*InviteList)(nil),             // 102: parley.v1.InviteList
+	(*OpenInvite)(nil),             // 103: parley.v1.OpenInvite
+	(*ListDevices)(nil),            // 104: parley.v1.ListDevices
+	(*DeviceList)(nil),             // 105: parley.v1.DeviceList
+	(*Device)(nil),                 // 106: parley.v1.Device
+	(*EndDevices)(nil),             // 107: parley.v1.EndDevices
+	(*CreateReset)(nil),            // 108: parley.v1.CreateReset
+	(*UseReset)(nil),               // 109: parley.v1.UseReset
+	(*ListAllRooms)(nil),           // 110: parley.v1.ListAllRooms
+	(*RoomList)(nil),               // 111: parley.v1.RoomList
+	(*RoomOverview)(nil),           // 112: parley.v1.RoomOverview
+	(*Where)(nil),                  // 113: parley.v1.Where
+	(*ChangeRoom)(nil),             // 114: parley.v1.ChangeRoom
+	(*Edit)(nil),                   // 115: parley.v1.Edit
+	(*Unsend)(nil),                 // 116: parley.v1.Unsend
+	(*MarkRead)(nil),               // 117: parley.v1.MarkRead
+	(*ListConversations)(nil),      // 118: parley.v1.ListConversations
+	(*ListRooms)(nil),              // 119: parley.v1.ListRooms
+	(*ListMembers)(nil),            // 120: parley.v1.ListMembers
+	(*Summary)(nil),                // 121: parley.v1.Summary
+	(*RoomMember)(nil),             // 122: parley.v1.RoomMember
+	(*Listing)(nil),                // 123: parley.v1.Listing
+	(*React)(nil),                  // 124: parley.v1.React
+	(*Pin)(nil),                    // 125: parley.v1.Pin
+	(*Follow)(nil),                 // 126: parley.v1.Follow
+	(*MarkThread)(nil),             // 127: parley.v1.MarkThread
+	(*SetProfile)(nil),             // 128: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),          // 129: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),        // 130: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),         // 131: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),          // 132: parley.v1.UserGroupList
+	(*UserGroup)(nil),              // 133: parley.v1.UserGroup
+	(*UserGroupMember)(nil),        // 134: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),          // 135: parley.v1.SetRoomOption
+	(*SetChoice)(nil),              // 136: parley.v1.SetChoice
+	(*ListChoices)(nil),            // 137: parley.v1.ListChoices
+	(*ChoiceList)(nil),             // 138: parley.v1.ChoiceList
+	(*Choice)(nil),                 // 139: parley.v1.Choice
+	(*Section)(nil),                // 140: parley.v1.Section
+	(*ChangeSidebar)(nil),          // 141: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),           // 142: parley.v1.ListMessages
+	(*ListPeople)(nil),             // 143: parley.v1.ListPeople
+	(*People)(nil),                 // 144: parley.v1.People
+	(*Person)(nil),                 // 145: parley.v1.Person
+	(*Typing)(nil),                 // 146: parley.v1.Typing
+	(*Typist)(nil),                 // 147: parley.v1.Typist
+	(*Activity)(nil),               // 148: parley.v1.Activity
+	(*Reaction)(nil),               // 149: parley.v1.Reaction
+	(*ActivityChange)(nil),         // 150: parley.v1.ActivityChange
+	(*Attach)(nil),                 // 151: parley.v1.Attach
+	(*Ack)(nil),                    // 152: parley.v1.Ack
+	(*Detach)(nil),                 // 153: parley.v1.Detach
+	(*ServerFrame)(nil),            // 154: parley.v1.ServerFrame
+	(*ServerHello)(nil),            // 155: parley.v1.ServerHello
+	(*Ancestor)(nil),               // 156: parley.v1.Ancestor
+	(*Member)(nil),                 // 157: parley.v1.Member
+	(*Policy)(nil),                 // 158: parley.v1.Policy
+	(*Reply)(nil),                  // 159: parley.v1.Reply
+	(*Result)(nil),                 // 160: parley.v1.Result
+	(*Page)(nil),                   // 161: parley.v1.Page
+	(*Thread)(nil),                 // 162: parley.v1.Thread
+	(*Identity)(nil),               // 163: parley.v1.Identity
+	(*Message)(nil),                // 164: parley.v1.Message
+	(*Event)(nil),                  // 165: parley.v1.Event
+	(*Attached)(nil),               // 166: parley.v1.Attached
+	(*Push)(nil),                   // 167: parley.v1.Push
+	(*Closing)(nil),                // 168: parley.v1.Closing
+	(*StatusRequest)(nil),          // 169: parley.v1.StatusRequest
+	(*StatusReply)(nil),            // 170: parley.v1.StatusReply
+	(*RaiseStatus)(nil),            // 171: parley.v1.RaiseStatus
+	(*DomainStatus)(nil),           // 172: parley.v1.DomainStatus
+	(*OldName)(nil),                // 173: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),    // 174: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),      // 175: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),              // 176: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),      // 177: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),         // 178: parley.v1.RollbackReport
+	(*MemberStatus)(nil),           // 179: parley.v1.MemberStatus
+	(*BackupStatus)(nil),           // 180: parley.v1.BackupStatus
+	(*ContinuousBackupStatus)(nil), // 181: parley.v1.ContinuousBackupStatus
+	(*BackupRequest)(nil),          // 182: parley.v1.BackupRequest
+	(*BackUpNowReply)(nil),         // 183: parley.v1.BackUpNowReply
+	(*BackupResult)(nil),           // 184: parley.v1.BackupResult
+	(*Task)(nil),                   // 185: parley.v1.Task
+	(*ReportTaskReply)(nil),        // 186: parley.v1.ReportTaskReply
+	(*UpgradeRequest)(nil),         // 187: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),           // 188: parley.v1.UpgradeReply
+	(*BackupPart)(nil),             // 189: parley.v1.BackupPart
+	(*BackupHead)(nil),             // 190: parley.v1.BackupHead
+	(*File)(nil),                   // 191: parley.v1.File
+	(*Repeat)(nil),                 // 192: parley.v1.Repeat
+	(*Schedule)(nil),               // 193: parley.v1.Schedule
+	(*ChangeScheduled)(nil),        // 194: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),        // 195: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),          // 196: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),          // 197: parley.v1.ListScheduled
+	(*ManageReminder)(nil),         // 198: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),      // 199: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),          // 200: parley.v1.ScheduledList
+	(*Scheduled)(nil),              // 201: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),        // 202: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),              // 203: parley.v1.LogSurvey
+	(*Pledge)(nil),                 // 204: parley.v1.Pledge
+	(*PledgeNotice)(nil),           // 205: parley.v1.PledgeNotice
+	(*HistoryCheck)(nil),           // 206: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),           // 207: parley.v1.ClockMessage
+	(*AddEmoji)(nil),               // 208: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),            // 209: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),              // 210: parley.v1.ListEmoji
+	(*EmojiList)(nil),              // 211: parley.v1.EmojiList
+	(*CustomEmoji)(nil),            // 212: parley.v1.CustomEmoji
+	(*DropFile)(nil),               // 213: parley.v1.DropFile
+	(*SetPhoto)(nil),               // 214: parley.v1.SetPhoto
+	(*UploadHead)(nil),             // 215: parley.v1.UploadHead
+	(*UploadPart)(nil),             // 216: parley.v1.UploadPart
+	(*UploadReply)(nil),            // 217: parley.v1.UploadReply
+	(*DownloadRequest)(nil),        // 218: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),           // 219: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),       // 220: parley.v1.FetchFileRequest
+	(*FilePart)(nil),               // 221: parley.v1.FilePart
+	(*FileReport)(nil),             // 222: parley.v1.FileReport
+	(*FileCount)(nil),              // 223: parley.v1.FileCount
+	(*FileStatus)(nil),             // 224: parley.v1.FileStatus
+	(*FileSurvey)(nil),             // 225: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),           // 226: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),     // 227: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),      // 228: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),            // 229: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),       // 230: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),         // 231: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),         // 232: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),           // 233: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),        // 234: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),          // 235: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),           // 236: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),         // 237: parley.v1.NotifySettings
+	(*SetNotify)(nil),              // 238: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),         // 239: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),             // 240: parley.v1.AskPushKey
+	(*Subscribe)(nil),              // 241: parley.v1.Subscribe
+	(*Unsubscribe)(nil),            // 242: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),             // 243: parley.v1.ShowNotify
+	(*TryNotify)(nil),              // 244: parley.v1.TryNotify
+	(*NotifyState)(nil),            // 245: parley.v1.NotifyState
+	(*ConversationLevel)(nil),      // 246: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),          // 247: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),      // 248: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),          // 249: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),          // 250: parley.v1.ReportMessage
+	(*DismissReport)(nil),          // 251: parley.v1.DismissReport
+	(*DeleteRoom)(nil),             // 252: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),           // 253: parley.v1.EraseAccount
+	(*EraseUser)(nil),              // 254: parley.v1.EraseUser
+	(*ReleaseName)(nil),            // 255: parley.v1.ReleaseName
+	(*SetRetention)(nil),           // 256: parley.v1.SetRetention
+	(*ListErased)(nil),             // 257: parley.v1.ListErased
+	(*ErasedList)(nil),             // 258: parley.v1.ErasedList
+	(*ErasedSpan)(nil),             // 259: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),         // 260: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),         // 261: parley.v1.ErasurePreview
+	(*ListReports)(nil),            // 262: parley.v1.ListReports
+	(*ReportList)(nil),             // 263: parley.v1.ReportList
+	(*Report)(nil),                 // 264: parley.v1.Report
+	(*ListActions)(nil),            // 265: parley.v1.ListActions
+	(*ActionList)(nil),             // 266: parley.v1.ActionList
+	(*Action)(nil),                 // 267: parley.v1.Action
+	(*ErasureStatus)(nil),          // 268: parley.v1.ErasureStatus
+	(*OldDirectory)(nil),           // 269: parley.v1.OldDirectory
+	(*CreateHook)(nil),             // 270: parley.v1.CreateHook
+	(*RevokeHook)(nil),             // 271: parley.v1.RevokeHook
+	(*ListHooks)(nil),              // 272: parley.v1.ListHooks
+	(*HookList)(nil),               // 273: parley.v1.HookList
+	(*Hook)(nil),                   // 274: parley.v1.Hook
+	(*SetHookOption)(nil),          // 275: parley.v1.SetHookOption
+	(*TakeHook)(nil),               // 276: parley.v1.TakeHook
+	(*Offboard)(nil),               // 277: parley.v1.Offboard
+	(*ResumeProgram)(nil),          // 278: parley.v1.ResumeProgram
+	(*ListBelongings)(nil),         // 279: parley.v1.ListBelongings
+	(*Belongings)(nil),             // 280: parley.v1.Belongings
+	(*BotItems)(nil),               // 281: parley.v1.BotItems
+	(*LeftReminder)(nil),           // 282: parley.v1.LeftReminder
+	(*CreateBot)(nil),              // 283: parley.v1.CreateBot
+	(*SetBotToken)(nil),            // 284: parley.v1.SetBotToken
+	(*SetBotOption)(nil),           // 285: parley.v1.SetBotOption
+	(*BotRefusal)(nil),             // 286: parley.v1.BotRefusal
+	(*GivenUp)(nil),                // 287: parley.v1.GivenUp
+	(*Relay)(nil),                  // 288: parley.v1.Relay
+	(*ImportSiteRequest)(nil),      // 289: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),        // 290: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),    // 291: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),      // 292: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),            // 293: parley.v1.ImportBatch
+	(*PostCounts)(nil),             // 294: parley.v1.PostCounts
+	(*MailRequest)(nil),            // 295: parley.v1.MailRequest
+	(*MailReply)(nil),              // 296: parley.v1.MailReply
+	(*MailTrial)(nil),              // 297: parley.v1.MailTrial
+	(*SetEmail)(nil),               // 298: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),           // 299: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),            // 300: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),         // 301: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),             // 302: parley.v1.MailInvite
+	(*ResendInvite)(nil),           // 303: parley.v1.ResendInvite
+	(*AnswerEmailOffer)(nil),       // 304: parley.v1.AnswerEmailOffer
+	(*ShowEmail)(nil),              // 305: parley.v1.ShowEmail
+	(*EmailState)(nil),             // 306: parley.v1.EmailState
+	(*ListMailFailures)(nil),       // 307: parley.v1.ListMailFailures
+	(*MailFailureList)(nil),        // 308: parley.v1.MailFailureList
+	(*MailFailure)(nil),            // 309: parley.v1.MailFailure
+	(*MailStatus)(nil),             // 310: parley.v1.MailStatus
+	(*Blocks)(nil),                 // 311: parley.v1.Blocks
+	(*Button)(nil),                 // 312: parley.v1.Button
+	(*Interact)(nil),               // 313: parley.v1.Interact
+	(*HandleInteraction)(nil),      // 314: parley.v1.HandleInteraction
+	(*Interaction)(nil),            // 315: parley.v1.Interaction
+	(*SlashCommand)(nil),           // 316: parley.v1.SlashCommand
+	(*SetSlashCommand)(nil),        // 317: parley.v1.SetSlashCommand
+	(*ListSlashCommands)(nil),      // 318: parley.v1.ListSlashCommands
+	(*SlashCommandList)(nil),       // 319: parley.v1.SlashCommandList
 }
 var file_parley_proto_depIdxs = []int32{
-	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	26,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	34,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	35,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	24,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	33,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	32,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	27,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	27,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	26,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	27,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	35,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	36,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	25,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	34,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	33,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	28,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	28,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	9,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	33,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	32,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	27,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	49,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	51,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	54,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	55,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	46,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	48,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	44,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	45,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	37,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	146, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	221, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	287, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	206, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	202, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	205, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
-	36,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
-	40,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	43,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	285, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	286, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	47,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	34,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	33,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	28,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	50,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	52,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	55,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	56,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	47,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	49,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	45,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	46,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	38,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	31,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	32,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	147, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	222, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	288, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	207, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	203, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	206, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	37,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
+	41,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	44,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	286, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	287, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	48,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 36: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	52,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	53,  // 38: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	50,  // 39: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	50,  // 40: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	60,  // 41: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	61,  // 42: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	150, // 43: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	151, // 44: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	152, // 45: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	59,  // 46: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	57,  // 47: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	53,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	54,  // 38: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	51,  // 39: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	51,  // 40: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	61,  // 41: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	62,  // 42: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	151, // 43: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	152, // 44: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	153, // 45: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	60,  // 46: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	58,  // 47: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 48: parley.v1.Call.way:type_name -> parley.v1.Way
-	74,  // 49: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	75,  // 50: parley.v1.Call.login:type_name -> parley.v1.Login
-	76,  // 51: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	77,  // 52: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	78,  // 53: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	79,  // 54: parley.v1.Call.send:type_name -> parley.v1.Send
-	80,  // 55: parley.v1.Call.void:type_name -> parley.v1.Void
-	89,  // 56: parley.v1.Call.block:type_name -> parley.v1.Block
-	90,  // 57: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	92,  // 58: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	93,  // 59: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	94,  // 60: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	95,  // 61: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	96,  // 62: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	113, // 63: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	114, // 64: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	115, // 65: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	116, // 66: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	117, // 67: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	118, // 68: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	119, // 69: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	97,  // 70: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	98,  // 71: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	81,  // 72: parley.v1.Call.list:type_name -> parley.v1.List
-	82,  // 73: parley.v1.Call.history:type_name -> parley.v1.History
-	83,  // 74: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	91,  // 75: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	84,  // 76: parley.v1.Call.set:type_name -> parley.v1.Set
-	85,  // 77: parley.v1.Call.search:type_name -> parley.v1.Search
-	99,  // 78: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	100, // 79: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	103, // 80: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	106, // 81: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	107, // 82: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	108, // 83: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	62,  // 84: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	63,  // 85: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	64,  // 86: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	65,  // 87: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	66,  // 88: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	67,  // 89: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	68,  // 90: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	69,  // 91: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	70,  // 92: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	71,  // 93: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	41,  // 94: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	109, // 95: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	38,  // 96: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	123, // 97: parley.v1.Call.react:type_name -> parley.v1.React
-	124, // 98: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	125, // 99: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	126, // 100: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	127, // 101: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	128, // 102: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	141, // 103: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	142, // 104: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	145, // 105: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	134, // 106: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	135, // 107: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	136, // 108: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	140, // 109: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	212, // 110: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	213, // 111: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	207, // 112: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	208, // 113: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	209, // 114: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	237, // 115: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	238, // 116: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	239, // 117: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	240, // 118: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	241, // 119: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	242, // 120: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	243, // 121: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	248, // 122: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	249, // 123: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	250, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	251, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	253, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	254, // 127: parley.v1.Call.release_name:type_name -> parley.v1.ReleaseName
-	255, // 128: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	256, // 129: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	259, // 130: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	261, // 131: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	264, // 132: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	252, // 133: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	269, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	270, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	271, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	282, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	283, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	284, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	274, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	276, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	275, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	277, // 143: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
-	278, // 144: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	192, // 145: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	193, // 146: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	194, // 147: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	196, // 148: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	197, // 149: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	198, // 150: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	195, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	129, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	130, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	297, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	298, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	299, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	300, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	301, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	304, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
-	302, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
-	303, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
-	306, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
-	73,  // 163: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 164: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	88,  // 165: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	163, // 166: parley.v1.Hit.message:type_name -> parley.v1.Message
-	102, // 167: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	102, // 168: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
-	105, // 169: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	111, // 170: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 171: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	112, // 172: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	112, // 173: parley.v1.Edit.in:type_name -> parley.v1.Where
-	112, // 174: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	112, // 175: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	112, // 176: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	112, // 177: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	120, // 178: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	121, // 179: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	112, // 180: parley.v1.React.in:type_name -> parley.v1.Where
-	112, // 181: parley.v1.Pin.in:type_name -> parley.v1.Where
-	112, // 182: parley.v1.Follow.in:type_name -> parley.v1.Where
-	112, // 183: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 184: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	112, // 185: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 186: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	132, // 187: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	133, // 188: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	133, // 189: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	112, // 190: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 191: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	138, // 192: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	139, // 193: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 194: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 195: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	112, // 196: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	144, // 197: parley.v1.People.list:type_name -> parley.v1.Person
-	112, // 198: parley.v1.Typing.in:type_name -> parley.v1.Where
-	148, // 199: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	147, // 200: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	53,  // 201: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	154, // 202: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	165, // 203: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	166, // 204: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	158, // 205: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	167, // 206: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	58,  // 207: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	156, // 208: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	157, // 209: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	155, // 210: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 211: parley.v1.Reply.class:type_name -> parley.v1.Class
-	159, // 212: parley.v1.Reply.result:type_name -> parley.v1.Result
-	160, // 213: parley.v1.Reply.page:type_name -> parley.v1.Page
-	161, // 214: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	162, // 215: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	86,  // 216: parley.v1.Reply.found:type_name -> parley.v1.Found
-	122, // 217: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	101, // 218: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	104, // 219: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	42,  // 220: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	110, // 221: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	39,  // 222: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	137, // 223: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	72,  // 224: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	143, // 225: parley.v1.Reply.people:type_name -> parley.v1.People
-	244, // 226: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	257, // 227: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	260, // 228: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	262, // 229: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	265, // 230: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	272, // 231: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	279, // 232: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	199, // 233: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	131, // 234: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	210, // 235: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	305, // 236: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	307, // 237: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
-	163, // 238: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 239: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	147, // 240: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	190, // 241: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 242: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	11,  // 243: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	164, // 244: parley.v1.Push.event:type_name -> parley.v1.Event
-	163, // 245: parley.v1.Push.message:type_name -> parley.v1.Message
-	120, // 246: parley.v1.Push.read:type_name -> parley.v1.Summary
-	149, // 247: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	146, // 248: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	12,  // 249: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 250: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	178, // 251: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	157, // 252: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	179, // 253: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	184, // 254: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
-	177, // 255: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	171, // 256: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	176, // 257: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	223, // 258: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	246, // 259: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	309, // 260: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	201, // 261: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	267, // 262: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	87,  // 263: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	293, // 264: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	170, // 265: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
-	175, // 266: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	172, // 267: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	180, // 268: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
-	184, // 269: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
-	183, // 270: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
-	189, // 271: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	50,  // 272: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 273: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	191, // 274: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 275: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	112, // 276: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	191, // 277: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 278: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 279: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	112, // 280: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	200, // 281: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 282: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 283: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	191, // 284: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 285: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	190, // 286: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	112, // 287: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	50,  // 288: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	50,  // 289: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	203, // 290: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
-	204, // 291: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
-	50,  // 292: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
-	203, // 293: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
-	211, // 294: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	190, // 295: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	214, // 296: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	158, // 297: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	190, // 298: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	158, // 299: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	190, // 300: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	222, // 301: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	222, // 302: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	222, // 303: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	222, // 304: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	222, // 305: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	222, // 306: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	222, // 307: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	225, // 308: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	190, // 309: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	235, // 310: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	235, // 311: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	236, // 312: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	112, // 313: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 314: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	236, // 315: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	245, // 316: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 317: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	247, // 318: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	112, // 319: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	112, // 320: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	112, // 321: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	258, // 322: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 323: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	222, // 324: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	263, // 325: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	88,  // 326: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	266, // 327: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	268, // 328: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
-	112, // 329: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	112, // 330: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	273, // 331: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	111, // 332: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	273, // 333: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	102, // 334: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	105, // 335: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	281, // 336: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	280, // 337: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	102, // 338: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
-	296, // 339: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	307, // 340: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
-	308, // 341: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
-	23,  // 342: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 343: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	219, // 344: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 345: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	294, // 346: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 347: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	56,  // 348: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	168, // 349: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	215, // 350: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	217, // 351: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	181, // 352: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	181, // 353: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
-	184, // 354: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	38,  // 355: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	41,  // 356: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	100, // 357: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	103, // 358: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	278, // 359: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	109, // 360: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	186, // 361: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	37,  // 362: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 363: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	226, // 364: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	227, // 365: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	229, // 366: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	231, // 367: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	173, // 368: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	233, // 369: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	294, // 370: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	259, // 371: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	261, // 372: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
-	288, // 373: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	292, // 374: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	290, // 375: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	215, // 376: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	217, // 377: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 378: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 379: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	220, // 380: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 381: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	296, // 382: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 383: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	153, // 384: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	169, // 385: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	216, // 386: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	218, // 387: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	188, // 388: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	182, // 389: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
-	185, // 390: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	39,  // 391: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	42,  // 392: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	101, // 393: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	158, // 394: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	158, // 395: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	110, // 396: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	187, // 397: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	158, // 398: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 399: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	224, // 400: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	228, // 401: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	230, // 402: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	232, // 403: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	174, // 404: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	234, // 405: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	295, // 406: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	158, // 407: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	158, // 408: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
-	289, // 409: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	158, // 410: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	291, // 411: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	216, // 412: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	218, // 413: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	378, // [378:414] is the sub-list for method output_type
-	342, // [342:378] is the sub-list for method input_type
-	342, // [342:342] is the sub-list for extension type_name
-	342, // [342:342] is the sub-list for extension extendee
-	0,   // [0:342] is the sub-list for field type_name
+	75,  // 49: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	76,  // 50: parley.v1.Call.login:type_name -> parley.v1.Login
+	77,  // 51: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	78,  // 52: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	79,  // 53: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	80,  // 54: parley.v1.Call.send:type_name -> parley.v1.Send
+	81,  // 55: parley.v1.Call.void:type_name -> parley.v1.Void
+	90,  // 56: parley.v1.Call.block:type_name -> parley.v1.Block
+	91,  // 57: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	93,  // 58: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	94,  // 59: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	95,  // 60: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	96,  // 61: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	97,  // 62: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	114, // 63: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	115, // 64: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	116, // 65: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	117, // 66: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	118, // 67: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	119, // 68: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	120, // 69: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	98,  // 70: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	99,  // 71: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	82,  // 72: parley.v1.Call.list:type_name -> parley.v1.List
+	83,  // 73: parley.v1.Call.history:type_name -> parley.v1.History
+	84,  // 74: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	92,  // 75: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	85,  // 76: parley.v1.Call.set:type_name -> parley.v1.Set
+	86,  // 77: parley.v1.Call.search:type_name -> parley.v1.Search
+	100, // 78: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	101, // 79: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	104, // 80: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	107, // 81: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	108, // 82: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	109, // 83: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	63,  // 84: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	64,  // 85: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	65,  // 86: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	66,  // 87: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	67,  // 88: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	68,  // 89: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	69,  // 90: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	70,  // 91: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	71,  // 92: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	72,  // 93: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	42,  // 94: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	110, // 95: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	39,  // 96: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	124, // 97: parley.v1.Call.react:type_name -> parley.v1.React
+	125, // 98: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	126, // 99: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	127, // 100: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	128, // 101: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	129, // 102: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	142, // 103: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	143, // 104: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	146, // 105: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	135, // 106: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	136, // 107: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	137, // 108: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	141, // 109: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	213, // 110: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	214, // 111: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	208, // 112: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	209, // 113: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	210, // 114: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	238, // 115: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	239, // 116: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	240, // 117: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	241, // 118: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	242, // 119: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	243, // 120: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	244, // 121: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	249, // 122: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	250, // 123: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	251, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	252, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	254, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	255, // 127: parley.v1.Call.release_name:type_name -> parley.v1.ReleaseName
+	256, // 128: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	257, // 129: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	260, // 130: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	262, // 131: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	265, // 132: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	253, // 133: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	270, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	271, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	272, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	283, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	284, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	285, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	275, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	277, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	276, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	278, // 143: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
+	279, // 144: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	193, // 145: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	194, // 146: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	195, // 147: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	197, // 148: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	198, // 149: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	199, // 150: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	196, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	130, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	131, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	298, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	299, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	300, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	301, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	302, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	305, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	303, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
+	304, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
+	307, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
+	313, // 163: parley.v1.Call.interact:type_name -> parley.v1.Interact
+	314, // 164: parley.v1.Call.handle_interaction:type_name -> parley.v1.HandleInteraction
+	317, // 165: parley.v1.Call.set_slash_command:type_name -> parley.v1.SetSlashCommand
+	318, // 166: parley.v1.Call.list_slash_commands:type_name -> parley.v1.ListSlashCommands
+	74,  // 167: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 168: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	89,  // 169: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	164, // 170: parley.v1.Hit.message:type_name -> parley.v1.Message
+	103, // 171: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	103, // 172: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
+	106, // 173: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	112, // 174: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 175: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	113, // 176: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	113, // 177: parley.v1.Edit.in:type_name -> parley.v1.Where
+	113, // 178: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	113, // 179: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	113, // 180: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	113, // 181: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	121, // 182: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	122, // 183: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	113, // 184: parley.v1.React.in:type_name -> parley.v1.Where
+	113, // 185: parley.v1.Pin.in:type_name -> parley.v1.Where
+	113, // 186: parley.v1.Follow.in:type_name -> parley.v1.Where
+	113, // 187: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 188: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	113, // 189: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 190: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	133, // 191: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	134, // 192: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	134, // 193: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	113, // 194: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 195: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	139, // 196: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	140, // 197: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 198: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 199: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	113, // 200: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	145, // 201: parley.v1.People.list:type_name -> parley.v1.Person
+	113, // 202: parley.v1.Typing.in:type_name -> parley.v1.Where
+	149, // 203: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	148, // 204: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	54,  // 205: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	155, // 206: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	166, // 207: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	167, // 208: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	159, // 209: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	168, // 210: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	59,  // 211: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	157, // 212: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	158, // 213: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	156, // 214: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 215: parley.v1.Reply.class:type_name -> parley.v1.Class
+	160, // 216: parley.v1.Reply.result:type_name -> parley.v1.Result
+	161, // 217: parley.v1.Reply.page:type_name -> parley.v1.Page
+	162, // 218: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	163, // 219: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	87,  // 220: parley.v1.Reply.found:type_name -> parley.v1.Found
+	123, // 221: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	102, // 222: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	105, // 223: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	43,  // 224: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	111, // 225: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	40,  // 226: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	138, // 227: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	73,  // 228: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	144, // 229: parley.v1.Reply.people:type_name -> parley.v1.People
+	245, // 230: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	258, // 231: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	261, // 232: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	263, // 233: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	266, // 234: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	273, // 235: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	280, // 236: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	200, // 237: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	132, // 238: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	211, // 239: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	306, // 240: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	308, // 241: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
+	319, // 242: parley.v1.Reply.slash_commands:type_name -> parley.v1.SlashCommandList
+	164, // 243: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 244: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	148, // 245: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	191, // 246: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 247: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	311, // 248: parley.v1.Message.blocks:type_name -> parley.v1.Blocks
+	11,  // 249: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	165, // 250: parley.v1.Push.event:type_name -> parley.v1.Event
+	164, // 251: parley.v1.Push.message:type_name -> parley.v1.Message
+	121, // 252: parley.v1.Push.read:type_name -> parley.v1.Summary
+	150, // 253: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	147, // 254: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	315, // 255: parley.v1.Push.interaction:type_name -> parley.v1.Interaction
+	12,  // 256: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 257: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	179, // 258: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	158, // 259: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	180, // 260: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	185, // 261: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	178, // 262: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	172, // 263: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	177, // 264: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	224, // 265: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	247, // 266: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	310, // 267: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	202, // 268: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	268, // 269: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	88,  // 270: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	294, // 271: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	171, // 272: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
+	176, // 273: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	173, // 274: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	181, // 275: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
+	185, // 276: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
+	184, // 277: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
+	190, // 278: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	51,  // 279: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 280: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	192, // 281: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 282: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	113, // 283: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	192, // 284: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 285: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 286: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	113, // 287: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	201, // 288: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 289: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 290: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	192, // 291: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 292: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	191, // 293: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	113, // 294: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	51,  // 295: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	51,  // 296: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	204, // 297: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	205, // 298: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	51,  // 299: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	204, // 300: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	212, // 301: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	191, // 302: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	215, // 303: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	159, // 304: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	191, // 305: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	159, // 306: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	191, // 307: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	223, // 308: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	223, // 309: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	223, // 310: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	223, // 311: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	223, // 312: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	223, // 313: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	223, // 314: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	226, // 315: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	191, // 316: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	236, // 317: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	236, // 318: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	237, // 319: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	113, // 320: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 321: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	237, // 322: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	246, // 323: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 324: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	248, // 325: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	113, // 326: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	113, // 327: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	113, // 328: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	259, // 329: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 330: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	223, // 331: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	264, // 332: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	89,  // 333: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	267, // 334: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	269, // 335: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
+	113, // 336: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	113, // 337: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	274, // 338: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	286, // 339: parley.v1.Hook.refusal:type_name -> parley.v1.BotRefusal
+	112, // 340: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	274, // 341: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	103, // 342: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	106, // 343: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	282, // 344: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	281, // 345: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	103, // 346: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
+	297, // 347: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	308, // 348: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
+	309, // 349: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
+	312, // 350: parley.v1.Blocks.buttons:type_name -> parley.v1.Button
+	20,  // 351: parley.v1.Button.style:type_name -> parley.v1.ButtonStyle
+	113, // 352: parley.v1.Interact.in:type_name -> parley.v1.Where
+	312, // 353: parley.v1.Interaction.button:type_name -> parley.v1.Button
+	316, // 354: parley.v1.SetSlashCommand.command:type_name -> parley.v1.SlashCommand
+	316, // 355: parley.v1.SlashCommandList.commands:type_name -> parley.v1.SlashCommand
+	24,  // 356: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	29,  // 357: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	220, // 358: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	21,  // 359: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	295, // 360: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	22,  // 361: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	57,  // 362: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	169, // 363: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	216, // 364: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	218, // 365: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	182, // 366: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	182, // 367: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
+	185, // 368: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	39,  // 369: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	318, // 370: parley.v1.Admin.SlashCommands:input_type -> parley.v1.ListSlashCommands
+	42,  // 371: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	101, // 372: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	104, // 373: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	279, // 374: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	110, // 375: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	187, // 376: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	38,  // 377: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	31,  // 378: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	227, // 379: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	228, // 380: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	230, // 381: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	232, // 382: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	174, // 383: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	234, // 384: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	295, // 385: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	260, // 386: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	262, // 387: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
+	289, // 388: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	293, // 389: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	291, // 390: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	216, // 391: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	218, // 392: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	24,  // 393: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	30,  // 394: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	221, // 395: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	21,  // 396: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	297, // 397: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	23,  // 398: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	154, // 399: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	170, // 400: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	217, // 401: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	219, // 402: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	189, // 403: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	183, // 404: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
+	186, // 405: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	40,  // 406: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	319, // 407: parley.v1.Admin.SlashCommands:output_type -> parley.v1.SlashCommandList
+	43,  // 408: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	102, // 409: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	159, // 410: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	159, // 411: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	111, // 412: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	188, // 413: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	159, // 414: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	28,  // 415: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	225, // 416: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	229, // 417: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	231, // 418: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	233, // 419: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	175, // 420: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	235, // 421: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	296, // 422: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	159, // 423: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	159, // 424: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
+	290, // 425: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	159, // 426: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	292, // 427: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	217, // 428: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	219, // 429: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	393, // [393:430] is the sub-list for method output_type
+	356, // [356:393] is the sub-list for method input_type
+	356, // [356:356] is the sub-list for extension type_name
+	356, // [356:356] is the sub-list for extension extendee
+	0,   // [0:356] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -27817,14 +28785,18 @@ func file_parley_proto_init() {
 		(*Call_ResendInvite)(nil),
 		(*Call_AnswerEmailOffer)(nil),
 		(*Call_ListMailFailures)(nil),
+		(*Call_Interact)(nil),
+		(*Call_HandleInteraction)(nil),
+		(*Call_SetSlashCommand)(nil),
+		(*Call_ListSlashCommands)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      20,
-			NumMessages:   290,
+			NumEnums:      21,
+			NumMessages:   299,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

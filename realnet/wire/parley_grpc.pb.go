@@ -707,6 +707,7 @@ const (
 	Admin_BackUpNow_FullMethodName      = "/parley.v1.Admin/BackUpNow"
 	Admin_ReportTask_FullMethodName     = "/parley.v1.Admin/ReportTask"
 	Admin_Settings_FullMethodName       = "/parley.v1.Admin/Settings"
+	Admin_SlashCommands_FullMethodName  = "/parley.v1.Admin/SlashCommands"
 	Admin_Accounts_FullMethodName       = "/parley.v1.Admin/Accounts"
 	Admin_Invites_FullMethodName        = "/parley.v1.Admin/Invites"
 	Admin_Devices_FullMethodName        = "/parley.v1.Admin/Devices"
@@ -747,6 +748,7 @@ type AdminClient interface {
 	ReportTask(ctx context.Context, in *Task, opts ...grpc.CallOption) (*ReportTaskReply, error)
 	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(ctx context.Context, in *SettingsRequest, opts ...grpc.CallOption) (*SettingsReply, error)
+	SlashCommands(ctx context.Context, in *ListSlashCommands, opts ...grpc.CallOption) (*SlashCommandList, error)
 	Accounts(ctx context.Context, in *AccountsRequest, opts ...grpc.CallOption) (*AccountsReply, error)
 	Invites(ctx context.Context, in *ListInvites, opts ...grpc.CallOption) (*InviteList, error)
 	Devices(ctx context.Context, in *ListDevices, opts ...grpc.CallOption) (*Reply, error)
@@ -847,6 +849,16 @@ func (c *adminClient) Settings(ctx context.Context, in *SettingsRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SettingsReply)
 	err := c.cc.Invoke(ctx, Admin_Settings_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminClient) SlashCommands(ctx context.Context, in *ListSlashCommands, opts ...grpc.CallOption) (*SlashCommandList, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SlashCommandList)
+	err := c.cc.Invoke(ctx, Admin_SlashCommands_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -1110,6 +1122,7 @@ type AdminServer interface {
 	ReportTask(context.Context, *Task) (*ReportTaskReply, error)
 	// Settings, Accounts, Invites, Devices and Rooms read at or after everything acknowledged before the call.
 	Settings(context.Context, *SettingsRequest) (*SettingsReply, error)
+	SlashCommands(context.Context, *ListSlashCommands) (*SlashCommandList, error)
 	Accounts(context.Context, *AccountsRequest) (*AccountsReply, error)
 	Invites(context.Context, *ListInvites) (*InviteList, error)
 	Devices(context.Context, *ListDevices) (*Reply, error)
@@ -1169,6 +1182,9 @@ func (UnimplementedAdminServer) ReportTask(context.Context, *Task) (*ReportTaskR
 }
 func (UnimplementedAdminServer) Settings(context.Context, *SettingsRequest) (*SettingsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Settings not implemented")
+}
+func (UnimplementedAdminServer) SlashCommands(context.Context, *ListSlashCommands) (*SlashCommandList, error) {
+	return nil, status.Error(codes.Unimplemented, "method SlashCommands not implemented")
 }
 func (UnimplementedAdminServer) Accounts(context.Context, *AccountsRequest) (*AccountsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Accounts not implemented")
@@ -1311,6 +1327,24 @@ func _Admin_Settings_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServer).Settings(ctx, req.(*SettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Admin_SlashCommands_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListSlashCommands)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServer).SlashCommands(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Admin_SlashCommands_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServer).SlashCommands(ctx, req.(*ListSlashCommands))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1700,6 +1734,10 @@ var Admin_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Settings",
 			Handler:    _Admin_Settings_Handler,
+		},
+		{
+			MethodName: "SlashCommands",
+			Handler:    _Admin_SlashCommands_Handler,
 		},
 		{
 			MethodName: "Accounts",

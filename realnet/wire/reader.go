@@ -159,6 +159,8 @@ func (r *reader) reply() *Reply {
 			m.Email = once(&in, m.Email, &EmailState{})
 		case 961<<3 | block:
 			m.MailFailures = once(&in, m.MailFailures, &MailFailureList{})
+		case 1600<<3 | block:
+			m.SlashCommands = once(&in, m.SlashCommands, &SlashCommandList{})
 		default:
 			in.odd = true
 		}
@@ -288,6 +290,8 @@ func (r *reader) push() *Push {
 			m.Erased = in.bool()
 		case 930<<3 | number:
 			m.UserGroupsChanged = in.bool()
+		case 1600<<3 | block:
+			m.Interaction = once(&in, m.Interaction, &Interaction{})
 		default:
 			in.odd = true
 		}
@@ -316,6 +320,14 @@ func (r *reader) event(m *Event) {
 			m.To = in.uint()
 		case 8<<3 | number:
 			m.Said = in.uint()
+		case 9<<3 | number:
+			m.Actor = in.uint()
+		case 10<<3 | block:
+			m.Emoji = in.text()
+		case 11<<3 | number:
+			m.NewMention = in.bool()
+		case 12<<3 | number:
+			m.Date = int64(in.uint())
 		default:
 			in.odd = true
 		}
@@ -367,6 +379,8 @@ func (r *reader) message(m *Message) {
 			m.Mention = Mention(in.uint())
 		case 931<<3 | block:
 			m.MentionedAs = in.text()
+		case 1600<<3 | block:
+			m.Blocks = once(&in, m.Blocks, &Blocks{})
 		default:
 			in.odd = true
 		}

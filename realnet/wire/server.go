@@ -38,6 +38,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Erased, w.Preview = encodeErased(r.Erased), encodePreview(r.Preview)
 	w.Choices = encodeChoices(r.Choices)
 	w.Emoji = encodeEmojiList(r.Emoji)
+	w.SlashCommands = EncodeSlashCommands(r.SlashCommands)
 	w.Email = encodeEmailState(r.Email)
 	w.MailFailures = EncodeMailFailures(r.MailFailures)
 	w.Factors = encodeFactors(r.Factors)
@@ -97,6 +98,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil && w.Notify != nil {
 		r.Notify, err = decodeNotifyState(w.Notify)
+	}
+	if err == nil && w.SlashCommands != nil {
+		r.SlashCommands, err = DecodeSlashCommands(w.SlashCommands)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)
@@ -231,7 +235,7 @@ func encodeMessage(m *chat.Message) *Message {
 		Time: m.Time, Date: m.Date, Body: []byte(shownBody(m)), ReplyTo: m.ReplyTo, Chain: short(m.Chain),
 		Notice: m.Notice, Edited: m.Edited, Unsent: m.Unsent(), Placement: Placement(m.Placement), Activity: encodeActivity(m.Activity),
 		Files: encodeAttachments(m.Files), RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
-		Mention: Mention(m.Mention), MentionedAs: m.MentionedAs,
+		Mention: Mention(m.Mention), MentionedAs: m.MentionedAs, Blocks: encodeBlocks(m.Blocks),
 	}
 }
 
@@ -259,11 +263,12 @@ func decodeMessage(w *Message) (chat.Message, error) {
 	if w.GetUnsent() {
 		m.Body = ""
 	}
-	var err, bad error
+	var err, bad, badBlocks error
+	m.Blocks, badBlocks = decodeBlocks(w.GetBlocks())
 	m.Activity, err = decodeActivity(w.GetActivity())
 	m.Files, bad = decodeAttachments(w.GetFiles())
 	badText := errors.Join(text("who removed it", m.RemovedBy), text("user groups", m.MentionedAs))
-	return m, errors.Join(err, bad, badText, fill("message chain", m.Chain[:], w.GetChain()))
+	return m, errors.Join(err, bad, badBlocks, badText, fill("message chain", m.Chain[:], w.GetChain()))
 }
 
 // EncodeAttached makes the grant of a feed ready to be sent.
@@ -328,7 +333,9 @@ func (enc *PushEncoder) Encode(p *replica.Push) *Push {
 		Event: &Event{
 			Account: uint64(e.Account), N: e.N, Kind: EventKind(e.Kind), Index: e.Index,
 			Conversation: uint64(e.Conversation), From: e.From, To: e.To, Said: e.Said,
+			Actor: uint64(e.Actor), Emoji: e.Emoji, NewMention: e.NewMention, Date: e.Date,
 		},
+		Interaction: encodeInteraction(p.Interaction),
 	}
 	if p.Message != nil {
 		w.Message = enc.message(p.Message)
@@ -351,7 +358,9 @@ func DecodePush(w *Push) (replica.Push, error) {
 		Event: chat.Event{
 			Account: chat.UID(e.GetAccount()), N: e.GetN(), Kind: chat.EventKind(e.GetKind()), Index: e.GetIndex(),
 			Conversation: chat.ConversationID(e.GetConversation()), From: e.GetFrom(), To: e.GetTo(), Said: e.GetSaid(),
+			Actor: chat.UID(e.GetActor()), Emoji: e.GetEmoji(), NewMention: e.GetNewMention(), Date: e.GetDate(),
 		},
+		Interaction: decodeInteraction(w.GetInteraction()),
 	}
 	if err := checkPush(w); err != nil {
 		place := replica.Push{}

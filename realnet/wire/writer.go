@@ -163,6 +163,9 @@ func (w *writer) reply(m *Reply) {
 		w.rare(961, m.MailFailures)
 	}
 	w.bool(980, m.Forwarded)
+	if m.SlashCommands != nil {
+		w.rare(1600, m.SlashCommands)
+	}
 	w.close(at)
 }
 
@@ -234,6 +237,9 @@ func (w *writer) push(m *Push) {
 	w.bool(250, m.NotifyChanged)
 	w.bool(270, m.Erased)
 	w.bool(930, m.UserGroupsChanged)
+	if m.Interaction != nil {
+		w.rare(1600, m.Interaction)
+	}
 	w.close(at)
 }
 
@@ -247,6 +253,10 @@ func (w *writer) event(m *Event) {
 	w.uint(6, m.From)
 	w.uint(7, m.To)
 	w.uint(8, m.Said)
+	w.uint(9, m.Actor)
+	w.text(10, m.Emoji)
+	w.bool(11, m.NewMention)
+	w.uint(12, uint64(m.Date))
 	w.close(at)
 }
 
@@ -276,6 +286,9 @@ func (w *writer) message(m *Message) {
 	w.bool(290, m.Program)
 	w.uint(930, uint64(m.Mention))
 	w.text(931, m.MentionedAs)
+	if m.Blocks != nil {
+		w.rare(1600, m.Blocks)
+	}
 	w.close(at)
 }
 
@@ -305,6 +318,7 @@ func (w *writer) call(m *Call) {
 	w.bytes(3, what.Send.Body)
 	w.uint(4, what.Send.ReplyTo)
 	w.uint(5, uint64(what.Send.Placement))
+	w.bytes(7, what.Send.Blocks)
 	w.close(send)
 	w.close(at)
 }

@@ -367,6 +367,8 @@ func (r *Reader) toClientEvents(ctx context.Context, p *replica.Push) ([]event.E
 			e.Recreated = 0
 		}
 		return []event.Event{e}, nil
+	case kind >= chat.InteractionEvent: // only for a bot's own program
+		return nil, nil
 	case kind == chat.ErasedEvent:
 		return []event.Event{r.erasedEvent(p, p.Event.To)}, nil
 	case kind == chat.CatchUpEvent && p.Room != "":

@@ -1,0 +1,305 @@
+package chat
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"parley/core/row"
+)
+
+// A bot's message may have buttons. They are stored in a row of their own, which every edit replaces and which is
+// erased with the message. The message's text stays the only thing that search, exports and older clients see.
+
+// BadBlocks means that a message's blocks are malformed, exceed 32 KiB or 100 buttons, or contain an overlong field.
+// Rejected: send fewer or shorter buttons.
+const BadBlocks Code = "E_BAD_BLOCKS"
+
+const (
+	// MaxBlocksBytes is the maximum length of EncodedBlocks.
+	MaxBlocksBytes = 32 << 10
+	// MaxButtons is the maximum number of buttons on one message.
+	MaxButtons = 100
+)
+
+// Blocks is the interactive part of a bot's message.
+type Blocks struct {
+	// JSON is the message's layout in Slack's format, or empty. It is stored only so that the bot can read it back.
+	JSON    string
+	Buttons []Button // in display order
+}
+
+// Button is a control on a bot's message. All of its strings are plain text.
+type Button struct {
+	BlockID  string // adjacent buttons with the same BlockID form one row
+	ActionID string
+	Label    string
+	Value    string
+	URL      string // a page that the click also opens, or empty
+	Style    ButtonStyle
+	Confirm  Confirmation
+}
+
+// Confirmation is the question that clients ask before they send a click. The zero value means that they ask none.
+type Confirmation struct{ Title, Text, Yes, No string }
+
+// ButtonStyle is how a button is drawn.
+type ButtonStyle uint8
+
+// The button styles.
+const (
+	DefaultButton ButtonStyle = iota
+	PrimaryButton
+	DangerButton
+	UnavailableControl // stands for an unsupported control, such as a menu, and cannot be clicked
+)
+
+// EncodedBlocks is the encoding of Blocks, which keeps commands and messages comparable. Empty means no blocks.
+type EncodedBlocks string
+
+// Check returns an error that names the first limit that the blocks exceed.
+func (b Blocks) Check() error {
+	switch size := len(b.Encode()); {
+	case size > MaxBlocksBytes:
+		return fmt.Errorf("the blocks have %d bytes, but the limit is %d", size, MaxBlocksBytes)
+	case len(b.Buttons) > MaxButtons:
+		return fmt.Errorf("the message has %d buttons, but the limit is %d", len(b.Buttons), MaxButtons)
+	case !validText(b.JSON):
+		return errors.New("the blocks are not valid UTF-8, or contain a NUL")
+	}
+	for i, button := range b.Buttons {
+		if err := button.check(); err != nil {
+			return fmt.Errorf("button %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func (b Button) check() error {
+	for _, field := range []struct {
+		name, text string
+		maxBytes   int
+	}{
+		{"block ID", b.BlockID, 255}, {"action ID", b.ActionID, 255}, {"label", b.Label, 300},
+		{"value", b.Value, 8000}, {"URL", b.URL, 3000},
+		{"confirmation title", b.Confirm.Title, 400}, {"confirmation text", b.Confirm.Text, 1200},
+		{"confirm label", b.Confirm.Yes, 400}, {"deny label", b.Confirm.No, 400},
+	} {
+		if len(field.text) > field.maxBytes {
+			return fmt.Errorf("the %s has %d bytes, but the limit is %d", field.name, len(field.text), field.maxBytes)
+		}
+		if !validText(field.text) {
+			return fmt.Errorf("the %s is not valid UTF-8, or contains a NUL", field.name)
+		}
+	}
+	switch {
+	case b.Label == "" || strings.ContainsFunc(b.Label, unicode.IsControl):
+		return errors.New("the label must be one line of text")
+	case b.URL != "" && !strings.HasPrefix(b.URL, "https://") && !strings.HasPrefix(b.URL, "http://"):
+		return errors.New("the URL must start with https:// or http://")
+	case b.Style > UnavailableControl:
+		return fmt.Errorf("unknown style %d", b.Style)
+	}
+	return nil
+}
+
+// Encode returns the encoding of the blocks, which is empty for the zero value.
+func (b Blocks) Encode() EncodedBlocks {
+	if b.JSON == "" && len(b.Buttons) == 0 {
+		return ""
+	}
+	bytes := appendNumber(appendText(nil, b.JSON), uint64(len(b.Buttons)))
+	for _, button := range b.Buttons {
+		bytes = button.appendTo(bytes)
+	}
+	return EncodedBlocks(bytes)
+}
+
+// Decode is the inverse of Blocks.Encode. It returns false for a malformed or oversized encoding.
+func (e EncodedBlocks) Decode() (Blocks, bool) {
+	if e == "" || len(e) > MaxBlocksBytes {
+		return Blocks{}, e == ""
+	}
+	r := reader{rest: []byte(e)}
+	b := Blocks{JSON: r.text(), Buttons: readList(&r, 10, r.button)}
+	if r.end() != nil || (b.JSON == "" && b.Buttons == nil) {
+		return Blocks{}, false
+	}
+	return b, true
+}
+
+func (b Button) appendTo(bytes []byte) []byte {
+	c := b.Confirm
+	for _, text := range [...]string{b.BlockID, b.ActionID, b.Label, b.Value, b.URL, c.Title, c.Text, c.Yes, c.No} {
+		bytes = appendText(bytes, text)
+	}
+	return append(bytes, byte(b.Style))
+}
+
+func (r *reader) button() Button {
+	return Button{BlockID: r.text(), ActionID: r.text(), Label: r.text(), Value: r.text(), URL: r.text(),
+		Confirm: Confirmation{r.text(), r.text(), r.text(), r.text()}, Style: ButtonStyle(r.byte())}
+}
+
+// Buttons returns the buttons of a message.
+func (m *Message) Buttons() []Button {
+	b, _ := m.Blocks.Decode()
+	return b.Buttons
+}
+
+// Version identifies the current text and buttons of a message. It is the log index of the entry that wrote them.
+func (m *Message) Version() uint64 { return max(m.Index, m.Edited) }
+
+// refuse returns an error code unless the author may attach these blocks to a message.
+func (e EncodedBlocks) refuse(author *account) Code {
+	switch b, ok := e.Decode(); {
+	case e == "":
+	case !author.program:
+		return NotBot
+	case !ok || b.Check() != nil:
+		return BadBlocks
+	}
+	return OK
+}
+
+// sendWithBlocks applies a Send that has blocks.
+func sendWithBlocks(s *State, x execution, c Send) {
+	blocks := c.Blocks
+	x.out.Result.Code = blocks.refuse(x.caller())
+	if x.out.Result.Code != OK {
+		return
+	}
+	c.Blocks = ""
+	c.apply(s, x)
+	if x.out.Result.Code == OK {
+		x.out.Message.Blocks = blocks
+		saveBlocks(s, x.at, x.out.Message, x.out)
+	}
+}
+
+// saveBlocks stores the blocks of a new, edited or deleted message in place of its earlier ones.
+func saveBlocks(s *State, at Stamp, msg *Message, out *Outcome) {
+	if msg.Blocks == "" {
+		dropBlocks(s, msg, out)
+		return
+	}
+	stored := storedBlocks{msg.Conversation, msg.Seq, msg.Index, at.Index, string(msg.Blocks)}
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: rowOf(blocksTable, &stored)})
+	blocksKeys.put(at, msg, out)
+}
+
+func dropBlocks(s *State, msg *Message, out *Outcome) {
+	if s.MayHaveBlocks(msg) {
+		s.deleteRow(blocksTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		blocksKeys.drop(s, msg, out)
+	}
+}
+
+// MayHaveBlocks reports whether a message's author is or was a bot. Readers can skip BlocksRanges for other messages.
+func (s *State) MayHaveBlocks(msg *Message) bool {
+	p := s.program(msg.Author)
+	return s.level >= Level13 && p != nil && !p.account.isLabel()
+}
+
+// storedBlocks is the row that holds the blocks of one message.
+type storedBlocks struct {
+	conversation ConversationID
+	seq          uint64
+	message      uint64 // log index of the message
+	version      uint64
+	encoded      string
+}
+
+func (b *storedBlocks) columns(c *columnVisitor) {
+	numberColumn(c, "conversation", &b.conversation)
+	numberColumn(c, "seq", &b.seq)
+	numberColumn(c, "message", &b.message)
+	numberColumn(c, "version", &b.version)
+	c.blob("blocks", &b.encoded)
+}
+
+var blocksTable = &row.Table{Name: "message_blocks", Key: 2, Later: true, Columns: columnsOf(new(storedBlocks))}
+
+var blocksState = &table{
+	Table: blocksTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) {
+		m.keepRowsWithMessage(rowsWhere(rows, func(b storedBlocks) bool {
+			msg := m.messages[b.message]
+			return msg != nil && !msg.Unsent() && msg.Body != lostBody // it may have been deleted or erased
+		}), 2)
+		if len(rows) > 0 {
+			m.s.level = max(m.s.level, Level13)
+		}
+	},
+}
+
+// BlocksRanges returns the database ranges that hold the blocks of the messages from…to of a conversation.
+func BlocksRanges(id ConversationID, from, to uint64) []row.Range {
+	return WithKeyCopies(row.Range{Table: blocksTable, Eq: int64(id), From: int64(from), To: int64(to)})
+}
+
+// FetchedBlocks holds the stored blocks of some messages.
+type FetchedBlocks struct{ list []storedBlocks }
+
+// BlocksOf extracts the rows of BlocksRanges from a list. It returns an error if a row has been lost.
+func BlocksOf(rows []row.Row) (fetched FetchedBlocks, others []row.Row, err error) {
+	var keys []row.Row
+	for _, r := range rows {
+		switch r.Table {
+		case blocksTable:
+			var b storedBlocks
+			readRow(r.Values, &b)
+			fetched.list = append(fetched.list, b)
+		case blocksKeyTable:
+			keys = append(keys, r)
+		default:
+			others = append(others, r)
+		}
+	}
+	for _, r := range keys {
+		if fetched.find(uint64(r.Values[2].Int)).encoded == "" {
+			key := keyOf(r)
+			return FetchedBlocks{}, nil, fmt.Errorf("the blocks of message %d of conversation %d are missing", key[1], key[0])
+		}
+	}
+	return fetched, others, nil
+}
+
+func (f FetchedBlocks) find(message uint64) storedBlocks {
+	if i := slices.IndexFunc(f.list, func(b storedBlocks) bool { return b.message == message }); i >= 0 {
+		return f.list[i]
+	}
+	return storedBlocks{}
+}
+
+// Of returns the blocks of a message, which must already include its latest edit.
+func (f FetchedBlocks) Of(msg *Message) EncodedBlocks {
+	if b := f.find(msg.Index); b.version == msg.Version() && !msg.Unsent() {
+		return EncodedBlocks(b.encoded)
+	}
+	return ""
+}
+
+// ClickEvidence returns the Evidence.Text for a click on the message with this log index. It consists of the stored
+// version and the clicked button, if that exists, and is empty if the message has no blocks.
+func (f FetchedBlocks) ClickEvidence(message uint64, c Interact) string {
+	stored := f.find(message)
+	if stored.encoded == "" {
+		return ""
+	}
+	evidence := appendNumber(nil, stored.version)
+	if b, _ := EncodedBlocks(stored.encoded).Decode(); c.Button < uint64(len(b.Buttons)) {
+		evidence = b.Buttons[c.Button].appendTo(evidence)
+	}
+	return string(evidence)
+}
+
+// clickedButton decodes the result of ClickEvidence. The version is 0 if the message has no blocks.
+func (ev Evidence) clickedButton() (version uint64, b Button, exists bool) {
+	r := reader{rest: []byte(ev.Text)}
+	version = r.number()
+	b = r.button()
+	return version, b, r.end() == nil
+}

@@ -1,0 +1,101 @@
+package chat
+
+import "parley/core/row"
+
+// A bot that obeys commands must not be handed old ones. From feature level 13 on, a new bot's sockets therefore skip
+// the events from before its first connection, and those that have waited for more than 15 minutes. The sockets report
+// how many they have skipped, so that administrators can tell why a bot did not respond.
+
+// SocketModeLabel is the label of the device that a bot's Socket Mode connections share.
+const SocketModeLabel = "Socket Mode"
+
+const newBotBacklogSec = 15 * 60
+
+// backlogRecord is where a bot's sockets start, and what they have skipped.
+type backlogRecord struct {
+	account        UID
+	awaitsSocket   bool   // the bot is new and has never connected
+	start          uint64 // log index of a new bot's first connection; 0 for a bot from before feature level 13
+	countedThrough uint64 // number of the last feed event that skipped covers
+	skipped        uint64
+}
+
+func backlogOf(s *State, bot UID) backlogRecord {
+	r, _ := s.backlogs.find(rowKey{uint64(bot)})
+	r.account = bot
+	return r
+}
+
+// limitBacklog gives a new bot its default backlog.
+func limitBacklog(s *State, at Stamp, bot UID) {
+	if at.Level >= Level13 {
+		s.bots.put(s, botRecord{account: bot, options: BotOptions{BacklogSec: newBotBacklogSec}})
+		s.backlogs.put(s, backlogRecord{account: bot, awaitsSocket: true})
+	}
+}
+
+// recordFirstSocket is called for every sign-in with a password or token.
+func recordFirstSocket(s *State, at Stamp, a *account, label string) {
+	if r := backlogOf(s, a.uid); r.awaitsSocket && label == SocketModeLabel {
+		r.awaitsSocket = false
+		r.start = at.Index
+		s.backlogs.put(s, r)
+	}
+}
+
+// SocketStart returns the log index up to which a bot's sockets skip all events. It is 0 if the backlog is unlimited.
+func (s *State) SocketStart(bot UID) uint64 {
+	if s.BotOptions(bot).BacklogSec == 0 {
+		return 0
+	}
+	return backlogOf(s, bot).start
+}
+
+// NoteSkipped reports that a socket of the bot with this token has skipped Count Socket Mode events because of their
+// age, among the feed events First to Last. A report that overlaps or precedes an earlier one is ignored.
+type NoteSkipped struct {
+	Hash               InviteHash
+	First, Last, Count uint64
+}
+
+func (NoteSkipped) info() Info {
+	return Info{Kind: 164, Name: "noteskipped", Level: Level13, From: FromOperators, Rate: Unlimited, Background: true}
+}
+
+func (c NoteSkipped) appendTo(b []byte) []byte {
+	return appendNumber(appendNumber(appendNumber(append(b, c.Hash[:]...), c.First), c.Last), c.Count)
+}
+
+func (NoteSkipped) decode(r *reader) Command {
+	return NoteSkipped{InviteHash(r.token()), r.number(), r.number(), r.number()}
+}
+
+func (c NoteSkipped) apply(s *State, x execution) {
+	bot, found := s.botWithToken(c.Hash)
+	switch r := backlogOf(s, bot.account); {
+	case !found:
+		x.out.Result.Code = NoSuchHook
+	case c.First > c.Last || c.Last > s.byUID(bot.account).length:
+		x.out.Result.Code = BadText
+	case c.First > r.countedThrough:
+		r.countedThrough = c.Last
+		r.skipped += c.Count
+		s.backlogs.put(s, r)
+	}
+}
+
+func (r *backlogRecord) columns(c *columnVisitor) {
+	numberColumn(c, "account", &r.account)
+	c.flag("awaits_socket", &r.awaitsSocket)
+	numberColumn(c, "start", &r.start)
+	numberColumn(c, "counted_through", &r.countedThrough)
+	numberColumn(c, "skipped", &r.skipped)
+}
+
+func (r backlogRecord) key() rowKey  { return rowKey{uint64(r.account)} }
+func (r backlogRecord) row() row.Row { return rowOf(backlogTable, &r) }
+
+var backlogTable = &row.Table{Name: "bot_backlog", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(backlogRecord))}
+
+var backlogState = rowSetTableSince(backlogTable, Level13, func(s *State) *rowSet[backlogRecord] { return &s.backlogs },
+	validatingDecoder(func(s *State, r backlogRecord) bool { return s.IsProgram(r.account) }))

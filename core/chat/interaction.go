@@ -1,0 +1,269 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+)
+
+// An interaction is a click on a bot's button, or a slash command. It may start a deployment, so it must reach the bot
+// at most once and never late, and its user must learn if it has failed.
+//
+// A feed cannot promise that, because it repeats events until they are acknowledged and keeps them indefinitely. The
+// event therefore only announces a replicated record. The reader must claim that record before it acts, and only one
+// claim succeeds, within a minute of the click. The record outlives that minute slightly, which absorbs double clicks.
+// The leader then deletes it, and notifies the user unless the bot has acknowledged it (interaction_records.go).
+//
+// Cluster time stops while there is no leader and does not cover the time in a client's outbox, so the minute is also
+// measured by date. A wrong clock can therefore make an interaction fail, but cannot repeat it.
+
+// The errors for interactions.
+const (
+	// MessageChanged means that the bot has changed the message since the client displayed it.
+	// Rejected: read the message again before you click.
+	MessageChanged Code = "E_MESSAGE_CHANGED"
+	// NoSuchButton means that the message has no such button, or that the control is one that Parley does not support.
+	// Rejected: choose one of the message's buttons.
+	NoSuchButton Code = "E_NO_SUCH_BUTTON"
+	// BotUnavailable means that the bot is suspended, paused or deleted, has no token, or has left the conversation.
+	// Rejected: ask an administrator to check `parley bot list`.
+	BotUnavailable Code = "E_BOT_UNAVAILABLE"
+	// InteractionExpired means that a click or slash command is dated more than a minute ago or in the future, or that a
+	// bot tried to claim one that is no longer waiting. `Result.Date` is the server's time.
+	// Rejected: try again. If the error persists, correct the device's clock.
+	InteractionExpired Code = "E_INTERACTION_EXPIRED"
+	// TooManyInteractions means that the account has sent 100 clicks and slash commands in about a minute.
+	// Rejected: wait a minute and try again.
+	TooManyInteractions Code = "E_TOO_MANY_INTERACTIONS"
+)
+
+const (
+	// InteractionLifeMs is how long after a click or slash command it may be handed to the bot.
+	InteractionLifeMs = 60_000
+	// MaxSlashText is the maximum length of Interact.Text in bytes.
+	MaxSlashText = 4000
+
+	maxInteractions = 100 // records per user
+	// maxClockLeadMs is how far a device's clock may be ahead, which would extend an interaction's life.
+	maxClockLeadMs = 5000
+)
+
+// Interact clicks a button on a bot's message or, if Seq is 0, runs a slash command.
+//
+// Result.UID and Result.Label identify the bot, and Result.Cursor is the interaction's ID. Result.Sent is false if the
+// command repeats a recent click by the same user on the same button, and so has no effect.
+type Interact struct {
+	In Where
+
+	Seq     uint64
+	Version uint64 // the Message.Version that the user saw
+	Button  uint64 // index into Message.Buttons
+
+	Command string // such as "/deploy"
+	Text    string // the command's arguments
+
+	Date int64 // when the user acted, by the device's clock
+}
+
+func (c Interact) info() Info {
+	return Info{Kind: 161, Name: "interact", Level: Level13, From: FromAccounts, Rate: Writing,
+		Bytes: len(c.Text), In: c.In, Quiet: true, Seq: c.Seq, NeedsMessage: c.Seq != 0}
+}
+
+func (c Interact) appendTo(b []byte) []byte {
+	b = appendNumber(appendNumber(appendNumber(appendWhere(b, c.In), c.Seq), c.Version), c.Button)
+	return appendNumber(appendText(appendText(b, c.Command), c.Text), zigzag(c.Date))
+}
+
+func (Interact) decode(r *reader) Command {
+	return Interact{r.where(), r.number(), r.number(), r.number(), r.text(), r.text(), unzigzag(r.number())}
+}
+
+func (c Interact) apply(s *State, x execution) {
+	l := s.Interactions()
+	r := interactionRecord{id: x.at.Index, time: x.at.Time, date: min(c.Date, x.at.Date), user: x.caller().uid}
+	code := c.locate(s, x.caller(), &r)
+	if first, repeats := l.findClick(r); code == OK && repeats {
+		x.out.Result = first.result(s, false)
+		return
+	}
+	switch {
+	case code != OK:
+	case c.Seq == 0:
+		code = c.resolveCommand(s, x.caller(), &r)
+	default:
+		code = c.resolveClick(s, x, &r)
+	}
+	if code == OK {
+		code = l.refuseNew(x, c, r)
+	}
+	if code != OK {
+		x.out.Result = Result{Code: code, Date: x.at.Date}
+		return
+	}
+	s.interactions.put(s, r)
+	s.tell(s.byUID(r.bot), Event{Kind: InteractionEvent, Index: r.id}, x.out)
+	x.out.Result = r.result(s, true)
+}
+
+// locate records where the user acted. A slash command may be the first thing typed in a conversation, which then has no
+// ID yet.
+func (c Interact) locate(s *State, user *account, r *interactionRecord) Code {
+	v, code := s.memberView(user, c.In)
+	switch {
+	case user.program:
+		return NotAllowed
+	case code == NoSuchMessage && c.Seq == 0:
+		return OK
+	case code != OK:
+		return code
+	case c.Seq != 0 && !v.has(c.Seq):
+		return NoSuchMessage
+	}
+	r.conversation = v.thread.id
+	if c.Seq != 0 {
+		r.click = click{c.Seq, c.Version, c.Button}
+	}
+	return v.refuseWriting()
+}
+
+func (c Interact) resolveClick(s *State, x execution, r *interactionRecord) Code {
+	if code := s.refuseEvidence(x, s.threadOf(r.conversation), c.Seq); code != OK {
+		return code
+	}
+	author := s.byUID(x.evidence.Message.Author)
+	switch version, button, exists := x.evidence.clickedButton(); {
+	case !s.MayHaveBlocks(x.evidence.Message):
+		return NoSuchButton
+	case version == 0 || version != c.Version:
+		return MessageChanged
+	case !exists || button.Style == UnavailableControl:
+		return NoSuchButton
+	case !s.canRead(author, r.conversation, c.Seq):
+		return BotUnavailable
+	default:
+		r.bot = author.uid
+		r.payload = string(button.appendTo(nil))
+		return OK
+	}
+}
+
+func (c Interact) resolveCommand(s *State, user *account, r *interactionRecord) Code {
+	registered, found := s.SlashCommands().find(c.Command)
+	switch {
+	case !found || !s.Sees(user.uid, registered.bot):
+		return NoSuchCommand
+	case !validText(c.Text):
+		return BadText
+	case len(c.Text) > MaxSlashText:
+		return TooLarge
+	}
+	r.bot = registered.bot
+	r.command = registered.name
+	r.payload = strings.Clone(c.Text)
+	return OK
+}
+
+// canRead reports whether a live account is a member of a conversation and, unless seq is 0, may read that message.
+func (s *State) canRead(a *account, id ConversationID, seq uint64) bool {
+	if !a.isLiving() {
+		return false
+	}
+	v, code := s.memberView(a, Where{ID: id})
+	return code == OK && (seq == 0 || v.has(seq))
+}
+
+func (l Interactions) refuseNew(x execution, c Interact, r interactionRecord) Code {
+	s := l.s
+	bot := s.byUID(r.bot)
+	isOwn := func(other interactionRecord) bool { return other.user == r.user }
+	switch {
+	case x.caller().blocks(bot):
+		return Blocked
+	case !s.HasToken(bot.uid) || bot.suspended || s.pauseOf(bot.uid) != 0 || bot.blocks(x.caller()):
+		return BotUnavailable
+	case r.isLate(x.at), c.Date > x.at.Date+maxClockLeadMs:
+		return InteractionExpired
+	case count(s.interactions, isOwn) >= s.sizes.Interactions:
+		return TooManyInteractions
+	case bot.queued() >= s.queueLimit():
+		return QueueFull
+	}
+	return OK
+}
+
+// findClick returns the record of an earlier click by the same user on the same button.
+func (l Interactions) findClick(r interactionRecord) (first interactionRecord, found bool) {
+	i := slices.IndexFunc(l.s.interactions, func(other interactionRecord) bool {
+		return other.user == r.user && other.conversation == r.conversation && other.click == r.click
+	})
+	if i < 0 || r.seq == 0 {
+		return first, false
+	}
+	return l.s.interactions[i], true
+}
+
+// InteractionStep is what a HandleInteraction reports.
+type InteractionStep uint8
+
+// The steps of handling an interaction.
+const (
+	// ClaimInteraction asks for permission to act. It succeeds at most once for each interaction.
+	ClaimInteraction InteractionStep = iota + 1
+	// AcknowledgeInteraction confirms that the bot's code has received a claimed interaction. It is idempotent.
+	AcknowledgeInteraction
+)
+
+// HandleInteraction claims or acknowledges an interaction with the calling bot.
+type HandleInteraction struct {
+	ID   uint64
+	Step InteractionStep
+}
+
+func (HandleInteraction) info() Info {
+	return Info{Kind: 162, Name: "handleinteraction", Level: Level13, From: FromAccounts, Rate: Unlimited}
+}
+
+func (c HandleInteraction) appendTo(b []byte) []byte {
+	return append(appendNumber(b, c.ID), byte(c.Step))
+}
+
+func (HandleInteraction) decode(r *reader) Command {
+	return HandleInteraction{r.number(), InteractionStep(r.byte())}
+}
+
+func (c HandleInteraction) apply(s *State, x execution) {
+	r, found := s.interactions.find(rowKey{c.ID})
+	isOwn := found && r.bot == x.caller().uid
+	switch {
+	case isOwn && c.Step == ClaimInteraction && r.isDeliverable(s) && !r.isLate(x.at):
+		s.Interactions().advance(r, interactionClaimed)
+	case isOwn && c.Step == AcknowledgeInteraction && r.state >= interactionClaimed:
+		s.Interactions().advance(r, interactionAcknowledged)
+	default:
+		x.out.Result = Result{Code: InteractionExpired, Date: x.at.Date}
+	}
+}
+
+// Interaction is a click or slash command as its bot receives it.
+type Interaction struct {
+	ID       uint64 // the log index of the Interact command
+	Date     int64
+	User     UID
+	UserName string
+
+	// Conversation is 0 for a slash command in a conversation that has no messages yet. For a slash command, the bot
+	// need not be a member.
+	Conversation ConversationID
+	Room         string // empty for a direct conversation or group DM
+
+	// These fields describe a click. The message may have changed since.
+	Seq, Version uint64
+	Button       Button
+
+	// These fields describe a slash command.
+	Command, Text string
+}
+
+// IsLate reports whether it is too late to act on the interaction. Check it after the claim, whose response may have
+// been delayed.
+func (in *Interaction) IsLate(nowMs int64) bool { return in.Date < nowMs-InteractionLifeMs }

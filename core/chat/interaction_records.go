@@ -1,0 +1,189 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+
+	"parley/core/row"
+)
+
+// This file stores the interactions of the last minute, and tells users about those that failed. See interaction.go.
+
+const (
+	interactionLifeNs = InteractionLifeMs * (second / 1000)
+	// interactionKeptNs is how long a record is kept. The margin lets a bot acknowledge a last-moment claim, and ensures
+	// that the second half of a double click either finds the record or has expired.
+	interactionKeptNs = interactionLifeNs + 5*second
+)
+
+// Interactions gives access to the recent clicks and slash commands.
+type Interactions struct{ s *State }
+
+// Interactions returns the recent clicks and slash commands.
+func (s *State) Interactions() Interactions { return Interactions{s} }
+
+// interactionRecord is an interaction that has not expired. Records are sorted by ID, and therefore also by time.
+type interactionRecord struct {
+	id           uint64
+	time, date   int64
+	user, bot    UID
+	conversation ConversationID
+	click        // zero for a slash command
+	command      string
+	// payload is the encoded button or the command's text. It is erased as soon as the record stops waiting.
+	payload string
+	state   interactionState
+}
+
+// click identifies a button in a conversation.
+type click struct{ seq, version, button uint64 }
+
+// interactionState only ever increases.
+type interactionState uint8
+
+const (
+	interactionWaiting   interactionState = iota
+	interactionWithdrawn                  // its message was deleted before the claim
+	interactionClaimed
+	interactionAcknowledged
+)
+
+func (r interactionRecord) result(s *State, isNew bool) Result {
+	return Result{UID: r.bot, Label: s.ShownName(r.bot), Cursor: r.id, Sent: isNew}
+}
+
+func (r interactionRecord) isLate(at Stamp) bool {
+	return at.Time-r.time > interactionLifeNs || r.date < at.Date-InteractionLifeMs
+}
+
+// isDeliverable reports whether the interaction is unclaimed, and its user still has the access that it required.
+func (r interactionRecord) isDeliverable(s *State) bool {
+	user := s.byUID(r.user)
+	hasAccess := r.conversation == 0 || s.canRead(user, r.conversation, r.seq)
+	return r.state == interactionWaiting && !user.suspended && hasAccess
+}
+
+func (l Interactions) advance(r interactionRecord, state interactionState) {
+	r.state = state
+	r.payload = ""
+	l.s.interactions.put(l.s, r)
+}
+
+// withdrawClicks cancels the unclaimed clicks on a deleted message, which contain its buttons' values.
+func (l Interactions) withdrawClicks(msg *Message) {
+	for _, r := range l.s.interactions {
+		if r.state == interactionWaiting && r.conversation == msg.Conversation && r.seq == msg.Seq {
+			l.advance(r, interactionWithdrawn)
+		}
+	}
+}
+
+// Waiting returns the interaction that an InteractionEvent announces, or nil if it can no longer be claimed.
+func (l Interactions) Waiting(id uint64) *Interaction {
+	r, found := l.s.interactions.find(rowKey{id})
+	if !found || !r.isDeliverable(l.s) {
+		return nil
+	}
+	in := &Interaction{ID: id, Date: r.date, User: r.user, UserName: l.s.ShownName(r.user),
+		Conversation: r.conversation, Room: r.roomName(l.s), Seq: r.seq, Version: r.version, Command: r.command}
+	if r.seq == 0 {
+		in.Text = r.payload
+	} else {
+		in.Button = (&reader{rest: []byte(r.payload)}).button()
+	}
+	return in
+}
+
+// roomName omits the name of a group DM, which lists its members.
+func (r interactionRecord) roomName(s *State) string {
+	if name := s.RoomName(r.conversation); IsRoom(name) {
+		return name
+	}
+	return ""
+}
+
+// NextExpiry returns the cluster time at which the leader should next propose ExpireInteractions.
+func (l Interactions) NextExpiry() (time int64, exists bool) {
+	if len(l.s.interactions) == 0 {
+		return 0, false
+	}
+	return l.s.interactions[0].time + interactionKeptNs, true
+}
+
+// ExpireInteractions is the leader command that deletes the expired interaction records, and queues a notice for the
+// user of each that its bot has not acknowledged.
+type ExpireInteractions struct{}
+
+func (ExpireInteractions) info() Info {
+	return Info{Kind: 113, Name: "expireinteractions", Level: Level13, From: FromLeader, Rate: Unlimited}
+}
+func (ExpireInteractions) appendTo(b []byte) []byte { return b }
+func (ExpireInteractions) decode(*reader) Command   { return ExpireInteractions{} }
+
+func (ExpireInteractions) apply(s *State, x execution) {
+	for range MaxItems {
+		if expiry, exists := s.Interactions().NextExpiry(); !exists || x.at.Time < expiry {
+			return
+		}
+		r := s.interactions[0]
+		s.interactions.remove(s, r.key())
+		if r.state != interactionAcknowledged {
+			s.Schedules().queueNotice([]*account{s.byUID(r.user)}, r.failureNotice(s))
+		}
+	}
+}
+
+func (r interactionRecord) failureNotice(s *State) string {
+	what := "click"
+	if r.seq == 0 {
+		what = "command " + r.command
+	}
+	if room := r.roomName(s); room != "" {
+		what += " in " + room
+	}
+	if r.state == interactionClaimed {
+		return fmt.Sprintf("%s did not answer your %s. It may have acted on it, so check before you try again.",
+			s.ShownName(r.bot), what)
+	}
+	return fmt.Sprintf("Your %s did not reach %s within a minute, so it was dropped and will not run.",
+		what, s.ShownName(r.bot))
+}
+
+func (r *interactionRecord) columns(c *columnVisitor) {
+	numberColumn(c, "entry", &r.id)
+	numberColumn(c, "time", &r.time)
+	numberColumn(c, "date", &r.date)
+	numberColumn(c, "account", &r.user)
+	numberColumn(c, "bot", &r.bot)
+	numberColumn(c, "conversation", &r.conversation)
+	numberColumn(c, "seq", &r.seq)
+	numberColumn(c, "version", &r.version)
+	numberColumn(c, "button", &r.button)
+	numberColumn(c, "state", &r.state)
+	c.blob("command", &r.command)
+	c.blob("payload", &r.payload)
+}
+
+func (r interactionRecord) key() rowKey  { return rowKey{r.id} }
+func (r interactionRecord) row() row.Row { return rowOf(interactionTable, &r) }
+
+var interactionTable = &row.Table{Name: "interaction", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(interactionRecord))}
+
+var interactionTableState = func() *table {
+	t := unownedRowSetTable(interactionTable, Level13, func(s *State) *rowSet[interactionRecord] { return &s.interactions },
+		validatingDecoder(func(s *State, r interactionRecord) bool {
+			hasAccounts := s.byUID(r.user).isLiving() && s.IsProgram(r.bot)
+			return hasAccounts && r.state <= interactionAcknowledged && validText(r.command)
+		}))
+	t.forget = func(s *State, d deletion) {
+		for _, r := range slices.Clone(s.interactions) {
+			if r.user == d.account.uid {
+				s.interactions.remove(s, r.key())
+			}
+		}
+	}
+	// A corrupt store may have lost the claim, so a salvaged record could be delivered twice.
+	t.salvage = func(*mender, []row.Row) {}
+	return t
+}()

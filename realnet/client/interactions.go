@@ -1,0 +1,38 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Click returns the command that clicks a button of a message, counted from 0. Submit it immediately, because it expires
+// after a minute.
+func Click(in chat.Where, m *chat.Message, button int) chat.Interact {
+	return chat.Interact{In: in, Seq: m.Seq, Version: m.Version(), Button: uint64(button), Date: time.Now().UnixMilli()}
+}
+
+// SlashCommand returns the command that runs a bot's slash command, such as "/deploy", in a conversation. Submit it
+// immediately, because it expires after a minute.
+func SlashCommand(in chat.Where, name, text string) chat.Interact {
+	return chat.Interact{In: in, Command: name, Text: text, Date: time.Now().UnixMilli()}
+}
+
+// SlashCommands returns the slash commands that this account may run, sorted by name. A server that is too old for slash
+// commands has none.
+func (c *Client) SlashCommands(ctx context.Context) ([]chat.SlashCommand, error) {
+	reply, err := c.Ask(ctx, replica.ListSlashCommands{}, false)
+	switch notApplied, _ := errors.AsType[*NotAppliedError](err); {
+	case notApplied != nil && notApplied.Code == string(replica.OlderServer):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case reply.SlashCommands == nil:
+		return nil, fmt.Errorf("list slash commands: %s", reply.Code)
+	}
+	return reply.SlashCommands.Commands, nil
+}
