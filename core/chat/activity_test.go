@@ -145,7 +145,7 @@ func TestCommandWithoutItsMessageIsRetried(t *testing.T) {
 		React{general, 1, "👍", false}, Pin{general, 1, false}, Follow{general, 1, false},
 		MarkThread{general, 1, 1, false},
 		inThread(General, 1),
-		Edit{general, 1, "ho"}, RemoveMessage{general, 1}, ReportMessage{general, 1, ""},
+		Edit{In: general, Seq: 1, Body: "ho"}, RemoveMessage{general, 1}, ReportMessage{general, 1, ""},
 	} {
 		equal(t, cmd.info().Name, w.try(dev("ada"), cmd, Evidence{}).Code, Retry)
 	}

@@ -26,7 +26,7 @@ func TestAlertsOfOneMessageShareARow(t *testing.T) {
 			mentioned string // for each alert that is left
 		}{
 			{"bob", MarkRead{In: general, Seq: seq}, "[true true true]"},
-			{"bob", Edit{general, seq, "@p1"}, "[false true false]"},
+			{"bob", Edit{In: general, Seq: seq, Body: "@p1"}, "[false true false]"},
 			{"p0", MarkRead{In: general, Seq: seq}, "[true false]"},
 			{"p2", DeleteAccount{}, "[true]"},
 			{"bob", Unsend{In: general, Seq: seq}, "[]"},

@@ -62,7 +62,7 @@ func TestExportedMessages(t *testing.T) {
 		want string
 	}{
 		{"ada", Void{}, `ada at 1000: "hi", [{👍 [13]}], pinned`},
-		{"ada", Edit{general, 1, "ho"}, `ada at 1000: "ho", edited, [{👍 [13]}], pinned`},
+		{"ada", Edit{In: general, Seq: 1, Body: "ho"}, `ada at 1000: "ho", edited, [{👍 [13]}], pinned`},
 		{"ada", Unsend{general, 1}, `ada at 1000: "", edited`},
 		{"ada", DeleteAccount{Erase: true}, `ada (deleted) at 1000: "", edited`},
 		{"bob", DeleteAccount{Erase: true}, `ada at 1000: "hi", pinned`},

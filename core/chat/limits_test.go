@@ -114,7 +114,7 @@ func TestDailyLimit(t *testing.T) {
 	w.send("eve", "#a", strings.Repeat("x", 1000-rowBytes))
 	w.s = w.reload()
 	in := Where{Name: "#a"}
-	for _, cmd := range []Command{Send{To: "bob", Body: "x"}, Edit{in, 2, "x"}, ChangeRoom{Op: SetTopic, Room: in},
+	for _, cmd := range []Command{Send{To: "bob", Body: "x"}, Edit{In: in, Seq: 2, Body: "x"}, ChangeRoom{Op: SetTopic, Room: in},
 		ChangeRoom{Op: CreateRoom, Room: Where{Name: "#b"}, Topic: "x"}} {
 		equal(t, "limit", w.refused(dev("eve"), cmd, DailyLimit).Label, "daily-bytes=1000")
 	}

@@ -106,7 +106,7 @@ func TestEditKeepsWhomAUserGroupReached(t *testing.T) {
 			{ChangeUserGroup{Op: CreateUserGroup, Name: "dev", People: "bob"}, "@oncall @dev", "bob(dev)"},
 		} {
 			w.must(dev("root"), step.before)
-			w.must(dev("ada"), Edit{Where{Name: to}, seq, step.text})
+			w.must(dev("ada"), Edit{In: Where{Name: to}, Seq: seq, Body: step.text})
 			equal(t, step.text+" to "+to, w.told(), step.want)
 		}
 		w.must(dev("ada"), Unsend{Where{Name: to}, seq})
@@ -203,7 +203,7 @@ func TestMentionsReaderFallsBackOnTheText(t *testing.T) {
 	equal(t, "rows below the level", len(w.store.rows(mentionedTable)), 0)
 	w.internal(Raise{Level: Level10})
 	w.at.Level = Level10
-	w.must(dev("bob"), Edit{Where{Name: General}, seq, "@cy!"})
+	w.must(dev("bob"), Edit{In: Where{Name: General}, Seq: seq, Body: "@cy!"})
 	equal(t, "after an edit", w.told(), "cy")
 }
 

@@ -32,7 +32,7 @@ func TestMentionOfManyHasOneRow(t *testing.T) {
 		{names, "1 own, 1 shared, [p0 p1]"},
 		{"nobody", "0 own, 0 shared, []"},
 	} {
-		w.must(dev("bob"), Edit{general, seq, step.text})
+		w.must(dev("bob"), Edit{In: general, Seq: seq, Body: step.text})
 		w.s = w.reload()
 		own := w.store.rows(mentionTable)
 		shared := w.store.rows(sharedMentionTable)

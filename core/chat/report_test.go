@@ -62,7 +62,7 @@ func TestSubjectCannotDestroyAReport(t *testing.T) {
 	const kept = "[cy: daily: a threat]"
 	for name, attempt := range map[string]func(reportedAdmin){
 		"dismiss": func(w reportedAdmin) { w.refused(dev("bob"), DismissReport{w.in, w.seq}, NoSuchReport) },
-		"edit":    func(w reportedAdmin) { w.must(dev("bob"), Edit{w.in, w.seq, "a nice day"}) },
+		"edit":    func(w reportedAdmin) { w.must(dev("bob"), Edit{In: w.in, Seq: w.seq, Body: "a nice day"}) },
 		"delete":  func(w reportedAdmin) { w.must(dev("bob"), Unsend{w.in, w.seq}) },
 		"remove":  func(w reportedAdmin) { w.must(dev("bob"), RemoveMessage{w.in, w.seq}) },
 		"delete the room": func(w reportedAdmin) {
@@ -110,7 +110,7 @@ func TestRepeatedReport(t *testing.T) {
 	w := withReportedAdmin(t, Level13)
 	w.report("a threat", OK)
 	equal(t, "last erasure after a repeat", w.s.LastErasure(), w.at.Index)
-	w.must(dev("bob"), Edit{w.in, w.seq, "worse"})
+	w.must(dev("bob"), Edit{In: w.in, Seq: w.seq, Body: "worse"})
 	w.report("worse", OK)
 	w.must(dev("bob"), Unsend{w.in, w.seq})
 	w.report("worse", Unsent)

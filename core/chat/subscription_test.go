@@ -201,7 +201,7 @@ func TestAlertIsCheckedAgain(t *testing.T) {
 	for name, change := range map[string]func(*world){
 		"block":    func(w *world) { w.must(dev("bob"), Block{"ada"}) },
 		"mute":     func(w *world) { w.must(dev("bob"), SetNotifyLevel{Where{Name: General}, NotifyNothing}) },
-		"edit":     func(w *world) { w.must(dev("ada"), Edit{Where{Name: General}, w.out.Result.Seq, "@cy"}) },
+		"edit":     func(w *world) { w.must(dev("ada"), Edit{In: Where{Name: General}, Seq: w.out.Result.Seq, Body: "@cy"}) },
 		"takeover": func(w *world) { w.must(dev("laptop"), Login{Name: "bob", Takeover: true}) },
 		"age":      func(w *world) { w.at.Time += AlertLifeNs },
 	} {

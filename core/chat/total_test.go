@@ -187,7 +187,7 @@ func command(kind, x, y byte) Command {
 	if in := (Where{Name: []string{"#a", General, "ada", "bob"}[y%4], ID: ConversationID(max(x, 224) - 224)}); kind >= 128 {
 		return []Command{
 			ChangeRoom{Op: RoomOp(1 + y>>5), Room: in, User: name, Private: y&4 != 0, Owner: y&8 != 0}, Send{To: in.Name, Body: "@" + name},
-			Edit{in, uint64(y >> 5), name}, Unsend{in, uint64(y >> 5)}, MarkRead{in, uint64(y >> 5), y&4 != 0},
+			Edit{In: in, Seq: uint64(y >> 5), Body: name}, Unsend{in, uint64(y >> 5)}, MarkRead{in, uint64(y >> 5), y&4 != 0},
 		}[kind%5]
 	}
 	if kind >= 120 {
