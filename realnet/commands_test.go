@@ -331,7 +331,13 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.Edit:
 			c.Blocks = ""
 			older = append(older, c)
+		case chat.NoteDelivery:
+			c.Socket = 0
+			c.Replaces = 0
+			older = append(older, c)
 		case chat.Post:
+			c.Files = ""
+			older = append(older, c)
 			c.AttachmentsLine = 0
 			older = append(older, c)
 			c.Command = ""

@@ -19,6 +19,20 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	}
 }
 
+// UploaderOf is like BotOf, but from feature level 13 on it also accepts the token of a webhook. Servers upload the full
+// text of a long post on its behalf.
+func (s *State) UploaderOf(hash InviteHash) (UID, Code) {
+	if p := s.programs.byHash[hash]; p != nil && s.isUploadingHook(p.account.uid) {
+		return p.account.uid, OK
+	}
+	return s.BotOf(hash)
+}
+
+func (s *State) isUploadingHook(uid UID) bool {
+	p := s.program(uid)
+	return s.level >= Level13 && p != nil && p.isHook() && s.pauseOf(uid) == 0
+}
+
 // InnerCommand decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
 // newest feature level.
 func (c Post) InnerCommand() Command {

@@ -135,11 +135,20 @@ type NoteDelivery struct {
 	// These fields describe the last envelope in GivenUp.
 	Event, Channel string
 	Date           int64
+
+	// If the socket with the ID Replaces has the bot's feed, the feed passes to the socket with the ID Socket. Zero
+	// stands for no socket. The condition makes a late or duplicated note harmless.
+	Socket, Replaces uint64
 }
 
-func (NoteDelivery) info() Info {
-	return Info{Kind: 145, Name: "notedelivery", Level: Level10, From: FromOperators,
-		Rate: Unlimited, Background: true}
+func (c NoteDelivery) passesFeed() bool { return c.Socket != 0 || c.Replaces != 0 }
+
+func (c NoteDelivery) info() Info {
+	info := Info{Kind: 145, Name: "notedelivery", Level: Level10, From: FromOperators, Rate: Unlimited, Background: true}
+	if c.passesFeed() {
+		info.Level = Level13
+	}
+	return info
 }
 
 func (c NoteDelivery) appendTo(b []byte) []byte {
@@ -148,12 +157,24 @@ func (c NoteDelivery) appendTo(b []byte) []byte {
 	for _, p := range c.GivenUp {
 		b = p.appendTo(b)
 	}
-	return appendNumber(appendText(appendText(b, c.Event), c.Channel), zigzag(c.Date))
+	b = appendNumber(appendText(appendText(b, c.Event), c.Channel), zigzag(c.Date))
+	if c.passesFeed() {
+		b = appendNumber(appendNumber(appendLater(b, 1), c.Socket), c.Replaces)
+	}
+	return b
 }
 
 func (NoteDelivery) decode(r *reader) Command {
-	return NoteDelivery{r.device(), r.botDelivery(), readList(r, 3, r.envelopePlace), r.text(), r.text(),
-		unzigzag(r.number())}
+	c := NoteDelivery{Device: r.device(), Delivery: r.botDelivery(), GivenUp: readList(r, 3, r.envelopePlace),
+		Event: r.text(), Channel: r.text(), Date: unzigzag(r.number())}
+	if r.later(1) != 0 {
+		c.Socket = r.number()
+		c.Replaces = r.number()
+		if !c.passesFeed() {
+			r.fail(errCanonical)
+		}
+	}
+	return c
 }
 
 func (p EnvelopePlace) appendTo(b []byte) []byte {
@@ -200,7 +221,14 @@ func (c NoteDelivery) apply(s *State, x execution) {
 	default:
 		r := s.deliveryRecord(d.owner.uid)
 		merged, givenUp := s.BotDelivery(r.account).merge(c, s.cursor(d))
+		socket := s.FeedSocket(r.account)
+		if socket == c.Replaces {
+			socket = c.Socket
+		}
 		r.delivery = string(merged.appendTo(nil))
+		if socket != 0 {
+			r.delivery += string(appendNumber(nil, socket))
+		}
 		if givenUp > 0 {
 			last := c.GivenUp[len(c.GivenUp)-1]
 			r.givenUp = GivenUp{r.givenUp.Count + givenUp, strings.Clone(c.Event),
@@ -216,10 +244,17 @@ func (s *State) BotDelivery(bot UID) BotDelivery {
 	return r.botDelivery() // the zero value if the bot has no row
 }
 
+// FeedSocket returns the ID of the socket that receives a bot's events, or 0 if there is none.
+func (s *State) FeedSocket(bot UID) uint64 {
+	r := reader{rest: []byte(s.deliveryRecord(bot).delivery)}
+	r.botDelivery()
+	return r.number() // 0 if nothing follows
+}
+
 // deliveryRecord is the row of a bot's delivery progress. The first NoteDelivery creates it.
 type deliveryRecord struct {
 	account  UID
-	delivery string // an encoded BotDelivery
+	delivery string // an encoded BotDelivery, followed by the FeedSocket unless that is 0
 	givenUp  GivenUp
 }
 
@@ -258,5 +293,8 @@ func (r deliveryRecord) row() row.Row { return rowOf(deliveryTable, &r) }
 func (s *State) canHaveDelivery(r deliveryRecord) bool {
 	bytes := reader{rest: []byte(r.delivery)}
 	d := bytes.botDelivery()
+	if len(bytes.rest) > 0 {
+		bytes.number() // the FeedSocket
+	}
 	return s.IsProgram(r.account) && bytes.end() == nil && d.isValid(s.byUID(r.account).length) && r.givenUp.isValid()
 }

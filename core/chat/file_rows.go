@@ -87,15 +87,16 @@ func (s *State) loadFile(v []row.Value) error {
 	return nil
 }
 
-// hasFileOwner reports whether the message or account that a file belongs to exists. Emoji and operators' pending
-// uploads need neither.
+// hasFileOwner reports whether the message or account that a file belongs to exists. Emoji and the pending uploads
+// of operators and webhooks need neither.
 func (s *State) hasFileOwner(f *file) bool {
 	if f.use == inMessage {
 		t := s.threadOf(f.conversation)
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := s.byUID(f.owner)
-	return a.isLiving() || (f.owner == 0 && f.use == unattached) || f.use == isEmoji
+	isOfOperatorOrHook := f.owner == 0 || (a != nil && a.neverLived())
+	return a.isLiving() || (isOfOperatorOrHook && f.use == unattached) || f.use == isEmoji
 }
 
 func (s *State) checkFiles() error {

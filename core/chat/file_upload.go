@@ -139,7 +139,7 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 		mayWait = maxWaitingImports
 	}
 	switch a := s.byUID(owner); {
-	case owner != 0 && (a == nil || a.ended != 0):
+	case owner != 0 && !a.isLiving() && !s.isUploadingHook(owner):
 		return Result{Code: NoSuchUser}
 	case size <= 0:
 		return Result{Code: Empty}

@@ -54,12 +54,16 @@ type Post struct {
 	// AttachmentsLine is the 1-based line at which the Slack attachments start or would start, or 0 if unknown. It
 	// counts lines because TruncateText and EscapeMentions do not change line numbers.
 	AttachmentsLine uint64
+
+	// Files lists the sender's uploads to attach. Body must name them, as for Send. It is ignored with Command.
+	Files FileIDs
 }
 
 // The bits that indicate which optional fields an encoded Post has.
 const (
 	postHasCommand = 1 << iota
 	postHasLayout
+	postHasFiles
 )
 
 // postRecord is the deduplication record of a successful Post.
@@ -79,6 +83,9 @@ func (c Post) info() Info {
 	if c.AttachmentsLine != 0 {
 		info.Level = Level9
 	}
+	if c.Files != "" {
+		info.Level = Level13
+	}
 	return info
 }
 
@@ -93,23 +100,30 @@ func (c Post) appendTo(b []byte) []byte {
 	if later&postHasLayout != 0 {
 		b = appendNumber(b, c.AttachmentsLine)
 	}
+	if later&postHasFiles != 0 {
+		b = appendText(b, string(c.Files))
+	}
 	return b
 }
 
 func (c Post) optionalFieldBits() byte {
-	return byte(postHasCommand*bit(c.Command != "" || c.Evidence != "") | postHasLayout*bit(c.AttachmentsLine != 0))
+	return byte(postHasCommand*bit(c.Command != "" || c.Evidence != "") | postHasLayout*bit(c.AttachmentsLine != 0) |
+		postHasFiles*bit(c.Files != ""))
 }
 
 func (Post) decode(r *reader) Command {
 	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(),
 		Date: unzigzag(r.number()), Since: r.number()}
-	later := r.later(postHasCommand | postHasLayout)
+	later := r.later(postHasCommand | postHasLayout | postHasFiles)
 	if later&postHasCommand != 0 {
 		c.Command = r.text()
 		c.Evidence = r.text()
 	}
 	if later&postHasLayout != 0 {
 		c.AttachmentsLine = r.number()
+	}
+	if later&postHasFiles != 0 {
+		c.Files = FileIDs(r.text())
 	}
 	if later != c.optionalFieldBits() {
 		r.fail(errCanonical)
@@ -190,7 +204,10 @@ func (s *State) PostFanout(c *Post) (payer UID, members int) {
 
 func (s *State) sendPost(x execution, p *program, c *Post) {
 	out := x.out
-	if r := s.roomByID(p.room); r == nil {
+	files, code := s.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
+	if r := s.roomByID(p.room); code != OK {
+		out.Result = Result{Code: code}
+	} else if r == nil {
 		s.send(x.at, &device{owner: p.account}, &Send{To: c.To, Body: c.Body}, out)
 	} else if r.archived {
 		out.Result = Result{Code: NoSuchRoom, Label: "archived"}
@@ -201,6 +218,7 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	if out.Result.Code != OK {
 		return
 	}
+	s.attachFiles(files, out.Message, out)
 	s.savePost(x, p, c)
 	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members,
 		Seq: out.Result.Seq}

@@ -64,7 +64,7 @@ func needsCaller(q Query) bool {
 // forBots reports whether a bot may send a query with only its token, without a device.
 func forBots(q Query) bool {
 	switch q := q.(type) {
-	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
+	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji, Search:
 		return true
 	case ListMessages:
 		return q.Kind == Pins
@@ -72,8 +72,19 @@ func forBots(q Query) bool {
 	return needsCaller(q)
 }
 
+func isUpload(q Query) bool {
+	switch q.(type) {
+	case MayUpload, Upload:
+		return true
+	}
+	return false
+}
+
 // access returns the account on whose behalf a call reads, or an error code if it has no access.
 func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
+	if c.Bot && isUpload(c.Query) {
+		return m.chat.UploaderOf(chat.InviteHash(c.Token))
+	}
 	if c.Bot {
 		return m.chat.BotOf(chat.InviteHash(c.Token))
 	}

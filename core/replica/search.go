@@ -332,7 +332,7 @@ func (m *Machine) matched(in Matched, out *Output) {
 func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	r := *f.reply
 	found := *f.reply.Found
-	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
+	uid, code := m.access(f.call)
 	if code != chat.OK {
 		// Restart the query, which is then rejected like any other unauthorised read.
 		f.overtaken(m, 0)

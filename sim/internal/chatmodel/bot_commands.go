@@ -89,7 +89,7 @@ func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 	want := chat.Code(session.NoSession)
 	switch c.Query.(type) {
 	case replica.History, replica.ListConversations, replica.ListRooms, replica.ListMembers, replica.ListPeople,
-		replica.FindAttachments, replica.ListUserGroups, replica.ListEmoji, replica.ListScheduled:
+		replica.FindAttachments, replica.ListUserGroups, replica.ListEmoji, replica.ListScheduled, replica.Search:
 		switch p := m.TokenOwner(token, pos); {
 		case p == nil || p.Room != nil:
 			want = chat.NoSuchHook
