@@ -1,7 +1,8 @@
 // Package bot is a library for programs that respond to messages. See docs/programming/bots.md for a complete example.
 //
 // [Open] opens the bot's state directory and signs in on first use. [Bot.Messages] iterates over incoming messages.
-// Inside the loop body, [Message.Reply] and related methods build up the response.
+// Inside the loop body, [Message.Reply] and related methods build up the response. [Bot.Events] also yields
+// button clicks, slash commands and reactions.
 //
 // # Exactly once
 //
@@ -12,7 +13,7 @@
 // from exactly one execution of the body, even if another execution would have responded differently.
 //
 // The body itself may run more than once for a message, so any side effects outside Parley must be idempotent. See
-// [Message.ID].
+// [Message.ID]. For a click or slash command, the body runs at most once.
 //
 // Rejected responses and lost connections are logged to [slog.Default]. Programs that need more control should use
 // package client.
@@ -85,6 +86,7 @@ var errorHints = map[string]string{
 	string(chat.NotMember):         "a room member can add the bot with parley room invite ROOM NAME",
 	string(chat.NoSuchRoom):        "the room is archived, does not exist, or is private and has not invited the bot",
 	string(chat.TooLarge):          "the text exceeds the max-body setting. Split it, or upload it as a file",
+	string(chat.BadBlocks):         "a button has no label or exceeds a limit. See docs/reference/limits.md",
 	string(chat.DailyLimit):        "the bot has reached its daily-bytes limit",
 	string(chat.QueueFull):         "the recipient's queue of undelivered messages is full (max-queue)",
 }
@@ -165,12 +167,21 @@ func (b *Bot) withStateLock(ctx context.Context, do func() error) error {
 //
 // To respond to a message, use [Message.Send]. A call to Bot.Send would be repeated if the message were yielded again.
 func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
+	return b.send(ctx, client.Attach(chat.Send{To: to, Body: text}, files...))
+}
+
+// Ask is like Send, but shows buttons below the text. [Bot.Events] yields the clicks on them.
+func (b *Bot) Ask(ctx context.Context, to, text string, buttons ...Button) error {
+	return b.send(ctx, chat.Send{To: to, Body: text, Blocks: encodeButtons(buttons)})
+}
+
+func (b *Bot) send(ctx context.Context, message chat.Send) error {
 	return b.withStateLock(ctx, func() error {
 		if _, err := b.sendPending(ctx); err != nil { // so that any rejection below concerns this message
 			return err
 		}
 		next := b.state
-		next.addPending(client.Attach(chat.Send{To: to, Body: text}, files...), false)
+		next.addPending(message, false)
 		if err := b.save(next); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package bot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -23,13 +24,25 @@ import (
 // returns the reason. Only one loop may run at a time.
 func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 	return func(yield func(*Message) bool) {
+		b.events(ctx, true)(func(e Event) bool { return yield(e.(*Message)) })
+	}
+}
+
+// Events is like Messages, but also yields clicks, slash commands and reactions.
+//
+// A click or slash command is yielded at most once, and only within a minute. Its user is told if the bot doesn't
+// respond within that minute, so call Flush before slow work.
+func (b *Bot) Events(ctx context.Context) iter.Seq[Event] { return b.events(ctx, false) }
+
+func (b *Bot) events(ctx context.Context, onlyMessages bool) iter.Seq[Event] {
+	return func(yield func(Event) bool) {
 		if !b.reading.CompareAndSwap(false, true) {
-			panic("bot: two loops over Messages at a time")
+			panic("bot: two loops over Messages or Events at a time")
 		}
 		defer b.reading.Store(false)
 		err := errHistoryChanged
 		for errors.Is(err, errHistoryChanged) {
-			r := &feedReader{Bot: b, yield: yield}
+			r := &feedReader{Bot: b, yield: yield, onlyMessages: onlyMessages}
 			if err = r.run(ctx); r.loopExited && (err == errLoopExited || errors.Is(err, errHistoryChanged)) {
 				err = nil
 			}
@@ -40,8 +53,8 @@ func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 	}
 }
 
-// Err returns the error that ended the last loop over Messages. It is nil if the body exited the loop and the response
-// was sent.
+// Err returns the error that ended the last loop over Messages or Events. It is nil if the body exited the loop and the
+// response was sent.
 func (b *Bot) Err() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,8 +69,9 @@ var (
 // feedReader follows the bot's event feed until the cluster is restored or rolled back.
 type feedReader struct {
 	*Bot
-	yield      func(*Message) bool
-	loopExited bool // yield has returned false
+	yield        func(Event) bool
+	onlyMessages bool
+	loopExited   bool // yield has returned false
 
 	feed      *client.Feed
 	history   historyID
@@ -150,6 +164,11 @@ func (r *feedReader) handleEvent(ctx context.Context, p *replica.Push) (err erro
 		err = r.deliver(ctx, p.Message, p.Room, authorOf(p), behind)
 	case e.Kind == chat.CatchUpEvent:
 		err = r.catchUp(ctx, p)
+	case r.onlyMessages:
+	case e.Kind == chat.InteractionEvent && p.Interaction != nil:
+		err = r.deliverInteraction(ctx, p, behind)
+	case e.Kind == chat.ReactionAddedEvent, e.Kind == chat.ReactionRemovedEvent:
+		err = r.deliverReaction(ctx, p, behind)
 	}
 	if err == nil && r.position.Event < e.N {
 		_, err = r.commit(ctx, nil, behind)
@@ -196,24 +215,17 @@ func (r *feedReader) catchUp(ctx context.Context, p *replica.Push) error {
 		q.Members = p.Members
 	}
 	for q.After < e.To {
-		reply, err := r.awaitReply(ctx, "read missed messages", client.Request{Query: q})
-		switch code := chat.Code(reply.Code); {
-		case reply.Pos.Epoch != r.history.Epoch && reply.Pos.Epoch != 0:
-			return errHistoryChanged
-		case code == chat.NotMember, code == chat.NoSuchRoom, code == chat.NoSuchMessage:
-			return nil
-		case err != nil:
+		page, err := r.readHistory(ctx, "read missed messages", q)
+		if err != nil || len(page.Messages) == 0 {
 			return err
-		case reply.Thread == nil || len(reply.Thread.Messages) == 0:
-			return nil
 		}
-		for i := range reply.Thread.Messages {
-			m := &reply.Thread.Messages[i]
+		for i := range page.Messages {
+			m := &page.Messages[i]
 			q.After = m.Seq
 			if m.Seq > e.To {
 				break
 			}
-			if err := r.deliver(ctx, m, p.Room, reply.Thread.Author(i), feedPosition{Event: e.N - 1, Seq: m.Seq}); err != nil {
+			if err := r.deliver(ctx, m, p.Room, page.Author(i), feedPosition{Event: e.N - 1, Seq: m.Seq}); err != nil {
 				return err
 			}
 		}
@@ -221,32 +233,48 @@ func (r *feedReader) catchUp(ctx context.Context, p *replica.Push) error {
 	return nil
 }
 
-// deliver yields a message unless the bot ignores it, and then commits the response together with the position after
-// the message.
+// readHistory reads a page of messages, which is empty if the bot may no longer read them. See awaitReply for what.
+func (r *feedReader) readHistory(ctx context.Context, what string, q replica.History) (*replica.Thread, error) {
+	reply, err := r.awaitReply(ctx, what, client.Request{Query: q})
+	switch code := chat.Code(reply.Code); {
+	case reply.Pos.Epoch != r.history.Epoch && reply.Pos.Epoch != 0:
+		err = errHistoryChanged
+	case code == chat.NotMember, code == chat.NoSuchRoom, code == chat.NoSuchMessage:
+		err = nil
+	}
+	return cmp.Or(reply.Thread, &replica.Thread{}), err
+}
+
+// deliver yields a message unless the bot ignores it.
 func (r *feedReader) deliver(ctx context.Context, m *chat.Message, room, author string, behind feedPosition) error {
 	fromIgnoredProgram := m.Program && !r.hearPrograms
 	if m.Author == r.account.UID || m.Notice || m.Unsent() || fromIgnoredProgram {
 		return nil
 	}
+	return r.yieldEvent(ctx, m.Index, behind, newMessage(m, room, author, r.account.Name))
+}
+
+// yieldEvent yields the event at a log index, and then commits the response together with the position after the event.
+func (r *feedReader) yieldEvent(ctx context.Context, index uint64, behind feedPosition, e Event) error {
 	if err := ctx.Err(); err != nil { // the feed returns buffered events even after cancellation
 		return err
 	}
 	var failed error // after a failed Flush, nothing may be committed, or a part would be missing
-	message := newMessage(m, room, author, r.account.Name)
+	collected := e.collector()
 	parts := 0
-	message.flush = func(part []chat.Command) (refused error) {
-		if parts++; failed == nil && (r.position.Message != m.Index || parts > r.position.Parts) {
+	collected.flush = func(part []chat.Command) (refused error) {
+		if parts++; failed == nil && (r.position.Message != index || parts > r.position.Parts) {
 			at := r.position
-			at.Message = m.Index
+			at.Message = index
 			at.Parts = parts
 			refused, failed = r.commit(ctx, part, at)
 		}
 		return errors.Join(failed, refused)
 	}
-	r.loopExited = !r.yield(message)
-	message.flush = nil
+	r.loopExited = !r.yield(e)
+	collected.flush = nil
 	if failed == nil {
-		_, failed = r.commit(ctx, message.response, behind)
+		_, failed = r.commit(ctx, collected.commands, behind)
 	}
 	if failed == nil && r.loopExited {
 		return errLoopExited
