@@ -47,23 +47,6 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	return r, nil
 }
 
-// EscapeMentions truncates the body of a bot's post and escapes each @ at the offsets in literals that would otherwise mention
-// someone. It calls chat.EscapeMentions with the current members of the conversation.
-func (g *Gateway) EscapeMentions(ctx context.Context, q replica.Post, literals []int) (string, error) {
-	type rules struct {
-		maxBody  int
-		mentions func(string) bool
-	}
-	r, err := readChat(ctx, g.server, func(s *chat.State) rules {
-		// 1 KiB exceeds any valid name.
-		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.TruncateText(q.To, 1<<10))}
-	})
-	if err != nil {
-		return "", err
-	}
-	return chat.EscapeMentions(q.Body, literals, r.maxBody, r.mentions), nil
-}
-
 // ExplainMissedMentions explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
 // It reads this server's possibly stale state, and also returns "" on failure, because the post must still be reported
 // as stored.

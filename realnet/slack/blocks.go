@@ -17,8 +17,8 @@ func (n Names) convertEach(list []node, depth int) (texts []string) {
 	return texts
 }
 
-// convertBlock converts a block, an element or a text object to text. Interactive elements are omitted, because nothing would
-// receive their input.
+// convertBlock converts a block, an element or a text object to text. Interactive elements are omitted: see
+// controls.go.
 func (n Names) convertBlock(b node, depth int) string {
 	if b == nil || depth > maxDepth {
 		return ""

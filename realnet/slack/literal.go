@@ -20,7 +20,11 @@ var markedUser = regexp.MustCompile(`<@\x00([\pL\pN][\pL\pM\pN._-]*(?:\|[^<>]*)?
 
 // markVerbatim is like markLiteral, but preserves user references in angle brackets, which are the only mentions in
 // verbatim mrkdwn.
-func markVerbatim(text string) string { return markedUser.ReplaceAllString(markLiteral(text), "<@$1") }
+func markVerbatim(text string) string {
+	// The pattern is slow, and no message shows this much text.
+	end := min(len(text), ShownMarkup)
+	return markedUser.ReplaceAllString(markLiteral(text[:end]), "<@$1") + markLiteral(text[end:])
+}
 
 // markMarkdown applies markVerbatim to the Markdown blocks, which have no verbatim flag of their own.
 func markMarkdown(blocks []node) {

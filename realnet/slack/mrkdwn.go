@@ -22,14 +22,18 @@ var (
 	unescape = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">").Replace
 )
 
+// Escape returns plain text in the form in which Slack passes it to programs, so that it contains no references.
+func Escape(text string) string { return escape(text) }
+
 // mrkdwn converts a mrkdwn text to Parley's text.
 func (n Names) mrkdwn(text string) string {
+	n, text, unconverted := n.spend(text)
 	var out strings.Builder
 	quoteFrom := -1 // output offset of a >>>, which quotes the rest of the text
 	for done, at := 0, 0; ; {
 		next := strings.IndexAny(text[at:], "<`&>")
 		if next < 0 {
-			out.WriteString(convertProse(text[done:], &out))
+			out.WriteString(convertProse(text[done:], &out) + unescape(unconverted))
 			break
 		}
 		at += next
@@ -65,11 +69,12 @@ func (n Names) mrkdwn(text string) string {
 // convertMarkdown converts the mentions and labelled links in angle brackets, which Slack also recognises in Markdown. Code is
 // left unchanged.
 func (n Names) convertMarkdown(text string) string {
+	n, text, unconverted := n.spend(text)
 	var out strings.Builder
 	for {
 		at := strings.IndexAny(text, "<`")
 		if at < 0 {
-			return out.String() + text
+			return out.String() + text + unconverted
 		}
 		out.WriteString(text[:at])
 		text = text[at:]
@@ -105,6 +110,9 @@ func (n Names) convertUnformatted(text string) string {
 	return n.replaceReferences(text, func(r reference) string { return cmp.Or(r.text, r.url) + r.urlSuffix() })
 }
 
+// ConvertReferences replaces the references in angle brackets with their names or labels, and converts nothing else.
+func (n Names) ConvertReferences(text string) string { return n.convertUnformatted(text) }
+
 // urlSuffix returns " (URL)", or "" if the label already shows the URL. That happens when Slack links text such as
 // main.py automatically.
 func (r reference) urlSuffix() string {
@@ -118,11 +126,12 @@ func (r reference) urlSuffix() string {
 }
 
 func (n Names) replaceReferences(text string, replace func(reference) string) string {
+	n, text, unconverted := n.spend(text)
 	var out strings.Builder
 	for {
 		at := strings.IndexByte(text, '<')
 		if at < 0 {
-			return out.String() + unescape(text)
+			return out.String() + unescape(text+unconverted)
 		}
 		r, size := n.parseReference(text[at:])
 		if size == 0 {

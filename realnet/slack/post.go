@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"parley/core/chat"
 )
 
 // Post is a new message from a bot or webhook, converted to Parley's text.
@@ -14,13 +16,15 @@ type Post struct {
 
 	AttachmentsLine int      // the 1-based line at which the attachments start, or would start
 	LeftOut         []string // unsupported elements, such as `button "Approve"`; also listed in Text
+	// Blocks holds the buttons and other controls if Content.KeepsControls is set. It may exceed the limits.
+	Blocks chat.Blocks
 }
 
 // Post is like TextAndLiterals, but for a new message from a bot or webhook. Readers may be expected to press a button,
 // so the text lists the omitted elements. It also links to thumbnails and other images that Slack displays next to the
 // text.
 func (c Content) Post(names Names) (p Post) {
-	return buildPost(names, string(c.Body), decodeList(c.Blocks), decodeList(c.Attachments))
+	return c.buildPost(names, string(c.Body), decodeList(c.Blocks), decodeList(c.Attachments))
 }
 
 // VerbatimPost is like Post, for a sender that has disabled link_names. In the text, attachments and Markdown blocks,
@@ -33,13 +37,16 @@ func (c Content) VerbatimPost(names Names) Post {
 	for _, a := range attachments {
 		markAttachment(a)
 	}
-	return buildPost(names, markVerbatim(string(c.Body)), blocks, attachments)
+	return c.buildPost(names, markVerbatim(string(c.Body)), blocks, attachments)
 }
 
-func buildPost(names Names, body string, blocks, attachments []node) (p Post) {
-	complete := func(text string, source []node) string {
-		var rest omittedContent
-		rest.collect(source, 0)
+func (c Content) buildPost(names Names, body string, blocks, attachments []node) (p Post) {
+	if c.KeepsControls && hasControls(blocks, attachments) {
+		p.Blocks = c.Controls(names)
+	}
+	complete := func(text string, source []node, inBlocks bool) string {
+		rest := omittedContent{keepsControls: c.KeepsControls}
+		rest.collect(source, 0, inBlocks)
 		p.LeftOut = append(p.LeftOut, rest.leftOut...)
 		return joinLines(text, joinLines(rest.pictures...), rest.summaryLine())
 	}
@@ -47,12 +54,15 @@ func buildPost(names Names, body string, blocks, attachments []node) (p Post) {
 	if own == "" {
 		own = names.mrkdwn(body)
 	}
-	own = strings.TrimSpace(Redact(sanitise(complete(own, blocks))))
+	own = strings.TrimSpace(Redact(sanitise(complete(own, blocks, true))))
 	parts := []string{own}
 	for _, a := range attachments {
-		parts = append(parts, complete(names.convertAttachment(a), []node{a}))
+		parts = append(parts, complete(names.convertAttachment(a), []node{a}, false))
 	}
-	p.Text, p.Literals = finishText(parts)
+	if p.Text, p.Literals = finishText(parts); p.Text == "" { // a message that has only buttons still needs a text
+		own = labelsOf(p.Blocks.Buttons)
+		p.Text, p.Literals = finishText([]string{own})
+	}
 	p.AttachmentsLine = 1
 	if own != "" {
 		p.AttachmentsLine += 1 + strings.Count(own, "\n")
@@ -62,10 +72,20 @@ func buildPost(names Names, body string, blocks, attachments []node) (p Post) {
 
 // omittedContent collects the interactive elements and side images that the text conversion of blocks or attachments
 // drops.
-type omittedContent struct{ leftOut, pictures []string }
+type omittedContent struct {
+	keepsControls     bool
+	leftOut, pictures []string
+}
 
-func (r *omittedContent) collect(list []node, depth int) {
+// childKeys lists the fields in which blocks and attachments contain further elements.
+var childKeys = []string{"blocks", "accessory", "element", "elements", "actions"}
+
+// collect adds what is omitted from list. inBlocks is false for an attachment and its legacy actions.
+func (r *omittedContent) collect(list []node, depth int, inBlocks bool) {
 	for _, e := range list {
+		if r.keepsControls && inBlocks && isControl(e) {
+			continue
+		}
 		if kind := unsupportedKind(e); kind != "" {
 			r.leftOut = append(r.leftOut, joinNonBlank(" ", kind, quotedLabel(e)))
 			continue
@@ -77,9 +97,9 @@ func (r *omittedContent) collect(list []node, depth int) {
 				r.pictures = append(r.pictures, formatLink("", unescape(url)))
 			}
 		}
-		for _, key := range []string{"blocks", "accessory", "element", "elements", "actions"} {
+		for _, key := range childKeys {
 			if depth < maxDepth {
-				r.collect(e.list(key), depth+1)
+				r.collect(e.list(key), depth+1, inBlocks || key == "blocks")
 			}
 		}
 	}

@@ -21,6 +21,9 @@ type Content struct {
 	Body        String          `json:"text"` // in mrkdwn, which is Slack's markup
 	Attachments json.RawMessage `json:"attachments,omitempty"`
 	Blocks      json.RawMessage `json:"blocks,omitempty"`
+
+	// KeepsControls makes Post and VerbatimPost return the controls in blocks, instead of listing them as left out.
+	KeepsControls bool `json:"-"`
 }
 
 // String is a JSON string that may also be a number or a boolean. Any other value is decoded as "".
@@ -50,6 +53,42 @@ type Names struct {
 	// IsGroup reports whether name belongs to a user group. If so, an unknown user with that name, as in <@U1|oncall>,
 	// is written with a full-width ＠, so that the text doesn't mention the group.
 	IsGroup func(name string) bool
+
+	budget *int // how many more bytes of markup may be converted; nil means no limit
+}
+
+// ShownMarkup is more markup than a message can show. It is twice the highest max-body setting, because references
+// become shorter when they are converted.
+const ShownMarkup = 128 << 10
+
+// WithLimit returns names for a single conversion, which converts only the first bytes of the message's markup and
+// copies the rest. Converting is much slower than copying, and only the beginning of a long message is shown.
+func (n Names) WithLimit(bytes int) Names {
+	n.budget = &bytes
+	return n
+}
+
+// spend splits text into the part that the limit allows converting and the rest. It returns names without a limit, so
+// that nested conversions don't count the first part again.
+func (n Names) spend(text string) (unlimited Names, head, rest string) {
+	budget := n.budget
+	n.budget = nil
+	if budget == nil {
+		return n, text, ""
+	}
+	end := len(text)
+	if end > *budget {
+		// Split between words if possible, and never inside a character or between a literal @ and its marker.
+		end = max(strings.LastIndexAny(text[:*budget], "< \n"), 0)
+		if end < *budget/2 {
+			end = *budget
+			for end > 0 && (!utf8.RuneStart(text[end]) || text[end] == 0) {
+				end--
+			}
+		}
+	}
+	*budget -= min(len(text), *budget)
+	return n, text[:end], text[end:]
 }
 
 // Text converts the message to Parley's text, and returns "" if it has no visible content. The result is valid UTF-8 of

@@ -116,3 +116,17 @@ func TestLinkNamesOffInAnUpload(t *testing.T) {
 	}
 	room.has("#ops", want...)
 }
+
+// reactions.get lists every user, although history lists only the first ones.
+func TestAPIListsAllReactors(t *testing.T) {
+	room, b := botInOps(t, 1)
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "vote").get("ts")
+	want := ""
+	for i := range chat.MaxShownReactors + 1 {
+		voter := newAPIBot(t, room.c, fmt.Sprint("voter", i))
+		voter.ok("conversations.join", "channel", "ops")
+		voter.ok("reactions.add", "channel", "ops", "timestamp", ts, "name", "tada")
+		want += voter.ok("auth.test").get("user_id") + "|"
+	}
+	b.ok("reactions.get", "channel", "ops", "timestamp", ts).has("message.reactions.0.users.*", want, "warning", "")
+}

@@ -29,7 +29,7 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 		"user", ada, "types", "public_channel,private_channel")
 	b.fails("bot_not_found", "bots.info", "bot", ada)
 	b.fails("team_not_found", "team.info", "team", "T1")
-	b.fails("users_not_found", "users.lookupByEmail", "email", "ada@example.com")
+	b.fails("missing_scope", "users.lookupByEmail", "email", "ada@example.com")
 
 	answer, _ := sender(t, room.c, 0).request("POST", room.path,
 		`{"blocks": [{"type": "actions", "elements": [{"type": "datepicker"}]}]}`)
@@ -56,7 +56,8 @@ func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 		{`"attachments": []`, "e"},
 		{`"text": "f"`, "f"},
 		{`"attachments": ["` + strings.Repeat("z", 98) + `"]`, "f\n" + strings.Repeat("z", 98)},
-		{`"text": "fg"`, "fg\n" + strings.Repeat("z", 94) + "…", "message_truncated"},
+		{`"text": "fg"`, "fg\n" + strings.Repeat("z", 67) + "…\n[truncated from 101 bytes]",
+			"message_truncated"},
 	} {
 		b.raw("chat.update", fmt.Sprintf(`{"channel": "ops", "ts": %q, %s}`, ts, step[0])).has("text",
 			step[1], "warning", step[2])

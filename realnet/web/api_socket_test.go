@@ -81,14 +81,13 @@ func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
 	room, b := botInOps(t, 3)
 	c := room.c
 	leader := c.Leader()
-	atLeader := b.at(c, leader).connect()
 	atFollower := b.at(c, (leader+1)%3).connect()
 	room.do(chat.Send{To: "echo", Body: "one"})
-	id := atLeader.next().get(eventID)
-	atFollower.next().has(eventID, id)
+	id := atFollower.next().get(eventID)
 	c.Abort(leader)
 	room.do(chat.Send{To: "echo", Body: "two"})
 	atFollower.ack(atFollower.next()).has(eventText, "two")
+	_ = atFollower.CloseNow()
 	b = b.at(c, (leader+2)%3)
 	again := b.connect()
 	again.ack(again.next()).has(eventID, id, eventText, "one")
@@ -210,4 +209,60 @@ func TestSocketModeBesideATerminal(t *testing.T) {
 	operateOn(t, room.c, chat.Set{Name: "login-policy", Value: "multi"})
 	b.connect().next().has(eventText, "meanwhile")
 	terminal.Say(t, "#ops", "not fenced")
+}
+
+// Each event goes to one of a bot's sockets, and another socket takes over when that one closes.
+func TestEachEventGoesToOneSocket(t *testing.T) {
+	room, b := botInOps(t, 3)
+	older := b.connect()
+	room.do(chat.Send{To: "#ops", Body: "one"})
+	older.ack(older.next()).has(eventText, "one")
+	newer := b.at(room.c, 1).connect()
+	room.do(chat.Send{To: "#ops", Body: "two"})
+	newer.ack(newer.next()).has(eventText, "two")
+	check(t, newer.Close(websocket.StatusNormalClosure, ""))
+	room.do(chat.Send{To: "#ops", Body: "three"})
+	older.next().has(eventText, "three")
+}
+
+// A socket takes over from one whose server has died without releasing the feed.
+func TestSocketTakesOverFromADeadServer(t *testing.T) {
+	tier.Slow(t)
+	room, b := botInOps(t, 3)
+	older := b.connect()
+	b.at(room.c, 1).connect()
+	room.c.Abort(1)
+	room.do(chat.Send{To: "#ops", Body: "one"})
+	older.next().has(eventText, "one")
+}
+
+// A new bot starts at its first connection, and what it skips is counted. It then catches up after a reconnection.
+func TestNewBotStartsAtItsFirstConnection(t *testing.T) {
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotBacklog, Value: 900})
+	room.do(chat.Send{To: "echo", Body: "deploy"})
+	room.do(chat.Send{To: "#ops", Body: "deploy"})
+	b.ok("apps.connections.open")
+	room.do(chat.Send{To: "echo", Body: "new"})
+	b.connect().next().has(eventText, "new")
+	room.c.Until("the skipped events to be counted", func() bool { return botAccount(t, room).Skipped == 2 })
+}
+
+// An edit that adds a mention causes one app_mention, also if the bot was offline for both the message and the edit.
+func TestMentionAddedByAnEdit(t *testing.T) {
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.AppMentions)})
+	mention := "<@" + b.ok("auth.test").get("user_id") + "> "
+	edit := func(text string) {
+		seq := room.do(chat.Send{To: "#ops", Body: text}).Seq
+		room.do(chat.Edit{In: ops, Seq: seq, Body: "@echo " + text})
+	}
+	edit("offline")
+	s := b.connect()
+	s.next().has("payload.event.type", "app_mention", eventText, mention+"offline")
+	edit("online")
+	s.next().has("payload.event.type", "app_mention", eventText, mention+"online")
+	room.do(chat.Edit{In: ops, Seq: room.lastMessage("#ops").Seq, Body: "@echo corrected"})
+	room.do(chat.Send{To: "#ops", Body: "@echo last"})
+	s.next().has(eventText, mention+"last")
 }

@@ -38,6 +38,8 @@ func operateOn(t testing.TB, c *realnettest.Cluster, cmd chat.Command) chat.Resu
 func newAPIBot(t testing.TB, c *realnettest.Cluster, name string) apiBot {
 	token, hash := trust.NewToken()
 	operateOn(t, c, chat.CreateBot{Name: name, Hash: hash})
+	// Many tests send messages before they connect.
+	operateOn(t, c, chat.SetBotOption{Name: name, Option: chat.BotBacklog})
 	return apiBot{&visitor{t: t}, token}.at(c, 0)
 }
 
@@ -212,6 +214,7 @@ func TestAPIDirectory(t *testing.T) {
 	operateOn(t, room.c, chat.ImportAccount{Source: "T1/U0BOB", Name: "bob", Role: chat.AsMember})
 	bob := b.ok("users.info", "user", "U0BOB").has("user.name", "bob").get("user.id")
 	ada := b.ok("users.list").get("members.0.id")
+	b.ok("users.info", "users", bob+","+ada).has("users.*.name", "bob|ada|")
 	b.paged("ada|bob|echo|", "members.*.name", "users.list")
 	direct := b.ok("conversations.open", "users", ada).get("channel.id")
 	b.paged("", "messages.*.text", "conversations.history", "channel", direct)
@@ -255,13 +258,14 @@ func TestAPIBadInput(t *testing.T) {
 		{"invalid_limit", "users.list", "limit=-1"},
 		{"invalid_types", "conversations.list", "types=all"},
 		{"user_not_found", "users.info", ""},
+		{"user_not_found", "users.info", "users=U1"},
+		{"too_many_users", "users.info", "users=" + strings.Repeat("U1,", 101)},
 		{"user_not_found", "conversations.open", "users=U1"},
 		{"invalid_json", "chat.postMessage", `{"channel": `},
 		{"invalid_json", "chat.postMessage", `{"channel": "ops", "text": "x", "blocks": ` + deep + `}`},
 		{"invalid_blocks", "chat.postMessage", "channel=ops&text=x&blocks=" + deep},
 		{"invalid_form_data", "chat.postMessage", "hello"},
 		{"msg_too_long", "chat.postMessage", "channel=ops&text=" + strings.Repeat("x", webapi.MaxPayload)},
-		{"msg_too_long", "chat.update", "channel=ops&ts=" + ts + "&text=" + strings.Repeat("x", 70_000)},
 		{"invalid_arguments", "files.getUploadURLExternal", "filename=a&length=-1"},
 		{"file_upload_size_restricted", "files.getUploadURLExternal", "filename=a&length=9223372036854775807"},
 		{"file_not_found", "files.completeUploadExternal", `channel_id=ops&files=[{"id":"F1"}]`},

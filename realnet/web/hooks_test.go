@@ -24,7 +24,7 @@ import (
 
 // hookedRoom is #ops, with its owner and a webhook.
 type hookedRoom struct {
-	t     *testing.T
+	t     testing.TB
 	c     *realnettest.Cluster
 	owner *realnettest.Person
 	id    chat.UID
@@ -33,7 +33,7 @@ type hookedRoom struct {
 
 var ops = chat.Where{Name: "#ops"}
 
-func hookRoom(t *testing.T, c *realnettest.Cluster) *hookedRoom {
+func hookRoom(t testing.TB, c *realnettest.Cluster) *hookedRoom {
 	c.Upgraded()
 	r := &hookedRoom{t: t, c: c, owner: realnettest.NewPerson("ada", "right", c.Addresses())}
 	t.Cleanup(r.owner.Close)
@@ -83,7 +83,7 @@ func (r *hookedRoom) has(with string, want ...string) {
 }
 
 // sender is a program: it has no origin and no cookie.
-func sender(t *testing.T, c *realnettest.Cluster, server int) *visitor {
+func sender(t testing.TB, c *realnettest.Cluster, server int) *visitor {
 	v := visit(t, c, server)
 	v.header = http.Header{}
 	return v
@@ -154,7 +154,9 @@ func TestHookAnswers(t *testing.T) {
 		`{"text": "`+strings.Repeat("ä", webapi.LargePayload)+`"}`, "200 ok")
 	// it is not even read
 	v.posts(webapi.HooksPath+"unknown", strings.Repeat("no JSON", webapi.LargePayload), "404 no_service")
-	room.has("#ops", "hello", chat.TruncateText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody))
+	const attached = "\n[file: message.txt]"
+	room.has("#ops", "hello",
+		chat.TruncateText(strings.Repeat("ä", webapi.LargePayload), chat.DefaultSettings().MaxBody-len(attached))+attached)
 
 	room.do(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: ops})
 	v.posts(room.path, hello, "410 channel_is_archived")

@@ -44,6 +44,7 @@ var routeHandlers = map[string]string{
 
 	"bots.ServeHook":     "POST " + webapi.HooksPath + "SECRET",
 	"bots.ServeSocket":   "GET " + webapi.SocketPath,
+	"bots.ServeResponse": "POST " + webapi.ResponsePath,
 	"bots.ServeDownload": "GET " + webapi.FilesPath + "FILE",
 }
 

@@ -292,6 +292,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("POST "+webapi.HooksPath+"{token...}", h.bots.ServeHook)
 	h.routes.HandleFunc("GET "+webapi.HooksPath, webapi.ExplainHook)
 	h.routes.HandleFunc("GET "+webapi.SocketPath, h.bots.ServeSocket)
+	h.routes.HandleFunc("POST "+webapi.ResponsePath, h.bots.ServeResponse)
 	h.routes.HandleFunc("GET "+webapi.FilesPath+"{key}", h.bots.ServeDownload)
 	h.routes.HandleFunc("POST "+openid.LogoutPath, h.providerLogout)
 	h.routes.HandleFunc("GET "+trust.ServersPath, func(w http.ResponseWriter, _ *http.Request) {

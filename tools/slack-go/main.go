@@ -1,5 +1,6 @@
 // Command slack-go tests the Web API with the slack-go library. It calls each method once in #ops and then replies to
-// mentions with "pong". It is a separate module so that the library doesn't become a dependency of Parley.
+// mentions with "pong". With the argument "approval", it runs an approval bot instead. It is a separate module so that
+// the library doesn't become a dependency of Parley.
 package main
 
 import (
@@ -21,6 +22,9 @@ func main() {
 	token := os.Getenv("TOKEN")
 	want(strings.HasPrefix(url, "http://127.0.0.1:"), errors.New("PAGE must be on loopback"))
 	api := slack.New(token, slack.OptionAPIURL(url), slack.OptionAppLevelToken(token))
+	if len(os.Args) > 1 && os.Args[1] == "approval" {
+		runApprovalBot(api)
+	}
 	ops := tryDirectory(api)
 	tryMessages(api, ops)
 	tryScheduling(api, ops)
@@ -55,6 +59,8 @@ func tryDirectory(api *slack.Client) string {
 	want(err == nil && user.IsBot && user.Name == me.User, user, err)
 	users, err := api.GetUsers(slack.GetUsersOptionLimit(1))
 	want(err == nil && len(users) == 2, users, err)
+	both, err := api.GetUsersInfo(users[0].ID, users[1].ID)
+	want(err == nil && len(*both) == 2, both, err)
 	direct, _, _, err := api.OpenConversation(&slack.OpenConversationParameters{Users: []string{users[0].ID}})
 	want(err == nil && direct.IsIM, direct, err)
 	rooms, _, err := api.GetConversations(&slack.GetConversationsParameters{})
@@ -86,6 +92,8 @@ func tryMessages(api *slack.Client, ops string) {
 	var file strings.Builder
 	err = api.GetFile(thread[1].Files[0].URLPrivate, &file)
 	want(err == nil && file.String() == "bytes", &file, err)
+	found, err := api.SearchMessages("second in:#ops", slack.NewSearchParameters())
+	want(err == nil && found.Total == len(found.Matches), found, err)
 	link, err := api.GetPermalink(&slack.PermalinkParameters{Channel: ops, Ts: ts})
 	want(err == nil && link != "", err)
 	err = api.RemoveReaction("tada", slack.NewRefToMessage(ops, ts))

@@ -81,6 +81,9 @@ func (c *apiCluster) pass(client net.Conn) {
 func (c *apiCluster) asBot(bot, program string, args ...string) *exec.Cmd {
 	token, hash := trust.NewToken()
 	_, err := realnet.Operate(patient(c.t), c.Dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
+	if err == nil { // the tests don't wait for the program to connect
+		_, err = realnet.Operate(patient(c.t), c.Dirs[c.leader()], chat.SetBotOption{Name: bot, Option: chat.BotBacklog})
+	}
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -238,11 +241,7 @@ func TestAPIInANoisyRoom(t *testing.T) {
 			<-pace.C
 			c.ada.Say(t, "#ops", fmt.Sprint("build ", i, " has passed"))
 			if command == commands/2 && i == chatter/2 {
-				leader := int(c.current.Load())
-				realnettest.Until(t, "the bot's server to lead", func() bool { // a busy machine may have had an election
-					outcome(t, "lead", name(leader), "--data", c.Dirs[leader])
-					return c.leader() == leader
-				})
+				leader := c.moveLeaderToBot()
 				c.Kill(leader)
 				c.pages[leader].Store("") // another test's server may get its port
 			}

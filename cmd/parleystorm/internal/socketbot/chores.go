@@ -216,7 +216,7 @@ func (w *Workshop) lookUpPeople() {
 	w.read("bots.info", arguments{"bot": w.self}, "bot.name", w.name)
 	w.read("users.info", arguments{"user": w.partner}, "user.name", w.partnerName, "user.deleted", "false")
 	w.read("users.profile.get", nil, "profile.display_name", w.name)
-	w.read("users.lookupByEmail", arguments{"email": "ada@example.com"}, "error", "users_not_found")
+	w.read("users.lookupByEmail", arguments{"email": "ada@example.com"}, "error", "missing_scope")
 	w.read("conversations.open", arguments{"users": w.partner}, "channel.user", w.partner)
 	everybody := w.list("users.list", arguments{}, "members", "id")
 	w.wantList("the bots among all users", filterIDs(everybody, w.self, w.partner), sorted(w.self, w.partner)...)

@@ -17,10 +17,12 @@
 //
 //	chat.go              methods that write messages
 //	content.go           message content
+//	long_text.go         texts that exceed max-body
 //	scheduled.go         scheduled messages
 //	history.go           reading messages, and their ts values
 //	timeline.go          ordering messages by date
 //	items.go             reading pins and reactions
+//	search.go            searching messages
 //	rooms.go             methods that change rooms
 //	conversations.go     listing conversations and their members
 //	users.go             users, bots and the team
@@ -29,8 +31,12 @@
 //	file_info.go         files in responses and links
 //
 //	socket.go            Socket Mode
+//	socket_turns.go      choosing the socket that receives a bot's events
+//	socket_feed.go       following the bot's feed
 //	events.go            the events sent over a socket
 //	socket_envelopes.go  sending, acknowledging and retrying envelopes
+//	interactions.go      button clicks and slash commands
+//	responses.go         responses to them
 //	hooks.go             incoming webhooks
 //	hook_payload.go      webhook payloads
 package webapi
@@ -126,10 +132,12 @@ type apiCall struct {
 
 	warnings    []warning
 	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
+	isAck       bool // the arguments are the payload of an acknowledgement, which need not contain a message
 
 	// The remaining fields are filled in from the replica's state on each call of withView.
 	bot             chat.UID
 	botName         string
+	level           uint8 // the cluster's feature level
 	maxBody         int
 	maxPageMessages int // the cluster's page-messages setting
 	options         chat.BotOptions
@@ -169,6 +177,10 @@ func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []
 	if apiMethods[method].run == nil {
 		return nil, slackError("unknown_method", "Parley supports only the core methods of Slack's Web API")
 	}
+	return readCallBody(r, held)
+}
+
+func readCallBody(r *http.Request, held *httpbase.HeldBytes) ([]byte, error) {
 	body, fits, err := readBoundedBody(r, held)
 	switch {
 	case !fits:
@@ -283,6 +295,7 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 	) {
 		c.bot = bot
 		c.botName = m.Chat().ShownName(bot)
+		c.level = m.Chat().Level()
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
 		c.maxPageMessages = m.Settings().PageMessages

@@ -35,8 +35,7 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 	} else if key == "" {
 		rand.Read(post.Key[:]) // rand.Read never fails
 	} else {
-		sum := sha256.Sum256([]byte(c.method + "\x00" + key))
-		copy(post.Key[:], sum[:])
+		post.Key = c.postKey(key)
 	}
 	if refusal == nil {
 		r, err := c.query(post)
@@ -57,6 +56,15 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 	return replica.Reply{}, refusal
 }
 
+// postKey converts an idempotency key of the current method to its stored form. It returns zero for "".
+func (c *apiCall) postKey(key string) (stored chat.PostKey) {
+	if key != "" {
+		sum := sha256.Sum256([]byte(c.method + "\x00" + key))
+		copy(stored[:], sum[:])
+	}
+	return stored
+}
+
 // apiDraft is a message that is about to be sent.
 type apiDraft struct {
 	send            chat.Send
@@ -72,24 +80,18 @@ func (d apiDraft) post() replica.Post {
 // draftMessage prepares a new message. If thread is not empty, it is the Slack timestamp ID (ts) of a message in the
 // thread to reply to.
 func (c *apiCall) draftMessage(in apiChannel, thread string, text slack.Post, files []chat.File) (apiDraft, error) {
-	d := apiDraft{in: in}
-	names := (&chat.Attachments{List: files}).Names()
-	body, err := c.finalText(text, d.in, c.maxTextBytes(names))
-	if err != nil {
-		return d, err
-	}
-	d.send = chat.Send{To: d.in.Name, Body: chat.WithFiles(body, names...)}
-	d.attachmentsLine = text.AttachmentsLine
-	if d.send.Body == "" {
+	d := apiDraft{in: in, send: chat.Send{To: in.Name}, attachmentsLine: text.AttachmentsLine}
+	if text.Text == "" && len(files) == 0 {
 		return d, slackError("no_text", "")
-	}
-	for _, f := range files {
-		d.send.Files += chat.FileIDsOf(f.ID)
 	}
 	if d.in.byID {
 		d.send.ToUID = cmp.Or(d.in.Partner, chat.UID(d.in.ID))
 	}
-	if thread != "" {
+	outgoing, err := c.outgoing(text, in)
+	if err == nil {
+		d.send.Blocks, err = c.encodeBlocks(text.Blocks)
+	}
+	if err == nil && thread != "" {
 		d.root, err = c.threadRoot(d.in, thread)
 		d.send.ReplyTo = d.root.Seq
 		d.send.Placement = chat.InThread
@@ -97,12 +99,22 @@ func (c *apiCall) draftMessage(in apiChannel, thread string, text slack.Post, fi
 			d.send.Placement = chat.InBoth
 		}
 	}
-	return d, err
-}
-
-// maxTextBytes returns how many bytes of text fit in a message that has the named attachments.
-func (c *apiCall) maxTextBytes(fileNames []string) int {
-	return max(c.maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
+	if err != nil {
+		return d, err
+	}
+	body, files, wasLong := outgoing.fit(files, func() (chat.File, bool) {
+		// Don't store a file for a message that will be rejected.
+		if _, err := c.writableChannel(c.channelID(in)); err != nil {
+			return chat.File{}, false
+		}
+		return c.storeFullText(c.ctx, c.r, c.tokenHash, c.postKey(c.idempotencyKey()), text.Text)
+	})
+	if wasLong {
+		c.warnOfTruncation()
+	}
+	d.send.Body = body
+	d.send.Files = fileIDsOf(files)
+	return d, nil
 }
 
 // draftOfCall prepares a message from the call's own content, preceded by heading if that is not empty. It attaches the
@@ -144,6 +156,7 @@ func (c *apiCall) postMessage() (object, error) {
 	id := c.userID(c.bot)
 	message := apiMessage{Type: "message", TS: ts, User: id, BotID: id, Team: c.teamID(),
 		Text: chat.TruncateText(c.args["text"], c.maxBody)}
+	message.setBlocks(d.send.Blocks)
 	if d.root.Seq != 0 {
 		message.ThreadTS = tsOf(d.root.Date, d.root.Seq)
 	}
@@ -153,12 +166,8 @@ func (c *apiCall) postMessage() (object, error) {
 // postEphemeral implements chat.postEphemeral as a direct message that names the room, so no special visibility rule is
 // needed.
 func (c *apiCall) postEphemeral() (object, error) {
-	var d apiDraft
-	to, heading, err := c.ephemeralRecipient()
-	if err == nil {
-		d, err = c.draftOfCall(c.userID(to.UID), "", heading)
-	}
-	r, err := c.submitPost(c.idempotencyKey(), d.post(), err)
+	to, from, err := c.ephemeralRecipient()
+	r, err := c.postPrivately(c.userID(to.UID), from, err)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +175,21 @@ func (c *apiCall) postEphemeral() (object, error) {
 	return object{"message_ts": stored["ts"]}, err
 }
 
-func (c *apiCall) ephemeralRecipient() (to chat.Person, heading string, err error) {
+// postPrivately sends the call's content to a user as a direct message. from names the conversation that the message is
+// about, or is empty. See submit for refusal.
+func (c *apiCall) postPrivately(userID, from string, refusal error) (replica.Reply, error) {
+	heading := ""
+	if from != "" {
+		heading = fmt.Sprintf("Only for you, from %s:", from)
+	}
+	var d apiDraft
+	if refusal == nil {
+		d, refusal = c.draftOfCall(userID, "", heading)
+	}
+	return c.submitPost(c.idempotencyKey(), d.post(), refusal)
+}
+
+func (c *apiCall) ephemeralRecipient() (to chat.Person, from string, err error) {
 	in, err := c.writableChannel(c.args["channel"])
 	if err != nil {
 		return to, "", err
@@ -180,9 +203,9 @@ func (c *apiCall) ephemeralRecipient() (to chat.Person, heading string, err erro
 		return to, "", cmp.Or(err, slackError("user_not_in_channel", ""))
 	}
 	if in.Partner == 0 {
-		heading = fmt.Sprintf("Only for you, from %s:", in.Name)
+		from = in.Name
 	}
-	return to, heading, nil
+	return to, from, nil
 }
 
 // writableChannel finds a conversation that is not archived, and of which the bot is a member.
@@ -263,7 +286,7 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	if err != nil {
 		return none, err
 	}
-	body, err := c.finalText(text, in, math.MaxInt)
+	outgoing, err := c.outgoing(text, in)
 	if err != nil {
 		return none, err
 	}
@@ -271,19 +294,24 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 	if _, err := c.linkedFiles(in, 0); err != nil {
 		return none, err
 	}
-	parts, err := c.mergeUnchangedParts(m, splitText(body, text.AttachmentsLine))
+	given := splitText(outgoing.upTo(math.MaxInt), text.AttachmentsLine)
+	parts, err := c.mergeUnchangedParts(m, given)
 	if err != nil {
 		return none, err
 	}
-	body = parts.text()
-	if most := c.maxTextBytes(m.Files.Names()); len(body) > most && len(parts.own) < most &&
-		!c.args.hasList("attachments") {
-		// Shorten the attachment lines kept from the old message, because the new text fits on its own.
-		body, err = c.finalText(withLiteralLines(slack.Post{Text: parts.own}, parts.attachments), in, most)
-	}
-	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(body, m.Files.Names()...)}
+	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(parts.text(), m.Files.Names()...)}
+	edit.Blocks, err = c.encodeBlocks(c.mergeUnchangedControls(m, given, text.Blocks))
 	if err == nil && len(edit.Body) > c.maxBody {
-		err = slackError("msg_too_long", "the text exceeds the max-body setting")
+		// Truncating can expose an @ that was inside code, so treat each @ in a part that was kept as literal.
+		switch {
+		case parts.own != given.own:
+			text = withLiteralLines(slack.Post{}, parts.text())
+		case parts.attachments != given.attachments:
+			text = withLiteralLines(text, parts.attachments)
+		}
+		outgoing, err = c.outgoing(text, in)
+		c.warnOfTruncation()
+		edit.Body = outgoing.truncated(m.Files.Names())
 	}
 	return replica.Post{Command: edit, AttachmentsLine: uint64(parts.attachmentsLine())}, err
 }

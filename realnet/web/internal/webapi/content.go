@@ -3,7 +3,6 @@ package webapi
 import (
 	"fmt"
 	"maps"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +14,7 @@ import (
 
 // These warning codes are used by both the Web API and webhooks.
 const (
-	partsLeftOut     = "parts_left_out" // unsupported elements, such as buttons, were dropped
+	partsLeftOut     = "parts_left_out" // unsupported elements, such as menus, were dropped
 	messageTruncated = "message_truncated"
 	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> matches no user group
 	// mentionMissed means that a mentioned user group is empty, or that one of its members is suspended or not in the
@@ -68,13 +67,18 @@ func (c *apiCall) restoreMentions(stored string) string {
 	})
 }
 
+// controlMethods lists the methods whose messages can have buttons. The others list them as left out.
+var controlMethods = []string{"chat.postMessage", "chat.postEphemeral", "chat.update", responseMethod}
+
 // convertContent converts the message content in args to Parley's text format. Whether mentions are enabled is taken
 // from the call's own arguments.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
+	keepsControls := c.level >= chat.Level13 && slices.Contains(controlMethods, c.method)
 	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {
 		content, err := args.content()
+		content.KeepsControls = keepsControls
 		text = postOf(content, c.hasMentionsOff(), ids.names())
 		return err
 	}
@@ -88,14 +92,8 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	if err != nil || ids.isEmpty() {
 		return text, err
 	}
-	wanted := slices.Sorted(maps.Keys(ids.wantedIDs))
-	err = c.withViewAt(!c.caughtUp, func(v botView) {
-		for i, number := range v.resolveIDs(wanted[:min(len(wanted), maxLookupBatch)]...) {
-			ids.namesByID[wanted[i]] = v.nameOf(number)
-		}
-		c.addUserGroups(v.state, v.bot, &ids)
-	})
-	if err == nil {
+	err = c.lookUpIDs(&ids)
+	if err == nil && ids.foundAny() {
 		err = c.serializeIfLarge(c.convertSlot, size, convert)
 	}
 	if id := ids.unknownGroupID(); id != "" {
@@ -105,23 +103,42 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	return text, err
 }
 
-// finalText returns the text to store in a conversation. It neutralises literal @ signs that would act as mentions and,
-// like Slack, truncates the text to most bytes.
-func (c *apiCall) finalText(text slack.Post, in apiChannel, most int) (string, error) {
-	mentions := func(string) bool { return true }
+// lookUpIDs looks up the IDs that a first conversion has collected.
+func (c *apiCall) lookUpIDs(ids *slackIDs) error {
+	wanted := slices.Sorted(maps.Keys(ids.wantedIDs))
+	return c.withViewAt(!c.caughtUp, func(v botView) {
+		for i, number := range v.resolveIDs(wanted[:min(len(wanted), maxLookupBatch)]...) {
+			ids.namesByID[wanted[i]] = v.nameOf(number)
+		}
+		c.addUserGroups(v.state, v.bot, ids)
+	})
+}
+
+// outgoing adds the rules of a conversation to a text.
+func (c *apiCall) outgoing(text slack.Post, in apiChannel) (t outgoingText, err error) {
+	t = outgoingText{Post: text, mentions: func(string) bool { return true }}
 	if len(text.Literals) > 0 && !c.isScheduled {
-		err := c.withViewAt(!c.caughtUp, func(v botView) { mentions = v.state.Mentionable(c.tokenHash, in.Name) })
-		if err != nil {
-			return "", err
+		err = c.withViewAt(!c.caughtUp, func(v botView) { t.mentions = v.state.Mentionable(c.tokenHash, in.Name) })
+	}
+	t.maxBody = c.maxBody
+	return t, err
+}
+
+func (c *apiCall) warnOfTruncation() {
+	c.warn(messageTruncated, fmt.Sprintf("the message shows only the first %d bytes of the text (max-body)", c.maxBody))
+}
+
+// encodeBlocks returns a message's controls in their stored form, or an error that names the limit that they exceed.
+func (c *apiCall) encodeBlocks(blocks chat.Blocks) (chat.EncodedBlocks, error) {
+	if err := blocks.Check(); err != nil {
+		return "", slackError("invalid_blocks", err.Error())
+	}
+	for _, b := range blocks.Buttons {
+		if b.Style == chat.UnavailableControl {
+			c.warn(partsLeftOut, "Parley shows controls other than buttons as unavailable")
 		}
 	}
-	if len(text.Text) <= most {
-		if whole := chat.EscapeMentions(text.Text, text.Literals, math.MaxInt, mentions); len(whole) <= most {
-			return whole, nil
-		}
-	}
-	c.warn(messageTruncated, fmt.Sprintf("the text was truncated to %d bytes (max-body)", most))
-	return chat.EscapeMentions(text.Text, text.Literals, most, mentions), nil
+	return blocks.Encode(), nil
 }
 
 // withHeading prepends heading to text and adjusts its offsets.
@@ -171,17 +188,45 @@ func (p textParts) attachmentsLine() int {
 
 var errConcurrentEdit = busyError("other calls keep changing this message")
 
+// replacedParts reports which parts of a message an update replaces. parts holds the update's converted content.
+func (c *apiCall) replacedParts(parts textParts) (own, attachments bool) {
+	_, namesText := c.args["text"]
+	return namesText || parts.own != "", c.args.hasList("attachments")
+}
+
+// mergeUnchangedControls returns the controls of a message after an update whose own content has the given controls.
+func (c *apiCall) mergeUnchangedControls(m chat.Message, parts textParts, controls chat.Blocks) chat.Blocks {
+	stored, _ := m.Blocks.Decode() // Apply has validated them
+	old := slack.ContentOf(stored)
+	merged := slack.ContentOf(controls)
+	own, attachments := c.replacedParts(parts)
+	keepsBlocks := !own && !c.args.hasList("blocks") && old.Blocks != nil
+	keepsAttachments := !attachments && old.Attachments != nil
+	if keepsBlocks {
+		merged.Blocks = old.Blocks
+	}
+	if keepsAttachments {
+		merged.Attachments = old.Attachments
+	}
+	if !keepsBlocks && !keepsAttachments {
+		return controls
+	}
+	return merged.Controls(slack.Names{})
+}
+
 // mergeUnchangedParts fills in the part of a message that an update doesn't specify from the existing message.
 func (c *apiCall) mergeUnchangedParts(m chat.Message, parts textParts) (textParts, error) {
-	_, namesText := c.args["text"]
-	namesOwn := namesText || parts.own != ""
-	if namesOwn == c.args.hasList("attachments") {
+	namesOwn, namesAttachments := c.replacedParts(parts)
+	onlyRemovesControls := !namesOwn && !namesAttachments && c.args.hasList("blocks") && m.Blocks != ""
+	if namesOwn == namesAttachments && !onlyRemovesControls {
 		return parts, nil
 	}
 	r, err := c.query(replica.FindAttachments{Conversation: m.Conversation, Seq: m.Seq, Written: max(m.Index, m.Edited)})
 	switch old := splitText(m.Text(), int(r.Result.Seq)); {
 	case r.Result.Code == chat.Retry:
 		return parts, errConcurrentEdit
+	case onlyRemovesControls:
+		parts = old
 	case r.Result.Seq == 0:
 		c.warn("whole_text_replaced",
 			"the whole text was replaced, because the message was scheduled, sent by a regular client or posted with a version before 0.5")

@@ -26,18 +26,19 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
 }
 
-// retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Linked
-// files are left out, because only the first attempt attaches them. sends is false for other commands.
+// retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Files are
+// left out, because only the first attempt attaches them. sends is false for other commands.
 func (args apiArguments) retryFingerprint(cmd chat.Command) (send chat.Send, sends bool) {
 	send, sends = cmd.(chat.Send)
 	later, schedules := cmd.(chat.Schedule)
 	if !sends && !schedules {
 		return send, false
 	}
+	files := send.Files + later.Files
 	if schedules {
 		send = chat.Send{To: later.To, Body: later.Body, ReplyTo: later.ReplyTo, Placement: later.Placement}
 	}
-	if len(args.fileReferences()) > 0 {
+	if files != "" || len(args.fileReferences()) > 0 {
 		send.Files = ""
 		send.Body = ""
 		for name := range strings.FieldsSeq(contentArgs) {

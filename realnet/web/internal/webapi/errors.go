@@ -73,6 +73,9 @@ var slackErrorCodes = map[chat.Code]string{
 	chat.Gone:             "invalid_scheduled_message_id",
 	chat.NoSuchUserGroup:  "no_such_subteam",
 	chat.UserGroupFull:    "subteam_max_users_exceeded",
+	chat.BadBlocks:        "invalid_blocks",
+	replica.BadSearch:     "invalid_arguments",
+	replica.NoSearch:      "search_unavailable",
 }
 
 func slackCodeFor(code chat.Code) string { return cmp.Or(slackErrorCodes[code], "restricted_action") }

@@ -2,9 +2,11 @@ package webapi
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/slack"
 )
 
 // apiEvent is the event that one Socket Mode envelope carries.
@@ -52,41 +54,62 @@ type backlogCutoff struct {
 	position uint64
 }
 
-// excludes reports whether the bot's settings filter out an event. An edit has no date, so it counts as being as old as
-// its message.
-func (o backlogCutoff) excludes(options chat.BotOptions, m *chat.Message, edit uint64) bool {
-	tooOld := options.BacklogSec != 0 && o.dateMs-m.Date > int64(options.BacklogSec)*1000
-	return (tooOld && cmp.Or(edit, m.Index) <= o.position) || (edit != 0 && !options.EditEvents)
+// excludes reports whether an event at a log position is too old for a bot: either it precedes the bot's first
+// connection, at log position start, or it exceeds the backlog setting.
+func (o backlogCutoff) excludes(options chat.BotOptions, start, position uint64, dateMs int64) bool {
+	tooOld := options.BacklogSec != 0 && o.dateMs-dateMs > int64(options.BacklogSec)*1000
+	return position <= start || (tooOld && position <= o.position)
 }
 
-// eventsForMessage returns the events that the bot subscribes to for a new message or, if edit is not 0, for the edit at that log
-// position. The bot's own messages produce no events, and a mention can produce two.
-func (c *apiCall) eventsForMessage(m chat.Message, edit uint64, opened backlogCutoff) ([]apiEvent, error) {
-	var options chat.BotOptions
-	var in apiChannel
-	err := c.withView(func(v botView) {
-		options = v.options
-		in = v.findForEvent(m.Conversation)
-	})
+// eventRules is what decides which events a bot gets from a conversation.
+type eventRules struct {
+	in    apiChannel
+	start uint64 // see chat.State.SocketStart
+}
+
+func (c *apiCall) eventRules(id chat.ConversationID) (rules eventRules, err error) {
+	err = c.withView(func(v botView) { rules = eventRules{v.findForEvent(id), v.state.SocketStart(v.bot)} })
+	return rules, err
+}
+
+// messageChange is the change to a message that an event reports. The zero value means that the message is new.
+type messageChange struct {
+	edit        uint64 // log position of the edit
+	addsMention bool   // the edit made the message mention the bot
+	dateMs      int64  // date of the edit, or 0 if it is unknown
+}
+
+// eventsForMessage returns the events that the bot subscribes to for a new message or an edit, unless they are skipped
+// for being too old. The bot's own messages produce no events, and a mention can produce two.
+func (c *apiCall) eventsForMessage(
+	m chat.Message, change messageChange, opened backlogCutoff,
+) (chosen []apiEvent, skipped bool, _ error) {
+	rules, err := c.eventRules(m.Conversation)
+	in := rules.in
+	edit := change.edit
 	// As in Slack, @channel doesn't trigger app_mention.
 	namesBot := chat.Mentions(m.Body, c.botName) || m.MentionedAs != ""
-	chosen := chooseEvents(options.Events, in, edit == 0 && namesBot)
+	chosen = chooseEvents(c.options.Events, in, namesBot && (edit == 0 || change.addsMention))
+	if edit != 0 && !c.options.EditEvents {
+		chosen = slices.DeleteFunc(chosen, func(e apiEvent) bool { return !e.isMention() })
+	}
 	wasUnsentLater := m.Unsent() && (edit == 0 || edit != m.Edited)
 	textIsGone := wasUnsentLater || (edit != 0 && m.Body == chat.ReplacedBody)
-	isForBot := m.Author != c.bot && !m.Notice && chosen != nil
-	if err != nil || !isForBot || textIsGone || opened.excludes(options, &m, edit) {
-		return nil, err
+	isForBot := m.Author != c.bot && !m.Notice && len(chosen) > 0
+	if err != nil || !isForBot || textIsGone {
+		return nil, false, err
+	}
+	// An edit without a date counts as being as old as its message.
+	if opened.excludes(c.options, rules.start, cmp.Or(edit, m.Index), cmp.Or(change.dateMs, m.Date)) {
+		return nil, true, nil
 	}
 	// Drop reactions and replies, so that an event is identical whether it comes from the feed or from history.
 	m.Activity = nil
 	shown, err := c.formatMessages(in, m)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	e := shown[0]
-	if edit != 0 {
-		return []apiEvent{c.editEvent(in, e, m.Unsent(), edit)}, nil
-	}
 	e.Channel = c.channelID(in)
 	e.EventTS = e.TS
 	_, e.ChannelType = in.kind()
@@ -94,8 +117,29 @@ func (c *apiCall) eventsForMessage(m chat.Message, edit uint64, opened backlogCu
 		e.Type = chosen[i].kind
 		chosen[i].body = e
 		chosen[i].dateMs = m.Date
+		if edit != 0 && !chosen[i].isMention() {
+			chosen[i] = c.editEvent(in, shown[0], m.Unsent(), edit)
+		}
 	}
-	return chosen, nil
+	return chosen, false, nil
+}
+
+// reactionEvent builds the reaction_added or reaction_removed event for a feed event about message m. It returns nil if
+// the event is skipped for being too old.
+func (c *apiCall) reactionEvent(e chat.Event, m chat.Message, opened backlogCutoff) (_ *apiEvent, skipped bool, _ error) {
+	rules, err := c.eventRules(m.Conversation)
+	if err != nil || opened.excludes(c.options, rules.start, e.Index, e.Date) {
+		return nil, err == nil, err
+	}
+	kind := chat.ReactionsAdded.String()
+	if e.Kind == chat.ReactionRemovedEvent {
+		kind = chat.ReactionsRemoved.String()
+	}
+	return &apiEvent{kind: kind, dateMs: e.Date, body: object{
+		"type": kind, "user": c.userID(e.Actor), "reaction": slack.EmojiName(e.Emoji), "item_user": c.userID(m.Author),
+		"item":     object{"type": "message", "channel": c.channelID(rules.in), "ts": tsOf(m.Date, m.Seq)},
+		"event_ts": tsOf(e.Date, e.Index),
+	}}, false, nil
 }
 
 // chooseEvents returns the events for a message that the bot subscribes to, without bodies or dates.

@@ -2,6 +2,7 @@ package webapi
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,17 +45,23 @@ func (c *apiCall) readHistory(in apiChannel, q replica.History) (*replica.Thread
 	}
 	r, err := c.query(q)
 	for i := 0; err == nil && i < len(r.Thread.Messages); i++ {
-		c.heldBytes.Add(len(r.Thread.Messages[i].Body))
+		c.heldBytes.Add(len(r.Thread.Messages[i].Body) + len(r.Thread.Messages[i].Blocks))
 	}
 	return r.Thread, err
 }
 
 func (c *apiCall) messageAt(in apiChannel, seq uint64) (chat.Message, error) {
+	return c.readMessage(in, replica.History{After: seq - 1})
+}
+
+// readMessage reads the message that directly follows q.After.
+func (c *apiCall) readMessage(in apiChannel, q replica.History) (chat.Message, error) {
 	if !in.Member { // the cluster would respond with an empty page
 		return chat.Message{}, errNotMember
 	}
-	t, err := c.readHistory(in, replica.History{After: seq - 1, Limit: 1})
-	if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != seq {
+	q.Limit = 1
+	t, err := c.readHistory(in, q)
+	if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != q.After+1 {
 		return chat.Message{}, cmp.Or(err, errNoMessage)
 	}
 	return t.Messages[0], nil
@@ -322,11 +329,22 @@ type apiMessage struct {
 	Reactions   []object `json:"reactions,omitempty"`
 	Files       []object `json:"files,omitempty"`
 	PinnedTo    []string `json:"pinned_to,omitempty"`
-	Permalink   string   `json:"permalink,omitempty"` // set only for pins and reactions
+	Permalink   string   `json:"permalink,omitempty"` // set only for pins, reactions and search results
+
+	// These are set only for the bot's own messages that have buttons or other controls.
+	Blocks      json.RawMessage `json:"blocks,omitempty"`
+	Attachments json.RawMessage `json:"attachments,omitempty"`
 
 	Channel     string `json:"channel,omitempty"`
 	ChannelType string `json:"channel_type,omitempty"`
 	EventTS     string `json:"event_ts,omitempty"`
+}
+
+func (m *apiMessage) setBlocks(stored chat.EncodedBlocks) {
+	blocks, _ := stored.Decode() // Apply has validated them
+	content := slack.ContentOf(blocks)
+	m.Blocks = content.Blocks
+	m.Attachments = content.Attachments
 }
 
 // formatMessages converts messages to Slack's format. A first pass collects the names in them, so that the server's
@@ -357,6 +375,10 @@ func (c *apiCall) formatMessages(in apiChannel, list ...chat.Message) ([]apiMess
 	for i := range list {
 		m := &list[i]
 		shown[i] = c.formatMessage(m, func(name string) string { return ids[name] })
+		// Blocks aren't validated, so those of another bot could make a strictly typed library reject the whole page.
+		if m.Author == c.bot {
+			shown[i].setBlocks(m.Blocks)
+		}
 		if m.Activity != nil && m.Activity.PinnedBy != "" {
 			shown[i].PinnedTo = []string{c.channelID(in)}
 		}

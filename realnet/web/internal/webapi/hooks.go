@@ -151,7 +151,9 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		if a.lookUpForHook(ctx, &ids) != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
-		m, err = a.convertPayload(ctx, len(body), read)
+		if ids.foundAny() {
+			m, err = a.convertPayload(ctx, len(body), read)
+		}
 	}
 	to := m.to
 	text := m.text
@@ -171,22 +173,23 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		return noText
 	}
 	post := replica.Post{Hash: trust.TokenHash(token), Key: postKey(r.Header, text.Text), To: to, Body: text.Text}
-	if len(text.Literals) > 0 {
+	if post.Key == (chat.PostKey{}) {
+		post.Key = derivedKey(token, chat.Send{To: to, Body: post.Body})
+	}
+	var wasLong bool
+	if a.needsFitting(text) {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if post.Body, err = a.cfg.Gateway.EscapeMentions(ctx, post, text.Literals); err != nil {
+		if wasLong, err = a.fitPost(ctx, r, &post, text); err != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
-	}
-	if post.Key == (chat.PostKey{}) {
-		post.Key = derivedKey(token, chat.Send{To: to, Body: post.Body})
 	}
 	post.AttachmentsLine = uint64(text.AttachmentsLine)
 	answer := send(post)
 	answer.to = to
 	if answer.status == http.StatusOK {
-		answer.warning = a.warningFor(text, post.Body, ids)
+		answer.warning = warningFor(text, wasLong, ids)
 		if a.cfg.Gateway.ExplainMissedMentions(ctx, post.Hash, postedIn, post.Body) != "" {
 			answer.warning = strings.TrimPrefix(answer.warning+","+mentionMissed, ",")
 		}
@@ -202,12 +205,10 @@ func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	})
 }
 
-// warningFor returns the comma-separated Web API warning codes for a post. body is the text after its literal mentions
-// were neutralised. That step can truncate a text that did fit, because ＠ takes more bytes than @.
-func (a *API) warningFor(text slack.Post, body string, ids slackIDs) string {
+// warningFor returns the comma-separated Web API warning codes for a post.
+func warningFor(text slack.Post, wasLong bool, ids slackIDs) string {
 	var words []string
-	wasCut := strings.ReplaceAll(body, "＠", "@") != strings.ReplaceAll(text.Text, "＠", "@")
-	if wasCut || uint64(len(body)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody() {
+	if wasLong {
 		words = append(words, messageTruncated)
 	}
 	if ids.unknownGroupID() != "" {

@@ -21,10 +21,11 @@ func (c *apiCall) reactionsOf() (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	lacksNames := func(r chat.Reaction) bool { return r.Count > chat.MaxShownReactors }
-	if c.args.flag("full") && m.Activity != nil && slices.ContainsFunc(m.Activity.Reactions, lacksNames) {
-		c.warn("argument_ignored", fmt.Sprintf("even with full, a reaction lists only its first %d users",
-			chat.MaxShownReactors))
+	lacksNames := func(r chat.Reaction) bool { return r.Count > len(r.Names) }
+	if m.Activity != nil && slices.ContainsFunc(m.Activity.Reactions, lacksNames) {
+		if m, err = c.readMessage(in, replica.History{After: m.Seq - 1, AllReactors: true}); err != nil {
+			return nil, err
+		}
 	}
 	items, err := c.formatItems(in, m)
 	if err != nil {

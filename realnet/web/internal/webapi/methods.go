@@ -54,6 +54,8 @@ var apiMethods = map[string]apiMethod{
 	"pins.remove": {func(c *apiCall) (object, error) { return c.pin(true) },
 		"channel timestamp"},
 
+	"search.messages": {(*apiCall).searchMessages, "query count page cursor sort sort_dir"},
+
 	"conversations.list":     {(*apiCall).listConversations, "types exclude_archived" + pagingArgs},
 	"conversations.info":     {(*apiCall).conversationInfo, "channel"},
 	"conversations.history":  {(*apiCall).listHistory, rangeArgs},
@@ -68,7 +70,7 @@ var apiMethods = map[string]apiMethod{
 	"conversations.archive":  {(*apiCall).archiveRoom, "channel"},
 
 	"users.list":          {(*apiCall).listUsers, pagingArgs},
-	"users.info":          {(*apiCall).userInfo, "user"},
+	"users.info":          {(*apiCall).userInfo, "user users"},
 	"users.profile.get":   {(*apiCall).userProfile, "user"},
 	"users.conversations": {(*apiCall).userConversations, "user types exclude_archived" + pagingArgs},
 	"users.lookupByEmail": {(*apiCall).lookUpByEmail, "email"},
@@ -91,8 +93,9 @@ var MethodNames = slices.Sorted(maps.Keys(apiMethods))
 // scopes lists the OAuth scopes that Slack would require for the main methods and events. Parley doesn't check scopes,
 // but frameworks read them.
 const scopes = "app_mentions:read,channels:history,channels:join,channels:manage,channels:read,chat:write," +
-	"files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
-	"mpim:history,mpim:read,mpim:write,pins:write,reactions:write,team:read,users.profile:read,users:read"
+	"commands,files:read,files:write,groups:history,groups:read,groups:write,im:history,im:read,im:write," +
+	"mpim:history,mpim:read,mpim:write,pins:write,reactions:read,reactions:write,search:read,team:read," +
+	"users.profile:read,users:read"
 
 // keyword trims and lower-cases an argument, for comparison with words such as "true".
 func keyword(value string) string {
@@ -141,18 +144,24 @@ func (c *apiCall) warn(word, detail string) {
 	}
 }
 
+func (c *apiCall) warningCodes() (words []string) {
+	for _, w := range c.warnings {
+		words = append(words, w.code)
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
+}
+
 // addWarnings adds the call's warnings to the three response fields in which Slack reports them.
 func (c *apiCall) addWarnings(answer object) {
 	if len(c.warnings) == 0 {
 		return
 	}
-	var words, details []string
+	var details []string
 	for _, w := range c.warnings {
-		words = append(words, w.code)
 		details = append(details, "[WARN] "+w.detail)
 	}
-	slices.Sort(words)
-	words = slices.Compact(words)
+	words := c.warningCodes()
 	metadata := object{"warnings": words, "messages": details}
 	others, _ := answer["response_metadata"].(object)
 	maps.Copy(metadata, others)

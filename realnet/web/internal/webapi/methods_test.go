@@ -60,10 +60,12 @@ var slackArguments = map[string]string{
 	"conversations.setTopic": "channel topic",
 
 	"users.conversations": "user cursor exclude_archived limit types !exclude_muted ?team_id",
-	"users.info":          "user !include_locale",
+	"users.info":          "user users !include_locale",
 	"users.list":          "cursor limit !include_locale ?team_id",
 	"users.lookupByEmail": "email",
 	"users.profile.get":   "user ?include_labels",
+
+	"search.messages": "query count page cursor sort sort_dir !highlight ?team_id",
 
 	"files.info":                   "file ?cursor ?limit ?count ?page",
 	"files.getUploadURLExternal":   "filename length !alt_txt ?snippet_type",

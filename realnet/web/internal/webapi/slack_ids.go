@@ -25,13 +25,24 @@ var slackID = regexp.MustCompile(`^[UWCG][A-Z0-9]+$`)
 
 func (ids *slackIDs) isEmpty() bool { return len(ids.wantedIDs) == 0 && len(ids.groups) == 0 }
 
+// foundAny reports whether the lookup found a name. Otherwise a second conversion would have the same result.
+func (ids *slackIDs) foundAny() bool {
+	for _, name := range ids.namesByID {
+		if name != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// names returns the names for one conversion.
 func (ids *slackIDs) names() slack.Names {
 	return slack.Names{
 		User:    func(id string) string { return ids.find(id, false) },
 		Channel: func(id string) string { return ids.find(id, true) },
 		Group:   ids.group,
 		IsGroup: ids.mayBeGroup,
-	}
+	}.WithLimit(slack.ShownMarkup)
 }
 
 func (ids *slackIDs) find(id string, room bool) string {

@@ -1,8 +1,7 @@
 package webapi
 
 // This file implements Slack's Socket Mode. Only a device has a feed cursor, so all sockets of a token share one
-// device, which every server derives from the token. Package redelivery decides when the cursor advances and which
-// events are redelivered.
+// device, which every server derives from the token. One of them at a time follows the feed.
 
 import (
 	"cmp"
@@ -11,10 +10,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/coder/websocket"
@@ -22,7 +22,6 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/realnet"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/redelivery"
 	"parley/realnet/wire"
@@ -79,44 +78,31 @@ func (v botView) socketSignIn(token session.Token) (call replica.Call, _ error) 
 	}
 	call.DSeq = 1
 	call.Secret = true
-	call.Command = chat.Login{Name: name, Token: chat.Token(token), Label: "Socket Mode"}
+	call.Command = chat.Login{Name: name, Token: chat.Token(token), Label: chat.SocketModeLabel}
 	return call, nil
 }
 
-// botSocket connects a Socket Mode WebSocket to the bot's feed.
+// botSocket is one Socket Mode WebSocket of a bot.
 type botSocket struct {
-	api       *API
-	r         *http.Request // its context is cancelled when the socket closes
-	ws        *websocket.Conn
-	session   *realnet.GatewaySession
-	hash      chat.InviteHash
-	device    session.DeviceID
-	secret    [wire.SecretLen]byte // the device's secret
-	bot       chat.UID
-	botID     string
+	api    *API
+	r      *http.Request // its context is cancelled when the socket closes
+	ws     *websocket.Conn
+	hash   chat.InviteHash
+	device session.DeviceID
+	secret [wire.SecretLen]byte // the device's secret
+	bot    chat.UID
+	botID  string
+	// id identifies the socket in socket_turns.go. It is 0 below feature level 13, where all sockets follow the feed.
+	id        uint64
 	startTime time.Time // the origin of the redelivery machine's clock
 
-	// The followFeed goroutine owns these fields. backlogCutoff doesn't change once envelopes have been sent.
-	backlogCutoff backlogCutoff
-	attached      bool   // the first subscription has started
-	lastProcessed uint64 // number of the last feed event turned into envelopes
+	running      sync.WaitGroup
+	pingNow      signal                     // wakes pingLoop
+	silenceTimer *time.Timer                // closes the socket; reset by every pong and acknowledgement
+	feed         atomic.Pointer[socketFeed] // nil while the socket stands by
 
-	running sync.WaitGroup
-	end     context.CancelCauseFunc
-
-	// These signals wake pingLoop, redeliverLoop and syncNotes, respectively.
-	pingNow, pongReceived, noteSooner signal
-	silenceTimer                      *time.Timer // closes the socket; reset by every pong and acknowledgement
-
-	mu      sync.Mutex // guards the fields below and session.Send
-	machine redelivery.Machine
-	// stepped is closed at the next step of the redelivery state machine. It is nil if no goroutine is waiting.
-	stepped chan struct{}
-	sub     uint64
-	acked   uint64 // last feed event acknowledged to the cluster
-	// heldMarks holds the delivery receipts of direct messages whose events haven't been acknowledged to the cluster
-	// yet.
-	heldMarks []heldReceipt
+	interactionsMu sync.Mutex
+	interactions   map[string]sentInteraction // by envelope ID
 }
 
 var (
@@ -137,8 +123,8 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, end := context.WithCancelCause(r.Context())
 	defer end(nil)
-	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), startTime: time.Now(), end: end,
-		pingNow: newSignal(), pongReceived: newSignal(), noteSooner: newSignal(),
+	s := &botSocket{api: a, r: r.WithContext(ctx), hash: t.hash(), startTime: time.Now(),
+		pingNow: newSignal(), interactions: map[string]sentInteraction{},
 		device: session.DeviceID(t.Device[:wire.IDLen]), secret: [wire.SecretLen]byte(t.Device[wire.IDLen:])}
 	if err := s.withCall(s.identify); isPermanent(err) {
 		http.Error(w, err.Error(), http.StatusForbidden)
@@ -151,30 +137,49 @@ func (a *API) ServeSocket(w http.ResponseWriter, r *http.Request) {
 	if s.ws, _ = websocket.Accept(w, r, &websocket.AcceptOptions{InsecureSkipVerify: true}); s.ws == nil {
 		return // Accept has written the error response
 	}
-	s.session = a.cfg.Gateway.Open(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r))
-	defer s.session.Close()
+	s.ws.SetReadLimit(MaxPayload) // an acknowledgement may contain a message
 	s.silenceTimer = time.AfterFunc(silenceTimeout, func() { end(errSilent) })
 	defer s.silenceTimer.Stop()
-	s.start(s.readAcks)
-	s.start(s.pingLoop)
-	end(s.followFeed())
-	// Save the delivery state before the bot learns of the disconnect and reconnects.
-	s.writeLastNote()
+	s.running.Go(func() { end(s.readAcks()) })
+	s.running.Go(func() { end(s.pingLoop()) })
+	last, err := s.serve()
+	end(err)
 	s.disconnect(context.Cause(ctx))
 	s.running.Wait()
-	s.writeLastNote()
+	if last != nil {
+		last.close()
+	}
+	s.releaseFeed()
 }
 
 func (s *botSocket) identify(c *apiCall) error {
 	err := c.catchUp()
 	s.bot = c.bot
 	s.botID = c.userID(c.bot)
+	if c.level >= chat.Level13 {
+		s.id = rand.Uint64() | 1
+	}
 	return err
 }
 
-// start runs part in a goroutine, and closes the socket when it returns.
-func (s *botSocket) start(part func() error) {
-	s.running.Go(func() { s.end(part()) })
+// serve sends the hello frame, and then the bot's events whenever it is this socket's turn. It returns why the socket
+// must close, and the feed that it was following, if any.
+func (s *botSocket) serve() (*socketFeed, error) {
+	err := s.takeFeed()
+	if err == nil {
+		err = s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
+			"connection_info": object{"app_id": s.api.appID()}, "debug_info": object{"host": s.r.Host}})
+	}
+	for ; err == nil; err = s.standBy() {
+		feed := newSocketFeed(s)
+		s.feed.Store(feed)
+		if err := feed.run(); err != errReplaced {
+			return feed, err
+		}
+		feed.close()
+		s.feed.Store(nil)
+	}
+	return nil, err
 }
 
 func (s *botSocket) withCall(do func(*apiCall) error) error {
@@ -182,6 +187,14 @@ func (s *botSocket) withCall(do func(*apiCall) error) error {
 	defer end()
 	return do(c)
 }
+
+func (s *botSocket) withView(ctx context.Context, read func(botView)) error {
+	c, end := s.api.newCall(s.r.WithContext(ctx), s.hash)
+	defer end()
+	return c.withView(read)
+}
+
+func (s *botSocket) now() time.Duration { return time.Since(s.startTime) }
 
 func (s *botSocket) write(ctx context.Context, frame object) error {
 	text, _ := json.Marshal(frame) // strings, numbers and lists can't fail to marshal
@@ -218,154 +231,36 @@ func (s *botSocket) pingLoop() error {
 			return nil
 		}
 		s.silenceTimer.Reset(silenceTimeout)
-		s.step(redelivery.Pong{Pinged: pinged})
-		s.pongReceived.send()
+		if feed := s.feed.Load(); feed != nil {
+			feed.step(redelivery.Pong{Pinged: pinged})
+			feed.pongReceived.send()
+		}
 	}
 }
 
 func (s *botSocket) pingPause() time.Duration {
-	if inspect(s, (*redelivery.Machine).IsNearlyFull) {
+	if feed := s.feed.Load(); feed != nil && inspect(feed, (*redelivery.Machine).IsNearlyFull) {
 		return time.Second
 	}
 	return httpbase.PingEvery
 }
 
-// followFeed sends the hello frame and then the bot's feed. An election ends a subscription, in which case it
-// subscribes again.
-func (s *botSocket) followFeed() error {
-	s.backlogCutoff.dateMs = time.Now().UnixMilli()
-	err := s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
-		"connection_info": object{"app_id": s.api.appID()}, "debug_info": object{"host": s.r.Host}})
-	for served := time.Now(); err == nil && s.keepsWaitingForFeed(time.Since(served)); {
-		var attached bool
-		if attached, err = s.subscribe(); attached {
-			served = time.Now()
-		} else {
-			httpbase.Sleep(s.r.Context(), 200*time.Millisecond)
-		}
-	}
-	return cmp.Or(err, errNoFeed)
-}
-
-// keepsWaitingForFeed reports whether a socket should stay open after having no subscription for the given time.
-func (s *botSocket) keepsWaitingForFeed(waited time.Duration) bool {
-	return waited < postTimeout || (waited < time.Minute && s.api.cfg.Gateway.WaitedForRestart(postTimeout))
-}
-
-// subscribe runs one feed subscription, and returns a nil error if it is worth subscribing again. It starts after the
-// last acknowledged event rather than the last one sent, because the cluster treats the starting point as acknowledged.
-func (s *botSocket) subscribe() (attached bool, err error) {
-	s.mu.Lock()
-	s.sub++
-	attach := replica.Attach{Sub: s.sub, Device: s.device, After: s.acked, FromCursor: !s.attached, Rooms: true,
-		Level: chat.NewestLevel}
-	err = s.session.Send(&wire.ClientFrame{Attaches: []*wire.Attach{wire.EncodeAttach(&attach, s.secret)}})
-	s.mu.Unlock()
-	for err == nil {
-		var f *wire.ServerFrame
-		err = s.session.Receive(func(next *wire.ServerFrame) error { f = next; return nil })
-		for _, a := range f.GetAttached() {
-			attached = true
-			err = s.handleAttached(a)
-		}
-		if slices.ContainsFunc(f.GetClosings(), func(c *wire.Closing) bool {
-			return c.GetWhy() != wire.Why_WHY_RESUME
-		}) {
-			return attached, errSignedOut
-		}
-		for i := 0; err == nil && i < len(f.GetPushes()); i++ {
-			err = s.handlePush(f.Pushes[i])
-		}
-		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) { // this server no longer grants feeds
-			return attached, cmp.Or(err, errNoFeed)
-		}
-		if len(f.GetClosings()) > 0 {
-			break
-		}
-	}
-	return attached, err
-}
-
-// handleAttached handles the start of a subscription to the bot's event feed. On the first one, it redelivers the
-// envelopes that earlier sockets left unacknowledged. The stored record of those envelopes is read only now, so that it
-// is at least as recent as the feed cursor.
-//
-// A later subscription can start beyond lastProcessed if another socket has advanced the cursor. This socket then
-// closes, because the next delivery state that it stores would wrongly mark the envelopes in between as done.
-func (s *botSocket) handleAttached(a *wire.Attached) error {
-	if s.attached && a.GetAfter() > s.lastProcessed {
-		return errFellBehind
-	} else if s.attached {
-		return nil
-	}
-	s.attached = true
-	s.backlogCutoff.position = a.GetIndex()
-	if err := s.loadDeliveryState(s.r.Context()); err != nil {
-		return err
-	}
-	s.start(s.syncNotes)
-	s.markProcessed(a.GetAfter())
-	if err := s.redeliverDue(); err != nil {
-		return err
-	}
-	// Start this only now, because two concurrent senders would reorder the envelopes.
-	s.start(s.redeliverLoop)
-	return nil
-}
-
-func (s *botSocket) markProcessed(event uint64) {
-	s.lastProcessed = max(s.lastProcessed, event)
-	s.step(redelivery.OfferedThrough{Event: event})
-}
-
-func (s *botSocket) handlePush(push *wire.Push) error {
-	p, err := wire.DecodePush(push)
-	if err != nil || !p.IsEvent() || p.Event.N <= s.lastProcessed {
-		return err
-	}
-	e := p.Event
-	switch {
-	case e.Kind == chat.MessageEvent && p.Message != nil:
-		err = s.sendFeedEvent(e.N, *p.Message, 0)
-	case e.Kind == chat.EditEvent && p.Message != nil:
-		err = s.sendFeedEvent(e.N, *p.Message, e.Index)
-	case e.Kind == chat.CatchUpEvent:
-		err = s.sendDeferred(e)
-	}
-	if err != nil {
-		return err
-	}
-	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
-		s.mu.Lock()
-		s.heldMarks = append(s.heldMarks, heldReceipt{e.N, chat.Mark{Conversation: e.Conversation, Seq: e.To}})
-		s.mu.Unlock()
-	}
-	s.markProcessed(e.N)
-	return nil
-}
-
-// sendDeferred sends the messages that arrived while the feed was full, if the bot may still read them.
-func (s *botSocket) sendDeferred(e chat.Event) error {
-	after := e.From - 1
-	if through := inspect(s, (*redelivery.Machine).Through); through.After >= e.N {
-		return nil
-	} else if through.After == e.N-1 && through.Seq > e.From {
-		// An earlier socket closed partway through these messages, so resume where it stopped.
-		after = through.Seq - 1
-	}
-	for after < e.To {
-		messages, err := s.readMessages(e.Conversation, after)
-		if err != nil || len(messages) == 0 {
+func (s *botSocket) readAcks() error {
+	for {
+		_, text, err := s.ws.Read(context.Background()) // disconnect interrupts this read
+		if err != nil {
 			return err
 		}
-		for _, m := range messages {
-			if after = m.Seq; after > e.To {
-				break
-			}
-			if err := s.sendFeedEvent(e.N, m, 0); err != nil {
-				return err
-			}
+		var ack struct {
+			Envelope string          `json:"envelope_id"`
+			Payload  json.RawMessage `json:"payload"`
+		}
+		_ = json.Unmarshal(text, &ack) // invalid frames acknowledge nothing
+		if ack.Envelope != "" {
+			s.silenceTimer.Reset(silenceTimeout)
+		}
+		if feed := s.feed.Load(); !s.acknowledgeInteraction(ack.Envelope, ack.Payload) && feed != nil {
+			feed.step(redelivery.Ack{ID: chat.TruncateText(ack.Envelope, 64)})
 		}
 	}
-	return nil
 }

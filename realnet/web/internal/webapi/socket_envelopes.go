@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -55,16 +54,14 @@ func (s signal) wait(ctx context.Context) bool {
 	}
 }
 
-func (s *botSocket) now() time.Duration { return time.Since(s.startTime) }
-
 // step feeds one input to the redelivery state machine. It advances the cursor of the bot's event feed and wakes other
 // goroutines, and leaves the rest of the output to the caller.
-func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
+func (s *socketFeed) step(in redelivery.Input) (out redelivery.Output) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	deadline := s.machine.Deadline()
 	s.machine.Step(s.now(), in, &out)
-	if out.Cursor != 0 {
+	if out.Cursor != 0 && !s.closed {
 		s.acknowledgeFeed(out.Cursor, out.SaveCursorNow)
 	}
 	if s.machine.Deadline() < deadline {
@@ -81,7 +78,7 @@ func (s *botSocket) step(in redelivery.Input) (out redelivery.Output) {
 }
 
 // nextStep returns a channel that is closed when the redelivery state machine may have changed.
-func (s *botSocket) nextStep() <-chan struct{} {
+func (s *socketFeed) nextStep() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stepped == nil {
@@ -91,8 +88,8 @@ func (s *botSocket) nextStep() <-chan struct{} {
 }
 
 // stepWhenReady offers an envelope to the redelivery state machine, and retries while the machine has no room for it.
-// It returns the verdict Full only if the socket has closed.
-func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
+// It returns the verdict Full only if the turn has ended.
+func (s *socketFeed) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 	for {
 		stepped := s.nextStep()
 		out := s.step(offer)
@@ -101,21 +98,21 @@ func (s *botSocket) stepWhenReady(offer redelivery.Offer) redelivery.Output {
 		}
 		select {
 		case <-stepped:
-		case <-s.r.Context().Done():
+		case <-s.ctx.Done():
 			return out
 		}
 	}
 }
 
 // inspect calls read on the socket's redelivery state machine while holding the lock.
-func inspect[T any](s *botSocket, read func(*redelivery.Machine) T) T {
+func inspect[T any](s *socketFeed, read func(*redelivery.Machine) T) T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return read(&s.machine)
 }
 
 // acknowledgeFeed acknowledges the feed up to cursor. The caller holds mu.
-func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
+func (s *socketFeed) acknowledgeFeed(cursor uint64, hurry bool) {
 	ack := replica.Ack{Sub: s.sub, N: cursor, Now: hurry}
 	for len(s.heldMarks) > 0 && s.heldMarks[0].event <= cursor {
 		mark := s.heldMarks[0].Mark
@@ -128,33 +125,68 @@ func (s *botSocket) acknowledgeFeed(cursor uint64, hurry bool) {
 	_ = s.session.Send(&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&ack)}})
 }
 
-// sendFeedEvent offers the envelopes for a feed event: a new message or, if edit is not 0, the edit at that log position.
-func (s *botSocket) sendFeedEvent(event uint64, m chat.Message, edit uint64) error {
-	events, err := s.eventsOf(m, edit)
+// sendFeedEvent offers the envelopes for a message in the feed event with the given number.
+func (s *socketFeed) sendFeedEvent(event uint64, m chat.Message, change messageChange) error {
+	events, skipped, err := s.eventsOf(m, change)
+	if skipped {
+		s.countSkipped(event)
+	}
 	for i := 0; err == nil && i < len(events); i++ {
+		if events[i].isMention() && m.Edited > change.edit {
+			if len(s.mentionedThrough) >= chat.MaxOpenEnvelopes {
+				clear(s.mentionedThrough)
+			}
+			s.mentionedThrough[m.Index] = m.Edited
+		}
 		place := chat.EnvelopePlace{After: event - 1, Seq: m.Seq, Mention: events[i].isMention()}
-		err = s.offerEnvelope(chat.Envelope{Place: place, Conversation: m.Conversation, Edit: edit}, m, events[i])
+		err = s.offerEnvelope(chat.Envelope{Place: place, Conversation: m.Conversation, Edit: change.edit}, m, events[i])
 	}
 	return err
 }
 
-func (s *botSocket) eventsOf(m chat.Message, edit uint64) (events []apiEvent, err error) {
+func (s *socketFeed) eventsOf(m chat.Message, change messageChange) (events []apiEvent, skipped bool, err error) {
 	err = s.withCall(func(c *apiCall) (err error) {
-		events, err = c.eventsForMessage(m, edit, s.backlogCutoff)
+		events, skipped, err = c.eventsForMessage(m, change, s.backlogCutoff)
 		return err
 	})
-	return events, err
+	return events, skipped, err
+}
+
+// sendReaction offers the envelope for a reaction event. The envelope names no conversation, so it is not redelivered
+// once the feed's cursor has passed it: a stored envelope can't say who reacted and how.
+func (s *socketFeed) sendReaction(e chat.Event) error {
+	messages, err := s.readMessages(e.Conversation, e.From-1, 1)
+	if err != nil || len(messages) == 0 || messages[0].Seq != e.From {
+		return err
+	}
+	var event *apiEvent
+	var skipped bool
+	err = s.withCall(func(c *apiCall) (err error) {
+		event, skipped, err = c.reactionEvent(e, messages[0], s.backlogCutoff)
+		return err
+	})
+	if skipped {
+		s.countSkipped(e.N)
+	}
+	if event == nil {
+		return err
+	}
+	return s.offerEnvelope(chat.Envelope{Place: chat.EnvelopePlace{After: e.N - 1, Seq: e.From}, Edit: e.Index},
+		messages[0], *event)
 }
 
 // offerEnvelope writes a Socket Mode envelope if the redelivery state machine decides to send it. It blocks while too
 // many envelopes are unacknowledged or unread.
-func (s *botSocket) offerEnvelope(envelope chat.Envelope, m chat.Message, e apiEvent) error {
+func (s *socketFeed) offerEnvelope(envelope chat.Envelope, m chat.Message, e apiEvent) error {
 	// Include the time in the event ID, because log indexes are reused after a restore.
-	id := fmt.Sprintf("Ev%.12X",
-		sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, cmp.Or(envelope.Edit, m.Index), m.Time)))
+	position := cmp.Or(envelope.Edit, m.Index)
+	if e.isMention() { // a message has one mention, whether or not an edit added it
+		position = m.Index
+	}
+	id := fmt.Sprintf("Ev%.12X", sha256.Sum256(fmt.Appendln(nil, s.botID, e.kind, position, m.Time)))
 	out := s.stepWhenReady(redelivery.Offer{Envelope: envelope, ID: id, ToBot: e.toBot})
 	if out.OfferResult != redelivery.Send {
-		return s.r.Context().Err()
+		return s.ctx.Err()
 	}
 	reason := ""
 	if out.Attempt > 0 {
@@ -172,11 +204,10 @@ func (s *botSocket) offerEnvelope(envelope chat.Envelope, m chat.Message, e apiE
 	})
 }
 
-// readMessages returns the next few messages of a conversation, or none if the bot may not read it.
-func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages []chat.Message, _ error) {
+// readMessages returns the next messages of a conversation, or none if the bot may not read it.
+func (s *socketFeed) readMessages(in chat.ConversationID, after uint64, limit int) (messages []chat.Message, _ error) {
 	err := s.withCall(func(c *apiCall) error {
-		page, err := c.readHistory(apiChannel{Summary: chat.Summary{ID: in}},
-			replica.History{After: after, Limit: messagesPerRead})
+		page, err := c.readHistory(apiChannel{Summary: chat.Summary{ID: in}}, replica.History{After: after, Limit: limit})
 		if err == nil {
 			messages = page.Messages
 		}
@@ -190,8 +221,8 @@ func (s *botSocket) readMessages(in chat.ConversationID, after uint64) (messages
 
 // redeliverLoop sends the redeliveries that become due after each pong. It runs concurrently with the sending of new
 // envelopes.
-func (s *botSocket) redeliverLoop() error {
-	for s.pongReceived.wait(s.r.Context()) {
+func (s *socketFeed) redeliverLoop() error {
+	for s.pongReceived.wait(s.ctx) {
 		if err := s.redeliverDue(); err != nil {
 			return err
 		}
@@ -201,12 +232,12 @@ func (s *botSocket) redeliverLoop() error {
 
 // redeliverDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
 // and erased text is never redelivered.
-func (s *botSocket) redeliverDue() (err error) {
+func (s *socketFeed) redeliverDue() (err error) {
 	var page []chat.Message
 	for _, e := range inspect(s, (*redelivery.Machine).Due) {
 		isWanted := func(m chat.Message) bool { return m.Conversation == e.Conversation && m.Seq == e.Place.Seq }
 		if !slices.ContainsFunc(page, isWanted) {
-			page, err = s.readMessages(e.Conversation, e.Place.Seq-1)
+			page, err = s.readMessages(e.Conversation, e.Place.Seq-1, messagesPerRead)
 		}
 		if err != nil {
 			return err
@@ -220,8 +251,12 @@ func (s *botSocket) redeliverDue() (err error) {
 	return nil
 }
 
-func (s *botSocket) redeliver(envelope chat.Envelope, m chat.Message) error {
-	events, err := s.eventsOf(m, envelope.Edit)
+func (s *socketFeed) redeliver(envelope chat.Envelope, m chat.Message) error {
+	change := messageChange{edit: envelope.Edit, addsMention: envelope.Place.Mention}
+	events, _, err := s.eventsOf(m, change)
+	if err == nil {
+		err = s.checkTurn()
+	}
 	if err != nil {
 		return err
 	}
@@ -234,26 +269,9 @@ func (s *botSocket) redeliver(envelope chat.Envelope, m chat.Message) error {
 	return nil
 }
 
-func (s *botSocket) readAcks() error {
-	for {
-		_, text, err := s.ws.Read(context.Background()) // disconnect interrupts this read
-		if err != nil {
-			return err
-		}
-		var ack struct {
-			Envelope string `json:"envelope_id"`
-		}
-		_ = json.Unmarshal(text, &ack) // invalid frames acknowledge nothing
-		if ack.Envelope != "" {
-			s.silenceTimer.Reset(silenceTimeout)
-		}
-		s.step(redelivery.Ack{ID: chat.TruncateText(ack.Envelope, 64)})
-	}
-}
-
 // loadDeliveryState reads from the replica which envelopes the bot hasn't acknowledged, and passes that to the
 // redelivery state machine. It also checks the token.
-func (s *botSocket) loadDeliveryState(ctx context.Context) error {
+func (s *socketFeed) loadDeliveryState(ctx context.Context) error {
 	var stored redelivery.Stored
 	err := s.withView(ctx, func(v botView) {
 		// The result is zero if the device was signed out, in which case the feed closes too.
@@ -269,17 +287,11 @@ func (s *botSocket) loadDeliveryState(ctx context.Context) error {
 	return err
 }
 
-func (s *botSocket) withView(ctx context.Context, read func(botView)) error {
-	c, end := s.api.newCall(s.r.WithContext(ctx), s.hash)
-	defer end()
-	return c.withView(read)
-}
-
 // syncNotes stores this socket's delivery state (which envelopes are unacknowledged) in the cluster. In between, it
-// polls for the state of the bot's other sockets, for changed settings and for a revoked token, which followFeed
+// polls for the state of the bot's other sockets, for changed settings and for a revoked token, which follow
 // doesn't notice while the bot is lagging.
-func (s *botSocket) syncNotes() error {
-	ctx := s.r.Context()
+func (s *socketFeed) syncNotes() error {
+	ctx := s.ctx
 	for readAt := s.now(); ctx.Err() == nil; {
 		next := min(readAt+httpbase.PingEvery, inspect(s, (*redelivery.Machine).Deadline))
 		select {
@@ -293,7 +305,7 @@ func (s *botSocket) syncNotes() error {
 		if s.writeNote(ctx, s.step(redelivery.Tick{})) != nil {
 			httpbase.Sleep(ctx, time.Second)
 		}
-		if err := s.loadDeliveryState(ctx); err != nil {
+		if err := cmp.Or(s.loadDeliveryState(ctx), s.checkTurn()); err != nil {
 			return err
 		}
 		readAt = s.now()
@@ -303,8 +315,8 @@ func (s *botSocket) syncNotes() error {
 
 // writeLastNote stores the final delivery state, so that the next socket doesn't redeliver what the bot has just
 // acknowledged.
-func (s *botSocket) writeLastNote() {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.r.Context()), lastNoteTimeout)
+func (s *socketFeed) writeLastNote() {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), lastNoteTimeout)
 	defer cancel()
 	out := s.step(redelivery.Close{})
 	if out.Note != nil && s.writeNote(ctx, out) == nil {
@@ -313,7 +325,7 @@ func (s *botSocket) writeLastNote() {
 	}
 }
 
-func (s *botSocket) writeNote(ctx context.Context, out redelivery.Output) error {
+func (s *socketFeed) writeNote(ctx context.Context, out redelivery.Output) error {
 	if out.Note == nil {
 		return nil
 	}

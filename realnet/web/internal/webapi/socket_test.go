@@ -30,7 +30,7 @@ func TestEachEventOfAMentionIsToTheBot(t *testing.T) {
 // envelope as open.
 func TestOvertakenSocketEnds(t *testing.T) {
 	for after, want := range map[uint64]error{4: nil, 5: nil, 6: errFellBehind} {
-		s := &botSocket{attached: true, lastProcessed: 5}
+		s := &socketFeed{attached: true, lastProcessed: 5}
 		if err := s.handleAttached(&wire.Attached{After: after}); err != want || s.lastProcessed != 5 {
 			t.Errorf("a subscription after %d gives %v, and the socket is at %d", after, err, s.lastProcessed)
 		}

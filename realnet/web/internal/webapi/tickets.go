@@ -10,9 +10,8 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// apiTicket is the credential in an upload or socket URL, which is needed because libraries don't send the token there.
-// It is encrypted with a cluster-wide key for one path, so any server accepts it. It becomes invalid when its token is
-// revoked.
+// apiTicket is the credential in an upload, socket or response URL, to which libraries don't send the token. It is
+// encrypted with a cluster-wide key for one path, so any server accepts it. It becomes invalid when its token is revoked.
 type apiTicket struct {
 	Hash  []byte // hash of the bot's token
 	Until int64  // expiry time in Unix seconds
@@ -22,6 +21,8 @@ type apiTicket struct {
 	Key  uint64 `json:",omitempty"` // for an upload: its key
 	Size int64  `json:",omitempty"`
 	Name string `json:",omitempty"`
+
+	Origin *responseOrigin `json:",omitempty"` // for a response_url
 }
 
 func (t apiTicket) hash() chat.InviteHash { return chat.InviteHash(t.Hash) }

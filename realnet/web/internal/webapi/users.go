@@ -2,6 +2,7 @@ package webapi
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 
 	"parley/core/chat"
@@ -19,11 +20,15 @@ func (c *apiCall) authTest() (object, error) {
 		"user": c.botName, "user_id": id, "bot_id": id, "is_enterprise_install": false}, nil
 }
 
-func (c *apiCall) teamInfo() (object, error) {
-	domain := ""
+func (c *apiCall) teamDomain() string {
 	if page, err := url.Parse(c.pageURL()); err == nil {
-		domain = page.Hostname()
+		return page.Hostname()
 	}
+	return ""
+}
+
+func (c *apiCall) teamInfo() (object, error) {
+	domain := c.teamDomain()
 	if cmp.Or(c.args["team"], c.teamID()) != c.teamID() || cmp.Or(c.args["domain"], domain) != domain {
 		return nil, slackError("team_not_found", "")
 	}
@@ -92,9 +97,31 @@ func (c *apiCall) findAccount(id string) (p chat.Person, _ error) {
 	return p, nil
 }
 
+// maxUsersPerLookup limits the "users" argument of users.info.
+const maxUsersPerLookup = 100
+
+// userInfo implements users.info, for either one user or a list of users.
 func (c *apiCall) userInfo() (object, error) {
-	p, err := c.findAccount(c.args["user"])
-	return object{"user": c.formatUser(p)}, err
+	ids := listArgument(c.args["users"])
+	if c.args["user"] != "" || len(ids) == 0 {
+		if len(ids) > 0 {
+			c.warn("argument_ignored", "users is ignored when user is set")
+		}
+		p, err := c.findAccount(c.args["user"])
+		return object{"user": c.formatUser(p)}, err
+	}
+	if len(ids) > maxUsersPerLookup {
+		return nil, slackError("too_many_users", fmt.Sprintf("users can list at most %d IDs", maxUsersPerLookup))
+	}
+	var users []object
+	for _, id := range ids {
+		p, err := c.findAccount(id)
+		if err != nil {
+			return nil, err
+		}
+		users = append(users, c.formatUser(p))
+	}
+	return object{"users": users}, nil
 }
 
 func (c *apiCall) userProfile() (object, error) {
@@ -102,8 +129,10 @@ func (c *apiCall) userProfile() (object, error) {
 	return object{"profile": c.formatProfile(p)}, err
 }
 
+// lookUpByEmail fails as it does in Slack for an app that may not read email addresses.
 func (c *apiCall) lookUpByEmail() (object, error) {
-	return nil, slackError("users_not_found", "bots cannot look up email addresses")
+	return nil, slackError("missing_scope",
+		"users.lookupByEmail is not supported, because bots cannot read email addresses. Find users with users.list")
 }
 
 func (c *apiCall) botInfo() (object, error) {

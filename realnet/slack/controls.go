@@ -1,0 +1,133 @@
+package slack
+
+// This file extracts the buttons and other controls from Block Kit blocks. Clients draw only the resulting list. The
+// blocks themselves are stored too, because a bot typically reads them from a click, changes them and sends them back.
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+)
+
+// storedContent is the format of chat.Blocks.JSON.
+type storedContent struct {
+	Blocks      []node `json:"blocks,omitempty"`
+	Attachments []node `json:"attachments,omitempty"` // only if they contain controls
+}
+
+// ContentOf returns the blocks and attachments that Controls stored. It is empty for a message without them.
+func ContentOf(stored chat.Blocks) Content {
+	var c Content
+	if json.Unmarshal([]byte(stored.JSON), &c) != nil {
+		return Content{}
+	}
+	return c
+}
+
+// Controls returns the controls in the message's blocks, including the blocks of its attachments, or the zero value if
+// there are none. A button that opens a URL doesn't count, because it becomes a link in the text.
+//
+// Like Slack, it invents missing block and action IDs. Libraries mistake an action without them for a legacy one.
+func (c Content) Controls(names Names) (result chat.Blocks) {
+	isNil := func(n node) bool { return n == nil }
+	stored := storedContent{Blocks: slices.DeleteFunc(decodeList(c.Blocks), isNil)}
+	if attachments := decodeList(c.Attachments); hasControls(nil, attachments) {
+		stored.Attachments = slices.DeleteFunc(attachments, isNil)
+	}
+	// The IDs depend on the content, so that they are stable across retries but differ from those of an earlier version.
+	prefix := crc32.Update(crc32.ChecksumIEEE(c.Blocks), crc32.IEEETable, c.Attachments)
+	invented := 0
+	ensureID := func(n node, key string) string {
+		if n.text(key) == "" {
+			invented++
+			n[key] = fmt.Sprintf("%08x-%d", prefix, invented)
+		}
+		return sanitise(n.text(key))
+	}
+	for _, block := range allBlocks(stored.Blocks, stored.Attachments) {
+		blockID := ensureID(block, "block_id")
+		for _, e := range controlsIn(block, 0) {
+			button := names.convertControl(e)
+			button.BlockID = blockID
+			button.ActionID = ensureID(e, "action_id")
+			result.Buttons = append(result.Buttons, button)
+		}
+	}
+	if result.Buttons == nil {
+		return result
+	}
+	var encoded strings.Builder
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false) // escapes would count against the size limit
+	_ = encoder.Encode(stored)   // it was just decoded from JSON
+	result.JSON = Redact(strings.TrimSpace(encoded.String()))
+	return result
+}
+
+func allBlocks(blocks, attachments []node) []node {
+	all := slices.Clone(blocks)
+	for _, a := range attachments {
+		all = append(all, a.list("blocks")...)
+	}
+	return slices.DeleteFunc(all, func(n node) bool { return n == nil })
+}
+
+func hasControls(blocks, attachments []node) bool {
+	return slices.ContainsFunc(allBlocks(blocks, attachments), func(b node) bool { return controlsIn(b, 0) != nil })
+}
+
+func isControl(e node) bool {
+	return slices.Contains([]string{"button", "menu", "input field", "checkboxes"}, unsupportedKind(e))
+}
+
+func controlsIn(e node, depth int) (controls []node) {
+	if isControl(e) {
+		return []node{e}
+	}
+	for i := 0; i < len(childKeys) && depth < maxDepth; i++ {
+		for _, child := range e.list(childKeys[i]) {
+			controls = append(controls, controlsIn(child, depth+1)...)
+		}
+	}
+	return controls
+}
+
+var buttonStyles = map[string]chat.ButtonStyle{"primary": chat.PrimaryButton, "danger": chat.DangerButton}
+
+func (n Names) convertControl(e node) chat.Button {
+	label := cmp.Or(n.plainLine(cmp.Or(e.text("text"), e.text("placeholder"))), unsupportedKind(e))
+	if e.text("type") != "button" {
+		return chat.Button{Label: label, Style: chat.UnavailableControl}
+	}
+	button := chat.Button{Label: label, Value: Redact(sanitise(e.text("value"))), Style: buttonStyles[e.text("style")]}
+	if confirm := e.child("confirm"); confirm != nil {
+		button.Confirm = chat.Confirmation{
+			Title: cmp.Or(n.plainLine(confirm.text("title")), "Are you sure?"), Text: n.plainLine(confirm.text("text")),
+			Yes: n.plainLine(confirm.text("confirm")), No: n.plainLine(confirm.text("deny")),
+		}
+	}
+	return button
+}
+
+// plainLine converts text to one line in which clients interpret no markup, and therefore no emoji shortcodes.
+func (n Names) plainLine(text string) string {
+	n, text, _ = n.spend(text)
+	text = emojiNames.ReplaceAllStringFunc(n.convertUnformatted(text), func(run string) string {
+		return convertEmojiRun("a", run, "") // a preceding letter makes it substitute every known emoji
+	})
+	return chat.SanitizeLine(Redact(text), len(text))
+}
+
+// labelsOf returns the labels of buttons as one line of literal text.
+func labelsOf(buttons []chat.Button) string {
+	var labels []string
+	for _, b := range buttons {
+		labels = append(labels, markLiteral(b.Label))
+	}
+	return strings.Join(labels, " · ")
+}

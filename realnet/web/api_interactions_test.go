@@ -1,0 +1,214 @@
+package web
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/coder/websocket"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/client"
+	"parley/realnet/realnettest"
+	"parley/realnet/web/internal/webapi"
+)
+
+const approvalBlocks = `[
+	{"type": "section", "text": {"type": "mrkdwn", "text": "Deploy *v2*?"}},
+	{"type": "actions", "elements": [
+		{"type": "button", "action_id": "approve", "value": "v2", "style": "primary",
+			"text": {"type": "plain_text", "text": "Approve"}},
+		{"type": "button", "text": {"type": "plain_text", "text": "Deny"}}]}]`
+
+func (r *hookedRoom) lastMessage(with string) *chat.Message {
+	r.t.Helper()
+	reply, err := r.owner.Query(r.patient(), replica.History{With: with, Latest: true, Limit: 1})
+	if err != nil || reply.Code != "" || len(reply.Thread.Messages) == 0 {
+		r.t.Fatalf("the last message of %s: %q, %v", with, reply.Code, err)
+	}
+	return &reply.Thread.Messages[0]
+}
+
+func (r *hookedRoom) clickLast(with string, button int) {
+	r.t.Helper()
+	r.do(client.Click(chat.Where{Name: with}, r.lastMessage(with), button))
+}
+
+func (r *hookedRoom) registerDeploy() {
+	operateOn(r.t, r.c, chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: "echo"}})
+}
+
+// respond posts to an envelope's response_url without a token, and returns the status and the text of the response.
+func (r *hookedRoom) respond(server int, envelope apiJSON, body string) string {
+	r.t.Helper()
+	address, err := url.Parse(envelope.get("payload.response_url"))
+	check(r.t, err)
+	answer, text := sender(r.t, r.c, server).request("POST", address.RequestURI(), body)
+	return fmt.Sprint(answer.StatusCode, " ", text)
+}
+
+func (s apiSocket) ackWith(envelope apiJSON, payload string) {
+	check(s.t, s.Write(s.ctx, websocket.MessageText,
+		fmt.Appendf(nil, `{"envelope_id": %q, "payload": %s}`, envelope.get("envelope_id"), payload)))
+}
+
+// A click carries the message's blocks and the stored value, and its response_url replaces the message on any server.
+func TestClickIsDeliveredAndAnswered(t *testing.T) {
+	room, b := botInOps(t, 3)
+	s := b.connect()
+	posted := b.ok("chat.postMessage", "channel", "ops", "text", "fallback", "blocks", approvalBlocks).
+		has("warning", "", "message.blocks.1.elements.0.action_id", "approve")
+	room.has("#ops", "Deploy *v2*?")
+	room.clickLast("#ops", 0)
+	click := s.next().has("type", "interactive", "payload.type", "block_actions", "payload.user.username", "ada",
+		"payload.channel.id", posted.get("channel"), "payload.container.message_ts", posted.get("ts"),
+		"payload.actions.*.action_id", "approve|", "payload.actions.0.value", "v2",
+		"payload.actions.0.block_id", posted.get("message.blocks.1.block_id"),
+		"payload.message.blocks.0.text.text", "Deploy *v2*?", "payload.event", "", "payload.command", "", "payload.name", "")
+	s.ackWith(click, "{}")
+	room.clickLast("#ops", 1)
+	if denied := s.next(); denied.get("payload.actions.0.action_id") == "" || denied.get("payload.actions.0.block_id") == "" {
+		t.Errorf("missing IDs were not invented: %v", denied.value)
+	}
+
+	contains(t, room.respond(1, click, `{"text": "Checking"}`), "200 ok")
+	room.has("echo", "Only for you, from #ops:\nChecking")
+	contains(t, room.respond(2, click, `{"replace_original": true, "text": "Approved"}`), "200 ok")
+	if m := room.lastMessage("#ops"); m.Body != "Approved" || m.Blocks != "" {
+		t.Errorf("the replaced message is %q with %d buttons", m.Body, len(m.Buttons()))
+	}
+	// A ticket can't name another conversation.
+	contains(t, room.respond(0, click, `{"response_type": "in_channel", "channel": "@ada", "text": "Done"}`), "200 ok")
+	contains(t, room.respond(0, click, `{"delete_original": "true"}`), "200 ok")
+	room.has("#ops", "", "Done")
+
+	contains(t, room.respond(0, click, `{}`), "400 no_text")
+	sender(t, room.c, 0).want(http.StatusForbidden, "POST", webapi.ResponsePath+"?ticket=forged", `{"text": "x"}`)
+	operateOn(t, room.c, chat.SetBotToken{Name: "echo"})
+	contains(t, room.respond(0, click, `{"text": "x"}`), "400 invalid_auth")
+}
+
+// The acknowledgement of a slash command may contain the response, which is private unless the bot can post it.
+func TestSlashCommandIsAnsweredByItsAcknowledgement(t *testing.T) {
+	room, b := botInOps(t, 1)
+	room.registerDeploy()
+	room.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#board"}, Private: true})
+	s := b.connect()
+	run := func(in, payload, shownIn, want string) apiJSON {
+		room.do(client.SlashCommand(chat.Where{Name: in}, "/deploy", "<!channel> v2"))
+		command := s.next().has("type", "slash_commands", "payload.command", "/deploy", "payload.user_name", "ada",
+			"payload.text", "&lt;!channel&gt; v2", "payload.is_enterprise_install", "false")
+		s.ackWith(command, payload)
+		room.c.Until(want, func() bool { return strings.HasSuffix(strings.Join(room.posted(shownIn), ""), want) })
+		return command
+	}
+	run("#ops", `{"response_type": "in_channel", "text": "one"}`, "#ops", "one").has("payload.channel_name", "ops")
+	run("#ops", `{"text": "two"}`, "echo", "Only for you, from #ops:\ntwo")
+	run("#board", `{"response_type": "in_channel", "text": "three"}`, "echo", "Only for you, from #board:\nthree")
+	run("echo", `{"blocks": `+approvalBlocks+`}`, "echo", "threeDeploy *v2*?").has("payload.channel_name", "directmessage")
+	room.clickLast("echo", 0)
+	s.next().has("payload.actions.0.value", "v2")
+}
+
+// A click that is never acknowledged isn't repeated, and one that arrives while the bot is away waits for it.
+func TestClickIsDeliveredOnceAcrossAFailover(t *testing.T) {
+	room, b := botInOps(t, 3)
+	c := room.c
+	leader := c.Leader()
+	s := b.at(c, leader).connect()
+	b.ok("chat.postMessage", "channel", "ops", "blocks", approvalBlocks)
+	room.clickLast("#ops", 0)
+	s.next().has("payload.actions.0.text.text", "Approve")
+	c.Abort(leader)
+	room.clickLast("#ops", 1)
+	b.at(c, (leader+1)%3).connect().next().has("payload.actions.0.text.text", "Deny")
+}
+
+// An update keeps or replaces the buttons together with the part of the message that they are in.
+func TestUpdateChangesButtons(t *testing.T) {
+	room, b := botInOps(t, 1)
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "x").get("ts")
+	const inAttachment = `[{"blocks": [{"type": "section", "text": "More",
+		"accessory": {"type": "button", "text": "Logs"}}]}]`
+	for _, step := range []struct{ update, text, labels string }{
+		{`"blocks": ` + approvalBlocks, "Deploy *v2*?", "Approve Deny "},
+		{`"attachments": ` + inAttachment, "Deploy *v2*?\nMore", "Approve Deny Logs "},
+		{`"blocks": []`, "Deploy *v2*?\nMore", "Logs "},
+		{`"text": "Done"`, "Done\nMore", "Logs "},
+		{`"attachments": []`, "Done", ""},
+	} {
+		b.raw("chat.update", fmt.Sprintf(`{"channel": "ops", "ts": %q, %s}`, ts, step.update)).has("text", step.text)
+		labels := ""
+		for _, button := range room.lastMessage("#ops").Buttons() {
+			labels += button.Label + " "
+		}
+		if labels != step.labels {
+			t.Errorf("after %s the buttons are %q, want %q", step.update, labels, step.labels)
+		}
+	}
+}
+
+// Blocks beyond a limit are rejected, and methods that can't store buttons say that they left them out.
+func TestButtonLimits(t *testing.T) {
+	room, b := botInOps(t, 1)
+	buttons := func(n, valueBytes int) string {
+		button := fmt.Sprintf(`{"type": "button", "text": "b", "value": %q},`, strings.Repeat("v", valueBytes))
+		return `[{"type": "actions", "elements": [` + strings.TrimSuffix(strings.Repeat(button, n), ",") + `]}]`
+	}
+	for _, blocks := range []string{buttons(chat.MaxButtons+1, 1), buttons(1, 8001), buttons(20, 2000)} {
+		b.fails("invalid_blocks", "chat.postMessage", "channel", "ops", "blocks", blocks)
+	}
+	room.has("#ops")
+	b.ok("chat.postMessage", "channel", "ops", "blocks", buttons(2, 1))
+	room.has("#ops", "b · b")
+	b.ok("conversations.history", "channel", "ops").has("messages.0.blocks.0.elements.*.value", "v|v|")
+	b.ok("chat.scheduleMessage", "channel", "ops", "post_at", fmt.Sprint(room.lastMessage("#ops").Date/1000+3600),
+		"blocks", approvalBlocks).has("warning", "parts_left_out")
+}
+
+// A bot that subscribes to reactions gets those of other users.
+func TestSocketModeReactions(t *testing.T) {
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents,
+		Value: uint64(chat.ReactionsAdded | chat.ReactionsRemoved)})
+	s := b.connect()
+	posted := b.ok("chat.postMessage", "channel", "ops", "text", "Deploy?")
+	b.ok("reactions.add", "channel", "ops", "timestamp", posted.get("ts"), "name", "eyes")
+	for _, kind := range []string{"reaction_added", "reaction_removed"} {
+		room.do(chat.React{In: ops, Seq: room.lastMessage("#ops").Seq, Emoji: "🎉", Remove: kind == "reaction_removed"})
+		s.ack(s.next()).has("payload.event.type", kind, "payload.event.reaction", "tada",
+			"payload.event.user", b.ok("users.list").get("members.0.id"), "payload.event.item.ts", posted.get("ts"),
+			"payload.event.item.channel", posted.get("channel"), "payload.event.item_user", posted.get("message.user"))
+	}
+}
+
+// BenchmarkClickToBot measures the time from a user's click until the bot has read the envelope, on three idle servers.
+// A user may click only 100 times a minute, so run it with -benchtime=40x.
+func BenchmarkClickToBot(b *testing.B) {
+	c := start(b, Config{}, realnettest.Options{Size: 3, NoSearch: true, Tuning: realnettest.Patient}).Upgraded()
+	room := hookRoom(b, c)
+	bot := newAPIBot(b, c, "echo")
+	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "echo"})
+	for i, role := range []string{"leader", "follower"} {
+		b.Run(role, func(b *testing.B) {
+			s := bot.at(c, (c.Leader()+i)%3).connect()
+			defer s.CloseNow()
+			var slowest float64
+			for b.Loop() {
+				b.StopTimer()
+				bot.ok("chat.postMessage", "channel", "ops", "blocks", approvalBlocks)
+				click := client.Click(ops, room.lastMessage("#ops"), 0)
+				b.StartTimer()
+				before := b.Elapsed()
+				room.do(click)
+				s.ack(s.next()).has("type", "interactive")
+				slowest = max(slowest, (b.Elapsed() - before).Seconds())
+			}
+			b.ReportMetric(b.Elapsed().Seconds()*1000/float64(b.N), "ms/click")
+			b.ReportMetric(slowest*1000, "max-ms")
+		})
+	}
+}

@@ -1,0 +1,148 @@
+package webapi
+
+// This file makes a text fit into one message. Programs can't split their reports and rarely check for warnings, so a
+// text that exceeds max-body is never rejected or silently truncated. The message shows its beginning and has the full
+// text attached. If the file can't be stored, the message says that it was truncated.
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/realnet/internal/transfer"
+	"parley/realnet/slack"
+	"parley/realnet/web/internal/httpbase"
+)
+
+const (
+	fullTextName = "message.txt"
+	// fullTextTimeout leaves enough of postTimeout to post the message without the file.
+	fullTextTimeout = 5 * time.Second
+)
+
+// outgoingText is a converted text, together with the rules of the conversation that it is sent to.
+type outgoingText struct {
+	slack.Post
+	maxBody  int
+	mentions func(name string) bool // reports whether a literal @name would mention someone
+}
+
+// maxTextBytes returns how many bytes of text fit in a message that has the named attachments.
+func maxTextBytes(maxBody int, fileNames []string) int {
+	return max(maxBody-len(chat.WithFiles(" ", fileNames...))+1, 0)
+}
+
+// upTo returns at most most bytes of the text, in which no literal @ acts as a mention.
+func (t outgoingText) upTo(most int) string {
+	return chat.EscapeMentions(t.Text, t.Literals, most, t.mentions)
+}
+
+// whole returns the body of a message with the entire text and the named attachments, and whether that body fits.
+func (t outgoingText) whole(fileNames []string) (body string, fits bool) {
+	if len(t.Text) > t.maxBody {
+		return "", false
+	}
+	body = chat.WithFiles(t.upTo(math.MaxInt), fileNames...)
+	return body, len(body) <= t.maxBody
+}
+
+// truncated returns the body of a message that shows the beginning of the text and says so.
+func (t outgoingText) truncated(fileNames []string) string {
+	most := maxTextBytes(t.maxBody, fileNames)
+	note := fmt.Sprintf("\n[truncated from %d bytes]", len(t.Text))
+	if most < 2*len(note) { // only the ellipsis fits
+		note = ""
+	}
+	return chat.WithFiles(t.upTo(most-len(note))+note, fileNames...)
+}
+
+// fit returns the body and attachments of a new message with the text and files. It calls store only if the text is too
+// long, and truncates the text if that fails.
+func (t outgoingText) fit(files []chat.File, store func() (chat.File, bool)) (body string, _ []chat.File, wasLong bool) {
+	names := (&chat.Attachments{List: files}).Names()
+	if body, fits := t.whole(names); fits {
+		return body, files, false
+	}
+	withText := append(slices.Clip(names), fullTextName)
+	if most := maxTextBytes(t.maxBody, withText); most > 0 && len(files) < chat.MaxFiles {
+		if file, stored := store(); stored {
+			return chat.WithFiles(t.upTo(most), withText...), append(slices.Clip(files), file), true
+		}
+	}
+	return t.truncated(names), files, true
+}
+
+// storeFullText uploads text for the post with the given token and idempotency key, which may be zero. It stores
+// nothing if the post is a retry of one that succeeded, because that file would never be attached.
+func (a *API) storeFullText(
+	ctx context.Context, r *http.Request, hash chat.InviteHash, key chat.PostKey, text string,
+) (_ chat.File, stored bool) {
+	ctx, cancel := context.WithTimeout(ctx, fullTextTimeout)
+	defer cancel()
+	uploadKey := rand.Uint64()
+	if key != (chat.PostKey{}) {
+		known := a.cfg.Gateway.AskAsBot(ctx, hash, replica.Post{Hash: hash, Key: key, CheckOnly: true})
+		if known.Code != "" || known.Replayed {
+			return chat.File{}, false
+		}
+		sum := sha256.Sum256(key[:])
+		uploadKey = binary.BigEndian.Uint64(sum[:])
+	}
+	for {
+		file, err := a.cfg.Gateway.Upload(ctx, httpbase.ConnOf(r), botCaller(hash), transfer.Upload{
+			Key: uploadKey | 1, Size: int64(len(text)), Name: fullTextName, Body: strings.NewReader(text),
+			SetDeadline: func(time.Time) error { return nil },
+		})
+		no, rejected := errors.AsType[*transfer.Rejection](err)
+		if !rejected || !no.Retryable || ctx.Err() != nil {
+			return file, err == nil
+		}
+		httpbase.Sleep(ctx, 100*time.Millisecond)
+	}
+}
+
+// needsFitting reports whether a webhook's text can't be posted as it is.
+func (a *API) needsFitting(text slack.Post) bool {
+	return len(text.Literals) > 0 || uint64(len(text.Text)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody()
+}
+
+// fitPost sets the body and files of a webhook's post from its text. It reports whether the text was too long, and
+// fails if the cluster is unavailable.
+func (a *API) fitPost(ctx context.Context, r *http.Request, post *replica.Post, given slack.Post) (wasLong bool, _ error) {
+	text := outgoingText{Post: given}
+	var mayAttach bool
+	err := a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
+		text.maxBody = s.Settings().MaxBody
+		text.mentions = s.Mentionable(post.Hash, chat.TruncateText(post.To, maxNameBytes))
+		mayAttach = s.Level() >= chat.Level13
+	})
+	if err != nil {
+		return false, err
+	}
+	var files []chat.File
+	post.Body, files, wasLong = text.fit(nil, func() (chat.File, bool) {
+		if !mayAttach {
+			return chat.File{}, false
+		}
+		return a.storeFullText(ctx, r, post.Hash, post.Key, text.Text)
+	})
+	post.Files = fileIDsOf(files)
+	return wasLong, nil
+}
+
+func fileIDsOf(files []chat.File) (ids chat.FileIDs) {
+	for _, f := range files {
+		ids += chat.FileIDsOf(f.ID)
+	}
+	return ids
+}
