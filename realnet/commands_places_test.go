@@ -43,7 +43,7 @@ func wantPlaces(t *testing.T) {
 		paths, form string
 		leftOut     string
 	}{
-		{ofClients, "sim/internal/workload sim/internal/world", "chat.%s{", ``},
+		{ofClients, "sim/internal/chatfuzz", "chat.%s{", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
 			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
@@ -144,7 +144,7 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 func wantJudged(t *testing.T, cmd chat.Command) {
 	call := transcribe.Command(cmd)
 	if call.Op == "" {
-		t.Error("histories have no word for it: add it to linearizability/transcribe")
+		t.Error("histories have no word for it: transcribe must record it as \"other\"")
 		return
 	}
 	for field := range reflect.TypeOf(cmd).Fields() {

@@ -15,19 +15,24 @@ import (
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
 var ruleWorlds = flag.Uint64("rule-worlds", 0, "how many worlds TestRules runs (default: a few)")
 
-// rulesPlan has one server, no faults, and a crowd that tries all rules. Every second plan has erasure. In four of
-// twenty, the crowd tries the ways to sign in instead.
+// rulesPlan has one server and no faults. Of twenty plans, twelve have a swarm, four the chat fuzzer's stories and four
+// its sign-ins. Every second plan has erasure.
 func rulesPlan(seed uint64) Plan {
 	p := Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 1, Clients: 1, Chaos: plan.Span(125 * time.Millisecond),
 		Knobs:   plan.DefaultKnobs(),
 		Network: plan.ReliableNetwork(), AllRules: true, Password: seed%3 != 0, Multi: seed%5 < 2}
 	if seed%2 == 1 {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
+	}
+	if seed%20 < 12 {
+		p.Faults = []Fault{{ID: 1, Kind: world.Swarm, Arg: 1500}}
+		return p
 	}
 	kind := plan.OpKind("crowd")
 	if seed%20 >= 16 {
@@ -67,7 +72,7 @@ func TestRules(t *testing.T) {
 		})
 	}
 	if lacksSome() {
-		t.Errorf("no world has met these. Add moves to sim/internal/chatfuzz that lead there:\n%s",
+		t.Errorf("no world has met these. Add moves that lead there to sim/internal/chatfuzz/swarm_topics.go:\n%s",
 			strings.Join(unmet(met), "\n"))
 	}
 }

@@ -177,7 +177,7 @@ func TestSeeds(t *testing.T) {
 	if seeds >= 50 && unmodelled > judged/10 {
 		t.Errorf("%d of %d operations were rejected for reasons that the linearizability checker does not model: the workload is off", unmodelled, judged)
 	}
-	if seeds >= 50 && profile != plan.UnderLoad && all.Porcupine.Percent() < 90 {
+	if seeds >= 50 && profile != plan.UnderLoad && all.Porcupine.Percent() < 95 {
 		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
 	}
 }

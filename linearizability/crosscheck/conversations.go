@@ -67,6 +67,9 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 		v.fixedNames = findFixedNames(calls)
 	}
 	v.findScheduled(calls)
+	for _, id := range v.roomsByName["#parley"] { // the delivery of a scheduled message may have identified it
+		delete(v.byID, id)
+	}
 	return v
 }
 

@@ -28,5 +28,9 @@ func emailCommand(cmd chat.Command) lin.Event {
 		}
 		return otherCommand("mail-invite")
 	}
+	// The checker gets no new rules, so it knows any later command only by name.
+	if info := chat.InfoOf(cmd); info.From.Any(chat.FromClients) {
+		return otherCommand(info.Name)
+	}
 	return lin.Event{}
 }

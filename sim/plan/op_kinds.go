@@ -39,23 +39,22 @@ const (
 	DoMarkRead OpKind = "mark-read" // mark a conversation as read or unread
 )
 
-// DoLimit creates a room and invites a user, cleans up after a user, or leaves many rooms. An operator may change a
-// limit concurrently.
+// DoLimit lowers a room limit, or sends a command that counts against one. Only saved plans have it.
 const DoLimit OpKind = "limit"
 
 // Operations in runs with administration. Registration is initially open, so that other workloads need no invites.
 const (
 	DoOperate OpKind = "operate" // as an operator on any server, assign a role, or create or revoke an invite
-	// DoAdminister invites, revokes, assigns a role, suspends, resumes or resets a password. An ordinary member usually
+	// DoAdminister creates an invite while an operator revokes it or resets the password. An ordinary member usually
 	// requests the administrator role instead.
 	DoAdminister OpKind = "administer"
 	DoJoin       OpKind = "join" // sign up as a guest with a recent invite, for a while
 )
 
-// Operations of administrators and operators in runs that change settings.
+// Operations of administrators and operators that only saved plans have.
 const (
-	DoSet    OpKind = "set"    // change a setting as an administrator, or failing that as an operator
-	DoManage OpKind = "manage" // as an operator: suspend, resume or delete an account, or set its password
+	DoSet    OpKind = "set"    // change a setting
+	DoManage OpKind = "manage" // change an account, its devices or its invites
 )
 
 // DoSearch searches on any server.

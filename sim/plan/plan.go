@@ -58,7 +58,7 @@ type Plan struct {
 	Newest bool `json:"newest,omitempty"` // the cluster is founded with the newest feature level, as in production
 	Team   bool `json:"team,omitempty"`   // the cluster is founded with a minimum password length and a backup schedule
 
-	// The epilogue's simulated users also send the commands that they normally leave to clients.
+	// The chat fuzzer tries all its stories, and the model compares the state after each of its rounds.
 	AllRules bool `json:"all_rules,omitempty"`
 
 	Load *Load `json:"load,omitempty"` // if nil, processing takes no time

@@ -122,9 +122,7 @@ func (c *fuzzer) reachLimits(string) {
 	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth user
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
 	for range 4 {
-		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-added", "max-added-person",
-			"max-added-room", "max-members",
-			"cluster-rooms", "cluster-memberships")
+		limit := pick(c, roomLimits...)
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
 		c.do(name, change(chat.InviteMember, guest))
 		c.newRoom(name, false)

@@ -114,6 +114,7 @@ func (c *fuzzer) configureBot(name, bot string) {
 	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
 		Option: chat.BotOption(1 + c.upTo(9)),
 		Value:  pick[uint64](c, 0, 1, 3601)})
+	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotOption(1 + c.upTo(9)), Value: uint64(c.upTo(2))})
 	c.commitAsOperator(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
 		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
 	for range 3 {

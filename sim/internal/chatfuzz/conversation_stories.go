@@ -13,9 +13,13 @@ import (
 // runConversationStory runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room renames
 // (docs/internals/rules/conversations.md).
 func (c *fuzzer) runConversationStory() {
-	c.runOneOf(&c.unrunConversation, c.busyMessageStory, c.threadFollowersStory, c.lateJoinerStory,
+	c.runOneOf(&c.unrunConversation, c.conversationStories()...)
+}
+
+func (c *fuzzer) conversationStories() []func() {
+	return []func(){c.busyMessageStory, c.threadFollowersStory, c.lateJoinerStory,
 		c.interleavedReplies, c.mentionsStory, c.largeRoomStory,
-		c.guestStory, c.groupDMStory, c.renamedRoomStory)
+		c.guestStory, c.groupDMStory, c.renamedRoomStory}
 }
 
 // readThread has a user read a message, its thread and the lists that may contain it.

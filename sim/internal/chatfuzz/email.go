@@ -34,17 +34,6 @@ func (c *fuzzer) someAddress() string {
 	return pick(c, "home", "home", "work", "work", "unknown", "two words") + "@example.org"
 }
 
-// runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
-// exist.
-func (c *fuzzer) runEmailStory() {
-	for i := 0; i < 6 && !c.cluster.Failed(); i++ {
-		c.signInAll()
-		c.useEmail(c.somebody())
-		pick(c, c.allRulesMoves()...)(c.somebody())
-		c.randomRound(4)
-	}
-}
-
 func (c *fuzzer) useEmail(name string) {
 	a := c.account(name)
 	if a == nil {

@@ -34,14 +34,15 @@ func (e *episode) accountMoves() []func() {
 				Status: e.profileLine(140)})
 		},
 		func() {
-			e.do(name, chat.SetChoice{Key: pick(e.fuzzer, "a", "b", "c"), Value: pick(e.fuzzer, "", "1", "2")})
-		},
-		func() {
 			e.do(e.somebody(), chat.Send{To: pick(e.fuzzer, name, e.other, e.groupName(e.names...)), Body: e.text()})
 		},
 		func() { e.acknowledge(name) },
-		e.block, e.endAccount, e.resetLink, e.invite, e.bot, e.hook, e.toggleMembership,
+		e.setChoice, e.block, e.endAccount, e.resetLink, e.invite, e.bot, e.hook, e.toggleMembership,
 	}
+}
+
+func (e *episode) setChoice() {
+	e.do(e.person, chat.SetChoice{Key: pick(e.fuzzer, "a", "b", "c"), Value: pick(e.fuzzer, "", "1", "2")})
 }
 
 func (e *episode) roomMoves() []func() {

@@ -47,7 +47,7 @@ func RunFocused(
 ) {
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, serial: 1 << 40,
 		names:          []string{"Fay", "gus", "hal"},
-		conversational: true, erasing: erasing, allRules: true, feeds: map[string]*feed{}}
+		conversational: true, erasing: erasing, awaitsLevel: true, feeds: map[string]*feed{}}
 	c.turn("episode", 0)
 	c.requireLevel(pick(c, chat.FloorLevel, chat.NewestLevel, chat.NewestLevel))
 	for _, set := range []chat.Set{

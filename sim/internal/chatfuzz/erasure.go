@@ -69,8 +69,12 @@ func (c *fuzzer) erasureQuery(v *chatmodel.Conversation) replica.Query {
 }
 
 func (c *fuzzer) runErasureStory() {
-	c.runOneOf(&c.unrunErasure, c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.racingSweep, c.racingSweep,
-		c.lateUnsend, c.steadyErasure)
+	c.runOneOf(&c.unrunErasure, c.erasureStories()...)
+}
+
+func (c *fuzzer) erasureStories() []func() {
+	return []func(){c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.racingSweep, c.racingSweep,
+		c.lateUnsend, c.steadyErasure}
 }
 
 // busyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was rejected.

@@ -4,9 +4,9 @@
 //
 // A move is a small random action, and a story is a scripted scenario that leads to an edge case.
 //
-// Ordinary simulated clients cannot do this, because each of their calls needs a stream and an outbox slot, and their
-// history may contain only a few rejections that the linearizability checker has no rule for. The fuzzer therefore runs
-// last, calls the servers directly and gets its knowledge of the state from the model.
+// Ordinary simulated clients are too slow for this, because each of their calls needs a stream and an outbox slot. The
+// fuzzer therefore runs last, calls the servers directly and gets its knowledge of the state from the model. During the
+// faults, clients send single moves through their sessions (sessions.go).
 package chatfuzz
 
 import (
@@ -88,8 +88,11 @@ type fuzzer struct {
 	unrunConversation []int
 	erasing           bool // also fuzz erasure
 	unrunErasure      []int
-	// allRules is true if the fuzzer also exercises the features that allRulesMoves lists.
-	allRules bool
+
+	awaitsLevel bool // wait until the cluster has a feature level that was requested
+
+	variation    variation
+	enumerations []any // the values that varied commands have had in such fields
 }
 
 // RuleSets selects the rules on which the fuzzer spends most of its commands.
@@ -100,7 +103,7 @@ type RuleSets struct {
 	Erasure bool
 	// Later selects scheduled messages and reminders (docs/internals/rules/later.md).
 	Later bool
-	// All adds the remaining features, which allRulesMoves lists.
+	// All selects the conversation rules too, and first requests a feature level.
 	All bool
 }
 
@@ -109,7 +112,7 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
-	if c.allRules = in.All; c.allRules {
+	if c.awaitsLevel = in.All; in.All {
 		c.requireLevel(pick(c, chat.FloorLevel, chat.FloorLevel, chat.NewestLevel))
 	}
 	c.setUp()
@@ -123,9 +126,6 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		case !c.turn("chat", n):
 		case c.commandsLeft < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
-		case c.allRules && !c.oneIn(4):
-			pick(c, c.allRulesMoves()...)(c.somebody())
-			c.randomRound(4)
 		case in.Later && c.oneIn(4):
 			c.useScheduling(c.somebody())
 		case c.erasing && c.oneIn(3):
@@ -142,9 +142,6 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 			c.replayOldCall()
 		}
 	}
-	if c.allRules && c.turn("email", 0) {
-		c.runEmailStory()
-	}
 	c.turn("end of chat", 0)
 	c.commit()
 	for _, name := range slices.Concat(c.names, c.names) {
@@ -154,31 +151,13 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c.restartAndRead()
 }
 
-// allRulesMoves returns the moves that are used only with RuleSets.All. Each takes a user's name. Generated plans get a
-// new command from swarm_topics.go instead.
-func (c *fuzzer) allRulesMoves() []func(name string) {
-	return []func(string){
-		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
-		c.signInOften, c.addGuest,
-		c.changeSubscription, c.chooseNotifications, c.actOnAlert,
-		c.useOptions, c.useOptions,
-		c.useUserGroups, c.useUserGroups,
-		c.tryCustomEmoji,
-		c.arrangeSidebar,
-		c.useScheduling, c.useScheduling, c.useScheduling,
-		c.useHook, c.useBot, c.offboardUser, c.cleanUpReaders,
-		c.stealAccount, c.stealAccount, c.reuseName, c.reportAdministrator, c.readAsOutsideBot, c.reclaimRoom,
-		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
-	}
-}
-
 // requireLevel requests a feature level. A leader raises the level at most once a second, and until then immediately
 // rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
 // all its commands on rejections.
 func (c *fuzzer) requireLevel(level uint8) {
 	c.order(Request{Query: replica.Require{Level: level}})
 	c.commit()
-	for waits := 0; c.allRules && c.model.Level() < level && waits < 100; waits++ {
+	for waits := 0; c.awaitsLevel && c.model.Level() < level && waits < 100; waits++ {
 		c.cluster.Wait(func() bool { return c.model.Level() >= level })
 	}
 }
@@ -273,7 +252,7 @@ func (c *fuzzer) login(name string, takeover bool) {
 }
 
 func (c *fuzzer) order(o Request) {
-	c.orders = append(c.orders, o)
+	c.orders = append(c.orders, c.vary(o))
 	c.commandsLeft--
 }
 

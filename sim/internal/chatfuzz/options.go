@@ -10,10 +10,6 @@ import (
 
 // This file exercises room options, account preferences, and the edit and team-name settings.
 
-func (c *fuzzer) useOptions(name string) {
-	pick(c, c.restrictWriting, c.restrictWriting, c.useAutoJoin, c.setPreferences, c.editLate)(name)
-}
-
 func (c *fuzzer) restrictWriting(name string) {
 	v := c.conversation(name, false)
 	c.do(name, chat.SetRoomOption{Room: c.where(name, v), Option: chat.RoomOption(c.upTo(4)), On: c.oneIn(3)})

@@ -16,8 +16,12 @@ const soonMs = 40
 const dayMs = 24 * 3600 * 1000
 
 func (c *fuzzer) useScheduling(name string) {
-	pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.repeatReminder, c.fillSchedule,
-		c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder)(name)
+	pick(c, c.schedulingStories()...)(name)
+}
+
+func (c *fuzzer) schedulingStories() []func(string) {
+	return []func(string){c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.repeatReminder, c.fillSchedule,
+		c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder}
 }
 
 func (c *fuzzer) nearDueDate() int64 { return c.cluster.Date() + soonMs }

@@ -60,7 +60,7 @@ type SignInOptions struct {
 
 // RunSignIns runs the sign-in fuzzer for approximately the given number of commands.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
-	c := newSignInFuzzer(&fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, allRules: true,
+	c := newSignInFuzzer(&fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, awaitsLevel: true,
 		serial: 1 << 48, names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster)
 	c.turn("sign-in", 0)
 	if !o.UpgradesLate {

@@ -13,11 +13,15 @@ import (
 
 // runStory runs a random story. No story repeats until all have run.
 func (c *fuzzer) runStory() {
-	c.runOneOf(&c.unrunStories, c.formerMember, c.formerMember, c.blockedPartner, c.racingRead, c.racingDirectRead,
+	c.runOneOf(&c.unrunStories, c.basicStories()...)
+}
+
+func (c *fuzzer) basicStories() []func() {
+	return []func(){c.formerMember, c.formerMember, c.blockedPartner, c.racingRead, c.racingDirectRead,
 		c.reusedName, c.longFeed,
 		c.fullQueue, c.manyOwnMessages, c.floodFeed, c.ownerlessRoom, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
 		c.cleanUp, c.editWindow,
-		c.unusedDevices, c.severalDevices, c.changedPassword, c.revokedInviter, c.restartAndRead)
+		c.unusedDevices, c.severalDevices, c.changedPassword, c.revokedInviter, c.restartAndRead}
 }
 
 // readAll has a user read a conversation in every way, and reopen their feed.

@@ -24,9 +24,12 @@ type SwarmCluster interface {
 
 // topic is a group of moves that work on the same state.
 type topic struct {
+	name  string
+	needs Needs // what a run must have for its clients to send the moves
 	// moves are small actions, whose arguments usually name objects that exist.
 	moves []func()
-	// stories are longer scripts that take a user's name. One of them may open an episode.
+	// stories are longer scripts that take a user's name. One of them may open an episode, and a few follow the
+	// episodes.
 	stories []func(name string)
 	// reads returns the queries that show the topic's state, so that the model sees effects that no result shows.
 	reads func() []replica.Query
@@ -40,6 +43,8 @@ type swarm struct {
 	sim     SwarmCluster
 	jobs    *jobFuzzer
 	signIns *signInFuzzer
+
+	unrestricted bool // as in SwarmOptions
 }
 
 // SwarmOptions sizes the swarm's work.
@@ -48,6 +53,8 @@ type SwarmOptions struct {
 	// FirstTopic is any number, and selects the first episode's main topic. Later episodes take the following topics,
 	// so consecutive seeds cover all topics evenly.
 	FirstTopic uint64
+	// Unrestricted allows commands that Parley's linearizability checker may have no rules for.
+	Unrestricted bool
 }
 
 // Every swarm ends with a theft (see revocation.go), and with another for each commandsPerTheft of its commands.
@@ -56,9 +63,10 @@ const commandsPerTheft = 300
 // RunSwarm plays episodes on a new cluster.
 func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upTo func(n int) int, o SwarmOptions) {
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: o.Commands, serial: 1 << 44,
-		names: []string{"Vic", "wen", "xia"}, conversational: true, erasing: true, allRules: true,
+		names: []string{"Vic", "wen", "xia"}, conversational: true, erasing: true, awaitsLevel: true,
 		feeds: map[string]*feed{}}
-	s := &swarm{sim: cluster, jobs: &jobFuzzer{fuzzer: c, cluster: jobs}, signIns: newSignInFuzzer(c, cluster)}
+	s := &swarm{sim: cluster, jobs: &jobFuzzer{fuzzer: c, cluster: jobs}, signIns: newSignInFuzzer(c, cluster),
+		unrestricted: o.Unrestricted}
 	c.turn("swarm", 0)
 	if c.oneIn(4) {
 		s.beginAtOldLevel()
@@ -69,6 +77,12 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 		c.commandsLeft--
 		if c.turn("swarm", n) {
 			s.play(n, o.FirstTopic+uint64(n))
+		}
+	}
+	stories := leastStories + o.Commands/commandsPerSeries
+	for n := 0; n < stories && !cluster.Failed(); n++ {
+		if c.turn("swarm story", n) {
+			s.playStory(o.FirstTopic*uint64(stories) + uint64(n))
 		}
 	}
 	series := 1 + o.Commands/commandsPerSeries
@@ -88,6 +102,31 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	c.restartAndRead()
 }
 
+// leastStories is how many stories a short swarm plays after its episodes.
+const leastStories = 3
+
+// playStory plays one of all topics' stories, which are numbered consecutively. An episode picks its story at random, so
+// it would take hundreds of seeds to play them all.
+func (s *swarm) playStory(number uint64) {
+	if s.episode == nil && !s.chooseSubject() {
+		return
+	}
+	var stories []func()
+	for _, t := range s.topics() {
+		for _, story := range t.stories {
+			stories = append(stories, func() {
+				s.signInUsers()
+				s.prepare(t)
+				story(s.person)
+				s.commit()
+				s.restore(t)
+			})
+		}
+	}
+	stories[number%uint64(len(stories))]()
+	s.drainFeeds(s.names...)
+}
+
 // beginAtOldLevel creates some state at the previous feature level, which the upgrade has to convert.
 func (s *swarm) beginAtOldLevel() {
 	c := s.jobs.fuzzer
@@ -104,6 +143,7 @@ func (s *swarm) play(n int, mainTopic uint64) {
 	if !s.chooseSubject() {
 		return
 	}
+	s.varySubject()
 	all := s.topics()
 	topics := []topic{all[mainTopic%uint64(len(all))]}
 	for range pick(s.fuzzer, 0, 1, 1, 2) {
@@ -115,13 +155,14 @@ func (s *swarm) play(n int, mainTopic uint64) {
 		moves = append(moves, s.weigh(t.moves)...)
 	}
 	moves = append(moves, s.weigh(s.disturbances())...)
+	variation := variation{oneIn: pick(s.fuzzer, 1, 2, 4), unrestricted: s.unrestricted}
 	readEvery := pick(s.fuzzer, 1, 3, episodeSteps)
 	for i := 0; i < episodeSteps && s.commandsLeft > 0 && !s.cluster.Failed(); i++ {
 		if !s.turn("swarm step", n*episodeSteps+i) {
 			continue
 		}
 		// Repeat a move, so that collections grow and shrink by more than one element.
-		move := pick(s.fuzzer, moves...)
+		move := s.varied(pick(s.fuzzer, moves...), variation)
 		for range pick(s.fuzzer, 0, 0, 0, 0, 0, 1, 1, 3) {
 			move()
 		}
@@ -137,10 +178,7 @@ func (s *swarm) play(n int, mainTopic uint64) {
 // chooseSubject signs the users in, and creates the episode's room and message. It reports whether that succeeded.
 func (s *swarm) chooseSubject() bool {
 	c := s.jobs.fuzzer
-	c.signInAll()
-	for _, name := range c.names {
-		s.signIns.ensureSignedIn(name)
-	}
+	s.signInUsers()
 	if s.episode = c.newEpisode(pick(c, OneAccount, OneRoom)); s.episode == nil {
 		return false
 	}
@@ -149,12 +187,33 @@ func (s *swarm) chooseSubject() bool {
 	return true
 }
 
-func (s *swarm) open(t topic) {
+func (s *swarm) signInUsers() {
+	c := s.jobs.fuzzer
+	c.signInAll()
+	for _, name := range c.names {
+		s.signIns.ensureSignedIn(name)
+	}
+}
+
+func (s *swarm) prepare(t topic) {
 	if t.prepare != nil {
 		t.prepare()
 		s.commit()
 	}
-	if len(t.stories) > 0 && s.oneIn(2) {
+}
+
+// restore undoes the settings of a topic's moves and stories that would block other topics.
+func (s *swarm) restore(t topic) {
+	if t.restore != nil {
+		t.restore()
+	}
+	s.jobs.resetSettings()
+	s.liftLimits()
+}
+
+func (s *swarm) open(t topic) {
+	s.prepare(t)
+	if len(t.stories) > 0 && s.oneIn(4) {
 		pick(s.fuzzer, t.stories...)(s.person)
 		s.commit()
 		s.signInAll()
@@ -199,13 +258,10 @@ func (s *swarm) close(topics []topic) {
 	for _, t := range topics {
 		s.ask(s.person, t.reads()...)
 		s.commit()
-		if t.restore != nil {
-			t.restore()
-		}
+		s.restore(t)
 	}
 	s.ask(s.names[0], replica.ListActions{Limit: 8}, replica.ListBelongings{Name: s.person})
 	s.readAll(s.either(), s.in())
-	s.jobs.resetSettings()
 	s.drainFeeds(s.names...)
 }
 
@@ -235,6 +291,14 @@ func (s *swarm) passTime() {
 func (s *swarm) byUser(moves ...func(name string)) (list []func()) {
 	for _, move := range moves {
 		list = append(list, func() { move(s.person) })
+	}
+	return list
+}
+
+// anyUser turns stories that choose their own users into a topic's stories.
+func anyUser(stories ...func()) (list []func(string)) {
+	for _, story := range stories {
+		list = append(list, func(string) { story() })
 	}
 	return list
 }

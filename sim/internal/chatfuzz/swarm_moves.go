@@ -1,6 +1,7 @@
 package chatfuzz
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +11,40 @@ import (
 
 // This file has the swarm's moves for the features that otherwise have only stories. Each sends one command about an
 // object that the episode's user already has.
+
+// ---- Rooms, group DMs and guests.
+
+// createRoom creates a room, and may invite a user, leave the room or archive it.
+func (s *swarm) createRoom() {
+	in := chat.Where{Name: fmt.Sprint("#r", s.next())}
+	s.do(s.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: s.oneIn(3)})
+	if !s.oneIn(4) {
+		s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.other})
+	}
+	if s.oneIn(2) {
+		s.do(s.person, chat.ChangeRoom{Op: pick(s.fuzzer, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
+	}
+}
+
+func (s *swarm) writeToGroup() {
+	s.do(s.person, chat.Send{To: s.groupName(s.names...), Body: s.mention()})
+}
+
+// inviteAndRemoveGuest adds a guest to the episode's room and removes it again, as a user who may not manage the room.
+func (s *swarm) inviteAndRemoveGuest() {
+	guests := slices.DeleteFunc(slices.Clone(s.model.Accounts()), func(a *chatmodel.Account) bool {
+		return !a.Exists() || !a.Guest()
+	})
+	if len(guests) == 0 {
+		s.makeGuest(s.names[2])
+		return
+	}
+	change := chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: pick(s.fuzzer, guests...).Name}
+	by := s.either()
+	s.do(by, change)
+	change.Op = chat.RemoveMember
+	s.do(by, change)
+}
 
 // ---- The sidebar.
 
@@ -199,6 +234,19 @@ func (s *swarm) changeEmoji() {
 	s.shareFile()
 }
 
+// reactWithEmoji reacts with a custom emoji, which may not exist.
+func (s *swarm) reactWithEmoji() {
+	name := "absent"
+	if all := s.model.CustomEmoji(chatmodel.Now); len(all) > 0 && !s.oneIn(8) {
+		name = pick(s.fuzzer, all...).At(chatmodel.Now).Name
+	}
+	s.do(s.either(), chat.React{In: s.in(), Seq: s.seq, Emoji: ":" + name + ":", Remove: s.oneIn(4)})
+}
+
+func (s *swarm) changeEmojiPolicy() {
+	s.commitAsOperator(chat.Set{Name: "add-emoji", Value: pick(s.fuzzer, "members", "members", "admins")})
+}
+
 // ---- Moderation.
 
 // resolveReport reports the episode's message if no report is open. An administrator then resolves an open report.
@@ -229,11 +277,17 @@ func (s *swarm) changeHook() {
 		chat.TakeHook{ID: id}, chat.TakeHook{ID: id, Hash: s.newToken()})
 }
 
-func (s *swarm) deliverToBot() {
-	const bot = "robo"
-	if s.device(bot) == nil {
-		s.commitAsOperator(chat.CreateBot{Name: bot, Hash: s.newToken()})
-		s.login(bot, true)
+// botName is the name of the bot that the swarm signs in as.
+const botName = "robo"
+
+func (s *swarm) signInBot() {
+	if s.device(botName) == nil {
+		s.commitAsOperator(chat.CreateBot{Name: botName, Hash: s.newToken()})
+		s.login(botName, true)
 	}
-	s.noteDeliveries(s.person, bot)
+}
+
+func (s *swarm) deliverToBot() {
+	s.signInBot()
+	s.noteDeliveries(s.person, botName)
 }

@@ -10,10 +10,6 @@ import (
 
 // This file exercises the rules of docs/internals/rules/user-groups.md.
 
-func (c *fuzzer) useUserGroups(name string) {
-	pick(c, c.manageUserGroup, c.mentionChangingGroups, c.mentionChangingGroups, c.competeForName, c.leaveUserGroup)(name)
-}
-
 func (c *fuzzer) userGroupName() string {
 	return c.varyCase(pick(c, "oncall", "oncall", "dev", "dev."))
 }

@@ -93,8 +93,6 @@ type OperatorCommand struct {
 	Call   lin.Event
 	At     raft.Index
 	Result chat.Result // set only where the linearizability checker needs it
-	// Unmodeled marks an element that is no command, but says that Ledger.FirstUnmodeled is At.
-	Unmodeled bool
 }
 
 // TakeOperatorCommands returns the commands recorded since the last call. No simulated client waits for them, so the

@@ -296,7 +296,7 @@ func (l *scheduledCheck) applied(a AppliedCommand) {
 // deliveries in a history that records any.
 func (k *Checks) noteDelivery(a AppliedCommand) {
 	msg := a.Outcome.Message
-	if msg == nil {
+	if _, tells := a.Command.(chat.TellWriter); msg == nil || (tells && msg.Notice) { // see recordNotices
 		return
 	}
 	call := lin.Event{Op: lin.OpRoom, Dev: lin.Operator, Dseq: msg.Index, Body: msg.Body}

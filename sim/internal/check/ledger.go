@@ -24,13 +24,13 @@ type Ledger struct {
 	Settings map[string]string // only the settings that have been changed
 	Executed []ExecutedCommand // in log order
 	// FirstUnmodeled is the first entry whose effect the linearizability checker cannot model, or 0.
-	// FirstSafeDefault is the first one for which that is due to feature level 13.
-	FirstUnmodeled, FirstSafeDefault raft.Index
-	deviceReplacements               []Replacement
-	passwords                        map[chat.UID][]Password
-	appliedOperatorCommands          []operatorRecord
-	serverModels                     [plan.MaxMachines + 1]modelServer
-	flushed                          flushedRows
+	// FirstBeyondPorcupine is the first one whose effect Porcupine's model lacks too, or 0.
+	FirstUnmodeled, FirstBeyondPorcupine raft.Index
+	deviceReplacements                   []Replacement
+	passwords                            map[chat.UID][]Password
+	appliedOperatorCommands              []operatorRecord
+	serverModels                         [plan.MaxMachines + 1]modelServer
+	flushed                              flushedRows
 }
 
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
@@ -125,6 +125,7 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
 		k.recordOperatorEntry(e, req.Command)
 		l.recordExecuted(e.Index, &req)
+		k.recordUnmodeled()
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executingDevice(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
@@ -134,10 +135,8 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		k.checkHasAttempt(e, &req)
 		k.checkAuthorization(d, &req, e.Index)
 		l.recordExecuted(e.Index, &req)
+		k.recordUnmodeled()
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
-	}
-	if l.FirstUnmodeled == e.Index {
-		k.operatorEvents = append(k.operatorEvents, OperatorCommand{At: e.Index, Unmodeled: true})
 	}
 	for _, id := range l.outcome.Closed {
 		l.Devices[session.DeviceID(id)].Closed = e.Index

@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
 )
 
@@ -39,14 +40,39 @@ func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 		e.Claims = signIn && len(l.Open(e.Result.UID)) == len(e.Closed)+1
 		e.Replaces = !e.Claims && l.Chat.Settings().MultiLogin
 	}
-	if l.FirstSafeDefault == 0 && l.followsSafeDefaults(&e) {
-		l.FirstSafeDefault = at
-	}
-	isBeyond := l.FirstSafeDefault == at || (e.Result.Code == chat.OK && l.isBeyondJudge(e.Command))
-	if l.FirstUnmodeled == 0 && isBeyond {
-		l.FirstUnmodeled = at
-	}
 	l.Executed = append(l.Executed, e)
+}
+
+// recordUnmodeled notes whether the command that has just run is one whose effect a linearizability checker lacks.
+// Porcupine's model has only names and messages, so it can continue if it is told of the notices that the command posted.
+func (k *Checks) recordUnmodeled() {
+	l := &k.Ledger
+	e := &l.Executed[len(l.Executed)-1]
+	isNew := l.followsSafeDefaults(e)
+	if isNew || (e.Result.Code == chat.OK && l.isBeyondJudge(e.Command)) {
+		l.FirstUnmodeled = cmp.Or(l.FirstUnmodeled, e.At)
+	}
+	switch {
+	case !isNew:
+	case e.Result.Label == chat.DeletedNameLabel:
+		l.FirstBeyondPorcupine = cmp.Or(l.FirstBeyondPorcupine, e.At)
+	default:
+		k.recordNotices(e.At)
+	}
+}
+
+// recordNotices adds a synthetic call to the history for each notice that an entry has posted in a room. It is a change
+// of the topic, because that call too posts a notice whose text is not checked.
+func (k *Checks) recordNotices(at raft.Index) {
+	for _, v := range k.Ledger.Model.Conversations() {
+		n := len(v.Messages)
+		if v.IsDirect() || n == 0 || v.Messages[n-1].Index != uint64(at) || !v.Messages[n-1].Notice {
+			continue
+		}
+		call := lin.Event{Op: lin.OpRoom, Kind: lin.RoomTopic, Dev: lin.Operator, Dseq: uint64(at), To: v.Name}
+		k.operatorEvents = append(k.operatorEvents,
+			OperatorCommand{Call: call, At: at, Result: chat.Result{Conversation: v.ID, Seq: v.Last()}})
+	}
 }
 
 // closedDirectly returns the devices that the last command has closed, except through a revocation rule.

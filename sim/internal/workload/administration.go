@@ -8,36 +8,47 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
+// Operations that race operators against each other or against a user, and that sign a client in with an invite or a
+// reset link. The other administrative commands are moves (moves.go).
+const (
+	doResetLink plan.OpKind = "reset-link" // create a password reset link for a user
+	doUseReset  plan.OpKind = "use-reset"  // try a reset code on an account, and use that account for a while
+)
+
 func administrationFeature() world.Feature {
 	return world.Feature{
-		Name: "administration",
-		Mix:  addAdministration,
+		Name:  "administration",
+		Mix:   addAdministration,
+		Marks: []plan.Mark{coverage.ResetLinkUsed, coverage.ResetLinkRefused},
 		Ops: []world.Operation{
 			{Kind: plan.DoOperate, Do: operate},
-			{Kind: plan.DoAdminister, Do: administer},
+			{Kind: plan.DoAdminister, Do: inviteFromStolenAccount},
 			{Kind: plan.DoJoin, Do: joinAsGuest},
+			{Kind: doResetLink, Do: makeResetLink},
+			{Kind: doUseReset, Do: useReset},
 		},
 	}
 }
 
-// addAdministration replaces a fifth of the operations in a fifth of the plans. Half of those plans also change
-// settings.
+// addAdministration replaces a fifth of the operations in a fifth of the plans. Half of those plans get passwords and
+// reset links.
 func addAdministration(p *plan.Plan, r *plan.Roll) {
 	if !r.Ppm(200_000) {
 		return
 	}
-	kinds := []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoAdminister, plan.DoAdminister, plan.DoJoin}
+	kinds := []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoAdminister, plan.DoJoin, plan.DoSearch}
 	if r.UpTo(2) == 0 {
-		kinds = []plan.OpKind{plan.DoOperate, plan.DoAdminister, plan.DoJoin, plan.DoSet, plan.DoSet, plan.DoSet,
-			plan.DoSet, plan.DoManage, plan.DoManage, plan.DoSearch, plan.DoSearch}
+		p.Password = true
+		kinds = append(kinds, doResetLink, doResetLink, doUseReset, doUseReset)
 	}
 	for i := range p.Ops {
 		if r.Ppm(200_000) {
-			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
+			p.Ops[i].Kind = pick(r, kinds...)
 		}
 	}
 }
@@ -85,40 +96,12 @@ func isAdmin(c *world.Client) bool {
 	return c.World.Checks.Ledger.Chat.Whoami(chat.DeviceID(id)).Admin
 }
 
-func administer(c *world.Client, r *plan.Roll, op plan.Op) {
-	// Keep E_NOT_ADMIN and E_YOURSELF rare, because the linearizability checker doesn't model them.
-	if !isAdmin(c) && r.UpTo(10) > 0 {
-		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
-		return
-	}
-	if r.UpTo(4) == 0 {
-		inviteFromStolenAccount(c, r, op)
-		return
-	}
-	if (op.To == c.Account && r.UpTo(10) > 0) || r.UpTo(3) == 0 {
-		c.Send(inviteOrRevoke(c.World, r))
-		return
-	}
-	other := world.AccountName(op.To)
-	if open := c.World.Checks.Ledger.Chat.Invites(0); len(open) > 0 && open[0].By != "" &&
-		open[0].By != world.AccountName(c.Account) {
-		other = open[0].By // target an invite's creator, so that invites are revoked with its rights or password
-	}
-	switch r.UpTo(4) {
-	case 0:
-		c.Send(chat.SetRole{Name: other, Admin: r.UpTo(2) == 0})
-	case 1:
-		c.Send(chat.ResetPassword{Name: other})
-	case 2:
-		c.Send(chat.Suspend{Name: other})
-	default:
-		c.Send(chat.Resume{Name: other})
-	}
-}
-
 // inviteFromStolenAccount simulates an attacker who creates a long-lived invite while an operator creates a shorter
 // one. The operator then revokes the attacker's invite or resets the account's password.
 func inviteFromStolenAccount(c *world.Client, r *plan.Roll, op plan.Op) {
+	if maybeRequestAdmin(c, r) {
+		return
+	}
 	stolen := drawInvite(c.World, r)
 	stolen.LifeNs = int64(time.Minute)
 	remedies := []chat.Command{chat.RevokeInvite{Hash: stolen.Hash},
@@ -145,4 +128,36 @@ func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 		return
 	}
 	c.SwitchAccount(world.FirstGuest+r.UpTo(world.Guests), true, true)
+}
+
+// drawCode returns one of two reset codes, so that a link is often replaced by one with the same code or a different
+// one.
+func drawCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
+
+func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
+	cmd := chat.CreateReset{Name: world.AccountName(op.To), Hash: drawCode(r),
+		LifeNs: int64(r.Between(10*time.Millisecond, 10*time.Second))}
+	if isAdmin(c) && op.To != c.Account {
+		c.Send(cmd)
+	} else {
+		c.World.AskServer(r, cmd)
+	}
+}
+
+// useReset uses a valid reset link if there is one. Otherwise it may try an invalid one.
+func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
+	if c.Account != c.Number {
+		return
+	}
+	k := c.World.Checks
+	code := drawCode(r)
+	for i := range c.World.Plan.Clients {
+		if k.Ledger.Chat.HasReset(world.AccountName(i), code, int64(k.Log[len(k.Log)-1].Time)) {
+			c.UseReset(i, code)
+			return
+		}
+	}
+	if provokes(c, r, 5) {
+		c.UseReset(op.To, code)
+	}
 }

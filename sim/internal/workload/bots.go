@@ -193,7 +193,7 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
 			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
-	if n := len(v.Messages); n > 0 && !c.World.SharesIdentifiers() && !c.World.ReusesValues() { // see readByToken for the reason
+	if n := len(v.Messages); n > 0 && !tokensMayMove(c.World) {
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
 	}
 }
@@ -226,10 +226,15 @@ func noteDeliveries(c *world.Client, r *plan.Roll) {
 	}
 }
 
-// readByToken reads with the newest tokens, which may be revoked or belong to a webhook. It skips runs in which a token
-// can move to another bot during a read, because real tokens are random.
+// tokensMayMove reports whether a token can move to another bot during a read. Real tokens are random and cannot, so
+// such runs make no reads with tokens.
+func tokensMayMove(w *world.World) bool {
+	return w.SharesIdentifiers() || w.ReusesValues() || w.Unrestricted()
+}
+
+// readByToken reads with the newest tokens, which may be revoked or belong to a webhook.
 func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
-	if c.World.SharesIdentifiers() || c.World.ReusesValues() {
+	if tokensMayMove(c.World) {
 		return
 	}
 	v, root := pickHotMessage(c, r)

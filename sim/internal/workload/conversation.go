@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -13,7 +14,7 @@ import (
 )
 
 // Operations on reactions, pins, threads, lists and room settings. Users concentrate on the same few messages, so that
-// their changes race at the leader. people.go has guests, groups and profiles.
+// their changes race at the leader.
 
 const (
 	doReact      plan.OpKind = "react"       // react to or pin a message, several times concurrently
@@ -37,17 +38,13 @@ func conversationFeature() world.Feature {
 	}
 }
 
-// addConversation replaces half of the operations in three fifths of the plans with rooms. Half of those plans have
-// guests.
+// addConversation replaces half of the operations in three fifths of the plans with rooms.
 func addConversation(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(600_000) {
 		return
 	}
 	kinds := []plan.OpKind{doReact, doReact, doReply, doReply, doReply, doThreadRead, doThreadRead, doConfigure,
-		doConfigure, doGroup, doPresence}
-	if r.UpTo(2) == 0 {
-		kinds = append(kinds, doGuest, doGuest)
-	}
+		doConfigure}
 	for i := range p.Ops {
 		if r.Ppm(500_000) && p.Ops[i].Kind != doCrowd {
 			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
@@ -263,4 +260,19 @@ func finalListReads(c *world.Client) []replica.Query {
 		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100},
 		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100, Unread: true},
 		replica.ListConversations{Groups: true}}
+}
+
+// drawGroup returns a group name made of the first three accounts in varying order, with or without the caller, and
+// occasionally one more.
+func drawGroup(c *world.Client, r *plan.Roll, op plan.Op) string {
+	var names []string
+	for i, start := 0, r.UpTo(3); i < 3; i++ {
+		if n := (start + i) % 3; n != c.Account || r.UpTo(2) == 0 {
+			names = append(names, world.AccountName(n))
+		}
+	}
+	if r.UpTo(4) == 0 {
+		names = append(names, "U"+world.AccountName(op.To)[1:]) // the same name in different case
+	}
+	return strings.Join(names, ",")
 }

@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -183,4 +184,31 @@ func unshare(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Body = uniqueText(c, r, op, 0) + pick(r, "", "\n"+chat.WithFiles("", file.Name))
 		c.Send(cmd)
 	}
+}
+
+// drawEmojiName returns an emoji name that is usually free. One candidate is the name that imported reactions use.
+func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
+	name := pick(r, strings.Trim(chatmodel.CustomEmoji, ":"), "e1", "+1-ish", "é")
+	isTaken := slices.ContainsFunc(m.CustomEmoji(chatmodel.Now), func(f *chatmodel.File) bool {
+		return f.At(chatmodel.Now).Name == name
+	})
+	if isTaken && r.UpTo(8) > 0 {
+		return fmt.Sprint("j", r.UpTo(1000))
+	}
+	return name
+}
+
+// drawEmojiUpload usually returns an upload that a server has validated as an emoji. Apply must reject the others.
+func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
+	u := world.Upload{Name: drawEmojiName(m, r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
+	u.Type = "image/gif" + chatmodel.ForEmoji
+	switch r.UpTo(50) {
+	case 0:
+		u.Type = "image/gif"
+	case 1:
+		u.Width = pick[uint32](r, 1024, 1025)
+	case 2:
+		u.Name = "No Name"
+	}
+	return u
 }

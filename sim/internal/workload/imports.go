@@ -53,7 +53,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 }
 
 // isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
-func isRareOp(op plan.Op) bool { return op.Kind == doCrowd || op.Kind == doOwnerless }
+func isRareOp(op plan.Op) bool { return op.Kind == doCrowd }
 
 // Imported users have the names of clients, or one of these few names.
 const (

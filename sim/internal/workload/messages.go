@@ -84,7 +84,7 @@ func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func block(c *world.Client, r *plan.Roll, op plan.Op) {
-	if r.Ppm(300_000) { // block rarely, because the linearizability checker doesn't model E_BLOCKED
+	if provokes(c, r, 3) {
 		c.Send(chat.Block{Name: world.AccountName(op.To)})
 	} else {
 		c.Send(chat.Unblock{Name: world.AccountName(op.To)})

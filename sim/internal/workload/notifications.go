@@ -75,6 +75,8 @@ func subscription(c *world.Client) *chatmodel.Subscription {
 	return model(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
 }
 
+type action = func(*world.Client, *plan.Roll, plan.Op)
+
 // subscribeFirst wraps an operation so that a device without a subscription subscribes instead. In most runs, an
 // operator also shortens the push delay.
 func subscribeFirst(do action) action {

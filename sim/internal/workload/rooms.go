@@ -45,14 +45,13 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
 		}
 	}
-	addLimits(p, r)
 }
 
-// conversations returns all conversations except the room where servers warn administrators, whose messages the
-// linearizability checker doesn't know.
+// conversations returns all conversations. Only an unrestricted run includes the room where servers warn
+// administrators, because Parley's linearizability checker doesn't know its messages.
 func conversations(c *world.Client) []*chatmodel.Conversation {
 	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool {
-		return v.Name == chat.WarningRoom
+		return v.Name == chat.WarningRoom && !c.World.Unrestricted()
 	})
 }
 

@@ -45,15 +45,14 @@ func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 }
 
 // drawDue returns a due time, usually within a few seconds and often on a whole second, so that several items are due
-// together. Few may be in the past when their command arrives, because the linearizability checker doesn't model that
-// rejection.
+// together. Some are invalid.
 func drawDue(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
 	switch n := r.UpTo(100); {
-	case n == 0:
+	case n < 10 && provokes(c, r, 10):
 		return now + pick(r, -time.Second, 400*day).Milliseconds()
-	case n < 12:
+	case n < 14:
 		return now + r.Between(time.Hour, 5*day).Milliseconds()
 	case n < 40:
 		return (now/1000 + 2) * 1000
@@ -114,7 +113,7 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	if it := someItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
 		c.Post(r, replica.Post{Hash: token, Command: drawRevision(c, r, it, "e"+send.Body)}, true)
 	}
-	if !c.World.SharesIdentifiers() && !c.World.ReusesValues() { // see readByToken for the reason
+	if !tokensMayMove(c.World) {
 		c.AskByToken(r, token, replica.ListScheduled{})
 	}
 }

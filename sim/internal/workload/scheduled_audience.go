@@ -2,6 +2,7 @@ package workload
 
 import (
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -56,4 +57,17 @@ func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
 	c.QueryAsync(r, replica.ListRoomReminders{})
 	c.Send(cmd)
 	return true
+}
+
+func drawGroupName(r *plan.Roll) string { return pick(r, "oncall", "OnCall", "dev", "ops") }
+
+// drawPeople returns the comma-separated names of about half of the accounts.
+func drawPeople(c *world.Client, r *plan.Roll) string {
+	var names []string
+	for _, a := range model(c).Accounts() {
+		if a.Exists() && r.UpTo(2) == 0 {
+			names = append(names, a.Name)
+		}
+	}
+	return strings.Join(names, ",")
 }

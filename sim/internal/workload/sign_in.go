@@ -30,12 +30,9 @@ func signInFeature() world.Feature {
 }
 
 // addSignIns replaces a third of the operations in about a ninth of the plans, and replaces their jobs epilogue with
-// the sign-in epilogue. It skips plans with DaysPass, because the linearizability checker doesn't model sessions that
-// expire.
+// the sign-in epilogue.
 func addSignIns(p *plan.Plan, r *plan.Roll) {
-	if r.UpTo(6) != 0 || slices.ContainsFunc(p.Faults, func(f plan.Fault) bool {
-		return f.Kind == plan.DaysPass
-	}) {
+	if r.UpTo(9) != 0 {
 		return
 	}
 	p.Newest = true

@@ -30,6 +30,7 @@ type user struct {
 	finished      bool
 	Conversations [][2]chat.UID // the direct conversations that the user has seen
 	insertedSteps []func()      // steps that a fault has inserted before the rest of the script
+	nextRound     func()        // continues the move in progress, or is nil
 	settled       []settledCall
 	repeats       uint64
 	Invite        chat.InviteHash // the invite with which the user signs up as a guest
@@ -55,7 +56,13 @@ func (c *Client) next() {
 	switch {
 	case !c.up || c.finished || c.isOccupied() || awaitsAnswer:
 	case !c.member:
+		c.nextRound = nil
 		c.signInOrSignUp()
+	case c.nextRound != nil:
+		round := c.nextRound
+		c.nextRound = nil
+		round()
+		c.next()
 	case c.Account != c.Number && c.visitOpsLeft == 0:
 		c.leaveVisitedAccount()
 	case len(c.insertedSteps) > 0:
@@ -318,7 +325,9 @@ func (c *Client) handleSignInResult(code string) {
 		string(chat.NoSuchReset):
 	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted),
 		string(chat.CompanySignIn),
-		string(chat.CodeNeeded), string(chat.BadCode), string(chat.CodeUsed): // the next attempt uses a new proof
+		string(chat.CodeNeeded), string(chat.CodeUsed): // the next attempt uses a new proof
+	case string(chat.BadCode): // each attempt leaves a tombstone, and too many of those make every sign-in wait
+		c.pause(guessRetryDelay)
 	default:
 		c.World.fail("client", "c%d got the unexpected sign-in response %q", c.Number, code)
 		return

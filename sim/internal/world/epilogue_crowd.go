@@ -34,7 +34,7 @@ func (w *World) RunChatFuzzer(commands int) {
 		chatfuzz.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
 			chatfuzz.RuleSets{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
 				All:   w.Plan.AllRules,
-				Later: HasScheduledItems(&w.Plan)})
+				Later: w.Plan.AllRules || HasScheduledItems(&w.Plan)})
 		// Start all servers, because one whose rows came from a snapshot deletes no files until enough peers confirm
 		// them.
 		if w.Plan.HasErasure() && w.failure == nil {

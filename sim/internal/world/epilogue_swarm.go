@@ -33,7 +33,8 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 		w.Plan = before
 		w.crowd = nil
 	}()
-	options := chatfuzz.SwarmOptions{Commands: w.SwarmCommands(), FirstTopic: w.Plan.Seed}
+	options := chatfuzz.SwarmOptions{Commands: w.SwarmCommands(), FirstTopic: w.Plan.Seed,
+		Unrestricted: w.Unrestricted()}
 	w.shutDown()
 	w.announce(tape.Founded)
 	w.absentAfter = 0
@@ -47,6 +48,7 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 	w.settleNotifications()
 	if w.waitUntilCaughtUp() {
 		w.Checks.Settled()
+		w.Checks.TryCorruptInput(w.Roll("corrupt input", 0).UpTo)
 	}
 }
 

@@ -52,9 +52,8 @@ func TestWallClocksJump(t *testing.T) {
 func TestWallClocksDecideNothing(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	features := append(slices.Clone(Features), Feature{Name: "guests without dates", Ops: []Operation{GuestsWithoutDates}})
 	seen := func(p plan.Plan) string {
-		w := New(p, Config{Features: features})
+		w := New(p, Config{Features: Features})
 		w.Live()
 		r := w.Result()
 		if r.Failure != nil {
@@ -73,7 +72,7 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
-	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight}
+	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight, DoMove}
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates

@@ -22,6 +22,8 @@ type recorder struct {
 	closed bool
 	cut    historyCut
 
+	unrestricted *bool // see World.Unrestricted
+
 	abandoned []abandoned
 	voids     []sentVoid
 

@@ -179,7 +179,7 @@ func (w *World) endRecording() {
 			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
 		}
 	}
-	if end := uint64(k.Ledger.FirstSafeDefault); end != 0 { // Porcupine's model lacks those rules too
+	if end := uint64(k.Ledger.FirstBeyondPorcupine); end != 0 {
 		h.whole = r.before(end, h.whole)
 	}
 	w.epilogues = append(w.epilogues, h)
@@ -197,7 +197,7 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 	}
 	for _, c := range k.OperatorCommands() {
 		// A webhook's post names its room only in the result.
-		if !c.Unmodeled && !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
+		if !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
 			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
 			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 		}
@@ -277,7 +277,7 @@ func (w *World) certify(h *lin.History) {
 		return
 	}
 	w.Checks.Looked("history")
-	report := lin.Check(h, lin.Options{Certificate: true})
+	report := w.checkLinearizable(h, lin.Options{Certificate: true})
 	if report.Verdict == lin.Pass || result.IsVacuous(&report) {
 		return
 	}

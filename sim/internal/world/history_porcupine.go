@@ -23,5 +23,8 @@ func (w *World) askPorcupine(h *lin.History) crosscheck.Counts {
 		w.fail(check.Porcupine, "%s %s", f.Rule, strings.NewReplacer(": ", "\n", ", but ", "\nbut ").Replace(f.Text))
 		w.failure.Rule = f.Rule
 	}
+	if h == &w.history.h {
+		report.Counts.Sends += w.history.cut.sends // sends after the cut are undecided too
+	}
 	return report.Counts
 }

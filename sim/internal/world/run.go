@@ -357,7 +357,7 @@ func (w *World) checkHistory(r *result.Result) *lin.History {
 	if !blind && w.Plan.Search {
 		options.Budget = crossCheckBudget
 	}
-	r.Report = lin.Check(h, options)
+	r.Report = w.checkLinearizable(h, options)
 	r.Vacuous = result.IsVacuous(&r.Report)
 	if r.Report.Verdict != lin.Pass && !r.Vacuous && !slices.Contains(w.without, "history") {
 		w.fail("history", "%v", r.Report)
@@ -426,7 +426,7 @@ func (w *World) checkHistoryAfterHalt(h *lin.History) {
 		return
 	}
 	w.Checks.Looked("history")
-	if report := lin.Check(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
+	if report := w.checkLinearizable(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
 		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
 		f.Checker = "history"
 		f.Rule = result.MostSevere(&report).Rule

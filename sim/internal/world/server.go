@@ -329,7 +329,7 @@ func (s *Server) observeStep(step view.Step) {
 	w := s.w
 	known := len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
-	w.history.operated(w.Checks.TakeOperatorCommands())
+	w.recordOperators()
 	w.history.replaced(w.Checks.Ledger.TakeReplacements())
 	w.handleNewConfigs(w.Checks.Configs[known-1:])
 	s.updateExportPause(step.In)

@@ -8,9 +8,8 @@ import (
 
 // These are set by workload_test.go, because package workload imports this one.
 var (
-	Features           []Feature
-	GuestsWithoutDates Operation
-	Calm               func(seed uint64) plan.Plan
+	Features []Feature
+	Calm     func(seed uint64) plan.Plan
 )
 
 func calm(seed uint64) plan.Plan { return Calm(seed) }

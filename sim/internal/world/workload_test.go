@@ -13,7 +13,6 @@ import (
 // longer: a world is soon gone.
 func TestMain(m *testing.M) {
 	world.Features = workload.Features()
-	world.GuestsWithoutDates = workload.GuestsWithoutDates()
 	world.Calm = simtest.Calm
 	debug.SetGCPercent(800)
 	m.Run()

@@ -1,0 +1,61 @@
+package chatfuzz
+
+import (
+	"fmt"
+	"strings"
+
+	"parley/core/chat"
+)
+
+// This file has the moves that change settings and limits. settingValues lists the settings that affect background
+// jobs.
+
+// harmlessSettings has a row for each setting that cannot block other moves: its name, and valid and invalid values.
+var harmlessSettings = [][]string{
+	{"min-password", "0", "12", "128", "129"},
+	{"backup-every", "off", "90s", "6h", "366d", "soon"},
+	{"backup-keep", "1", "30", "0"},
+	{"backup-recipient", "age1" + strings.Repeat("q", 58), "off", "age1"},
+	{"backup-continuous", "on", "on", "off"},
+	{"backup-location", "/mnt/backups", "default", "relative"},
+	{"backup-off-site", "on", "on", "off"},
+	{"page-accounts", "2", "1000"},
+	{"edit", "always", "day"},
+	{"add-emoji", "members", "admins"},
+	{"guest-daily-files", "15B", "off", "0B"},
+	{"team-name", "", "Acme", "a\nb"},
+	{"contact", "", "ask in #help"},
+	{"call-url", "", "https://meet.example.com/{id}", "http://meet.example.com/{id}"},
+	{"auth", "open"},
+	{"no-such-setting", "1"},
+}
+
+func (s *swarm) changeHarmlessSetting() {
+	row := pick(s.fuzzer, harmlessSettings...)
+	s.administer(s.person, chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
+}
+
+// roomLimits are the limits on creating, joining and filling rooms.
+var roomLimits = []string{"max-rooms", "max-created", "max-joined", "max-added", "max-added-person", "max-added-room",
+	"max-members", "cluster-rooms", "cluster-memberships"}
+
+// lowerLimit sets a limit to what the episode's user has used of it, or one more. Most limits apply only with a send
+// rate.
+func (s *swarm) lowerLimit() {
+	s.commit()
+	limit := pick(s.fuzzer, roomLimits...)
+	if a, b := s.account(s.person), s.account(s.other); a != nil && b != nil {
+		s.commitAsOperator(chat.Set{Name: "send-rate", Value: "1000"})
+		used := s.model.Usage(limit, a, b, s.room) + s.upTo(2)
+		s.commitAsOperator(chat.Set{Name: limit, Value: fmt.Sprint(max(1, used))})
+	}
+}
+
+// liftLimits raises the limits that a move or a story has lowered.
+func (s *swarm) liftLimits() {
+	for _, limit := range roomLimits {
+		if len(s.model.Setting(limit)) < len("500") {
+			s.commitAsOperator(chat.Set{Name: limit, Value: "1000"})
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package check
+
+import (
+	"bytes"
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/core/row"
+	"parley/sim/internal/describe"
+)
+
+// A server loads rows and decodes entries whose checksums are right, but which a bug or another version may have
+// written wrongly. A fault that plants one such row costs a repair, so runs have few of them. These rules of the
+// "digest" checker try many, on copies of the run's own state and log.
+
+// TryCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
+// fail with an error or lose nothing.
+func (k *Checks) TryCorruptInput(upTo func(n int) int) {
+	const loads, decodes = 24, 100
+	rows := k.Ledger.Chat.HotRows()
+	var starts []int // the index of each table's first row, so that small tables are chosen as often as large ones
+	for i, r := range rows {
+		if i == 0 || r.Table != rows[i-1].Table {
+			starts = append(starts, i)
+		}
+	}
+	starts = append(starts, len(rows))
+	k.Looked(ofDigest)
+	for range loads {
+		table := upTo(len(starts) - 1)
+		k.loadWithCorruptRow(rows, starts[table]+upTo(starts[table+1]-starts[table]), upTo)
+	}
+	for range decodes {
+		k.decodeCorruptEntry(k.Log[upTo(len(k.Log))].Data, upTo)
+	}
+}
+
+// loadWithCorruptRow loads the rows with the one at index i removed or changed.
+func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int) {
+	was := rows[i]
+	rows = slices.Clone(rows)
+	if upTo(5) == 0 {
+		rows = slices.Delete(rows, i, i+1)
+	} else {
+		rows[i].Values = slices.Clone(was.Values)
+		column := upTo(len(was.Values))
+		if v := &rows[i].Values[column]; was.Table.Columns[column].Kind == row.Int {
+			v.Int = []int64{0, -1, v.Int - 1, v.Int + 1, 1 << 40}[upTo(5)]
+		} else {
+			v.Str = string(corrupt([]byte(v.Str), upTo))
+		}
+	}
+	p := k.w.Plan()
+	loaded := chat.NewSized(p.Settings(), p.Knobs.Sizes)
+	if loaded.Load(rows) != nil {
+		return
+	}
+	var want row.Digest
+	for _, r := range rows {
+		want.Add(r)
+	}
+	if loaded.Hash() != want[0] {
+		k.fail(ofDigest, "a corrupt row of the table %s was neither rejected nor loaded as it is\nit was: %v",
+			was.Table.Name, was.Values)
+	}
+}
+
+// decodeCorruptEntry decodes a changed copy of an entry's data, and of the command in it.
+func (k *Checks) decodeCorruptEntry(data []byte, upTo func(n int) int) {
+	req, err := replica.DecodeRequest(data)
+	if err != nil || req.Command == nil {
+		return
+	}
+	_, _ = replica.EvidenceOf(corrupt(data, upTo)) // any result is allowed, but no panic
+	changed := corrupt(chat.EncodeCommand(req.Command), upTo)
+	if cmd, err := chat.DecodeCommand(changed); err == nil && !bytes.Equal(chat.EncodeCommand(cmd), changed) {
+		k.fail(ofDigest, "a corrupt command was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %s",
+			changed, describe.Command(cmd))
+	}
+}
+
+// corrupt returns a copy of b that is truncated, extended or has one byte changed.
+func corrupt(b []byte, upTo func(n int) int) []byte {
+	b = slices.Clone(b)
+	switch i := upTo(len(b) + 1); {
+	case i == len(b):
+		return append(b, byte(upTo(3)))
+	case upTo(4) == 0:
+		return b[:i]
+	default:
+		b[i] = []byte{0, 0x80, 0xff, b[i] + 1, b[i] - 1}[upTo(5)]
+	}
+	return b
+}

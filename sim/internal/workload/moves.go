@@ -1,0 +1,136 @@
+package workload
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// movesFeature makes clients send the moves of the swarm's topics during the faults. A command therefore needs a
+// workload of its own only if its timing matters.
+func movesFeature() world.Feature {
+	f := world.Feature{Name: "moves", Mix: addMoves, Marks: []plan.Mark{coverage.DevicesListed, coverage.DeviceEnded}}
+	for _, m := range world.MoveTopics() {
+		f.Ops = append(f.Ops, world.Operation{Kind: m.Kind, Do: func(c *world.Client, r *plan.Roll, op plan.Op) {
+			sendMove(c, r, op, m.Topic)
+		}})
+	}
+	return f
+}
+
+// addMoves replaces a quarter of the operations in half of the plans, which makes them unrestricted (see
+// world.IsUnrestricted). Parley's linearizability checker has no rules for sessions that expire, so plans in which they
+// can expire always get moves.
+func addMoves(p *plan.Plan, r *plan.Roll) {
+	sessionsExpire := p.Has(plan.DaysPass) &&
+		slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoSignInCrowd })
+	if r.UpTo(2) == 0 && !sessionsExpire {
+		return
+	}
+	for i, op := range p.Ops {
+		// Operations without a pause only configure an epilogue.
+		if op.Rest > 0 && (i == 1 || r.UpTo(4) == 0) {
+			p.Ops[i].Kind = world.DoMove
+		}
+	}
+	if world.IsUnrestricted(p) && p.Knobs.Sizes != (chat.Sizes{}) {
+		p.Knobs.Sizes.Counted = TinySizes(r).Counted // see addSizes
+	}
+}
+
+// provokes decides whether to send a command that Parley's linearizability checker has no rule for, because it will
+// probably be rejected. The chance is one in n, or one in two in an unrestricted run.
+func provokes(c *world.Client, r *plan.Roll, n int) bool {
+	if c.World.Unrestricted() {
+		n = 2
+	}
+	return r.UpTo(n) == 0
+}
+
+// sendMove sends a move from a topic or, if that is empty, from one of the run's topics.
+func sendMove(c *world.Client, r *plan.Roll, op plan.Op, topic string) {
+	subject, ok := drawSubject(c, r, op)
+	if !ok {
+		return
+	}
+	if topic == "" {
+		// A run keeps to three topics, so that its moves meet each other's effects.
+		topic = pick(c.World.Roll("move topic", uint64(r.UpTo(3))), chatfuzz.SessionTopics(subject.Has)...)
+	}
+	// Moves have several users, and the client can send only its own user's commands.
+	for tries := 0; tries < 3 && !c.World.Healed(); tries++ {
+		s := &moveSession{c: c, r: r, op: op}
+		rounds := chatfuzz.DrawMove(s, model(c), r.UpTo, topic, subject)
+		if s.uploads || slices.ContainsFunc(rounds, func(round chatfuzz.Round) bool {
+			return slices.ContainsFunc(round.Orders, c.CanSend)
+		}) {
+			c.SendRounds(r, rounds)
+			return
+		}
+	}
+}
+
+// drawSubject chooses the users, room and message of a move. It returns false if the user has to create a room first.
+func drawSubject(c *world.Client, r *plan.Roll, op plan.Op) (s chatfuzz.Subject, ok bool) {
+	w := c.World
+	s = chatfuzz.Subject{Person: world.AccountName(c.Account), Other: world.AccountName(op.To),
+		Room: someConversation(c, r, false), Serial: 1<<52 + op.ID<<10}
+	if s.Other == s.Person {
+		s.Other = world.AccountName((c.Number + 1) % max(2, w.Plan.Clients))
+	}
+	if s.Room.ID == 0 || (s.Room.IsGeneral() && r.UpTo(4) == 0) {
+		in := chat.Where{Name: drawNewName(r)}
+		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(2) == 0})
+		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.Other})
+		return s, false
+	}
+	if s.Place, s.Seq = pickHotMessage(c, r); s.Place.ID == 0 {
+		s.Place = s.Room
+	}
+	for n := range max(3, w.Plan.Clients) {
+		s.Names = append(s.Names, world.AccountName(n))
+	}
+	if isAdmin(c) || r.UpTo(3) == 0 {
+		s.Names = slices.Insert(slices.DeleteFunc(s.Names, func(name string) bool { return name == s.Person }), 0, s.Person)
+	}
+	if w.HasFiles() {
+		s.Has |= chatfuzz.Files
+	}
+	if w.Plan.HasNotifications() {
+		s.Has |= chatfuzz.Notifications
+	}
+	if w.Plan.HasErasure() {
+		s.Has |= chatfuzz.Erasure
+	}
+	return s, account(c) != nil
+}
+
+// moveSession implements chatfuzz.Session.
+type moveSession struct {
+	c       *world.Client
+	r       *plan.Roll
+	op      plan.Op
+	uploads bool // the move has started an upload
+}
+
+func (s *moveSession) Date() int64                  { return max(s.c.World.Date(), s.c.World.Checks.MajorityDate()) }
+func (s *moveSession) Identifier() uint64           { return s.c.World.Identifier(s.r.Next()) }
+func (s *moveSession) Subscription() chat.Subscribe { return pooledSubscription(s.c.World, s.r) }
+func (s *moveSession) Download(id chat.FileID)      { s.c.Download(s.r, id) }
+
+func (s *moveSession) SubscriptionAt(path string) chat.Subscribe {
+	return s.c.World.Subscription(world.PushHosts()[0], path)
+}
+
+func (s *moveSession) Upload() {
+	s.uploads = true
+	u := drawUpload(s.c, s.r, s.op, 0)
+	if s.r.UpTo(2) == 0 {
+		u = drawEmojiUpload(model(s.c), s.r)
+	}
+	s.c.Upload(s.r, []world.Upload{u}, func([]chat.File) {})
+}

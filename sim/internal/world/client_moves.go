@@ -1,0 +1,141 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	lin "parley/linearizability"
+	"parley/sim/internal/chatfuzz"
+	"parley/sim/plan"
+)
+
+// This file sends the swarm's moves through a client's session, and says what that means for the checkers.
+
+// DoMove sends a random move from one of the swarm's topics.
+const DoMove plan.OpKind = "move"
+
+// These operations appear only in saved plans. MoveTopics gives the topic that has replaced each.
+const (
+	doOption         plan.OpKind = "option"
+	doSidebar        plan.OpKind = "sidebar"
+	doUserGroup      plan.OpKind = "user-group"
+	doGroupMention   plan.OpKind = "group-mention"
+	doEmoji          plan.OpKind = "emoji"
+	doDepart         plan.OpKind = "depart"
+	doListAll        plan.OpKind = "list-all"
+	doEndDevice      plan.OpKind = "end-device"
+	doOwnerless      plan.OpKind = "ownerless"
+	doGroup          plan.OpKind = "group"
+	doPresence       plan.OpKind = "presence"
+	doGuest          plan.OpKind = "guest"
+	doLiftDailyLimit plan.OpKind = "lift-daily-limit"
+)
+
+// MoveTopic is an operation that sends a move.
+type MoveTopic struct {
+	Kind  plan.OpKind
+	Topic string // if empty, each run draws a few topics
+}
+
+// MoveTopics returns all operations that send moves.
+func MoveTopics() []MoveTopic {
+	return []MoveTopic{
+		{DoMove, ""}, {doOption, "rooms"}, {doOwnerless, "rooms"}, {doSidebar, "sidebar and preferences"},
+		{doUserGroup, "user groups"}, {doGroupMention, "user groups"}, {doEmoji, "files and custom emoji"},
+		{doDepart, "bots and webhooks"}, {doListAll, "accounts"}, {doEndDevice, "accounts"}, {plan.DoManage, "accounts"},
+		{doGroup, "guests and group DMs"}, {doPresence, "guests and group DMs"}, {doGuest, "guests and group DMs"},
+		{plan.DoLimit, "room limits"}, {doLiftDailyLimit, "settings"}, {plan.DoSet, "settings"},
+	}
+}
+
+// IsUnrestricted reports whether a plan has moves. Its workloads then ignore what Parley's linearizability checker has
+// rules for, so that checker may be inconclusive, and the chat model and Porcupine decide.
+func IsUnrestricted(p *plan.Plan) bool {
+	moves := MoveTopics()
+	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool {
+		return slices.ContainsFunc(moves, func(m MoveTopic) bool { return m.Kind == op.Kind })
+	})
+}
+
+// Unrestricted reports whether IsUnrestricted is true of the run's plan.
+func (w *World) Unrestricted() bool {
+	if w.history.unrestricted == nil { // cached, because epilogues replace the plan
+		w.history.unrestricted = new(IsUnrestricted(&w.Plan))
+	}
+	return *w.history.unrestricted
+}
+
+// checkLinearizable runs Parley's linearizability checker. In an unrestricted run, a violation of its rules may be
+// correct behaviour, so the verdict is then unknown.
+func (w *World) checkLinearizable(h *lin.History, o lin.Options) lin.Report {
+	report := lin.Check(h, o)
+	if w.Unrestricted() && report.Verdict != lin.Pass {
+		return lin.Report{Verdict: lin.Unknown, Stats: report.Stats, Findings: []lin.Finding{
+			{Verdict: lin.Unknown, Rule: lin.RuleVacuous, Text: "the run has moves that the checker has no rules for"},
+		}}
+	}
+	return report
+}
+
+// operatorDelay is how long a client waits for a request that bypasses its session, whose response it doesn't see.
+const operatorDelay = 15 * time.Millisecond
+
+// SendRounds sends the rounds of a move one after another, before the client's script continues. It gives up when the
+// faults end, because the liveness checks need stable accounts and settings.
+func (c *Client) SendRounds(r *plan.Roll, rounds []chatfuzz.Round) {
+	if len(rounds) == 0 || c.World.Healed() {
+		return
+	}
+	c.nextRound = func() { c.SendRounds(r, rounds[1:]) }
+	for _, q := range rounds[0].Queries {
+		if c.CanSend(q) {
+			c.QueryAsync(r, q.Query)
+		}
+	}
+	for _, o := range rounds[0].Orders {
+		if c.CanSend(o) {
+			c.sendOrder(r, o)
+		}
+	}
+}
+
+// CanSend reports whether a request of a move is this user's, an operator's or a post. Only the script signs in.
+func (c *Client) CanSend(o chatfuzz.Request) bool {
+	if o.Device == (chat.DeviceID{}) {
+		return o.Bot == chat.InviteHash{}
+	}
+	d := c.World.model().Device(o.Device)
+	return d != nil && d.Account.UID == c.UID() && !chat.InfoOf(o.Command).FirstContact
+}
+
+func (c *Client) sendOrder(r *plan.Roll, o chatfuzz.Request) {
+	w := c.World
+	switch q := o.Query.(type) {
+	case replica.Operate:
+		if c.levelAllows(r, q.Command) {
+			w.AskServer(r, q.Command)
+			c.pause(operatorDelay)
+		}
+	case replica.Post:
+		if c.levelAllows(r, q.Command) {
+			c.Post(r, q, true)
+		}
+	case nil:
+		if c.levelAllows(r, o.Command) {
+			c.Send(o.Command)
+		}
+	}
+}
+
+// levelAllows reports whether the cluster's feature level allows a command, which a real client knows from the server's
+// hello. If not, an operator requests an upgrade.
+func (c *Client) levelAllows(r *plan.Roll, cmd chat.Command) bool {
+	w := c.World
+	if chat.InfoOf(cmd).Level <= w.model().Level() {
+		return true
+	}
+	w.Servers[r.UpTo(len(w.Servers))].RequestLevel(r, w.WantedLevel())
+	return false
+}
