@@ -19,19 +19,18 @@ import (
 func TestAPIApprovalWithBolt(t *testing.T) {
 	tier.Nightly(t, "api")
 	opening, _, _ := strings.Cut(apiExample(t, "js"), "app.event(")
-	tryApprovals(startAPI(t, "bolt-js"), "bolt-js", "-e", opening+apiExample(t, "javascript")+"app.start();")
+	tryApprovals(t, startAPI(t, "bolt-js"), "bolt-js", "-e", opening+apiExample(t, "javascript")+"app.start();")
 }
 
 // An approval bot written in slack-go deploys once per approval.
 func TestAPIApprovalWithSlackGo(t *testing.T) {
 	tier.Nightly(t, "api")
-	tryApprovals(startAPI(t, "slack-go"), "slack-go", "approval")
+	tryApprovals(t, startAPI(t, "slack-go"), "slack-go", "approval")
 }
 
 // tryApprovals approves two deployments with a double click. The leader, which also has the bot's socket, is killed
 // between the second question and its approval.
-func tryApprovals(c *apiCluster, program string, args ...string) {
-	t := c.t
+func tryApprovals(t *testing.T, c *apiCluster, program string, args ...string) {
 	ops := chat.Where{Name: "#ops"}
 	bot := proctest.Start(t, c.asBot("deployer", program, args...))
 	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()],
