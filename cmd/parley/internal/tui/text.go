@@ -65,12 +65,14 @@ func (r textMeasurer) next(text string) (shown string, size, width int) {
 	case strings.HasPrefix(text, "──"): // fast path for borders and dividers
 		return "─", len("─"), 1
 	}
-	character, width := ansi.FirstGraphemeCluster(text, r.method)
-	shown = character
+	var character string
 	if r.method == ansi.WcWidth {
-		character = firstJoined(character)
+		character = firstCharacter(text)
 		shown = plainEmoji(character)
 		width = r.method.StringWidth(shown)
+	} else {
+		character, width = ansi.FirstGraphemeCluster(text, r.method)
+		shown = character
 	}
 	if width == 0 { // it would combine with the preceding character
 		shown = ""
@@ -84,6 +86,18 @@ func sequenceSize(text string) int {
 		return max(1, strings.IndexByte(text, '\a')+1)
 	}
 	return max(1, strings.IndexByte(text, 'm')+1)
+}
+
+// firstCharacter returns the first grapheme cluster of text, or the first component of a ZWJ emoji sequence. It reads a
+// window that doubles, because finding the end of a long sequence again for each component would take quadratic time.
+func firstCharacter(text string) string {
+	for window := 32; ; window *= 2 {
+		cluster, _ := ansi.FirstGraphemeCluster(text[:min(window, len(text))], ansi.GraphemeWidth)
+		// The window may end within a code point that belongs to the cluster.
+		if character := firstJoined(cluster); window >= len(text) || len(character)+utf8.UTFMax <= window {
+			return character
+		}
+	}
 }
 
 // firstJoined returns the first component of a ZWJ emoji sequence, so that 👩‍💻 is shown as 👩💻.
