@@ -132,7 +132,9 @@ type person struct {
 	t testing.TB
 }
 
-func (c *cluster) person(first chat.Command) person {
+func (c *cluster) person(first chat.Command) person { return c.signIn(first, password) }
+
+func (c *cluster) signIn(first chat.Command, password string) person {
 	cfg := client.Config{Servers: c.addresses, Timeout: realnettest.Patience}
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])

@@ -395,9 +395,10 @@ export class Composer {
     const mayBeCommand = !edit && !due && this.#names().length === 0;
     const emoji = leadingEmoji(typed.slice(1));
     if (mayBeCommand && emoji && typed === `+${emoji}`) return this.#react(emoji);
-    const isCommand = mayBeCommand && SLASH_COMMAND.test(typed);
+    // The name of a bot's command may have no letters, as in /911.
+    const isCommand = mayBeCommand && (SLASH_COMMAND.test(typed) || /^\/[\d_-]+(\s|$)/.test(typed));
     const command =
-      isCommand && (await commanding()).commandIn(typed, this.#conversation, this.#root, this.#placement());
+      isCommand && (await (await commanding()).commandIn(typed, this.#conversation, this.#root, this.#placement()));
     if (command) return isSame() ? this.#runSlashCommand(command) : undefined;
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;

@@ -17,7 +17,7 @@ const MAX_CHOICES = 8;
  * SLASH_COMMAND matches the start of a text that may be meant as a slash command, which parts/commands decides. A path
  * or file name doesn't match, and neither does a text with a leading space.
  */
-export const SLASH_COMMAND = /^(?:\/[/ ]?|[\\／])(\p{L}[\p{L}\d_-]*)(?![\p{L}\d_/\\-]|\.\w)/u;
+export const SLASH_COMMAND = /^(?:\/[/ ]?|[\\／])([\d_-]*\p{L}[\p{L}\d_-]*)(?![\p{L}\d_/\\-]|\.\w)/u;
 
 /**
  * offerChoice shows a dialog with one button per label. It resolves to the chosen label once the dialog has closed, or

@@ -110,6 +110,8 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
     call: callLinkIn(body),
+    buttons: (body && m.blocks?.buttons) || [],
+    version: Math.max(index, m.edited),
     // An authorless message in #parley is a server warning or its resolution. Elsewhere it is an imported message.
     fromServers: !author && c.name === '#parley',
     isFromParley,
@@ -238,6 +240,8 @@ function drawMessage(message, row, act) {
   ]);
   const card = poll && message.querySelector(':scope > .body');
   if (card) withRichViews(card, (loaded) => loaded.drawPoll(card, row));
+  const buttons = /** @type {HTMLElement | null} */ (message.querySelector(':scope > .bot-buttons:empty'));
+  if (buttons) withRichViews(buttons, (loaded) => loaded.drawButtons(buttons, row, message.id));
   setStops(message, message.contains(document.activeElement) ? 0 : -1);
   return message;
 }
@@ -256,6 +260,7 @@ function renderSaid(keep, row, id, act) {
     keep(['author', row.name, row.author, row.follows, row.zoneChanges], () => renderAuthor(row)),
     row.refers && body && keep(['quote', row.quote], () => renderQuote(row)),
     body ? renderContent(keep, row, row.linked, id, act) : el('p.notice', row.absent),
+    row.buttons.length && keep(['buttons', row.version, row.actions.includes('react')], () => el('div.bot-buttons')),
     body && row.isFromParley && keep('reminder', () => renderReminder(row)),
     isWarning(row) && state.me.admin && el('a', { href: `#/admin/${section}` }, `View ${section}`),
     body &&

@@ -61,6 +61,7 @@ export { request } from './servers.js';
  * @property {'scheduled'} listScheduled
  * @property {'scheduled'} listRoomReminders
  * @property {'settings'} listSettings
+ * @property {'slashCommands'} listSlashCommands
  * @property {'userGroups'} listUserGroups
  * @property {'preview'} previewErasure
  * @property {'found'} search

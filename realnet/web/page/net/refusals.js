@@ -193,6 +193,7 @@ export class Refusal extends Error {
     super(explain(code, reply));
     this.code = code;
     this.label = reply?.result?.label ?? '';
+    this.date = reply?.result?.date ?? 0;
     this.field = FIELDS[code] ?? PROFILE_FIELDS[reply?.result?.label?.split('=')[0] ?? ''];
   }
 }

@@ -13,7 +13,8 @@ import { signingIn } from '../../chat/on_demand.js';
 import { askAbout, authorOf, avatarOf, directory, labelOf, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { offerBotSettings } from './bot_settings.js';
-import { renderGivenUp, renderRefusal } from './bots.js';
+import { renderGivenUp, renderRefusal, renderSkipped } from './bots.js';
+import { renderSlashCommands } from './slash_commands.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
 import { offerPersonalInvite, renderAddress } from './email.js';
@@ -196,9 +197,11 @@ async function manageAccount(name, uid) {
     a.paused && el('p.caution', `This bot is paused, because ${rows.pauseOf(a)}. Give it a new token, or resume it.`),
     renderRefusal(a),
     renderGivenUp(a),
+    renderSkipped(a),
     a.bot && actions && el('div.buttons', rows.renderTokenActions(a), offerBotSettings(a)),
     actions?.everyday ??
       el('p.hint', 'This is your account. Only another administrator can change your role or suspend you.'),
+    await renderSlashCommands(a, () => showAccount(name, uid)),
     el('div.section', el('h3', 'Devices'), await rows.listDevices(name, uid, () => showAccount(name, uid))),
     actions?.destructive,
   ];

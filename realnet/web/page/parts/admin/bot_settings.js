@@ -1,5 +1,6 @@
 // The settings dialog for bots.
 
+import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
@@ -14,28 +15,32 @@ const EVENT_NAMES = [
   ['message.im', 'Direct messages'],
   ['message.mpim', 'Messages in group DMs'],
   ['app_mention', 'Mentions of the bot'],
+  ['reaction_added', 'Added reactions'],
+  ['reaction_removed', 'Removed reactions'],
 ];
-// The bit mask of all events. The server stores this subscription as 0.
-const ALL_EVENTS = 2 ** EVENT_NAMES.length - 1;
+// The bit mask of the default subscription, messages and mentions, which the server stores as 0.
+const DEFAULT_EVENTS = 0b11111;
+const NO_EVENTS = 1 << 7; // chat.NoEvents
 
-/** @param {number} events a bit mask of the subscribed events (chat.EventSet), where 0 means all */
+/** @param {number} events a bit mask of the subscribed events (chat.EventSet), where 0 means the default */
 const eventChoices = (events) =>
   el(
     'fieldset.choices',
     el('legend', 'Subscribed events'),
-    ...EVENT_NAMES.map(([name, meaning], bit) =>
-      checkbox(`${meaning} (${name})`, name, { checked: Boolean((events || ALL_EVENTS) & (1 << bit)) }),
+    ...EVENT_NAMES.map(
+      ([name, meaning], bit) =>
+        (supports('reactionEvents') || !name.startsWith('reaction')) &&
+        checkbox(`${meaning} (${name})`, name, { checked: Boolean((events || DEFAULT_EVENTS) & (1 << bit)) }),
     ),
   );
 
 /**
  * @param {object} values the form's values
- * @returns {number} a bit mask of the selected events (chat.EventSet), where 0 means all
+ * @returns {number} a bit mask of the selected events (chat.EventSet), where 0 means the default
  */
 function chosenEvents(values) {
   const events = EVENT_NAMES.reduce((sum, [name], bit) => (name in values ? sum + 2 ** bit : sum), 0);
-  if (!events) throw new Error('Choose at least one event.');
-  return events === ALL_EVENTS ? 0 : events;
+  return events === DEFAULT_EVENTS ? 0 : events || NO_EVENTS;
 }
 
 /** @param {Received.Account} bot */

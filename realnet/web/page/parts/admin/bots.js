@@ -1,4 +1,4 @@
-// Renders a bot's diagnostics: its last API error, and the events that were dropped because it never acknowledged them.
+// Renders a bot's diagnostics: its last API error, and the events that it skipped or never acknowledged.
 
 import { el } from '../../lib/dom.js';
 
@@ -30,3 +30,13 @@ export function renderGivenUp({ givenUp: g }) {
     'If the bot does not need these events, turn them off in its settings.',
   );
 }
+
+/** @param {Received.Account} bot */
+export const renderSkipped = ({ skipped }) =>
+  skipped > 0 &&
+  el(
+    'p',
+    'Old events skipped: ',
+    el('strong', skipped.toLocaleString()),
+    '. They predate its first connection or exceeded its backlog setting.',
+  );

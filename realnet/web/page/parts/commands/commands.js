@@ -15,6 +15,7 @@ import { withAccountNames } from '../../chat/questions.js';
 import { changeRoom, choosePerson } from '../../chat/rooms.js';
 import { listed, renderPlain } from '../../chat/text.js';
 import { userGroupOf } from '../../chat/usergroups.js';
+import { botCommands, knowsBotCommands, refreshBotCommands, refreshForCompletion } from './bot_commands.js';
 import { startCall } from './call.js';
 import { askAboutCommand } from './mistakes.js';
 import { postTo } from './post.js';
@@ -92,17 +93,26 @@ const COMMANDS = [
   { name: '/help', help: 'Formatting and shortcuts', isOffered: () => true, run: showHelp },
 ];
 
+/** @param {string} name */
+export const isBuiltIn = (name) => COMMANDS.some((command) => command.name === name);
+
+// allCommands returns the built-in commands, and those of bots that have other names.
+const allCommands = () => [...COMMANDS, ...botCommands().filter(({ name }) => !isBuiltIn(name))];
+
 /**
  * commandOptions returns the autocomplete options for the commands that start with letters, plus an option to send the
  * input as plain text.
  * @param {string} letters
  * @param {Conversation} c
  */
-export function commandOptions(letters, c) {
+export async function commandOptions(letters, c) {
+  await refreshForCompletion();
   const icon = () => el('span.hash.slash');
-  const options = COMMANDS.filter(
-    ({ name, isOffered }) => name.startsWith(`/${letters.toLowerCase()}`) && isOffered(c),
-  );
+  const typed = `/${letters.toLowerCase()}`;
+  // An exact match comes first, because Enter takes the first option.
+  const options = allCommands()
+    .filter(({ name, isOffered }) => name.startsWith(typed) && isOffered(c))
+    .sort((a, b) => Number(b.name === typed) - Number(a.name === typed));
   return [
     ...options.map(({ name, help }) => ({ text: name, label: name, note: help, icon })),
     ...(options.length > 0 && letters
@@ -119,9 +129,10 @@ export function commandOptions(letters, c) {
  * @param {number} root
  * @param {Sent.Placement} placement
  */
-export function commandIn(typed, c, root, placement) {
+export async function commandIn(typed, c, root, placement) {
   const [name] = typed.toLowerCase().split(/\s/, 1);
-  const command = COMMANDS.find((other) => other.name === name && other.isOffered(c));
+  if (name[0] === '/' && !isBuiltIn(name)) await refreshBotCommands();
+  const command = allCommands().find((other) => other.name === name && other.isOffered(c));
   if (!command) return null;
   const run = () => {
     // Clear any earlier command's error, which would appear to be about this command.
@@ -138,8 +149,10 @@ export function commandIn(typed, c, root, placement) {
  * @param {Conversation} c
  * @param {(command: string, length: number) => unknown} [correct] as for mayPost
  */
-export const isMeantAsText = (text, c, correct) =>
-  askAboutCommand(text, c, new Map(COMMANDS.map(({ name, isOffered }) => [name, isOffered(c)])), correct);
+export async function isMeantAsText(text, c, correct) {
+  if (!knowsBotCommands()) await refreshBotCommands();
+  return askAboutCommand(text, c, new Map(allCommands().map(({ name, isOffered }) => [name, isOffered(c)])), correct);
+}
 
 /** @param {string} words */
 async function setStatus(words) {

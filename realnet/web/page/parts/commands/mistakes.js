@@ -6,6 +6,7 @@ import { afterClose, button, closeDialog, dialog, el } from '../../lib/dom.js';
 import { isRoom } from '../../lib/state.js';
 import { titleOf } from '../../chat/people.js';
 import { SLASH_COMMAND } from '../../chat/questions.js';
+import { knowsBotCommands } from './bot_commands.js';
 
 // The usual top-level directories, as in "/tmp is full". SLASH_COMMAND already excludes longer paths.
 const DIRECTORY = /^(api|bin|boot|data|dev|etc|home|lib|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|users|usr|var)$/;
@@ -76,8 +77,9 @@ export function askAboutCommand(text, c, commands, correct) {
   const hint = HINTS.find(([pattern]) => pattern.test(word))?.[1];
   const meant = hint ? '' : nearest(word, [...commands.keys()]);
   // After a backslash or a second slash, a single letter or a word that resembles no command is probably code.
-  const isCode = !/^[/／]\p{L}/u.test(typed) && (!meant || word.length === 1);
-  if (isCode || DIRECTORY.test(word)) return true;
+  const isCode = !/^[/／][\p{L}\d_-]/u.test(typed) && (!meant || word.length === 1);
+  const isPath = DIRECTORY.test(word) && knowsBotCommands() && !commands.has(`/${word}`); // a bot may have /run
+  if (isCode || isPath) return true;
   const [punctuation = ''] = text.slice(typed.length).match(/^[:,;.]* ?/) ?? [];
   const isExact = meant === text.toLowerCase().split(/\s/, 1)[0];
   const suggestion = commands.get(meant) && !isExact ? meant : '';

@@ -143,7 +143,7 @@ export function showHooks(room, manages = true) {
     `Webhooks for ${titleOf(room)}`,
     el(
       'p.hint',
-      'A webhook is a secret URL that lets an app post to this room. It accepts the same format as Slack’s incoming webhooks.',
+      'A webhook is a secret URL that lets an app post to this room. It accepts the format of Slack’s incoming webhooks, and those of GitHub, GitLab, Sentry and Grafana.',
     ),
     part,
   );
@@ -176,7 +176,8 @@ export function showHooks(room, manages = true) {
  * @param {boolean} [namesRoom] whether the row includes the room's name
  */
 export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
-  const { id, name, roomName, maker, date, lastDate } = hook;
+  const { id, name, roomName, maker, date, lastDate, refusal } = hook;
+  const use = lastDate ? `last used ${dateAndTime(lastDate)}` : refusal ? 'nothing posted yet' : 'never used';
   const isSuspended = hook.makerSuspended && !supports('pauses');
   const stopped = hook.roomArchived ? 'the room is archived' : isSuspended && `${maker} is suspended`;
   const resume = () =>
@@ -205,10 +206,13 @@ export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
       'span.words',
       el('b', name, namesRoom && [' in ', headingOf({ name: roomName })]),
       ' ',
-      el(
-        'small',
-        `Owned by ${maker} · created ${when(date)} · ${lastDate ? `last used ${dateAndTime(lastDate)}` : 'never used'}`,
-      ),
+      el('small', `Owned by ${maker} · created ${when(date)} · ${use}`),
+      refusal &&
+        el(
+          refusal.date > lastDate ? 'small.stopped' : 'small',
+          ` Last refusal, ${dateAndTime(refusal.date)}: `,
+          el('bdi', refusal.error),
+        ),
       stopped && el('small.stopped', ` Stopped: ${stopped}`),
       pauseOf(hook) && el('small.stopped', ` Paused: ${pauseOf(hook)}`),
     ),

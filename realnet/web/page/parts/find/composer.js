@@ -37,7 +37,7 @@ function begunIn({ value, selectionStart, selectionEnd }) {
   const before = value.slice(0, selectionEnd);
   const line = before.split(/```|\n/).at(-1) ?? '';
   const begun =
-    before.match(/^\/[a-z]{0,20}$/i)?.[0] ?? line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
+    before.match(/^\/[\w-]{0,32}$/)?.[0] ?? line.slice(-200).match(BEGUN)?.[0] ?? displayNameIn(line.slice(-200));
   if (
     !begun ||
     selectionStart !== selectionEnd ||

@@ -1,0 +1,52 @@
+// The slash commands that administrators have registered for bots. No event announces a change, so the list is fetched
+// whenever the user starts typing a command.
+
+/** @import { SlashCommand } from './commands.js' */
+import { supports } from '../../lib/capabilities.js';
+import { el, toast } from '../../lib/dom.js';
+import { state } from '../../lib/state.js';
+import { askNow } from '../../net/connection.js';
+import { aboutMessage } from '../../net/sender.js';
+import { isWritable } from '../../chat/conversations.js';
+import { richViews } from '../../chat/on_demand.js';
+import { labelOf } from '../../chat/people.js';
+
+const REFRESH_MS = 5000;
+// Completion shows the commands that it knows if the servers take longer than this.
+const COMPLETION_MS = 300;
+
+/** @type {Received.SlashCommand[] | undefined} */
+let registered;
+let refreshed = { at: -Infinity, done: Promise.resolve() };
+
+export const knowsBotCommands = () => Boolean(registered) || !supports('slashCommands');
+
+// refreshBotCommands fetches the list. It keeps the previous one if that fails, and an unknown command is never posted
+// without asking.
+export async function refreshBotCommands() {
+  const reply = supports('slashCommands') && (await askNow({ listSlashCommands: {} }).catch(() => null));
+  if (reply) registered = reply.slashCommands.commands;
+}
+
+// refreshForCompletion is like refreshBotCommands, but can be called at every keystroke.
+export function refreshForCompletion() {
+  if (performance.now() - refreshed.at > REFRESH_MS) {
+    const late = new Promise((done) => void setTimeout(done, COMPLETION_MS));
+    refreshed = { at: performance.now(), done: Promise.race([refreshBotCommands(), late]) };
+  }
+  return refreshed.done;
+}
+
+/** @returns {SlashCommand[]} */
+export const botCommands = () =>
+  (registered ?? []).map(({ name, description, hint, bot }) => ({
+    name,
+    help: [hint, description, labelOf(bot)].filter(Boolean).join(' · '),
+    isOffered: isWritable,
+    async run(text, c) {
+      const where = c.id ? { id: c.id } : { name: c.name };
+      const { interact } = await richViews();
+      const { label } = await interact({ in: where, command: name, text }, aboutMessage(state));
+      toast([`Sent ${name} to `, el('bdi', labelOf(label)), '.']);
+    },
+  }));
