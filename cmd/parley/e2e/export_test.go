@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"archive/zip"
+	"cmp"
 	"context"
 	"io"
 	"os"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -17,8 +19,9 @@ import (
 	"parley/realnet/client"
 )
 
-// exportHas demands texts in the names and contents of a zip, and that those behind a ! are not there.
-func exportHas(t *testing.T, content string, texts ...string) {
+// exportHas demands texts in the names and contents of a zip, and that those behind a ! are not there. It returns
+// those names and contents.
+func exportHas(t *testing.T, content string, texts ...string) string {
 	t.Helper()
 	r, err := zip.NewReader(strings.NewReader(content), int64(len(content)))
 	ok(t, err)
@@ -35,20 +38,28 @@ func exportHas(t *testing.T, content string, texts ...string) {
 			t.Errorf("%q is in the export: %v\n%s", text, not, &all)
 		}
 	}
+	return all.String()
 }
 
-// smallPages makes every history need several pages, and may refuse downloads.
+// smallPages makes every history need several pages and omit who reacted. It may refuse downloads.
 type smallPages struct {
 	app.Link
 	refusal error
 }
 
 func (l smallPages) Ask(ctx context.Context, q replica.Query, stale bool) (replica.Reply, error) {
-	if h, is := q.(replica.History); is {
-		h.Limit = 2
-		q = h
+	h, isHistory := q.(replica.History)
+	if !isHistory || h.AllReactors {
+		return l.Link.Ask(ctx, q, stale)
 	}
-	return l.Link.Ask(ctx, q, stale)
+	h.Limit = 2
+	reply, err := l.Link.Ask(ctx, h, stale)
+	for _, m := range cmp.Or(reply.Thread, &replica.Thread{}).Messages {
+		for i := range cmp.Or(m.Activity, &chat.Activity{}).Reactions {
+			m.Activity.Reactions[i].Names = nil
+		}
+	}
+	return reply, err
 }
 
 func (l smallPages) Download(ctx context.Context, d client.Download) (chat.File, error) {
@@ -67,6 +78,7 @@ func TestPersonalExport(t *testing.T) {
 		{"ada", 0, "send #ops look --file $D/a.txt", ""},
 		{"bob", 0, "send #ops --thread 2 answer", ""},
 		{"bob", 0, "react #ops 2 tada", ""},
+		{"ada", 0, "react #ops 2 tada", ""},
 		{"ada", 0, "send #ops regretted", ""},
 		{"ada", 0, "unsend #ops last", ""},
 		{"ada", 0, "room create unjoined", ""},
@@ -96,6 +108,9 @@ func TestPersonalExport(t *testing.T) {
 	exportHas(t, string(content), "look", "/a.txt\nfirst\n", `"reply_count":1`, `"name":"tada"`, "#unjoined",
 		"after-bob", `"direct"`, "sections.json", `"type":"custom","name":"Bob's section"`,
 		"!regretted", "!before-bob", "!b.txt", "!own-note")
+	if text := exportHas(t, string(content)); !regexp.MustCompile(`"tada","users":\["\w+","\w+"\]`).MatchString(text) {
+		t.Errorf("the export does not name both users of the reaction:\n%s", text)
+	}
 	p.saved("bob.zip", string(content))
 	if info, _ := os.Stat(p.path("out/bob.zip")); runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 		t.Errorf("the export has the mode %v", info.Mode())

@@ -224,13 +224,30 @@ func (r *exportReader) messages(c *exporter.Conversation) iter.Seq2[exporter.Mes
 			}
 			for i := 0; i < len(t.Messages) && t.Messages[i].Seq <= sum.Last; i++ {
 				progress.From(r.ctx).Add(1)
-				if !yield(r.convertMessage(&t.Messages[i]), nil) {
+				err := r.completeReactions(&t.Messages[i])
+				if !yield(r.convertMessage(&t.Messages[i]), err) || err != nil {
 					return
 				}
 			}
 			q.After = max(q.After+1, t.Messages[len(t.Messages)-1].Seq)
 		}
 	}
+}
+
+// completeReactions fetches all users of a message's reactions, if a page of history has named only the first ones.
+func (r *exportReader) completeReactions(m *chat.Message) error {
+	isPartial := func(reaction chat.Reaction) bool { return reaction.Count > len(reaction.Names) }
+	if m.Activity == nil || !slices.ContainsFunc(m.Activity.Reactions, isPartial) {
+		return nil
+	}
+	reply, err := r.s.Ask(r.ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1, AllReactors: true})
+	if problem.HasCode(err, "E_OLDER_SERVER") { // the export still has the counts
+		return nil
+	}
+	if t := reply.Thread; t != nil && len(t.Messages) > 0 && t.Messages[0].Seq == m.Seq {
+		m.Activity = t.Messages[0].Activity
+	}
+	return err
 }
 
 // exportPageSize is the number of messages requested per query. The cluster may return fewer.
