@@ -119,10 +119,10 @@ func TestBotCommands(t *testing.T) {
 	p.prints("bob", 0, "history echo", `R\[echo\] hello`)
 	p.prints("bob", 0, "people echo", `^echo +bot `)
 	p.prints("ada", 0, "bot list --json",
-		`^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada"\}\n$`)
+		`^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada","settings":\{"backlog_sec":900\}\}\n$`)
 	p.prints("ada", 0, "bot set echo edit-events on", "echo: edit-events is on")
 	p.as("ada", exit.Usage, "bot set echo edit-events 2m")
-	p.prints("ada", 0, "bot list --json", `"settings":\{"edit_events":true\}`)
+	p.prints("ada", 0, "bot list --json", `"settings":\{"backlog_sec":900,"edit_events":true\}`)
 	p.prints("ada", exit.Usage, "bot set echo legacy-api on", "unknown bot setting")
 	p.prints("ada", 0, "bot revoke echo", "Revoked")
 	p.prints("ada", 0, "user list", `\necho .* bot without a token\n`)

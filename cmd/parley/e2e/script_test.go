@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"os"
 	"os/exec"
@@ -17,6 +18,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
@@ -27,6 +29,8 @@ import (
 //	as NAME CODE ARGS…  run parley ARGS with NAME's own directories, and require the exit code CODE
 //	server stop|start   stop or restart the server
 //	admin NAME          make NAME an administrator
+//	buttons BOT TOKEN ROOM SEQ TEXT
+//	                    as a bot, post a message with buttons, or edit message SEQ if that is not 0
 //	keep REGEX          set $KEPT to the first match in the last standard output
 //	write PATH TEXT     write one line to a private file
 //
@@ -38,11 +42,12 @@ func TestScripts(t *testing.T) {
 		Dir:   "testdata/script",
 		Setup: setUpScript,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"as":     scriptCommand(2, runAs),
-			"server": scriptCommand(1, controlServer),
-			"admin":  scriptCommand(1, makeAdmin),
-			"keep":   scriptCommand(1, keepMatch),
-			"write":  scriptCommand(2, writeLine),
+			"as":      scriptCommand(2, runAs),
+			"server":  scriptCommand(1, controlServer),
+			"admin":   scriptCommand(1, makeAdmin),
+			"buttons": scriptCommand(5, postButtons),
+			"keep":    scriptCommand(1, keepMatch),
+			"write":   scriptCommand(2, writeLine),
 		},
 	})
 }
@@ -122,6 +127,31 @@ func makeAdmin(ts *testscript.TestScript, args []string) {
 	s := ts.Value(scriptServers{}).(*servers)
 	_, err := realnet.Operate(context.Background(), s.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
 	ts.Check(err)
+}
+
+func postButtons(ts *testscript.TestScript, args []string) {
+	ctx := context.Background()
+	cfg := client.Config{Servers: []string{ts.Value(scriptServers{}).(*servers).nodes[0].listen}}
+	rand.Read(cfg.Device[:])
+	rand.Read(cfg.Secret[:])
+	bot, err := client.New(cfg)
+	ts.Check(err)
+	defer bot.Close()
+	_, err = bot.Do(ctx, chat.Login{Name: args[0], Takeover: true}, args[1])
+	ts.Check(err)
+	blocks := chat.Blocks{Buttons: []chat.Button{
+		{Label: "Approve", Style: chat.PrimaryButton},
+		{Label: "Roll back", Style: chat.DangerButton, Confirm: chat.Confirmation{Title: "Really?", Text: "This cannot be undone."}},
+		{Label: "Logs", URL: "https://example.com/logs"},
+		{Label: "Region", Style: chat.UnavailableControl},
+	}}.Encode()
+	var cmd chat.Command = chat.Send{To: args[2], Body: args[4], Blocks: blocks}
+	if seq, _ := strconv.ParseUint(args[3], 10, 64); seq != 0 {
+		cmd = chat.Edit{In: chat.Where{Name: args[2]}, Seq: seq, Body: args[4], Blocks: blocks}
+	}
+	if reply, err := bot.Do(ctx, cmd); err != nil || reply.Code != "" {
+		ts.Fatalf("post buttons: %s %v", reply.Code, err)
+	}
 }
 
 func keepMatch(ts *testscript.TestScript, args []string) {

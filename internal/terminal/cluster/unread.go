@@ -97,6 +97,7 @@ func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event,
 		}
 		now.Body = chat.ReplacedBody
 		now.Files = nil
+		now.Buttons = nil
 	}
 	e.Follow(&now)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"parley/internal/terminal/safe"
 )
@@ -45,6 +46,8 @@ type Answer struct {
 	Text    string
 	Err     error
 	Between bool // Ctrl+C between two questions: it answers none
+	// At is when the line was entered, which for a line that was typed ahead is before the question was asked.
+	At time.Time
 }
 
 // Editor reads lines from a terminal in raw mode and prints above the one being typed. Say may be
@@ -63,9 +66,10 @@ type Editor struct {
 
 	// The rest is run's.
 	keys     keyReader
-	queue    []key // typed, and not looked at yet
-	ended    bool  // no more keys will come
-	open     bool  // a question is
+	queue    []key     // typed, and not looked at yet
+	queuedAt time.Time // when the oldest key in queue arrived
+	ended    bool      // no more keys will come
+	open     bool      // a question is
 	question Question
 	line     lineBuffer
 	recall   historySearch
@@ -136,6 +140,9 @@ func (e *Editor) run() {
 				e.chunks, e.ended = nil, true
 				break
 			}
+			if len(e.queue) == 0 {
+				e.queuedAt = time.Now()
+			}
 			e.mu.Lock()
 			e.queue = append(e.queue, e.keys.feed(chunk)...)
 			e.mu.Unlock()
@@ -198,6 +205,7 @@ func (e *Editor) answer(line Answer) {
 		e.line = lineBuffer{}
 	}
 	e.open, e.pasted = false, 0
+	line.At = e.queuedAt
 	e.lines <- line
 }
 

@@ -60,6 +60,7 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 	case has && !e.AuthorErased:
 		e.Body = ""
 		e.Files = nil
+		e.Buttons = nil
 		e.Edited = true
 		e.AuthorErased = true
 		changed = true

@@ -2,6 +2,8 @@
 package event
 
 import (
+	"slices"
+
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/format"
@@ -36,6 +38,8 @@ type Event struct {
 	QuotesMe     bool                `json:"quotes_me,omitempty"` // so it is a mention, whatever an edit makes of its text
 	Files        []File              `json:"files,omitempty"`
 	Program      bool                `json:"program,omitempty"` // a bot or a webhook wrote it
+	Buttons      []Button            `json:"buttons,omitempty"`
+	Version      uint64              `json:"version,omitempty"` // the version of the message that Buttons belong to
 
 	MentionTold chat.Mention `json:"mention_told,omitempty"` // what the server says, which counts before Mention
 	MentionedAs string       `json:"mentioned_as,omitempty"` // see chat.Message
@@ -162,6 +166,9 @@ func (e *Event) Follow(edit *Event) (replaced bool) {
 		replaced = e.Body != edit.Body
 		e.Body, e.Files, e.Edited, e.Mention = edit.Body, edit.Files, true, edit.Mention || e.QuotesMe
 		e.RemovedBy, e.AuthorErased = edit.RemovedBy, edit.AuthorErased
+		replaced = replaced || !slices.Equal(e.Buttons, edit.Buttons)
+		e.Buttons = edit.Buttons
+		e.Version = edit.Version
 		e.MentionTold = edit.MentionTold
 		e.MentionedAs = edit.MentionedAs
 	case e.ReplyTo == edit.Seq && e.Quote != nil:

@@ -16,11 +16,13 @@ const BotSettingsHelp = `Change a setting for a bot that uses the Web API.
                           TIME (up to 1h), unless they have an idempotency key.
                           This also drops intentional duplicates. Default: off.
   backlog TIME|all        Skip events older than TIME (up to 30d) when a socket
-                          connects. Default: all.
+                          connects. Default for a new bot: 15m.
   edit-events on|off      Send events for edits and deletions. Default: off.
-  events NAMES|all        Send only these comma-separated events:
+  events NAMES|all|none   Send only these comma-separated events:
                           message.channels, message.groups, message.im,
-                          message.mpim, app_mention. Default: all.
+                          message.mpim, app_mention, reaction_added,
+                          reaction_removed. The default, all, means all but
+                          the reactions.
   retry-forever on|off    Retry an envelope until it is acknowledged, instead of
                           only 3 times. Default: off.
 
@@ -79,7 +81,7 @@ func BotSettingMessage(c chat.SetBotOption) string {
 }
 
 // BotDetails returns the lines shown under a bot in a terminal listing: its non-default settings, its last rejected
-// call and the events that were dropped without being acknowledged.
+// call and the events that were skipped or never acknowledged.
 func BotDetails(a chat.Account) (lines []string) {
 	var changed []string
 	add := func(option chat.BotOption, value uint64) {
@@ -106,6 +108,9 @@ func BotDetails(a chat.Account) (lines []string) {
 		call := strings.TrimSuffix(r.Method+" in "+r.Channel, " in ")
 		date := time.UnixMilli(r.Date).Format("2006-01-02 15:04")
 		lines = append(lines, fmt.Sprintf("  last refusal: %s, for %s, %s", r.Error, call, date))
+	}
+	if a.Skipped > 0 {
+		lines = append(lines, fmt.Sprintf("  old events skipped: %d", a.Skipped))
 	}
 	if a.GivenUp.Count > 0 {
 		lines = append(lines, describeGivenUp(a.GivenUp))

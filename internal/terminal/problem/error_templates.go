@@ -38,6 +38,7 @@ type Details struct {
 	root         uint64 // E_IS_REPLY: the root of the message's thread
 
 	UserGroup string // the user group in the request
+	Command   string // the slash command in the request
 }
 
 // errorTemplate is a template for an error: its exit code, message and hint. Placeholders such as {name} are filled in from
@@ -296,11 +297,25 @@ var sentences = map[string]errorTemplate{
 	"E_ORDER_ENDED":   {exit.Refused, "that certificate order is no longer active", ""},
 	"E_BAD_CHANGE":    {exit.Refused, "that membership change is not allowed", "run parleyd status to see the servers"},
 
+	"E_MESSAGE_CHANGED": {exit.Refused, "the click was not sent, because the bot has changed the message",
+		"read the message again before you click"},
+	"E_NO_SUCH_BUTTON": {exit.NoSuch, "message {seq} has no such button", "run parley history {conv} to see its buttons"},
+	"E_NO_SUCH_COMMAND": {exit.NoSuch, "no bot has the command {command}",
+		"run parley bot command list to see all commands"},
+	"E_INTERACTION_EXPIRED": {exit.Refused, "the click or command was dropped, because it did not reach the servers within a minute",
+		"repeat it if you still need it"},
+	"E_BOT_UNAVAILABLE": {exit.Refused, "the bot is not available",
+		"it may be paused, suspended or no longer in this room; ask an administrator"},
+	"E_TOO_MANY_INTERACTIONS": {exit.NotApplied, "you have sent too many clicks and commands", "try again in a minute"},
+	"E_TOO_MANY_COMMANDS": {exit.Refused, "the cluster has too many slash commands",
+		"run parley bot command remove /COMMAND to remove one"},
+	"E_BAD_BLOCKS": {exit.Data, "the message's blocks are invalid or too large", "see docs/reference/limits.md"},
+
 	"E_LOGGED_IN_ELSEWHERE": {exit.SignedInElsewhere, "you are already signed in on {label} (since {since})",
 		"run parley login {bare} --takeover to sign in here and sign out that device"},
 }
 
-// These maps override sentences when the request concerns a room, group, bot or message.
+// These maps override sentences when the request concerns a room, group, bot, slash command or message.
 var (
 	roomSentences = map[string]errorTemplate{
 		"E_NAME_TAKEN": {exit.NameTaken, "the room {room} already exists",
@@ -322,6 +337,14 @@ var (
 		"E_NO_SUCH_USER": {exit.NoSuch, "no such bot {name}", "run parley bot list to see all bots"},
 		"E_NO_SUCH_HOOK": {exit.NoSuch, "the bot {name} has no token", "run parley bot token {bare} to issue one"},
 		"E_YOURSELF":     {exit.Refused, "a bot cannot change its own token", "ask another administrator"},
+	}
+	commandSentences = map[string]errorTemplate{
+		"E_NAME_TAKEN": {exit.NameTaken, "another bot has the command {command}",
+			"run parley bot command list to see all commands"},
+		"E_TOO_LARGE": {exit.Data, fmt.Sprintf("the text of a slash command can be at most %d bytes long", chat.MaxSlashText),
+			"shorten it"},
+		"E_BAD_TEXT":  {exit.Data, "the text of a slash command must be valid UTF-8 with no NUL bytes", ""},
+		"E_NOT_A_BOT": {exit.Refused, "{name} is not a bot", "run parley bot list to see all bots"},
 	}
 	messageSentences = map[string]errorTemplate{
 		"E_NO_SUCH_MESSAGE": {exit.Data, "there is no message {seq} in this conversation",
@@ -452,6 +475,9 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if d.Bot {
 		s = cmp.Or(botSentences[code], s)
+	}
+	if d.Command != "" {
+		s = cmp.Or(commandSentences[code], s)
 	}
 	if code == "E_BAD_NAME" {
 		d.Name = cmp.Or(d.Name, d.Room)
@@ -617,7 +643,7 @@ func (d Details) Fill(s string) string {
 	conv := shell.Word(cmp.Or(d.Room, d.Name, "CONV"))
 	return strings.NewReplacer("{name}", name, "{bare}", cmp.Or(d.Name, "NAME"), "{label}", strconv.Quote(d.Label),
 		"{after}", after, "{why}", why,
-		"{emoji}", strconv.Quote(d.Emoji),
+		"{emoji}", strconv.Quote(d.Emoji), "{command}", strconv.Quote(d.Command),
 		"{file}", strconv.Quote(d.File), "{room}", d.Room, "{conv}", conv, "{seq}", strconv.FormatUint(d.Seq, 10),
 		"{since}", format.Clock(d.Since), "{date}", format.Day(d.deletedAt)).Replace(s)
 }

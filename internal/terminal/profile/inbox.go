@@ -165,6 +165,7 @@ func (in *Inbox) Replace(epoch uint64, id event.MessageID, body, removedBy strin
 			if e.Seq != id.Seq && e.Quote != nil {
 				e.Quote, f.stale = &event.Quote{From: e.Quote.From, Body: body, RemovedBy: removedBy}, true
 			} else if e.Seq == id.Seq && e.HasText() {
+				e.Buttons = nil // every edit replaces them
 				if e.Body, e.Edited, e.RemovedBy, f.stale = body, true, removedBy, true; body == "" {
 					e.Files = nil
 				}

@@ -232,6 +232,7 @@ func (d *Device) Event(members [2]chat.UID, names [2]string, pos replica.Pos, m 
 		Placement: m.Placement, Activity: m.Activity, RemovedBy: m.RemovedBy, AuthorErased: m.AuthorErased, Program: m.Program,
 		MentionTold: m.Mention, MentionedAs: m.MentionedAs,
 	}
+	e.SetButtons(m)
 	e.GuessMention(d.Account)
 	return e
 }

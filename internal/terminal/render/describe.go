@@ -154,6 +154,12 @@ func describeCommand(cmd chat.Command) (string, problem.Details) {
 			problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
+	case chat.SetSlashCommand:
+		return "bot command " + ifElse(c.Remove, "remove ", "add ") + c.Command.Name,
+			problem.Details{Name: c.Command.Bot, Bot: true, Command: c.Command.Name}
+	case chat.Interact:
+		return ifElse(c.Seq == 0, "slash "+c.Command, fmt.Sprintf("click %d %d", c.Seq, c.Button+1)),
+			problem.Details{Name: c.In.Name, Seq: c.Seq, Command: c.Command}
 	case chat.ChangeUserGroup:
 		return describeUserGroupCommand(c)
 	case chat.SetChoice:

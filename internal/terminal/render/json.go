@@ -53,6 +53,9 @@ type MessageJSON struct {
 
 	Program bool `json:"program,omitempty"` // a bot or a webhook wrote it
 
+	Buttons []event.Button `json:"buttons,omitempty"`
+	Version uint64         `json:"version,omitempty"` // of a message with buttons, for parley click --version
+
 	MentionsMe  bool     `json:"mentions_me,omitempty"`  // as the servers have decided, in any conversation
 	MentionedAs []string `json:"mentioned_as,omitempty"` // the user groups through which it does
 }
@@ -238,7 +241,7 @@ func EventObject(e *event.Event) any {
 		Edited: e.Edited && !e.Unsent(), Unsent: e.Unsent(), Mention: e.IsMention() || (e.Mention && e.InRoom() && !e.Unsent()),
 		Quote: e.Quote, MentionsMe: e.MentionsMe(), MentionedAs: commaList(e.MentionedAs),
 		Thread: e.Root(), Also: e.Placement == chat.InBoth, ActivityFields: activityFields(e.Activity), Files: e.Files,
-		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased, Program: e.Program}
+		RemovedBy: e.RemovedBy, AuthorErased: e.AuthorErased, Program: e.Program, Buttons: e.Buttons, Version: e.Version}
 	if e.Recreated != 0 {
 		m.Recreated = TimeJSON(e.Recreated)
 	}

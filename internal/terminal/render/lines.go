@@ -45,7 +45,7 @@ func (p Painter) Line(e *event.Event) string {
 		return fmt.Sprintf("-- %s: %s deleted message %d", p.Address(e.Peer()), p.Author(e), e.Seq)
 	case e.Kind == event.KindEdit:
 		return fmt.Sprintf("-- %s: %s edited message %d: %s",
-			p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
+			p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files)+p.buttonRow(e))
 	case e.Notice && e.Unsent():
 		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), p.body(e))
 	case e.Notice:
@@ -74,7 +74,7 @@ func (p Painter) body(e *event.Event) string {
 	if e.Edited && e.Body != chat.ReplacedBody {
 		text += " (edited)"
 	}
-	return text
+	return text + p.buttonRow(e)
 }
 
 // RemovalReason describes why a message has no text: it was erased, removed by a moderator or deleted by its author.
@@ -91,7 +91,8 @@ func RemovalReason(q *event.Quote) string {
 // OneLine is like Line, for scripts that read one event per line. Markup is not rendered, and newlines appear as \n.
 func (p Painter) OneLine(e *event.Event) string {
 	p.formats = false
-	return strings.ReplaceAll(p.Line(e), safe.Continuation, `\n`)
+	line := strings.ReplaceAll(p.Line(e), safe.Continuation, `\n`)
+	return strings.Replace(line, "\n"+activityPrefix, `\n`, 1)
 }
 
 // Sent formats a message that the user sent.

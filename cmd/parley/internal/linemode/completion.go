@@ -79,7 +79,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 			fit = append(fit, withPrefix(format.MassMentions, word)...)
 		}
 	case first && front == "" && d.mode == atWork: // the mark is a command's \ or /
-		fit = withPrefix(d.verbs.names(), word)
+		fit = d.completeCommand(mark, word)
 	}
 	list := make([]string, len(fit))
 	for i, name := range fit {
@@ -191,6 +191,10 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completionTimeout))
 		defer cancel()
 		return cluster.CompleteEmoji(ctx, link, prefix)
+	}
+	d.botCommandsOnTab = func() []string {
+		m.botCommands.refresh(m.ctx, link, m.Settings.Scaled(completionTimeout))
+		return m.botCommands.names()
 	}
 	return func(line string, pos int) []string {
 		if d.pathFollows(line[:pos]) {

@@ -73,6 +73,10 @@ type Dialogue struct {
 
 	userGroups *userGroups // may be nil
 
+	botCommands      *botCommands    // may be nil
+	botCommandsOnTab func() []string // like emojiOnTab, for the names of bots' commands
+	typedAt          time.Time       // see TypedAt; the shell sets it
+
 	fullScreen bool // a Screen shows the messages, and has keys of its own
 	lastCall   Call // behind a Screen, the command that is running
 
@@ -366,7 +370,7 @@ func (d *Dialogue) take(in input) []Action {
 func (d *Dialogue) door() {
 	d.userGroups.forget()
 	*d = Dialogue{verbs: d.verbs, open: d.open, browser: d.browser, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal,
-		now: d.now, day: d.day, talks: d.talks, userGroups: d.userGroups}
+		now: d.now, day: d.day, talks: d.talks, userGroups: d.userGroups, botCommands: d.botCommands}
 }
 
 func (d *Dialogue) over(in feedOver) []Action {

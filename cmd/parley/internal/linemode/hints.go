@@ -145,7 +145,7 @@ func (d *Dialogue) toWhom(text string) []Action {
 
 func (d *Dialogue) unknownCommand(word, line string) []Action {
 	otherwise := `\help shows all commands`
-	similar := suggest.BySpelling(word, d.verbs.names())
+	similar := suggest.BySpelling(word, append(d.verbs.names(), d.botCommands.names()...))
 	// Don't suggest sending a mistyped command as text, because its arguments may be private.
 	if line[0] == '/' && len(similar) == 0 && !strings.Contains(line, "@") {
 		otherwise += ", // begins a text with /"

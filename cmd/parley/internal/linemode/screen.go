@@ -62,6 +62,8 @@ type Command struct {
 	Place
 	Line    string
 	ReplyTo uint64 // message quoted by an upload or scheduled message, or 0
+
+	typedAt time.Time // set by Do
 }
 
 // A Screen passes these types to View.Announcement. It also passes cluster.UserGroups whenever it has fetched them.
@@ -208,6 +210,7 @@ func (s *Screen) Do(c Command) {
 	if rest, found := strings.CutPrefix(c.Line, `\`); found {
 		c.Line = "/" + rest
 	}
+	c.typedAt = time.Now()
 	s.shell.tasks.post(func() { s.queue = append(s.queue, c) })
 }
 
@@ -240,11 +243,14 @@ func (s *Screen) Interrupt() {
 // Leave makes Run return.
 func (s *Screen) Leave() { s.shell.tasks.post(func() { s.shell.stop(nil) }) }
 
-// IsVerb reports whether a word, without its backslash, names a verb.
-func (s *Screen) IsVerb(word string) bool { return s.verbs.find(word).Do != nil }
+// IsVerb reports whether a word, without its backslash, names a verb or a bot's command.
+func (s *Screen) IsVerb(word string) bool { return s.verbs.Has(word) || s.shell.botCommands.has(word) }
 
-// VerbNames returns the names of all verbs.
-func (s *Screen) VerbNames() []string { return s.verbs.names() }
+// IsBotCommand reports whether a word, without its slash, is known to name a bot's command and no verb.
+func (s *Screen) IsBotCommand(word string) bool { return s.IsVerb(word) && !s.verbs.Has(word) }
+
+// VerbNames returns the names of all verbs and bots' commands.
+func (s *Screen) VerbNames() []string { return append(s.verbs.names(), s.shell.botCommands.names()...) }
 
 // IsMultiline reports whether a verb accepts multi-line input.
 func (s *Screen) IsMultiline(verb string) bool { return s.verbs.find(verb).Multiline }
@@ -274,6 +280,7 @@ func (s *Screen) advance() {
 		// Reset line mode's record of shown messages, because only the view knows what was on screen.
 		d.reading = attention.Reader{}
 		d.told = nil
+		d.typedAt = c.typedAt
 		m.step(typed{c.Line})
 		s.report()
 	}

@@ -140,6 +140,7 @@ func (m *shell) attach() {
 			}
 			m.attached(ctx, err)
 			m.readUserGroups()
+			m.readBotCommands()
 			m.used()
 		})
 	})

@@ -1,6 +1,7 @@
 package linemode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,7 @@ type shell struct {
 	readBefore  readState       // at a terminal: when the feed began
 	typists     typists
 	userGroups  *userGroups
+	botCommands botCommands
 
 	reconnections cluster.Reconnections
 
@@ -98,6 +100,7 @@ func Run(ctx context.Context, a *app.App, verbs Verbs) error {
 func newShell(ctx context.Context, s *cluster.Session, verbs Verbs) *shell {
 	m := &shell{Session: s, ctx: ctx, tasks: newTaskQueue(), nodes: map[string]string{}, userGroups: &userGroups{}}
 	m.dialogue.userGroups = m.userGroups
+	m.dialogue.botCommands = &m.botCommands
 	m.dialogue.verbs, m.dialogue.paint, m.dialogue.hints = verbs, s.App.Painter(), s.App
 	return m
 }
@@ -255,6 +258,7 @@ func (m *shell) typed(line editor.Answer) {
 			m.markShown()
 			m.tellOfNewKeys()
 		}
+		m.dialogue.typedAt = cmp.Or(line.At, time.Now())
 		m.step(typed{line.Text})
 	case errors.Is(line.Err, editor.ErrInterrupt) && m.cancelTransfer != nil:
 		m.cancelTransfer()

@@ -78,6 +78,11 @@ func (d *Dialogue) backslash(c Call) []Action {
 	case v.Do != nil:
 		return v.Do(d, c)
 	}
+	return d.botCommandOrUnknown(c)
+}
+
+// rejectCommand reports a command that doesn't exist.
+func (d *Dialogue) rejectCommand(c Call) []Action {
 	// The command may be a mistyped \join or another program's /dm, so the next lines may be for what it names.
 	meant, _ := CutWord(strings.TrimSpace(c.Rest))
 	switches := slices.Contains([]string{"dm", "msg", "query", "j"}, c.Verb)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/format"
@@ -53,6 +54,9 @@ func (list Verbs) find(name string) Verb {
 	}
 	return Verb{}
 }
+
+// Has reports whether there is a verb of that name.
+func (list Verbs) Has(name string) bool { return list.find(name).Do != nil }
 
 func (list Verbs) names() (names []string) {
 	for _, v := range list {
@@ -142,6 +146,9 @@ S[NAME] marks a message you sent to NAME, and R[NAME] a message you received.`
 // Conversation returns the current conversation, which receives lines of text: alice, #ops or ada,bob,cy. It is empty
 // if there is none.
 func (d *Dialogue) Conversation() string { return d.to }
+
+// TypedAt returns when the user entered the latest line, which may then have waited for earlier commands.
+func (d *Dialogue) TypedAt() time.Time { return d.typedAt }
 
 // HasPendingSends reports whether any message is still awaiting a response.
 func (d *Dialogue) HasPendingSends() bool { return len(d.sent.under) > 0 }

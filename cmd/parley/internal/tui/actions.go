@@ -117,6 +117,8 @@ func actionTable() []action {
 		{name: "select-down", keys: "down", scopes: onMessage, help: "select the next message", do: func(m *model) {
 			m.active.moveSelection(1)
 		}},
+		{name: "click", keys: "alt+c", scopes: onMessage, help: "click one of its buttons", hint: staticHint("click"),
+			enabled: whenSelected(hasButtons), do: onSelected((*model).askForButton)},
 		{name: "thread", keys: "enter", scopes: onMessage, help: "open its thread", hint: staticHint("thread"),
 			enabled: func(m *model) bool { return whenSelected(isUserMessage)(m) && m.active.root == 0 },
 			do:      onSelected((*model).replyInThread)},

@@ -26,6 +26,7 @@ type backend interface {
 	Answer(text string)
 	Interrupt()
 	IsVerb(word string) bool
+	IsBotCommand(word string) bool
 	VerbNames() []string
 	IsMultiline(verb string) bool
 

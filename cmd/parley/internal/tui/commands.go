@@ -100,6 +100,10 @@ func (m *model) runDraftCommand(d *draft) {
 	word, rest := linemode.CutWord(line[1:])
 	mark := line[:1]
 	verb := verbFor(word)
+	if m.backend.IsBotCommand(verb) && word != "query" && ircHints[word] == "" {
+		m.runBotCommand(d, "/"+verb+line[len(mark+word):])
+		return
+	}
 	if mistake := m.describeMistypedCommand(line); mistake != "" {
 		m.output = output{}
 		m.print(mistake + " Nothing was sent. /help shows all commands.")
@@ -141,4 +145,11 @@ func (m *model) runDraftCommand(d *draft) {
 		m.runSwitchingCommand(mark + verb + line[len(mark+word):])
 		m.output.isHelp = verb == "help"
 	}
+}
+
+// runBotCommand sends the draft to a bot as a slash command, and restores the draft if that fails.
+func (m *model) runBotCommand(d *draft, line string) {
+	d.addToHistory()
+	d.Clear()
+	m.commandWithText(linemode.Command{Place: m.active.toLineModePlace(), Line: line}, func() { d.appendText(line) })
 }

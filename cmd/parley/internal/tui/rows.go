@@ -179,6 +179,9 @@ func (m *model) renderMessage(e *event.Event, s renderKey) (rows []row) {
 		add(kind, faint(m.ruler.cut("↳ "+m.quote(e.Quote), s.width-len(indent))))
 	}
 	add(kind, s.search.highlight(m.bodyWithOriginals(e, s.width-len(indent), forwardDepth)))
+	if len(e.Buttons) > 0 {
+		add(kind, formatButtons(e.Buttons))
+	}
 	if a := e.Activity; a != nil && !e.Unsent() && (len(a.Reactions) > 0 || a.PinnedBy != "") {
 		add(kind, formatReactions(a))
 	}

@@ -224,6 +224,8 @@ func (w *team) IsMultiline(verb string) bool { return verb == "send" || verb == 
 
 func (w *team) IsVerb(word string) bool { return slices.Contains(w.VerbNames(), word) }
 
+func (w *team) IsBotCommand(word string) bool { return word == "deploy" }
+
 func (w *team) VerbNames() []string {
 	return []string{"send", "remind", "members", "status", "save", "join", "thread"}
 }

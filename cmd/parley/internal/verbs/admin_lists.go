@@ -52,6 +52,7 @@ type userJSON struct {
 	Settings    chat.BotOptions `json:"settings,omitzero"`
 	LastRefusal chat.BotRefusal `json:"last_refusal,omitzero"`
 	GivenUp     chat.GivenUp    `json:"given_up,omitzero"`
+	Skipped     uint64          `json:"skipped,omitempty"`
 
 	Email string `json:"email,omitempty"`
 
@@ -99,7 +100,7 @@ func listAccounts(
 				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
 					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
 					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
-					a.LastRefusal, a.GivenUp, a.Email, a.Paused}
+					a.LastRefusal, a.GivenUp, a.Skipped, a.Email, a.Paused}
 				remark := overview.AccountDetails(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
 				if s.StdoutIsTerminal() && a.Email != "" {
 					remark = a.Email + "  " + remark

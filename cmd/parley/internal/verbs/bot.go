@@ -19,16 +19,10 @@ import (
 // botVerbs are the command table's entries for bot accounts.
 var botVerbs = []verb{
 	{use: "bot", short: "Manage bot accounts and tokens (admin)", group: groupAdministration, command: parentCommand,
-		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token, resume, revoke",
+		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token, resume, revoke, command",
 		section: linemode.ForAdministrators,
-		words:   []string{"create", "list", "set", "token", "resume", "revoke"}, typed: handleBotLine},
-	{use: "bot create NAME", short: "Create a bot and print its token", command: botCommand(createBot,
-		`Create a bot account and print its token, which the bot uses instead of a
-password. The token is a secret and is shown only once. A new bot is not in any
-room and reads only its own rooms, so add it with parley room invite ROOM NAME.
-
-If the command exits with code 75, the token is still printed, and works once
-parley outbox retry succeeds.`)},
+		words:   []string{"create", "list", "set", "token", "resume", "revoke", "command"}, typed: handleBotLine},
+	{use: "bot create NAME", short: "Create a bot and print its token", command: createBotCommand},
 	{use: "bot list", short: "List bots, their token holders and their latest errors", command: listBotsCommand},
 	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window",
 		arguments: []argument{argPerson},
@@ -128,6 +122,10 @@ func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(listBots)
 	case len(words) == 2 && words[0] == "create":
 		return d.Run(withUserName(words[1], createBot))
+	case len(words) == 4 && words[0] == "create" && words[2] == "--manifest":
+		return d.Run(withUserName(words[1], func(name string) cluster.Job { return createBotFrom(name, words[3]) }))
+	case words[0] == "command":
+		return handleBotCommandLine(d, c, words[1:])
 	case len(words) == 4 && words[0] == "set":
 		job, err := setBot(words[1], words[2], words[3])
 		if err != nil {
@@ -136,7 +134,7 @@ func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		return d.Run(job)
 	}
 	return d.Invalid(c.Line,
-		`usage: \bot create NAME, \bot list, \bot set NAME SETTING VALUE, \bot token NAME, \bot resume NAME or \bot revoke NAME`)
+		`usage: \bot create NAME [--manifest FILE], \bot list, \bot command, \bot set NAME SETTING VALUE, \bot token NAME, \bot resume NAME or \bot revoke NAME`)
 }
 
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {

@@ -3,8 +3,11 @@ package verbs
 // exampleUsage contains the example command lines in each command's help, keyed by command path.
 // TestExamples requires one for every command that takes arguments, and checks that each one parses.
 var exampleUsage = map[string][]string{
-	"block":      {"parley block eve", "parley block"},
-	"bot create": {"parley bot create deploy"},
+	"block":              {"parley block eve", "parley block"},
+	"bot command add":    {"parley bot command add deploy /deploy Deploy a service --hint '[service]'"},
+	"bot command remove": {"parley bot command remove /deploy"},
+
+	"bot create": {"parley bot create deploy", "parley bot create deploy --manifest manifest.json"},
 	"bot resume": {"parley bot resume deploy"},
 	"bot revoke": {"parley bot revoke deploy"},
 	"bot set":    {"parley bot set deploy backlog 1h", "parley bot set deploy edit-events on"},
@@ -84,6 +87,8 @@ var exampleUsage = map[string][]string{
 		"parley quiet 22:00-07:00 sat,sun Europe/Berlin",
 		"parley quiet off",
 	},
+	"click": {"parley click '#ops' 12 1", "parley click '#ops' 12 Approve --yes"},
+	"slash": {"parley slash '#ops' /deploy api v2"},
 	"react": {"parley react '#ops' 12 tada", "parley react bob last +1 --remove"},
 	"read":  {"parley read", "parley read bob --peek", "parley read '#ops' --since 12"},
 	"remind": {

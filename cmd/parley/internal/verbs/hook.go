@@ -65,6 +65,9 @@ type hookJSON struct {
 	Why    string   `json:"why,omitempty"` // reason that the webhook is stopped
 
 	Paused chat.PauseReason `json:"paused,omitempty"`
+
+	Refusal   string `json:"last_refusal,omitempty"` // reason for the most recent post that was refused
+	RefusedAt string `json:"refused_at,omitempty"`
 }
 
 func hookObject(h chat.Hook, state string) hookJSON {
@@ -72,6 +75,10 @@ func hookObject(h chat.Hook, state string) hookJSON {
 		At: render.TimeJSON(h.Date)}
 	if h.LastDate != 0 {
 		j.UsedAt = render.TimeJSON(h.LastDate)
+	}
+	if h.Refusal.Error != "" {
+		j.Refusal = h.Refusal.Error
+		j.RefusedAt = render.TimeJSON(h.Refusal.Date)
 	}
 	return j
 }
@@ -116,9 +123,10 @@ the URL is still printed, and works once parley outbox retry succeeds.`
 
 func listHooksCommand(a *app.App) *cobra.Command {
 	cmd := hookJob(listHooks).command(a, 0, 1)
-	cmd.Long = `List each webhook's ID, name, room, owner, creation time and last use. Disabled
-webhooks also show the reason. Administrators can omit ROOM to list all
-webhooks. URLs are not shown, because the cluster does not store them.`
+	cmd.Long = `List each webhook's ID, name, room, owner, creation time and last use, and when
+and why it last refused a post. Disabled webhooks also show the reason.
+Administrators can omit ROOM to list all webhooks. URLs are not shown, because
+the cluster does not store them.`
 	return cmd
 }
 
@@ -280,16 +288,12 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		hooks, err := queryHooks(ctx, s, room)
 		var rows [][]string
 		for _, h := range hooks {
-			used := "never used"
 			stopped := ""
 			if why := whyStopped(h); why != "" {
 				stopped = "stopped: " + why
 			}
-			if h.LastDate != 0 {
-				used = "last used " + format.Clock(h.LastDate)
-			}
 			rows = append(rows, []string{fmt.Sprint(h.ID), safe.Text(h.Name), safe.Text(h.RoomName),
-				"by " + safe.Text(h.Maker), "since " + format.Day(h.Date), used, stopped})
+				"by " + safe.Text(h.Maker), "since " + format.Day(h.Date), describeUse(h), stopped})
 		}
 		for i, line := range overview.Table(rows) {
 			listed := hookObject(hooks[i], "active")
@@ -305,6 +309,18 @@ func listHooks(room chat.Where, _ string) cluster.Job {
 		}
 		return r, err
 	}
+}
+
+// describeUse says when a webhook last posted, and when and why a post was last refused.
+func describeUse(h chat.Hook) string {
+	var parts []string
+	if h.LastDate != 0 {
+		parts = append(parts, "last used "+format.Clock(h.LastDate))
+	}
+	if r := h.Refusal; r.Error != "" {
+		parts = append(parts, "last refusal "+format.Clock(r.Date)+": "+safe.Line(r.Error, 100))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "never used")
 }
 
 func hookListNotes(hooks []chat.Hook) []string {

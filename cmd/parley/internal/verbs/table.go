@@ -13,7 +13,7 @@ import (
 // table lists every verb. The one-shot commands, line mode, and the help and completion of both are generated from it.
 // \help and Tab show the entries in this order, while "parley --help" sorts them by name.
 var table = slices.Concat(mainVerbs, peopleVerbs, preferenceVerbs, laterVerbs, notifyVerbs, erasureVerbs,
-	hookVerbs, botVerbs,
+	hookVerbs, botVerbs, interactionVerbs,
 	userGroupVerbs, emojiVerbs, emailVerbs)
 
 // These are the argument lists of commands that act on a message.

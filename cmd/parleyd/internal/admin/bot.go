@@ -13,6 +13,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/terminal/botsetup"
 	"parley/internal/terminal/departure"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
@@ -24,6 +25,9 @@ type botFlags struct {
 	data string
 	json bool
 	keep departure.KeepFlags
+
+	manifest string
+	hint     string
 }
 
 // BotCommand returns the parleyd bot command.
@@ -51,7 +55,10 @@ Administrators can do the same with parley bot. To suspend or delete a bot, see 
 		bot.AddCommand(cmd)
 		return cmd
 	}
-	add("create NAME", "deploybot", "Create a bot and print its token", f.create)
+	create := add("create NAME", "deploybot", "Create a bot and print its token", f.create)
+	create.Long = create.Short + ".\n\n" + botsetup.ManifestHelp
+	create.Flags().StringVar(&f.manifest, "manifest", "", botsetup.ManifestFlagHelp)
+	bot.AddCommand(f.slashCommands())
 	add("list", "", "List bots and their most recent errors", f.list)
 	bot.AddCommand(&cobra.Command{
 		Use: "set NAME SETTING VALUE --data DIR", Short: "Change a bot's setting, such as repeat-window",
@@ -73,6 +80,9 @@ This requires feature level 13.`
 }
 
 func (f *botFlags) create(ctx context.Context, name string) error {
+	if f.manifest != "" {
+		return f.createFromManifest(ctx, name)
+	}
 	token, hash := trust.NewToken()
 	return f.submit(ctx, chat.CreateBot{Name: name, Hash: hash}, name, token, "")
 }
