@@ -67,16 +67,25 @@ func main() {
 }
 `
 
+// findModule returns the path and the directory of Parley's module, which must contain the working directory.
+func findModule(ctx context.Context) (module, root string, err error) {
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
+	module, root, _ = strings.Cut(strings.TrimSpace(string(out)), " ")
+	if _, missing := os.Stat(filepath.Join(root, "core", "replica")); err != nil || missing != nil {
+		return "", "", usage("this command needs Go and Parley's source: run it in a clone")
+	}
+	return module, root, nil
+}
+
 // buildProbed builds probeProgram, instrumenting the files in core whose paths begin with prefix.
 func buildProbed(ctx context.Context, program, prefix string) (probes []conditionProbe, err error) {
-	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
-	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
+	module, root, err := findModule(ctx)
+	if err != nil {
+		return nil, err
+	}
 	names, _ := filepath.Glob(filepath.Join(root, "core", "*", "*.go"))
 	parts, _ := filepath.Glob(filepath.Join(root, "core", "*", "internal", "*", "*.go"))
 	names = append(names, parts...)
-	if err != nil || len(names) == 0 {
-		return nil, usage("conditions needs Go and Parley's source: run it in a clone")
-	}
 	files := map[string]string{"internal/probed/run/main.go": fmt.Sprintf(probeProgram, module)}
 	for _, path := range names {
 		name := filepath.ToSlash(path[len(root)+1:])
