@@ -44,7 +44,8 @@ const (
 // or may halt at any time, so it is kept down.
 const Damaged Wrong = "damaged"
 
-func exileFailures() []Wrong {
+// ExileFailures returns the failures that the generator draws.
+func ExileFailures() []Wrong {
 	return []Wrong{Down, Asleep, CutOff, Mute, HardOfHearing, Bridged, Whispers, FarOff, WornDisk}
 }
 
@@ -84,7 +85,7 @@ func drawLiveness(r *Roll, voters int) Liveness {
 			e.On = TheLeader
 		}
 		for e.How == "" || (e.How.HasPartner() && voters <= 3) {
-			e.How = exileFailures()[r.UpTo(len(exileFailures()))]
+			e.How = ExileFailures()[r.UpTo(len(ExileFailures()))]
 		}
 		l.Exiles = append(l.Exiles, e)
 	}

@@ -75,9 +75,11 @@ func Features() []world.Feature {
 		emailFeature(),
 		world.TimedRestarts(),
 		movesFeature(), // no later mixer may replace operations
+		world.Forwarding(),
 		// These epilogues replace the cluster, so they must follow those that use it.
 		swarmFeature(),
 		world.HeldChanges(),
+		world.Incidents(),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/core/watch"
@@ -26,8 +27,10 @@ type Client struct {
 	life   int
 	up     bool
 	cut    [plan.MaxMachines]int // servers it does not reach, by place: faults that are on
-	slow   int
-	stall  stall
+	// refused counts those of the cuts that refuse connections instead of letting them hang.
+	refused [plan.MaxMachines]int
+	slow    int
+	stall   stall
 
 	// What its files hold: crashes leave it alone.
 	dev     identity
@@ -41,22 +44,26 @@ type Client struct {
 
 	feedAnchor    session.Anchor // stored with the cursor
 	ofLostHistory lostKnowledge  // the checker's
+	// forgottenBefore is the first command number that a restored outbox can expect a response to.
+	forgottenBefore uint64
 
-	machine *session.Client
-	out     session.ClientOutput
-	clock   clock
-	tickAt  time.Duration
-	ticks   uint64
-	saving  *session.Save
-	streams []*stream       // by place of the server
-	replies []replica.Reply // what the machine carries as bytes: places in here
-	queries map[uint64]replica.Query
-	numbers map[uint64]uint64       // of attempts
-	shown   map[uint64]shownHistory // likewise
-	voids   map[uint64]bool         // attempts that carry a Void
-	open    map[uint64]*pending     // by ID of the Submit, Ask, …; looked up only
-	lastID  uint64
-	retried []uint64 // numbers taken up again after a crash
+	machine   *session.Client
+	out       session.ClientOutput
+	clock     clock
+	tickAt    time.Duration
+	ticks     uint64
+	saving    *session.Save
+	streams   []*stream       // by place of the server
+	replies   []replica.Reply // what the machine carries as bytes: places in here
+	queries   map[uint64]replica.Query
+	numbers   map[uint64]uint64       // of attempts
+	shown     map[uint64]shownHistory // likewise
+	voids     map[uint64]bool         // attempts that carry a Void
+	open      map[uint64]*pending     // by ID of the Submit, Ask, …; looked up only
+	lastID    uint64
+	attempts  []openAttempt
+	forwardTo raft.ID  // the leader to which followers are asked to forward commands; 0 for none
+	retried   []uint64 // numbers taken up again after a crash
 
 	user    // what it is about to do
 	watcher *watch.Machine
@@ -132,11 +139,13 @@ func (c *Client) begin() {
 	c.second, c.places = secondFeed{}, map[uint64]int{}
 	c.numbers, c.shown, c.voids = map[uint64]uint64{}, map[uint64]shownHistory{}, map[uint64]bool{}
 	c.lastID, c.retried, c.stall.calls = 0, nil, nil
+	c.attempts = nil
+	c.forwardTo = 0
 	c.resting = false // the timer that would end a rest belongs to the life before
 	r := w.dice.Roll(clockPurpose, 1<<62|uint64(c.Number)<<32|uint64(c.life))
 	c.clock = clock{start: r.Between(0, time.Hour), since: w.now, ppm: int64(r.UpTo(2*w.Plan.Knobs.DriftPpm+1) - w.Plan.Knobs.DriftPpm)}
 	cfg := session.ClientConfig{Servers: len(w.Servers), Seed: r.Next(), Window: w.Plan.Knobs.Window,
-		Void: chat.EncodeCommand(chat.Void{}), Silence: 700 * time.Millisecond, FollowRestore: c.follows()}
+		Void: chat.EncodeCommand(chat.Void{}), Silence: c.silence(), FollowRestore: c.follows()}
 	c.up = true
 	c.tickAt = noTick
 	w.tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Client(c.Number), N: uint64(c.life)})
@@ -215,6 +224,7 @@ func (c *Client) take(in session.ClientInput) {
 	if !c.up {
 		return
 	}
+	c.recallOverdue()
 	c.machine.Step(c.clock.local(w.now), in, &c.out)
 	if err := c.machine.Check(); err != nil {
 		w.fail("client", "c%d: %v", c.Number, err)
@@ -236,6 +246,7 @@ func (c *Client) take(in session.ClientInput) {
 		c.send(&out.Sends[i])
 	}
 	for i := range out.Done {
+		c.checkOutcome(&out.Done[i])
 		c.done(&out.Done[i])
 	}
 	for _, n := range out.Notes {
@@ -297,23 +308,22 @@ func (c *Client) save(s *session.Save) {
 // stored is what an outbox file does with a Save.
 func (c *Client) stored(s session.Save) {
 	c.crossOutbox(&s)
-	drop := func(dseq uint64) {
-		c.box.Lines = slices.DeleteFunc(c.box.Lines, func(l session.Line) bool { return l.DSeq == dseq })
+	var file session.Journal
+	file.Apply(&session.Save{Add: c.box.Lines})
+	read, err := session.DecodeSave(s.Append(nil))
+	if err != nil {
+		c.World.fail("client", "c%d cannot read what it wrote to its outbox: %v", c.Number, err)
+		return
 	}
-	for _, d := range s.Settle {
-		drop(d)
-	}
-	for _, l := range s.Add {
-		drop(l.DSeq)
-		c.box.Lines = append(c.box.Lines, l)
-	}
-	slices.SortFunc(c.box.Lines, func(a, b session.Line) int { return int(int64(a.DSeq) - int64(b.DSeq)) })
+	file.Apply(read)
 	for _, l := range slices.Backward(s.Add) { // numbers only grow: the last one moves first
 		if e := c.lineOf(l); e != nil {
 			c.numbered(e, l.DSeq)
 		}
 	}
-	c.box.NextDSeq, c.box.Through, c.box.Pos, c.box.History = s.Next, s.Through, s.Pos, s.History
+	server := c.box.Server
+	c.box = file.Recovered()
+	c.box.Server = server
 }
 
 // send puts an attempt on the stream to its server.
@@ -348,14 +358,8 @@ func (c *Client) send(s *session.ClientSend) {
 	if c.overconfirms && in.Through+1 == in.DSeq {
 		c.overconfirms, in.Through = false, in.DSeq+s.ID%100
 	}
-	typed := c.typed(&in, nil)
-	t.toServer(func() replica.Input {
-		if in.Secret {
-			t.server.passwords[call{in.Conn, in.ID}] = typed
-		}
-		in.Date = t.server.date()
-		return replica.Calls{List: []replica.Call{in}}
-	})
+	t.sendCall(in, c.typed(&in, nil), c.forwardTo)
+	c.noteAttempt(s, t)
 }
 
 func (c *Client) stream(place int) *stream {
@@ -385,11 +389,12 @@ func (c *Client) lost(t *stream) {
 	if c.second.stream == t {
 		c.second = secondFeed{}
 	}
-	c.take(session.ServerDown{Server: t.place})
+	unsent := c.ruleOut(func(a openAttempt) bool { return a.stream == t && !t.isConnected })
+	c.take(session.ServerDown{Server: t.place, Unsent: unsent})
 }
 
 // answered gives the machine a reply.
-func (c *Client) answered(t *stream, r replica.Reply) {
+func (c *Client) answered(t *stream, r replica.Reply, forwarded bool) {
 	c.World.Checks.ReplyHeard(&r)
 	if r.Code == string(replica.BadPassword) || r.Code == string(replica.Guesses) {
 		c.Mistypes, c.retried = false, nil
@@ -399,6 +404,8 @@ func (c *Client) answered(t *stream, r replica.Reply) {
 		return
 	}
 	c.judgeReply(t.server, &r)
+	c.noteRejection(&r)
+	c.noteLeader(&r, forwarded)
 	c.stepFeed(watch.Saw{Pos: r.Pos, Code: r.Code})
 	c.replies = append(c.replies, r)
 	leader := -1

@@ -158,10 +158,13 @@ func (f *feedState) isCurrent(t *stream, sub uint64) bool {
 }
 
 // failOver treats the feed's server as unresponsive and moves the feed to a random server.
-func (c *Client) failOver() {
+func (c *Client) failOver() { c.failOverTo(c.feedRoll().UpTo(len(c.streams))) }
+
+// failOverTo moves the feed to the server with index place.
+func (c *Client) failOverTo(place int) {
 	t := c.feed.stream
 	t.detach(c.feed.lastAttach.Sub)
-	c.stepFeed(watch.Failover{From: t.place, To: c.feedRoll().UpTo(len(c.streams))})
+	c.stepFeed(watch.Failover{From: t.place, To: place})
 }
 
 // MoveFeed either makes the feed fail over, or closes and restarts it.

@@ -97,7 +97,7 @@ func (c *Client) submitWithin(
 	c.open[id] = e
 	c.ops = append(c.ops, e)
 	c.take(session.Submit{ID: id, Command: e.bytes, First: check.IsLogin(cmd) && !ahead, Alone: check.NeedsSecret(cmd),
-		Secret: secret, Ahead: ahead, Persist: true, Timeout: limit})
+		Secret: secret, Again: check.NeedsSecret(cmd), Patient: id%2 == 0, Ahead: ahead, Persist: true, Timeout: limit})
 	return e
 }
 
@@ -162,6 +162,9 @@ func (c *Client) done(o *session.Outcome) {
 // handleReplayedOutcome handles the outcome of a command that an earlier incarnation completed but didn't remove from
 // its outbox.
 func (c *Client) handleReplayedOutcome(o *session.Outcome) {
+	if o.Reply.Code == string(session.Window) { // from a restored outbox
+		return
+	}
 	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
 		was != nil &&
 		was.Fingerprint != chat.Fingerprint(o.Command) {
@@ -311,7 +314,10 @@ func (c *Client) retrySecrets() {
 
 // SendWithShortTimeout sends a message with a short timeout.
 func (c *Client) SendWithShortTimeout(r *plan.Roll, op plan.Op) {
-	patience := time.Duration(r.LogUpTo(1500)) * time.Millisecond
+	c.sendWithTimeout(time.Duration(r.LogUpTo(1500))*time.Millisecond, r, op)
+}
+
+func (c *Client) sendWithTimeout(patience time.Duration, r *plan.Roll, op plan.Op) {
 	burn := r.UpTo(3) > 0
 	var e *pending
 	e = c.submitWithin(patience,

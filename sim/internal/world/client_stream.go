@@ -3,6 +3,7 @@ package world
 import (
 	"time"
 
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -34,6 +35,13 @@ type stream struct {
 	up      time.Duration // nothing sent to the server arrives before
 	down    time.Duration
 	untaken int // long answers
+
+	isConnected bool // something has reached the server
+
+	// See client_forwarding.go.
+	forwarded  []forwardedCall
+	upstream   *stream // the server's connection to the leader for this client; may be nil
+	downstream *stream // the client's own connection, if this is an upstream connection
 }
 
 func (w *World) dial(c *Client, place int) *stream {
@@ -66,9 +74,31 @@ func (t *stream) toServer(make func() replica.Input) {
 	})
 }
 
+// sendCall sends a call. The server may forward a command to the leader forwardTo, unless that is 0.
+func (t *stream) sendCall(in replica.Call, typed passwords, forwardTo raft.ID) {
+	in.Conn = t.id
+	t.toServer(func() replica.Input {
+		if forwardTo != 0 && in.DSeq != 0 {
+			t.forwarded = append(t.forwarded, forwardedCall{call: in, typed: typed, leader: forwardTo})
+		}
+		if in.Secret {
+			t.server.passwords[call{in.Conn, in.ID}] = typed
+		}
+		in.Date = t.server.date()
+		return replica.Calls{List: []replica.Call{in}}
+	})
+}
+
 // lost says that what is sent now goes nowhere, and nobody is told.
 func (t *stream) lost() bool {
-	t.gap = t.gap || !t.w.healed && t.client.cut[t.place] > 0
+	if t.downstream != nil {
+		t.gap = t.gap || t.isUpstreamDown()
+		return t.gap
+	}
+	if t.w.cutsClients() && t.client.refused[t.place] > 0 {
+		t.breakOff()
+	}
+	t.gap = t.gap || t.w.cutsClients() && t.client.cut[t.place] > 0
 	return t.gap
 }
 
@@ -97,6 +127,7 @@ func (t *stream) delay() time.Duration {
 
 // join makes the server aware of the connection.
 func (t *stream) join() {
+	t.isConnected = true
 	for _, c := range t.server.conns {
 		if c == t {
 			return
@@ -126,8 +157,13 @@ func (t *stream) breakOff() {
 	}
 	t.broken = true
 	w := t.w
+	if t.upstream != nil {
+		t.upstream.breakOff()
+	}
 	w.After(t.roll.Between(0, 3*time.Millisecond), "reset", uint64(t.client.Number), func() {
-		if !t.greedy && t.client.up && t.client.life == t.age {
+		if t.downstream != nil {
+			t.failForwarded()
+		} else if !t.greedy && t.client.up && t.client.life == t.age {
 			t.client.lost(t)
 		}
 	})
@@ -171,10 +207,15 @@ func (s *Server) toClients(out *replica.Output) {
 	}
 	for _, r := range out.Replies {
 		t := s.conn(r.Conn)
-		if t != nil && r.Long {
+		if t == nil || t.forward(&r) {
+			continue
+		}
+		if r.Long {
 			t.untaken++
 		}
-		if t != nil && !t.greedy {
+		if t.downstream != nil {
+			t.relay(r)
+		} else if !t.greedy {
 			t.toClient(func(c *Client) {
 				if r.Long {
 					t.toServer(func() replica.Input {
@@ -182,7 +223,7 @@ func (s *Server) toClients(out *replica.Output) {
 						return replica.Taken{Conn: t.id, ID: r.ID}
 					})
 				}
-				c.answered(t, r)
+				c.answered(t, r, false)
 			})
 		}
 	}

@@ -446,7 +446,7 @@ func (w *World) owed(probe *Client) string {
 		}
 	}
 	for _, c := range w.Clients {
-		if c.feed.sub == 0 || w.exiles.holds(c.feed.stream.server.ID) {
+		if c.feed.sub == 0 {
 			continue
 		}
 		if due, _ := c.eventsDue(); c.cursor < due {

@@ -87,7 +87,7 @@ func (d *degradedScenario) run() {
 	if !w.waitUntilCaughtUp() {
 		return
 	}
-	d.addClient()
+	d.client = d.w.addClient()
 	w.run(w.now + healthyFailover) // the winner may still hand over to a lower voter
 	if !w.waitUntilCaughtUp() {
 		return

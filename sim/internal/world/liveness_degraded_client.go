@@ -6,27 +6,10 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/sim/plan"
 )
 
 // This file simulates the client of a degraded cluster. It runs the production state machines, with their retries,
 // redirects and feed.
-
-// addClient signs up a new user.
-func (d *degradedScenario) addClient() {
-	w := d.w
-	n := len(w.Clients)
-	c := &Client{World: w, Number: n, Name: plan.Target(fmt.Sprintf("c%d", n)), up: true}
-	c.user = user{Account: n, signup: true, takeover: true}
-	c.dev.count = 1 << 10 // a client from before a restore may have had the same number
-	w.Clients = append(w.Clients, c)
-	d.client = c
-	c.next()
-	if !w.runUntil(time.Minute, func() bool { return c.member }) {
-		w.fail("liveness", "the client for the degraded network test cannot sign up on a healthy cluster: %s",
-			c.state())
-	}
-}
 
 // chat sends a message, reads, and waits for the feed. It returns the problem, if there is one.
 func (d *degradedScenario) chat() string {

@@ -108,6 +108,7 @@ func (w *World) applyExileFailure(e plan.Exile) {
 		s.crash()
 	case plan.Asleep:
 		s.Paused = true
+		w.leaveSilentServer(s)
 	case plan.FarOff:
 		x.lags[s.ID] = farOff
 		for _, o := range w.Servers {

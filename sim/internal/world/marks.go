@@ -113,7 +113,7 @@ func (c *Client) moments(out *session.ClientOutput) {
 	for i := range out.Done {
 		switch o := &out.Done[i]; {
 		case o.DSeq == 0:
-		case o.Reply.Code == string(session.Window):
+		case o.Reply.Code == string(session.Window) && o.DSeq >= c.forgottenBefore:
 			w.fail("answers",
 				"c%d lost the response to command %d, because it acknowledged the response while the command was still in its outbox",
 				c.Number, o.DSeq)

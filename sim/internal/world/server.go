@@ -77,6 +77,7 @@ type Server struct {
 
 	fetchesBlockedUntil time.Duration // file fetches from peers are delayed until this time
 	unmountedUntil      time.Duration // the attachment volume is unmounted until this time
+	unreachableUntil    time.Duration // followers can't forward commands to this server until this time
 	purgesFailUntil     time.Duration // purges fail until this time
 	untaken             time.Duration // when a client last consumed a long response
 	waitingForScrub     []func()      // if non-nil, snapshot completions queue here until the scrubber has run

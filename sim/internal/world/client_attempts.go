@@ -1,0 +1,72 @@
+package world
+
+import (
+	"slices"
+
+	"parley/core/replica"
+	"parley/core/session"
+	"parley/sim/internal/describe"
+)
+
+// "Not applied" tells the user that it is safe to send a command again. A client may say so only if it knows that none
+// of the command's attempts can take effect. This file tracks that knowledge, so that a wrong claim fails the run even
+// if the attempt happened to be lost.
+
+// openAttempt is an attempt of a command that the client can't rule out.
+type openAttempt struct {
+	id     uint64
+	of     *pending
+	stream *stream
+	// isQueued is true if the attempt waits for a connection that will never be established.
+	isQueued bool
+}
+
+// noteAttempt records an attempt that was passed to a stream.
+func (c *Client) noteAttempt(s *session.ClientSend, t *stream) {
+	if e := c.open[s.For]; e != nil && e.cmd != nil {
+		c.attempts = append(c.attempts, openAttempt{id: s.ID, of: e, stream: t, isQueued: t.gap && !t.isConnected})
+	}
+}
+
+// noteRejection rules out an attempt that a server has reported as not applied.
+func (c *Client) noteRejection(r *replica.Reply) {
+	if r.Class == session.NotApplied {
+		c.ruleOut(func(a openAttempt) bool { return a.id == r.ID })
+	}
+}
+
+// ruleOut removes the selected attempts, and returns their IDs.
+func (c *Client) ruleOut(which func(openAttempt) bool) (ids []uint64) {
+	for _, a := range c.attempts {
+		if which(a) {
+			ids = append(ids, a.id)
+		}
+	}
+	c.attempts = slices.DeleteFunc(c.attempts, which)
+	return ids
+}
+
+// recallOverdue drops the queued attempts of commands whose time is up, as the Go client does before each step.
+func (c *Client) recallOverdue() {
+	if !slices.ContainsFunc(c.attempts, func(a openAttempt) bool { return a.isQueued }) {
+		return
+	}
+	now := c.clock.local(c.World.now)
+	overdue := c.machine.Overdue(now)
+	if ids := c.ruleOut(func(a openAttempt) bool { return a.isQueued && slices.Contains(overdue, a.id) }); ids != nil {
+		c.World.Mark(attemptRecalled, c.Name)
+		c.machine.Step(now, session.Recalled{Attempts: ids}, &c.out)
+	}
+}
+
+// checkOutcome fails the run if the client reports a command as not applied while one of its attempts is still open. A
+// command that the user withdrew is decided by its Void instead.
+func (c *Client) checkOutcome(o *session.Outcome) {
+	e := c.open[o.ID]
+	open := c.ruleOut(func(a openAttempt) bool { return a.of == e })
+	if len(open) > 0 && o.Reply.Class == session.NotApplied && e.withdrawal == notWithdrawn {
+		c.World.fail("client",
+			"c%d reported command %d as not applied (%s), although no server had rejected %d of its attempts\nthe command is: %s",
+			c.Number, o.DSeq, o.Reply.Code, len(open), describe.Command(e.cmd))
+	}
+}

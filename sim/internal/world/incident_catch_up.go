@@ -1,0 +1,135 @@
+package world
+
+import (
+	"strings"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/disk"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// In this incident, a server returns after an outage, often with a corrupt log. How it recovers depends on where the
+// corruption is, on what the server had applied, and on what its peers have compacted, so all three are drawn within a
+// few entries of each other. If it needs a snapshot, single reads and writes of that snapshot are delayed while the
+// transfer is disturbed.
+
+const transferDisturbed plan.Mark = "snapshot transfer is disturbed while its I/O is delayed"
+
+func (n *incident) catchUp() {
+	w := n.w
+	if n.variant%4 == 0 {
+		n.corruptWhileRunning(n.victim())
+	}
+	for range 2 {
+		if !w.waitUntilCaughtUp() {
+			return
+		}
+		s := n.victim()
+		n.leaveBehind(s)
+		if n.r.UpTo(4) > 0 && w.mayDamage(s) {
+			n.corruptStore(s)
+		}
+		n.disturbTransfers(s)
+	}
+}
+
+// leaveBehind crashes a server that has not saved the rows of its last entries, and lets the others continue.
+func (n *incident) leaveBehind(s *Server) {
+	w := n.w
+	keep := w.Plan.Knobs.KeepEntries
+	saveRows := func() { w.run(w.now + time.Duration(w.Plan.Knobs.Effects) + timing.Heartbeat) }
+	w.announce("n%d is left behind", s.ID)
+	n.write(1+n.r.UpTo(keep), "")
+	saveRows()
+	padding := ""
+	if n.r.UpTo(8) == 0 { // these entries take long to cross a slow link
+		padding = strings.Repeat("x", 4<<10)
+	}
+	n.write(1+n.r.UpTo(keep), padding)
+	w.run(w.now + timing.Heartbeat/2)
+	s.crash()
+	w.runUntil(time.Minute, func() bool { return w.hasNewLeader(s) })
+	n.write(n.r.UpTo(2*keep+2), "")
+	saveRows()
+}
+
+// corruptStore loses some of: an entry whose rows are saved, an entry whose rows are not, and a row.
+func (n *incident) corruptStore(s *Server) {
+	d := s.Disk
+	losses := 1 + n.r.UpTo(7)
+	n.w.announce("the store of n%d is corrupt", s.ID)
+	if losses&1 != 0 {
+		n.loseEntry(d, d.Compact.Index, d.Applied)
+	}
+	if losses&2 != 0 {
+		n.loseEntry(d, d.Applied, d.Last())
+	}
+	if losses&4 != 0 {
+		disk.LoseRow(d, n.r)
+	}
+}
+
+// loseEntry corrupts one of the entries in (after, last], if there is one.
+func (n *incident) loseEntry(d *disk.Disk, after, last raft.Index) {
+	if last > after {
+		disk.LoseEntry(d, last-raft.Index(n.r.UpTo(int(last-after))))
+	}
+}
+
+// corruptWhileRunning corrupts an entry that only the scrubber will read.
+func (n *incident) corruptWhileRunning(s *Server) {
+	w := n.w
+	if !w.mayDamage(s) {
+		return
+	}
+	w.announce("an applied entry on n%d is corrupt", s.ID)
+	n.loseEntry(s.Disk, s.Disk.Compact.Index, s.Disk.Applied-1)
+	if !w.runUntil(repairLimit, func() bool { return s.Disk.Hole() == 0 }) {
+		w.fail("repair", "n%d still has the corrupt entry %d after %v, although it has applied that entry",
+			s.ID, s.Disk.Hole(), repairLimit)
+	}
+}
+
+// disturbTransfers starts a server, and interferes with the snapshots that it is sent.
+func (n *incident) disturbTransfers(s *Server) {
+	w := n.w
+	w.jobs = &JobCluster{fuzzCluster: &fuzzCluster{w: w, r: n.r}, stages: stages{heldCount: map[string]int{}}}
+	defer func() { w.jobs = nil }()
+	w.jobs.Watch(chatfuzz.Snapshots)
+	s.start()
+	goal := raft.Index(len(w.Checks.Log))
+	isOver := func() bool { return w.jobs.held != nil || (s.Status.Applied >= goal && s.Status.Quarantine == "") }
+	for left := 2; left > 0 && w.runUntil(timing.SnapshotRetry, isOver) && w.jobs.held != nil; {
+		// The receiver's I/O is preferred, because a new leader doesn't replace it.
+		if held := w.jobs.held.server; n.r.UpTo(6) < 1+2*int(bit(held == s)) {
+			left--
+			w.Mark(transferDisturbed, held.Name)
+			n.disturb(s)
+		}
+		w.jobs.Watch(chatfuzz.Snapshots)
+	}
+	w.jobs.Watch(0)
+}
+
+// disturb interrupts the transfer to a receiver, and allows time for another transfer to begin.
+func (n *incident) disturb(receiver *Server) {
+	w := n.w
+	lead := w.leader()
+	switch choice := n.r.UpTo(6); {
+	case choice == 0 || lead == nil:
+		w.kill(receiver, time.Millisecond)
+	case choice == 1:
+		w.kill(lead, time.Millisecond)
+	case choice == 2:
+		lead.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{n.victim().ID}}})
+	default: // the sender's timeouts expire
+		lead.advanceClock(2 * replica.SaveLimit)
+	}
+	w.run(w.now + timing.ElectionBase)
+	n.write(1+n.r.UpTo(2*w.Plan.Knobs.KeepEntries), "")
+	w.run(w.now + n.r.Between(timing.ElectionBase, timing.SnapshotRetry+timing.ElectionBase))
+}
