@@ -176,7 +176,7 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
 		dropBlocks(s, &msg, out)
-		s.Interactions().withdrawClicks(&msg)
+		s.Interactions().withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
 		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {

@@ -69,10 +69,10 @@ func (l Interactions) advance(r interactionRecord, state interactionState) {
 	l.s.interactions.put(l.s, r)
 }
 
-// withdrawClicks cancels the unclaimed clicks on a deleted message, which contain its buttons' values.
-func (l Interactions) withdrawClicks(msg *Message) {
+// withdrawClicks cancels the unclaimed clicks on the deleted messages from…to, because they contain buttons' values.
+func (l Interactions) withdrawClicks(id ConversationID, from, to uint64) {
 	for _, r := range l.s.interactions {
-		if r.state == interactionWaiting && r.conversation == msg.Conversation && r.seq == msg.Seq {
+		if r.state == interactionWaiting && r.conversation == id && from <= r.seq && r.seq <= to {
 			l.advance(r, interactionWithdrawn)
 		}
 	}

@@ -44,12 +44,13 @@ func TestKeyCopiesAreErased(t *testing.T) {
 }
 
 func TestSalvageDropsTheKeyOfALostRow(t *testing.T) {
-	for _, lost := range keyCopies {
+	copies := []keyCopy{layoutKeys, groupMentionKeys} // for blocks, see TestLostBlocksAreNoticed
+	for _, lost := range copies {
 		g, _, _ := withKeyCopies(t, Level11)
 		rows, _ := Salvage(
 			SurvivingRows{Rows: slices.DeleteFunc(g.store.all(), func(r row.Row) bool { return r.Table == lost.original })},
 		)
-		for _, c := range keyCopies {
+		for _, c := range copies {
 			kept := slices.ContainsFunc(rows, func(r row.Row) bool { return r.Table == c.keys })
 			equal(t, c.keys.Name+" without "+lost.original.Name, kept, c != lost)
 		}

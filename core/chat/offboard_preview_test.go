@@ -234,7 +234,7 @@ var impersonalTables = strings.Fields(`
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
 	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog
-	single_invite chosen_setting report_text backup_location backup_off_site`)
+	single_invite chosen_setting report_text backup_location backup_off_site message_blocks message_blocks_key`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })
@@ -299,7 +299,10 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "restored_member")    // see TestRestoredMembersReadNoMore
 	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
 	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump
-	delete(byName, "mail_invitation")    // see TestEndedInvitationIsErased
+	delete(byName, "interaction")        // see TestClickEndsWithAccess
+	delete(byName, "slash_command")      // see TestBlocksAreErased, as for the next
+	delete(byName, "bot_backlog")
+	delete(byName, "mail_invitation") // see TestEndedInvitationIsErased
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
 			return c.Name == "account" || c.Name == "maker" || c.Name == "owner"

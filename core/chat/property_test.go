@@ -206,6 +206,8 @@ func TestNoRowKeepsWhatIsErased(t *testing.T) {
 	deleted[layoutTable] = true    // few posts succeed here: TestLayoutIsErased
 	deleted[layoutKeyTable] = true // TestKeyCopiesAreErased covers both
 	deleted[mentionedKeyTable] = true
+	deleted[blocksTable] = true // TestBlocksAreErased covers both
+	deleted[blocksKeyTable] = true
 	for _, table := range append(slices.Clone(sweptTables), threadTable) {
 		equal(t, "a row of "+table.Name+" was swept", deleted[table], table != sharedMentionTable) // that needs many people: TestSharedMentionIsSwept
 	}

@@ -139,6 +139,9 @@ func (m *Machine) pushReads(out *Output) {
 		caller = o.Message.Author
 	}
 	for _, e := range o.Events {
+		if e.Kind == chat.InteractionEvent { // it has no conversation
+			continue
+		}
 		m.pushUnreadCount(e.Account, e.Conversation, out)
 		if e.Account == caller {
 			caller = 0

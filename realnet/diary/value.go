@@ -103,7 +103,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ClockQuery]():        {1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},
-	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29, 34},
+	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29, 34, 36, 36},
 	reflect.TypeFor[replica.ChoiceList]():        {1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3, 6},
 	reflect.TypeFor[chat.Scheduled]():            {19, 19, 19, 19, 19, 19, 19, 19},

@@ -12,7 +12,8 @@ import (
 // new command, add a move to its topic, and add the query that shows its effect to the topic's reads. A new feature
 // gets its own topic.
 func (s *swarm) topics() []topic {
-	return slices.Concat(s.conversationTopics(), s.personalTopics(), s.administrationTopics(), s.signInTopics())
+	return slices.Concat(s.conversationTopics(), s.personalTopics(), s.administrationTopics(), s.signInTopics(),
+		[]topic{s.interactionTopic()})
 }
 
 func (s *swarm) conversationTopics() []topic {

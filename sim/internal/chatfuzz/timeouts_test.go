@@ -32,8 +32,9 @@ var otherTimeouts = map[string][]string{
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
 	"Config, which the simulator also sets to shorter values": {
 		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultSurveyWait", "replica.SaveLimit"},
-	"swarm.visitFuture": {"chat.clockJumpMs"},
-	"fuzzer.anyDue":     {"chat.maxAheadMs"},
+	"swarm.visitFuture":                            {"chat.clockJumpMs"},
+	"swarm.outlastInteraction and interactionDate": {"chat.interactionKeptNs", "chat.maxClockLeadMs"},
+	"fuzzer.anyDue":                                {"chat.maxAheadMs"},
 	"nothing, because these are units and bounds on values": {
 		"chat.maxDateMs", "chat.maxSkipMs", "chat.minLeaseNs", "part.Never", "raft.Noon", "raft.never", "session.Never",
 		"wallclock.ZonesAfterMs", "wallclock.ZonesBeforeMs", "wallclock.dayMs"},

@@ -221,6 +221,9 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		s.reactions = append(s.reactions, own)
 	}
 	m.saveActivity(s, false)
+	if m.want.activityChangedOn != nil {
+		m.addReactionEvents(s.in, by, c)
+	}
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
 }
 

@@ -31,6 +31,7 @@ type response struct {
 	belongings *chat.Belongings
 	userGroups *replica.UserGroupList
 	scheduled  *replica.ScheduledList
+	commands   *replica.SlashCommandList
 }
 
 type identity struct {
@@ -75,6 +76,8 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 		return response{userGroups: m.listUserGroups(a, q, pos)}, true
 	case replica.ListEmoji:
 		return response{emoji: m.listEmoji(a, q, pos)}, true
+	case replica.ListSlashCommands:
+		return response{commands: m.listSlashCommands(a, pos)}, true
 	case replica.ListChoices:
 		return response{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:

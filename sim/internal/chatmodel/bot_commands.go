@@ -37,7 +37,7 @@ func (m *Model) RepeatedResult(p *Integration, index uint64) chat.Result {
 
 func allowedInPost(cmd chat.Command) bool {
 	switch c := cmd.(type) {
-	case chat.Send, chat.Edit, chat.Unsend, chat.React, chat.Pin, chat.ChangeUserGroup:
+	case chat.Send, chat.Edit, chat.Unsend, chat.React, chat.Pin, chat.ChangeUserGroup, chat.HandleInteraction:
 		return true
 	case chat.Schedule:
 		return c.Kind == chat.ScheduledMessage

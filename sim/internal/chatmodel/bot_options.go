@@ -25,7 +25,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 		o.BacklogSec = c.Value
 	case c.Option == chat.BotEditEvents && c.Value <= 1:
 		o.EditEvents = c.Value == 1
-	case c.Option == chat.BotEvents && c.Value < 32:
+	case c.Option == chat.BotEvents && (c.Value < 32 || (c.Value < 256 && m.at.Level >= chat.Level13)):
 		o.Events = chat.EventSet(c.Value)
 	case c.Option == chat.BotRetryForever && c.Value <= 1:
 		o.RetryForever = c.Value == 1
@@ -52,12 +52,26 @@ func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 	p := m.TokenOwner(c.Hash, Now)
 	switch {
-	case p == nil || p.Room != nil:
+	case p == nil || (p.Room != nil && m.at.Level < chat.Level13):
 		return refusal(chat.NoSuchHook)
 	case c.Refusal.Error == "":
 		return refusal(chat.BadText)
 	}
 	p.refusal.set(m.at.Index, c.Refusal)
+	return chat.Result{}
+}
+
+// noteSkipped counts the events that a socket has skipped, unless an earlier report covers some of them.
+func (m *Model) noteSkipped(c chat.NoteSkipped) chat.Result {
+	switch p := m.TokenOwner(c.Hash, Now); {
+	case p == nil || p.Room != nil:
+		return refusal(chat.NoSuchHook)
+	case c.First > c.Last || c.Last > p.Account.Length(Now):
+		return refusal(chat.BadText)
+	case c.First > p.skippedThrough:
+		p.skippedThrough = c.Last
+		p.skipped.set(m.at.Index, p.skipped.now()+c.Count)
+	}
 	return chat.Result{}
 }
 
@@ -67,6 +81,7 @@ func (m *Model) showBot(shown *chat.Account, p *Integration, pos uint64) {
 		shown.Options = p.options.at(pos)
 		shown.LastRefusal = p.refusal.at(pos)
 		shown.GivenUp = p.delivery.givenUp.at(pos)
+		shown.Skipped = p.skipped.at(pos)
 	}
 }
 

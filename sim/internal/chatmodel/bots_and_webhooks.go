@@ -33,6 +33,9 @@ type Integration struct {
 	posts []storedPost
 
 	lastMissNotice missNotice
+
+	skipped        versioned[uint64] // events that sockets have skipped
+	skippedThrough uint64            // the last feed event that skipped covers
 }
 
 type storedPost struct {
@@ -238,7 +241,7 @@ func (m *Model) hook(p *Integration, pos uint64) chat.Hook {
 	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
 		Maker: maker.shownName(pos),
 		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos) && !isResumed,
-		RoomArchived: !p.Room.Active(pos), Paused: p.pausedAt(pos)}
+		RoomArchived: !p.Room.Active(pos), Paused: p.pausedAt(pos), Refusal: p.refusal.at(pos)}
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
@@ -250,6 +253,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 	}
 	a := m.addAccount(c.Name)
 	m.setTokenHolder(m.registerProgram(a, c.Hash))
+	a.program.options.set(m.at.Index, when(m.at.Level >= chat.Level13, chat.BotOptions{BacklogSec: 15 * 60}))
 	m.want.action = "made the bot " + a.Name
 	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
 }

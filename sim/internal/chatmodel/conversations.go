@@ -111,6 +111,7 @@ type Edit struct {
 	Index uint64
 	Body  string
 
+	blocks       chat.EncodedBlocks
 	remover      *Account
 	authorErased bool
 	imported     bool
@@ -122,6 +123,7 @@ func (msg *Message) At(pos uint64) chat.Message {
 	for _, e := range msg.Edits {
 		if e.Index <= pos {
 			shown.Body = e.Body
+			shown.Blocks = e.blocks
 			shown.Edited = e.Index
 			shown.AuthorErased = e.authorErased
 			shown.RemovedBy = ""
@@ -421,11 +423,14 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 		return refusal(chat.Blocked)
 	case !unsend && m.refuseBody(c.Body) != chat.OK:
 		return refusal(m.refuseBody(c.Body))
+	case refuseBlocks(by, c.Blocks) != chat.OK:
+		return refusal(refuseBlocks(by, c.Blocks))
 	case c.Seq < v.FirstFor(by, Now) || c.Seq > v.Last():
 		return refusal(chat.NoSuchMessage)
 	}
 	msg := v.Messages[c.Seq-1]
-	allowedAtAnyAge := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
+	allowedAtAnyAge := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always") ||
+		(by.IsIntegration() && m.at.Level >= chat.Level13)
 	switch {
 	case !m.hasEvidence(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)
@@ -439,7 +444,7 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 		return refusal(chat.Unsent)
 	}
 	m.markIf(m.at.Time-msg.Time >= day, coverage.MessageDeletedLate)
-	return m.replaceText(e, msg, Edit{Body: c.Body})
+	return m.replaceText(e, msg, Edit{Body: c.Body, blocks: c.Blocks})
 }
 
 // replaceText replaces or deletes a message's text. From feature level Teams on, deleting the text also removes the

@@ -143,6 +143,10 @@ func (m *Model) eventText(e *chat.Event) string {
 		what = fmt.Sprintf("an edit of message %d (entry %d) of %s", e.From, e.Said, in)
 	case chat.ErasedEvent:
 		what = fmt.Sprintf("message %d of %s is erased", e.From, in)
+	case chat.InteractionEvent:
+		what = "a click or slash command"
+	case chat.ReactionAddedEvent, chat.ReactionRemovedEvent:
+		what = fmt.Sprintf("%s changed the reaction %s on message %d of %s", m.accountText(e.Actor), e.Emoji, e.From, in)
 	case chat.CatchUpEvent:
 		what = fmt.Sprintf("a catch-up of messages %d to %d of %s", e.From, e.To, in)
 	case chat.UndeliverableEvent:

@@ -1,6 +1,7 @@
 package chatmodel
 
 import (
+	"slices"
 	"sort"
 
 	"parley/core/chat"
@@ -33,11 +34,20 @@ func (member *Membership) upToDate() bool {
 }
 
 func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
-	e := chat.Event{Account: a.UID, N: uint64(len(a.events)) + 1, Kind: kind, Index: m.at.Index, Conversation: v.ID,
-		From: from, To: to}
+	e := chat.Event{Kind: kind, Conversation: v.ID, From: from, To: to}
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
+		e.NewMention = m.at.Level >= chat.Level13 && a.IsIntegration() && slices.Contains(m.want.newlyMentioned, a)
+		e.Date = when(e.NewMention, m.at.Date)
+		m.markIf(e.NewMention, coverage.MentionAddedByEdit)
 	}
+	m.appendEvent(a, e)
+}
+
+func (m *Model) appendEvent(a *Account, e chat.Event) {
+	e.Account = a.UID
+	e.N = uint64(len(a.events)) + 1
+	e.Index = m.at.Index
 	a.events = append(a.events, e)
 	m.want.events = append(m.want.events, e)
 }

@@ -56,6 +56,8 @@ type Model struct {
 	issuer               versioned[string]
 	hasRules             versioned[bool] // the provider admits only some domains or groups
 	userGroups           []*UserGroup
+	interactions         []*Interaction // including expired ones
+	slashCommands        []*slashCommand
 	sweepStart           uint64 // index of the entry that started the running text sweep, or 0
 	sweepAgain           bool   // another sweep must follow the running one
 
@@ -83,6 +85,8 @@ const (
 	ofImports  = "imports"
 	ofPrograms = "programs"
 	ofLater    = "later"
+
+	ofInteractions = "interactions"
 )
 
 // New returns the model of a cluster that is created with these settings.
@@ -139,7 +143,8 @@ type entry struct {
 	changesGroup bool           // changes a user group
 	mentioned    *mentionedText // whom the text mentions; nil if not reported to readers
 	// unreached names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
-	unreached []string
+	unreached      []string
+	newlyMentioned []*Account // members whom the text mentions, unlike its previous version
 
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
 	deliveredItem *ScheduledItem
@@ -191,7 +196,9 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.repeatWarnings(open, warned)
 	m.updateAlerts(e.Command)
 	for i := range w.events {
-		m.expectUnreadPush(m.Account(w.events[i].Account), w.events[i].Conversation)
+		if w.events[i].Kind != chat.InteractionEvent {
+			m.expectUnreadPush(m.Account(w.events[i].Account), w.events[i].Conversation)
+		}
 	}
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
@@ -250,7 +257,7 @@ func requiresAdministrator(cmd chat.Command) bool {
 		chat.CleanRooms, chat.CreateReset,
 		chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.CreateBot, chat.SetBotToken,
 		chat.Offboard, chat.Unlink, chat.ResetFactors,
-		chat.SetBotOption, chat.MailInvite, chat.ResendInvite, chat.ReleaseName:
+		chat.SetBotOption, chat.MailInvite, chat.ResendInvite, chat.ReleaseName, chat.SetSlashCommand:
 		return true
 	}
 	return false
@@ -309,6 +316,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.DismissReport:
 		return m.dismissReport(by, c)
 	case chat.Send:
+		if c.Blocks != "" {
+			return m.sendBlocks(e, d, c, got)
+		}
 		if c.Files != "" {
 			return m.sendFiles(e, d, c, got)
 		}
@@ -421,6 +431,16 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.setBotOption(c)
 	case chat.NoteDelivery:
 		return m.noteDelivery(c)
+	case chat.NoteSkipped:
+		return m.noteSkipped(c)
+	case chat.Interact:
+		return m.interact(e, by, c)
+	case chat.HandleInteraction:
+		return m.handleInteraction(by, c)
+	case chat.ExpireInteractions:
+		m.expireInteractions()
+	case chat.SetSlashCommand:
+		return m.setSlashCommand(c)
 	case chat.NoteRefusal:
 		return m.recordBotError(c)
 	case chat.Post:
@@ -478,6 +498,9 @@ func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
 
 // Level returns the current feature level.
 func (m *Model) Level() uint8 { return m.level.now() }
+
+// Time returns the cluster time of the last applied command.
+func (m *Model) Time() int64 { return m.at.Time }
 
 func (m *Model) raiseFeatureLevel(level uint8) {
 	if m.Level() < chat.FloorLevel { // the first command of every log

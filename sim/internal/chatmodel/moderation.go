@@ -228,7 +228,7 @@ func (m *Model) isAudited(cmd chat.Command) (must, may bool) {
 		chat.AddEmoji, chat.RemoveEmoji,
 		chat.AdjustImport, chat.RematchImport, chat.SetBotOption, chat.SetHookOption, chat.HoldScheduled,
 		chat.ChangeUserGroup, chat.SetMailRelay, chat.RemoveEmail, chat.MailInvite, chat.ResendInvite,
-		chat.ResumeProgram, chat.ReleaseName:
+		chat.ResumeProgram, chat.ReleaseName, chat.SetSlashCommand:
 		return m.want.action != "", m.want.action != ""
 	case chat.SetRole, chat.Suspend, chat.Resume, chat.ResetPassword, chat.SetPassword, chat.CreateInvite,
 		chat.RevokeInvite, chat.CreateReset,

@@ -189,7 +189,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 		(r.Actions != nil) != (granted && isQuery[replica.ListActions](c)), r.Preview != nil,
 		(r.MailFailures != nil) != (granted && isQuery[replica.ListMailFailures](c)),
 		(r.Email != nil) != (granted && isQuery[replica.ShowEmail](c)),
-		(r.Hooks == nil) != (want.hooks == nil),
+		(r.Hooks == nil) != (want.hooks == nil), (r.SlashCommands == nil) != (want.commands == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil),
@@ -220,6 +220,8 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 		return emojiDifference(r.Emoji, want.emoji)
 	case r.Scheduled != nil:
 		return m.scheduledDifference(r.Scheduled, want.scheduled)
+	case r.SlashCommands != nil:
+		return listsDiffer(r.SlashCommands.Commands, want.commands.Commands, fields)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
 	case r.Choices != nil:

@@ -358,11 +358,12 @@ type visiblePush struct {
 	names        [2]string
 	room, author string
 	recreated    int64
+	interaction  chat.Interaction
 }
 
 func visibleOf(p *replica.Push) visiblePush {
 	got := visiblePush{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author,
-		recreated: p.Recreated}
+		recreated: p.Recreated, interaction: *cmp.Or(p.Interaction, &chat.Interaction{})}
 	if p.Message != nil {
 		got.message = *p.Message
 	}
@@ -377,9 +378,18 @@ func visibleOf(p *replica.Push) visiblePush {
 func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visiblePush {
 	m := s.model
 	a := f.device.Account
-	v := s.model.Conversation(e.Conversation)
 	pos := at.pos
+	if e.Kind == chat.InteractionEvent {
+		if f.Level < chat.Level13 {
+			return m.legacySubstitute(a, &visiblePush{event: *e}, "to see this", pos)
+		}
+		return visiblePush{event: *e, interaction: m.shownInteraction(e.Index, pos)}
+	}
+	v := s.model.Conversation(e.Conversation)
 	want := visiblePush{event: *e, room: v.name.at(pos)}
+	if e.Actor != 0 {
+		want.author = m.authorName(e.Actor, pos)
+	}
 	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
 		m.observer.RecordMark(coverage.ErasedEventShown)
 		e = &want.event
@@ -409,7 +419,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 		m.observer.RecordMark(coverage.GroupAsText)
 		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
-	if e.Kind == chat.ErasedEvent && f.Level < chat.Teams {
+	if (e.Kind == chat.ErasedEvent && f.Level < chat.Teams) || (e.Actor != 0 && f.Level < chat.Level13) {
 		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
 	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
@@ -436,6 +446,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	withheld := said.Message
 	withheld.Body = chat.ReplacedBody // the original text has been erased
 	withheld.Edited = present.Edited
+	withheld.Blocks = ""
 	switch {
 	case present.Edited == 0:
 	case present.Edited <= e.Index || present.Body == "":
@@ -467,6 +478,10 @@ func (m *Model) legacySubstitute(a *Account, of *visiblePush, why string, pos ui
 		words = fmt.Sprintf("you missed messages %d to %d", e.From, e.To)
 	case e.Kind == chat.ErasedEvent:
 		words = "a message was erased before it reached you"
+	case e.Kind == chat.InteractionEvent:
+		words = "someone used a button or slash command"
+	case e.Actor != 0:
+		words = of.author + " changed a reaction"
 	case msg.Index == 0:
 		words = [...]string{chat.JoinedEvent: "you are a member now", chat.LeftEvent: "you are no longer a member",
 			chat.RemovedEvent: "you are no longer a member", chat.OwnerEvent: "you are an owner now",

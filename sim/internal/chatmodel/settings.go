@@ -259,9 +259,11 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	text := ""
 	switch c := cmd.(type) {
 	case chat.Send:
-		text = c.Body
+		text = c.Body + string(c.Blocks)
 	case chat.Edit:
-		text = c.Body
+		text = c.Body + string(c.Blocks)
+	case chat.Interact:
+		text = c.Text
 	case chat.Schedule:
 		text = c.Body
 	case chat.ChangeScheduled:

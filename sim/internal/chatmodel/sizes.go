@@ -42,5 +42,8 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 
 		Sections:             cmp.Or(z.Sections, 50),
 		SectionConversations: cmp.Or(z.SectionConversations, 1000),
+
+		Interactions:  cmp.Or(z.Interactions, 100),
+		SlashCommands: cmp.Or(z.SlashCommands, 100),
 	}
 }

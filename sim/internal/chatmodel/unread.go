@@ -214,6 +214,9 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 		case !counted && named && seq > member.Joined && !a.Blocks(by, Now):
 			member.mentions = slices.Insert(member.mentions, i, seq)
 			member.mentions = member.mentions[max(0, len(member.mentions)-kept):]
+			if slices.Contains(member.mentions, seq) { // otherwise it is unknown whether the mention is new
+				m.want.newlyMentioned = append(m.want.newlyMentioned, a)
+			}
 			if byText {
 				gained = append(gained, a)
 			} else {

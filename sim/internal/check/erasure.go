@@ -342,6 +342,9 @@ func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
 	case r.Table.Name == "post":
 		// A retried post must find its idempotency key, or it would bring the text back.
 		return false
+	case r.Table.Name == "interaction" && r.Values[len(r.Values)-1].Str == "":
+		// A click without its payload holds only numbers, and expires after about a minute.
+		return false
 	case msg != nil:
 		id = msg.Conversation
 		seq = msg.Seq

@@ -52,6 +52,7 @@ var checkers = [...]func() Checker{
 	emailChecker,
 	revocationChecker,
 	limitsChecker,
+	interactionsChecker,
 }
 
 // Evaluations counts how often each checker has evaluated a rule. A checker with a count of zero cannot have found

@@ -201,6 +201,9 @@ func (k *Checks) botCommandApplied(a AppliedCommand, c chat.Post) {
 			at)
 	}
 	c.Key = k.storedKey(c, at)
+	if _, ok := chatmodel.EmbeddedCommand(c).(chat.HandleInteraction); ok {
+		return // it changes nothing that the linearizability checker models
+	}
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.EmbeddedCommand(c)})
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 }

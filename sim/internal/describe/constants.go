@@ -73,7 +73,8 @@ func constantNames(t reflect.Type) []string {
 		return []string{chat.MessageEvent: "message", chat.UndeliverableEvent: "undeliverable",
 			chat.CatchUpEvent: "catch up", chat.EditEvent: "edit", chat.JoinedEvent: "joined",
 			chat.LeftEvent: "left", chat.RemovedEvent: "removed", chat.OwnerEvent: "owner",
-			chat.MemberEvent: "member", chat.ErasedEvent: "erased"}
+			chat.MemberEvent: "member", chat.ErasedEvent: "erased", chat.InteractionEvent: "interaction",
+			chat.ReactionAddedEvent: "reaction added", chat.ReactionRemovedEvent: "reaction removed"}
 	case reflect.TypeFor[chat.EndReason]():
 		return []string{chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
 			chat.AccountDeleted: "account deleted",

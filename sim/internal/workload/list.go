@@ -74,6 +74,7 @@ func Features() []world.Feature {
 		world.UnattendedRecovery(),
 		emailFeature(),
 		world.TimedRestarts(),
+		interactionsFeature(),
 		movesFeature(), // no later mixer may replace operations
 		world.Forwarding(),
 		// These epilogues replace the cluster, so they must follow those that use it.

@@ -54,6 +54,8 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.FiredAtOnce = tiny(3)
 	z.Sections = tiny(3)
 	z.SectionConversations = tiny(2)
+	z.Interactions = 2 * limit(3)
+	z.SlashCommands = limit(2)
 	return z
 }
 

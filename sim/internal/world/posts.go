@@ -28,6 +28,12 @@ func AddPostFaults(p *plan.Plan, r *plan.Roll) {
 	addLeaderFaultsAt(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
+// AddInteractionFaults makes the leader fail just as a click, a slash command or a claim is committed.
+func AddInteractionFaults(p *plan.Plan, r *plan.Roll) {
+	addLeaderFaultsAt(p, r, coverage.ButtonClicked, coverage.ButtonClicked, coverage.SlashCommandRun,
+		coverage.InteractionClaimed)
+}
+
 // addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those takes
 // many consecutive commits, so half of the plans lose most of their other faults.
 func addLeaderFaultsAt(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {

@@ -1,0 +1,215 @@
+package chatfuzz
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+)
+
+// This file exercises buttons, slash commands and the events that only bots receive.
+
+const buttonBot = "approver"
+
+func (s *swarm) interactionTopic() topic {
+	return topic{
+		name: "buttons and slash commands",
+		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claim, s.claim,
+			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.outlastInteraction},
+		prepare: s.inviteButtonBot,
+		stories: []func(string){s.approve},
+		reads: func() []replica.Query {
+			return []replica.Query{replica.ListSlashCommands{}, replica.ListAccounts{},
+				replica.History{Conversation: s.room.ID, Latest: true, Limit: 8}}
+		},
+	}
+}
+
+// inviteButtonBot adds a bot with a device and a slash command to the episode's room, where it posts buttons.
+func (s *swarm) inviteButtonBot() {
+	if bot := s.account(buttonBot); bot == nil {
+		s.commitAsOperator(chat.CreateBot{Name: buttonBot, Hash: chatmodel.HashOf(s.next())})
+	} else if !bot.HasToken(chatmodel.Now) {
+		s.commitAsOperator(chat.SetBotToken{Name: buttonBot, Hash: chatmodel.HashOf(s.next())})
+	}
+	if s.device(buttonBot) == nil {
+		s.login(buttonBot, true)
+	}
+	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: buttonBot})
+	s.commitAsOperator(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: buttonBot}})
+	s.drainFeeds(buttonBot)
+	s.postButtons()
+}
+
+// byButtonBot sends a command from the bot's device or, as the Web API does, with its token.
+func (s *swarm) byButtonBot(cmd chat.Command) {
+	token := s.model.TokenOf(s.account(buttonBot))
+	if s.oneIn(3) || token == (chat.InviteHash{}) {
+		s.do(buttonBot, cmd)
+		return
+	}
+	s.order(Request{Query: replica.Post{Hash: token, Key: chat.DerivedKey(s.next(), 0, 0), Command: cmd}})
+}
+
+func (s *swarm) postButtons() {
+	text := s.text()
+	s.byButtonBot(chat.Send{To: s.room.Name, Body: text, Blocks: chatmodel.Buttons(text)})
+}
+
+// buttonMessage returns the bot's last message in the episode's room, or else the episode's own message.
+func (s *swarm) buttonMessage() chat.Message {
+	for _, msg := range slices.Backward(s.room.Messages) {
+		if msg.Blocks != "" {
+			return msg.At(chatmodel.Now)
+		}
+	}
+	return chat.Message{Conversation: s.place.ID, Seq: max(s.seq, 1)}
+}
+
+func (s *swarm) changeButtons() {
+	msg := s.buttonMessage()
+	in := chat.Where{ID: msg.Conversation}
+	edit := s.edit(in, msg.Seq)
+	edit.Blocks = chatmodel.Buttons(edit.Body)
+	s.byButtonBot(pick[chat.Command](s.fuzzer, edit, edit, edit, s.edit(in, msg.Seq), chat.Unsend{In: in, Seq: msg.Seq}))
+}
+
+// interactionDate usually returns the current date, and otherwise one near the limits of what is accepted.
+func (s *swarm) interactionDate() int64 {
+	if s.oneIn(4) {
+		return s.cluster.Date() + pick[int64](s.fuzzer, -61_000, -59_990, -59_990, 6000)
+	}
+	return s.cluster.Date()
+}
+
+func (s *swarm) clickOn(msg chat.Message) chat.Interact {
+	return chat.Interact{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Version: msg.Version(),
+		Button: pick[uint64](s.fuzzer, 0, 0, 0, 1, 1, 1, 2, 3), Date: s.interactionDate()}
+}
+
+// click clicks once or twice. The user may not be a member, and may have seen only the message's first version.
+func (s *swarm) click() {
+	msg := s.buttonMessage()
+	if s.oneIn(4) {
+		msg.Edited = 0
+	}
+	name := pick(s.fuzzer, s.person, s.person, s.other, s.somebody(), s.somebody())
+	c := s.clickOn(msg)
+	for range 1 + s.upTo(2) {
+		s.do(name, c)
+	}
+}
+
+// clickDuringEdit sends a click in the same round as an edit, so that the leader may read the button before the edit.
+func (s *swarm) clickDuringEdit() {
+	s.changeButtons()
+	s.do(s.either(), s.clickOn(s.buttonMessage()))
+}
+
+func (s *swarm) runSlashCommand() {
+	in := pick(s.fuzzer, s.in(), chat.Where{ID: s.room.ID}, chat.Where{Name: buttonBot}, chat.Where{Name: chat.General})
+	s.do(pick(s.fuzzer, s.person, s.somebody(), s.either(), s.either(), buttonBot), chat.Interact{In: in,
+		Command: pick(s.fuzzer, "/deploy", "/deploy", "/status"), Text: s.text(), Date: s.interactionDate()})
+}
+
+// claim has the bot's sockets race for a recent interaction. They usually acknowledge it.
+func (s *swarm) claim() {
+	s.commit()
+	list := s.model.Interactions()
+	if len(list) == 0 {
+		s.click()
+		return
+	}
+	s.watchBotFeed()
+	id := pick(s.fuzzer, list[len(list)-1], pick(s.fuzzer, list...)).ID()
+	for range 1 + s.upTo(2) {
+		s.byButtonBot(chat.HandleInteraction{ID: id, Step: chat.ClaimInteraction})
+	}
+	if !s.oneIn(3) {
+		s.commit()
+		s.byButtonBot(chat.HandleInteraction{ID: id, Step: chat.AcknowledgeInteraction})
+	}
+}
+
+// watchBotFeed reopens the bot's feed, usually as a client that knows all events.
+func (s *swarm) watchBotFeed() {
+	d := s.device(buttonBot)
+	if d == nil || s.oneIn(4) {
+		s.reopenFeed(buttonBot)
+		return
+	}
+	if old := s.feeds[buttonBot]; old != nil && old.device.MayRead(chatmodel.Now) {
+		old.send(replica.Detach{Sub: old.sub})
+	}
+	in := replica.Attach{Sub: s.next(), Device: [16]byte(d.ID), FromCursor: true, Level: chat.NewestLevel}
+	s.feeds[buttonBot] = &feed{s.cluster.Attach(s.upTo(12), in), in.Sub, d}
+}
+
+// outlastInteraction skips to either side of an interaction's deadline and then tries to claim it. It may then skip until
+// the user must be told.
+func (s *swarm) outlastInteraction() {
+	s.commit()
+	s.do(s.person, chat.Interact{In: chat.Where{ID: s.room.ID}, Command: "/deploy", Date: s.cluster.Date()})
+	s.commit()
+	s.cluster.AdvanceTime(pick[time.Duration](s.fuzzer, 58, 61, 61) * time.Second)
+	s.claim()
+	s.commit()
+	if !s.oneIn(3) {
+		s.cluster.AdvanceTime(chatmodel.InteractionKept)
+		s.do(s.person, chat.Void{})
+		s.commit()
+		s.sim.Await(10*time.Second, func() bool { return len(s.model.Interactions()) == 0 })
+	}
+}
+
+func (s *swarm) registerCommand() {
+	command := chat.SlashCommand{Name: pick(s.fuzzer, "/deploy", "/status", "/status", "/undo", "undo"),
+		Hint: pick(s.fuzzer, "", "NAME"), Bot: pick(s.fuzzer, buttonBot, buttonBot, buttonBot, s.jobs.bot(), s.person)}
+	s.administer(s.person, chat.SetSlashCommand{Command: command, Remove: s.oneIn(4)})
+}
+
+// reactForBot changes which reactions the bot subscribes to, and adds and removes one.
+func (s *swarm) reactForBot() {
+	events := pick(s.fuzzer, 0, chat.ReactionsAdded, chat.ReactionsRemoved, chat.ReactionsAdded|chat.ReactionsRemoved)
+	s.commitAsOperator(chat.SetBotOption{Name: buttonBot, Option: chat.BotEvents, Value: uint64(events)})
+	s.watchBotFeed()
+	msg := s.buttonMessage()
+	for range 3 {
+		s.do(pick(s.fuzzer, s.person, s.person, s.other, buttonBot),
+			chat.React{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Emoji: "👍", Remove: s.oneIn(3)})
+	}
+}
+
+// mentionBotByEdit adds a mention of the bot to a message and keeps it. A socket then reports some skipped events.
+func (s *swarm) mentionBotByEdit() {
+	seq := s.sendTexts(s.person, s.room.Name, 1)
+	for range 2 {
+		s.do(s.person, chat.Edit{In: chat.Where{ID: s.room.ID}, Seq: seq, Body: s.text() + " @" + buttonBot})
+	}
+	if bot := s.account(buttonBot); bot != nil {
+		last := bot.Length(chatmodel.Now) + uint64(s.upTo(4)/3)
+		s.commitAsOperator(chat.NoteSkipped{Hash: s.model.TokenOf(bot), First: last - min(last, 1), Last: last, Count: 2})
+	}
+}
+
+// clickAfterLeaving has a former member click, and return afterwards.
+func (s *swarm) clickAfterLeaving() {
+	in := chat.Where{ID: s.room.ID}
+	s.do(s.other, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, s.clickOn(s.buttonMessage()))
+	s.commit()
+	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.other})
+}
+
+// approve plays an approval from the click to the bot's edit, after which a click on the old version is rejected.
+func (s *swarm) approve(name string) {
+	before := s.buttonMessage()
+	c := s.clickOn(before)
+	s.do(name, c, c)
+	s.claim()
+	s.clickDuringEdit()
+	s.commit()
+	s.do(s.other, s.clickOn(before))
+	s.outlastInteraction()
+}

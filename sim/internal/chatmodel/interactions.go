@@ -1,0 +1,274 @@
+package chatmodel
+
+import (
+	"cmp"
+	"time"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// This file models clicks and slash commands (G26), as specified in docs/internals/rules/interactions.md. The model
+// takes a button from the message's own history, so it detects a leader that attaches an outdated one to an entry.
+
+const (
+	interactionLife = time.Minute
+	// InteractionKept is how long after an interaction its user is told that it has failed.
+	InteractionKept = 65 * time.Second
+	clockLead       = 5 * time.Second
+)
+
+// Interaction is an accepted click or slash command.
+type Interaction struct {
+	span      // until the leader expires it
+	User, Bot *Account
+	Time      int64
+
+	command chat.Interact
+	date    int64
+	in      *Conversation // nil if the conversation had no messages
+	button  chat.Button
+
+	claimedAt    uint64 // log index of the successful claim
+	acknowledged bool
+}
+
+// ID returns the ID by which a bot claims the interaction.
+func (in *Interaction) ID() uint64 { return in.since }
+
+// Claimed reports whether the bot has claimed the interaction.
+func (in *Interaction) Claimed() bool { return in.claimedAt != 0 }
+
+// Interactions returns the interactions that have not expired, oldest first.
+func (m *Model) Interactions() []*Interaction {
+	return filter(m.interactions, func(in *Interaction) bool { return in.has(Now) && in.User.Exists() })
+}
+
+func (in *Interaction) isLate(at chat.Stamp) bool {
+	return at.Time-in.Time > int64(interactionLife) || in.date < at.Date-interactionLife.Milliseconds()
+}
+
+// isWaiting reports whether the interaction may be claimed at a log position, apart from its age.
+func (in *Interaction) isWaiting(pos uint64) bool {
+	isClaimed := in.Claimed() && in.claimedAt <= pos
+	if !in.has(pos) || isClaimed || !in.User.has(pos) || in.User.suspended.at(pos) {
+		return false
+	}
+	if in.in == nil {
+		return true
+	}
+	seq := in.command.Seq
+	if !in.in.readableBy(in.User, pos) || in.in.Member(in.User, pos) == nil {
+		return false
+	}
+	if seq == 0 {
+		return true
+	}
+	return seq >= in.in.FirstFor(in.User, pos) && in.in.messageAt(seq).At(pos).Body != ""
+}
+
+func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
+	m.want.checker = ofInteractions
+	in := &Interaction{span: span{since: m.at.Index}, User: by, Time: m.at.Time, command: c, date: min(c.Date, m.at.Date)}
+	code := m.locateInteraction(in)
+	same := first(m.Interactions(), func(old *Interaction) bool {
+		o := old.command
+		return old.User == by && old.in == in.in && [...]uint64{o.Seq, o.Version, o.Button} == [...]uint64{c.Seq, c.Version, c.Button}
+	})
+	switch {
+	case code != chat.OK:
+	case c.Seq == 0:
+		code = m.findSlashCommand(in)
+	case same != nil:
+		m.observer.RecordMark(coverage.ClickRepeated)
+		return chat.Result{UID: same.Bot.UID, Label: same.Bot.shownName(Now), Cursor: same.ID()}
+	default:
+		code = m.findButton(e, in)
+	}
+	if code == chat.OK {
+		code = m.refuseInteraction(in)
+	}
+	if code != chat.OK {
+		return chat.Result{Code: code, Date: m.at.Date}
+	}
+	m.observer.RecordMark(cmp.Or(when(c.Seq == 0, coverage.SlashCommandRun), coverage.ButtonClicked))
+	m.interactions = append(m.interactions, in)
+	m.appendEvent(in.Bot, chat.Event{Kind: chat.InteractionEvent})
+	return chat.Result{UID: in.Bot.UID, Label: in.Bot.Name, Cursor: in.ID(), Sent: true}
+}
+
+func (m *Model) locateInteraction(in *Interaction) chat.Code {
+	c := in.command
+	member, code := m.findOwnMembership(in.User, c.In)
+	switch {
+	case in.User.IsIntegration():
+		return chat.NotAllowed
+	case code != chat.OK:
+		return when(code != chat.NoSuchMessage || c.Seq != 0, code)
+	}
+	v := member.In
+	in.in = v
+	switch {
+	case c.Seq != 0 && (c.Seq < v.FirstFor(in.User, Now) || c.Seq > v.Last()):
+		return chat.NoSuchMessage
+	case v.archived.now():
+		return chat.NoSuchRoom
+	}
+	return when(v.IsDirect() && in.User.Blocks(v.Partner(in.User), Now), chat.Blocked)
+}
+
+func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
+	c := in.command
+	said := in.in.messageAt(c.Seq)
+	msg := said.At(Now)
+	buttons := msg.Buttons()
+	in.Bot = m.Account(msg.Author)
+	switch {
+	case !m.hasEvidence(e.Evidence.Message, in.in.Member(in.User, Now), said):
+		return chat.Retry
+	case msg.Body == "":
+		return chat.Unsent
+	case in.Bot == nil || !in.Bot.IsIntegration() || in.Bot.isAuthorOnly():
+		return chat.NoSuchButton
+	case msg.Blocks == "" || c.Version != max(msg.Index, msg.Edited):
+		m.observer.RecordMark(coverage.ClickOnChangedMessage)
+		return chat.MessageChanged
+	case e.Evidence.Text == "": // allowed only if the click arrived before this version was written
+		m.want.evidenceAvailableAt = c.Version
+		return chat.MessageChanged
+	case c.Button >= uint64(len(buttons)) || buttons[c.Button].Style == chat.UnavailableControl:
+		return chat.NoSuchButton
+	}
+	in.button = buttons[c.Button]
+	return when(!m.isReader(in.Bot, in.in, c.Seq), chat.BotUnavailable)
+}
+
+// isReader reports whether an account is a member that may read message seq.
+func (m *Model) isReader(a *Account, v *Conversation, seq uint64) bool {
+	return a.Exists() && v.Member(a, Now) != nil && seq >= v.FirstFor(a, Now)
+}
+
+func (m *Model) refuseInteraction(in *Interaction) chat.Code {
+	bot := in.Bot
+	switch {
+	case in.User.Blocks(bot, Now):
+		return chat.Blocked
+	case !bot.HasToken(Now) || m.refuseStopped(bot.program) != chat.OK || bot.Blocks(in.User, Now):
+		return chat.BotUnavailable
+	case in.isLate(m.at) || in.command.Date > m.at.Date+clockLead.Milliseconds():
+		return chat.InteractionExpired
+	case count(m.Interactions(), func(old *Interaction) bool { return old.User == in.User }) >= m.sizes.Interactions:
+		return chat.TooManyInteractions
+	}
+	return when(bot.Waiting() >= uint64(m.settings.maxQueue), chat.QueueFull)
+}
+
+func (m *Model) handleInteraction(by *Account, c chat.HandleInteraction) chat.Result {
+	m.want.checker = ofInteractions
+	in := first(m.Interactions(), func(in *Interaction) bool { return in.ID() == c.ID && in.Bot == by })
+	switch {
+	case in == nil:
+	case c.Step == chat.AcknowledgeInteraction && in.Claimed():
+		in.acknowledged = true
+		return chat.Result{}
+	case c.Step != chat.ClaimInteraction:
+	case !in.isWaiting(Now):
+		m.markIf(in.Claimed(), coverage.SecondClaimRejected)
+	case in.isLate(m.at):
+		m.observer.RecordMark(coverage.LateClaimRejected)
+	default:
+		m.observer.RecordMark(coverage.InteractionClaimed)
+		m.markIf(m.entry(in.ID()).term != m.want.term, coverage.ClaimedAcrossTerms)
+		in.claimedAt = m.at.Index
+		return chat.Result{}
+	}
+	return chat.Result{Code: chat.InteractionExpired, Date: m.at.Date}
+}
+
+// expireInteractions requires a notice for each expired interaction that was not acknowledged. The notice must say
+// truthfully whether the bot may have acted.
+func (m *Model) expireInteractions() {
+	for _, in := range m.Interactions() {
+		if m.at.Time-in.Time < int64(InteractionKept) {
+			return
+		}
+		in.until = m.at.Index
+		if in.acknowledged {
+			continue
+		}
+		m.observer.RecordMark(cmp.Or(when(in.Claimed(), coverage.InteractionUnanswered), coverage.InteractionDropped))
+		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name, cmp.Or(when(in.command.Seq != 0, "click"), in.command.Command),
+			cmp.Or(when(in.Claimed(), "did not answer"), "will not run"))
+	}
+}
+
+// shownInteraction returns what an interaction event carries at a log position.
+func (m *Model) shownInteraction(id, pos uint64) chat.Interaction {
+	in := first(m.interactions, func(in *Interaction) bool { return in.ID() == id })
+	if !in.isWaiting(pos) {
+		return chat.Interaction{}
+	}
+	c := in.command
+	shown := chat.Interaction{ID: id, Date: in.date, User: in.User.UID, UserName: in.User.Name}
+	if v := in.in; v != nil {
+		shown.Conversation = v.ID
+		shown.Room = when(!v.IsGroup(), v.name.at(pos))
+	}
+	if c.Seq == 0 {
+		shown.Command = c.Command
+		shown.Text = c.Text
+	} else {
+		shown.Seq = c.Seq
+		shown.Version = c.Version
+		shown.Button = in.button
+	}
+	return shown
+}
+
+// refuseBlocks checks who may send blocks. Workloads send only well-formed blocks.
+func refuseBlocks(by *Account, blocks chat.EncodedBlocks) chat.Code {
+	return when(blocks != "" && !by.IsIntegration(), chat.NotBot)
+}
+
+func (m *Model) sendBlocks(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
+	blocks := c.Blocks
+	if code := refuseBlocks(m.want.caller, blocks); code != chat.OK {
+		return refusal(code)
+	}
+	c.Blocks = ""
+	r := m.execute(e, d, c, got)
+	if r.Code == chat.OK {
+		m.want.message.Blocks = blocks
+	}
+	return r
+}
+
+// Buttons returns blocks with two buttons whose values contain a text, and a control that cannot be clicked.
+func Buttons(text string) chat.EncodedBlocks {
+	return chat.Blocks{JSON: "[]", Buttons: []chat.Button{
+		{ActionID: "yes", Label: "Approve", Value: "yes " + text, Style: chat.PrimaryButton},
+		{ActionID: "no", Label: "Deny", Value: "no " + text},
+		{Label: "Menu", Style: chat.UnavailableControl},
+	}}.Encode()
+}
+
+// addReactionEvents reports a changed reaction to the bots that have subscribed and may read the message.
+func (m *Model) addReactionEvents(v *Conversation, by *Account, c chat.React) {
+	e := chat.Event{Kind: chat.ReactionAddedEvent, Conversation: v.ID, From: c.Seq, To: c.Seq, Actor: by.UID,
+		Emoji: c.Emoji, Date: m.at.Date}
+	wanted := chat.ReactionsAdded
+	if c.Remove {
+		e.Kind = chat.ReactionRemovedEvent
+		wanted = chat.ReactionsRemoved
+	}
+	for _, member := range v.Members {
+		a := member.Account
+		if !a.IsIntegration() || a == by || a.program.options.now().Events&wanted == 0 || a.Blocks(by, Now) {
+			continue
+		}
+		if m.isReader(a, v, c.Seq) && m.hasFeedSpace(a) && (v.IsDirect() || member.upToDate()) {
+			m.observer.RecordMark(coverage.ReactionReported)
+			m.appendEvent(a, e)
+		}
+	}
+}

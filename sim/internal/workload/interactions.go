@@ -1,0 +1,96 @@
+package workload
+
+import (
+	"slices"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// doInteract clicks a bot's buttons and runs its slash command, while the bot edits its message and claims the
+// interactions at several servers. Leaders fail between a click and its claim.
+
+const doInteract plan.OpKind = "interact"
+
+func interactionsFeature() world.Feature {
+	return world.Feature{Name: "interactions", Mix: addInteractOps, Ops: []world.Operation{{Kind: doInteract, Do: interact}}}
+}
+
+// addInteractOps replaces a third of the operations in a quarter of the plans that have rooms and the newest level.
+func addInteractOps(p *plan.Plan, r *plan.Roll) {
+	if !p.HasRooms() || !p.Newest || r.UpTo(4) > 0 {
+		return
+	}
+	for i := range p.Ops {
+		if r.UpTo(3) == 0 && !isRareOp(p.Ops[i]) {
+			p.Ops[i].Kind = doInteract
+		}
+	}
+	world.AddInteractionFaults(p, r)
+}
+
+func interact(c *world.Client, r *plan.Roll, op plan.Op) {
+	m := model(c)
+	name := world.AccountName(firstBot + botNames) // no other operation revokes this bot's token
+	bot := m.Named(name, chatmodel.Now)
+	token := m.TokenOf(bot)
+	switch {
+	case m.Level() < chat.Level13:
+		return
+	case token == chat.InviteHash{}:
+		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+		return
+	}
+	handleInteractions(c, r, token)
+	msg, found := lastButtons(c, bot)
+	text := uniqueText(c, r, op, 0)
+	if !found || r.UpTo(8) == 0 {
+		send := chat.Send{To: world.AccountName(c.Account), Body: text, Blocks: chatmodel.Buttons(text)}
+		c.Post(r, replica.Post{Hash: token, Command: send}, true)
+		c.World.AskServer(r, chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: name}})
+		c.Send(chat.Interact{In: chat.Where{Name: name}, Command: "/deploy", Text: "now", Date: c.World.Date()})
+		return
+	}
+	in := chat.Where{ID: msg.Conversation}
+	if r.UpTo(3) == 0 {
+		edit := chat.Edit{In: in, Seq: msg.Seq, Body: text, Blocks: chatmodel.Buttons(text)}
+		c.Post(r, replica.Post{Hash: token, Command: edit}, true)
+	}
+	click := chat.Interact{In: in, Seq: msg.Seq, Version: msg.Version(), Button: uint64(r.UpTo(2)), Date: c.World.Date()}
+	for range 1 + r.UpTo(2) {
+		c.Send(click)
+	}
+	c.QueryAsync(r, replica.History{Conversation: msg.Conversation, Latest: true})
+}
+
+// lastButtons returns the last message with buttons that a bot has sent to the client's user.
+func lastButtons(c *world.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
+	v, _ := model(c).Find(account(c), chat.Where{Name: bot.Name}, chatmodel.Now)
+	if v == nil {
+		return chat.Message{}, false
+	}
+	for _, said := range slices.Backward(v.Messages) {
+		if msg := said.At(chatmodel.Now); msg.Blocks != "" {
+			return msg, true
+		}
+	}
+	return chat.Message{}, false
+}
+
+// handleInteractions acts as two sockets of the bot, which race to claim the newest interactions and usually acknowledge
+// them.
+func handleInteractions(c *world.Client, r *plan.Roll, token chat.InviteHash) {
+	list := model(c).Interactions()
+	for _, in := range list[max(0, len(list)-2):] {
+		steps := []chat.InteractionStep{chat.ClaimInteraction, chat.ClaimInteraction}
+		if in.Claimed() {
+			steps = []chat.InteractionStep{pick(r, chat.AcknowledgeInteraction, chat.ClaimInteraction)}
+		}
+		for _, step := range steps {
+			c.Post(r, replica.Post{Hash: token, Command: chat.HandleInteraction{ID: in.ID(), Step: step}}, true)
+		}
+	}
+}
