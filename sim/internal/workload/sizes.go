@@ -59,8 +59,8 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	return z
 }
 
-// addReplicaLimits makes a third of the replica's limits tiny in two plans of three. It draws every field of replica.Limits,
-// so a new limit needs no code here unless a value from 1 to 3 is unsuitable.
+// addReplicaLimits makes a third of the replica's limits tiny in two plans of three. It draws every field of
+// replica.Limits, so a new limit needs no code here unless a value from 1 to 3 is unsuitable.
 func addReplicaLimits(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(3) == 0 {
 		return

@@ -1,0 +1,233 @@
+package workload
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/world"
+	"parley/sim/plan"
+)
+
+// constantLimits lists the limits in core that no run makes smaller, by the reason.
+var constantLimits = map[string]string{
+	// These limits need no small values.
+	"they only validate input, and unit tests cover both sides": `
+		chat.MaxBlocksBytes chat.MaxButtons chat.MaxCommand chat.MaxDisplayName chat.MaxEmojiBytes chat.MaxEmojiName
+		chat.MaxEmojiSide chat.MaxFiles chat.MaxGroupDMMembers chat.MaxImportedEmoji chat.MaxInviteUses
+		chat.MaxMonthsApart chat.MaxPixels chat.MaxReason chat.MaxRefusalText chat.MaxRoomName chat.MaxSlashText
+		chat.MaxStatus chat.MaxTitle chat.MaxTopic chat.MaxUserGroupDescription chat.MaxWarning chat.MaxWeeksApart
+		chat.MinGroupDMMembers chat.maxBackupRecipients chat.maxBucketURL chat.maxChoiceKey chat.maxChoiceValue
+		chat.maxClaim chat.maxDomainName chat.maxEndpointBytes chat.maxFailureBytes chat.maxFileName chat.maxFileQuota
+		chat.maxFileSize chat.maxFileType chat.maxImportNote chat.maxLabel chat.maxMailOptions chat.maxMailURL
+		chat.maxMembersBound chat.maxMessageNote chat.maxName chat.maxOptions chat.maxPEM chat.maxPageOriginBytes
+		chat.maxPushHosts chat.maxPushHostsBytes chat.maxReactionBytes chat.maxRefreshToken chat.maxRefusedAddresses
+		chat.maxReminder chat.maxRules chat.maxSectionName chat.maxSlashHelpBytes chat.maxSlashNameBytes
+		chat.maxSource chat.maxZone chat.MaxOpenEnvelopes notify.maxNotifiedText raft.MaxAddress raft.MaxServers
+		raft.MaxTickets raft.MaxVoters replica.MaxImportBytes replica.MaxImportMessages replica.maxBotCommandBytes
+		replica.maxExcluded replica.maxPostRecipientBytes replica.maxRow replica.maxSnapshot`,
+	"they are part of a stored format or of the protocol": `
+		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
+		replica.maxStretchOffset session.MaxAhead`,
+	"they are the defaults of settings that runs lower": `
+		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
+		replica.maxEmojiPage`,
+	"they are units, ranges of values, or factors of another limit or a timeout": `
+		chat.PausedForEver chat.allDays chat.allEvents chat.knownEvents chat.day chat.second chat.size chat.little
+		chat.maxHold chat.maxGuestUploads logsurvey.uncommittedTailWaitFactor notify.failureExpiry
+		notify.summaryAfterDelays raft.highestRate raft.lowestRate raft.limit raft.longestCampaign
+		raft.longestQuorumWait raft.longestReadWait raft.longestSaveWait raft.mostPatience raft.paceWindow
+		raft.receiptsPerWindow raft.skipFailedLeaderFor replica.attemptsPerAddress replica.batchOfRoom
+		replica.feedsShare replica.largeResponseDivisor replica.lostAfterTimeouts replica.maxAckWithholding
+		replica.maxBroadcastDebt replica.maxListingBytes replica.maxSyncsPerSave replica.minBroadcastDivisor
+		replica.perUserMemoryDivisor replica.probeRoundTrips replica.reserveFloorDivisor replica.silentAfter
+		replica.smallestChunk replica.surveysPerRetention replica.totalCallsFactor replica.transferRetryTimeouts
+		successor.callRoundTrips`,
+	"they are small already, at most 16": `
+		chat.confirmBurst chat.failuresBeforeLock chat.mailResetBurst chat.maxConcurrentWitnesses
+		chat.maxMissedReasons chat.maxNamedAccounts chat.maxNoticeItems chat.maxNotifiedManagers chat.maxResetRequests
+		chat.minLossesForRuleChange files.maxRecheckDoublings mailer.MaxInFlight mailer.maxEagerResets
+		mailer.maxStrikes mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedWitnesses
+		refresh.minWitnesses replica.chunkDoublings replica.chunksAhead replica.maxRepairBackoff replica.maxRepeats
+		replica.maxRestarts replica.mostYields replica.nearby replica.pushTestBurst replica.typingBurst
+		session.maxDoublings session.maxOpen session.maxSlowReads watch.maxAttachDoublings`,
+	"most logs are longer": `
+		raft.chunkLen`,
+	"Sizes.SweptMessages cuts a piece shorter": `
+		replica.firstPieceSize replica.maxPieceSize`,
+	"they pace a server's new connections, which only the load profile simulates": `
+		replica.busyQueued replica.busyRunnable replica.floodRunnable replica.paceAboveSessions`,
+
+	// Default runs do not reach the remaining limits.
+	"Apply depends on them, so they need a field in chat.Sizes and a rule in package chatmodel": `
+		chat.MaxTotalReactions chat.MaxUserGroupManagers chat.excessBatch chat.maxClusterFiles chat.maxFailedLetters
+		chat.maxMailResets chat.maxMentionedUserGroups chat.maxNamedPrograms chat.maxOpenThreads chat.maxQueuedLetters
+		chat.maxUnreached chat.maxWaitingImports`,
+	"they truncate a list, and package chatmodel expects the production length": `
+		chat.MaxScheduledPage chat.maxBelongings chat.maxPersonalInvites replica.maxListItems replica.maxListRows
+		replica.maxListedHooks replica.maxMailFailures replica.reportsPerPage replica.userGroupMembersPerPage
+		replica.userGroupsPerPage`,
+	"reaching them stops sign-ins or replication for days, which the liveness checker does not excuse": `
+		raft.maxBacklog replica.refusedBurst session.MaxClosed session.MaxRefused`,
+	"they are not configurable, and guard against a flood or more values than exist": `
+		mailer.maxRefusals raft.maxReads replica.markedAtOnce session.maxReadAttempts wallclock.maxKnownZones`,
+}
+
+// Every limit in core is configurable, so that the simulator can draw it, or is listed with a reason.
+func TestEveryLimitIsAccountedFor(t *testing.T) {
+	t.Parallel()
+	limits := coreLimits(t)
+	listed := strings.Fields(strings.Join(slices.Collect(maps.Values(constantLimits)), " "))
+	for _, name := range listed {
+		if isSize, found := limits[name]; isSize || !found {
+			t.Errorf("%s is not a constant limit in core. Remove it from constantLimits.", name)
+		}
+	}
+	for name, isSize := range limits {
+		if !isSize && !slices.Contains(listed, name) {
+			t.Errorf("no run makes %s small. Add it to chat.Sizes if Apply depends on it, and otherwise to "+
+				"replica.Limits. If neither is possible, list it in constantLimits.", name)
+		}
+	}
+}
+
+// undrawnSizes lists the fields of chat.Sizes that generated plans leave at their defaults.
+var undrawnSizes = []string{
+	"Cleaned",                       // histories do not record which rooms a cleanup leaves for later
+	"Interactions", "SlashCommands", // package chatmodel has no rules for them
+}
+
+// Every field of chat.Sizes and replica.Limits is small in at least one of the first 100 default plans.
+func TestEveryConfigurableLimitIsDrawn(t *testing.T) {
+	t.Parallel()
+	isDrawn := map[string]bool{}
+	catalog := world.CatalogOf(Features())
+	for seed := range uint64(100) {
+		knobs := catalog.Generate(seed+1, plan.Lite).Knobs
+		for _, limits := range []any{knobs.Sizes, knobs.Limits} {
+			for field, value := range reflect.ValueOf(limits).Fields() {
+				isDrawn[field.Name] = isDrawn[field.Name] || !value.IsZero()
+			}
+		}
+	}
+	for name, drawn := range isDrawn {
+		if drawn == slices.Contains(undrawnSizes, name) {
+			t.Errorf("%s must be either drawn in sizes.go or listed in undrawnSizes (drawn: %t)", name, drawn)
+		}
+	}
+}
+
+// The simulator sets every count in a replica's configuration, unless runs reach its default.
+func TestEveryConfiguredCountIsAccountedFor(t *testing.T) {
+	t.Parallel()
+	smallDefaults := []string{"Guesses", "LogGrowth"}
+	notLimits := []string{"StartDate"}
+	setByWorld := []string{"KeepLog", "KeepEntries", "Chunk", "DigestEvery", "SoftSpace", "HardSpace", "OpenCalls",
+		"AnswerBytes", "Share", "Feeds", "FileCache", "BroadcastBytes", "DrainAbove", "MaxAppendBytes", "MaxInflight",
+		"MaxUncommitted"}
+	for _, config := range []reflect.Type{reflect.TypeFor[replica.Config](), reflect.TypeFor[raft.Config]()} {
+		for field := range config.Fields() {
+			isCount := field.Type == reflect.TypeFor[int]() || field.Type == reflect.TypeFor[int64]()
+			if isCount && !slices.Contains(slices.Concat(smallDefaults, notLimits, setByWorld), field.Name) {
+				t.Errorf("%v.%s is new. Move it to replica.Limits, or set it in package world and list it here.",
+					config, field.Name)
+			}
+		}
+	}
+}
+
+// ---- Finding the limits in core's source.
+
+// coreLimits returns the integer constants of core that act as limits, as package.name, and whether each is the
+// default of a field of chat.Sizes. A constant is a limit if its name says so, or if it is compared by size or passed
+// to min. Timeouts are left to TestEveryLongTimeoutIsAccountedFor in package chatfuzz.
+func coreLimits(t *testing.T) map[string]bool {
+	t.Helper()
+	constants, bounds, sizes := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	err := filepath.WalkDir("../../../core", func(path string, _ fs.DirEntry, err error) error {
+		isTest := strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test")
+		if err != nil || isTest || !strings.HasSuffix(path, ".go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		pkg := file.Name.Name + "."
+		for node := range ast.Preorder(file) {
+			for _, name := range integerConstants(node) {
+				constants[pkg+name] = true
+			}
+			if isComparison(node) {
+				addNames(bounds, pkg, node)
+			}
+		}
+		if filepath.Base(path) == "sizes.go" {
+			addNames(sizes, pkg, file)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	limits := map[string]bool{}
+	for name := range constants {
+		if bounds[name] || limitName.MatchString(name) {
+			limits[name] = sizes[name]
+		}
+	}
+	return limits
+}
+
+var (
+	limitName = regexp.MustCompile(`\.([mM]ax|most|longest|kept)|(AtOnce|Burst|Batch|Page)$`)
+	// notCount matches the declaration of a duration, a feature level, an enumeration, a text or an alias.
+	notCount = regexp.MustCompile(`(Ns|Ms|Sec|Min) =|Level\d* =|time\.|iota|["'` + "`" + `]|= [\w.]*[a-zA-Z]\w*$`)
+)
+
+// integerConstants returns the names of the counts and sizes that a node declares.
+func integerConstants(node ast.Node) (names []string) {
+	decl, ok := node.(*ast.GenDecl)
+	if !ok || decl.Tok != token.CONST {
+		return nil
+	}
+	for _, spec := range decl.Specs {
+		v := spec.(*ast.ValueSpec)
+		for i, value := range v.Values {
+			if name := v.Names[i].Name; v.Type == nil && !notCount.MatchString(name+" = "+types.ExprString(value)) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+func isComparison(node ast.Node) bool {
+	switch node := node.(type) {
+	case *ast.BinaryExpr:
+		isLength := node.Op == token.EQL && strings.HasPrefix(types.ExprString(node.X), "len(")
+		return isLength || slices.Contains([]token.Token{token.LSS, token.LEQ, token.GTR, token.GEQ}, node.Op)
+	case *ast.CallExpr:
+		return types.ExprString(node.Fun) == "min"
+	}
+	return false
+}
+
+func addNames(set map[string]bool, prefix string, root ast.Node) {
+	for node := range ast.Preorder(root) {
+		if id, ok := node.(*ast.Ident); ok {
+			set[prefix+id.Name] = true
+		}
+	}
+}
