@@ -5,7 +5,10 @@ import "parley/core/replica/internal/part"
 // Limits bounds what a replica keeps in memory, has in progress and does in one step. A zero field means its default.
 type Limits = part.Limits
 
-// Usages lists what a replica holds of each thing that has a limit: What it is, how much is Used, and the Limit.
+// Usage describes something that has a limit: What it is, how much is Used, and the Limit.
+type Usage = part.Usage
+
+// Usages is a list of Usage values.
 type Usages = part.Usages
 
 // Usage replaces the contents of a list with the replica's usage after the last Step. The list always has the same

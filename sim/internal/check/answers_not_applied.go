@@ -254,7 +254,8 @@ func (n *intentCheck) checkTestNotificationAccepted(s *view.Server, device sessi
 		}
 	}
 	if refused {
-		n.k.fail(ofAnswers, "n%d sent a test notification that it had reported as not applied", s.ID)
+		n.k.fail(ofAnswers, "n%d sent a test notification that it had reported as not applied\nit is for device %s",
+			s.ID, describe.Device(device))
 	}
 }
 

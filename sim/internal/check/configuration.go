@@ -155,7 +155,8 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 	case to.Next < from.Next || slices.ContainsFunc(to.IDs(), func(id raft.ID) bool {
 		return id < from.Next && !from.Has(id)
 	}):
-		k.fail(ofConfiguration, "n%d reused a server ID in entry %d", s.ID, to.Index)
+		k.fail(ofConfiguration, "n%d reused a server ID in entry %d\nbefore: %s\nappended: %s",
+			s.ID, to.Index, describeConfig(from), describeConfig(to))
 	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, hasUsesLeft):
 		k.fail(ofConfiguration,
 			"n%d removed a server in entry %d, but kept a join token with which that server could rejoin",

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func emailChecker() Checker {
 				return Hooks{Applied: applied}
 			}
 			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, finalResponseTerm: map[chat.LetterID]raft.Term{},
-				isAccepted: map[chat.LetterID]bool{}, isOutdated: map[chat.LetterID]bool{},
+				isCertain: map[chat.LetterID]bool{}, isOutdated: map[chat.LetterID]bool{},
 				firstRefused: map[raft.Term]string{}, newestBatch: map[chat.UID]uint64{}}
 			return Hooks{Output: c.recordResult, Replying: c.stepped, Committed: c.committed, Applied: applied}
 		},
@@ -59,11 +60,11 @@ func emailChecker() Checker {
 type emailCheck struct {
 	k        *Checks
 	attempts map[attemptID]mailAttempt
-	// finalResponseTerm holds, for each email that the mail relay has accepted or bounced, the Raft term in which it
+	// finalResponseTerm holds, for each email that the mail relay has accepted, bounced or dropped, the Raft term in which it
 	// was sent.
 	finalResponseTerm map[chat.LetterID]raft.Term
-	// isAccepted reports whether that final response was an acceptance.
-	isAccepted map[chat.LetterID]bool
+	// isCertain reports whether that final response was not a bounce, which a leader may doubt.
+	isCertain map[chat.LetterID]bool
 	// isOutdated reports whether the relay's configuration changed while the server waited for that final response.
 	isOutdated map[chat.LetterID]bool
 	// firstRefused is the first address that the relay refused in each term. It is "" once there is a second one.
@@ -92,10 +93,16 @@ func (c *emailCheck) recordResult(step view.Step) {
 		return
 	}
 	v := step.Server
+	if in.ID == 0 { // an operator's test email, whose acceptance casts doubt on the bounces
+		if in.Outcome == replica.MailAccepted {
+			c.firstRefused[v.Leads()] = ""
+		}
+		return
+	}
 	a := c.attempts[attemptID{v.ID, v.Life, in.ID}]
-	if in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced {
+	if in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced || in.Outcome == replica.MailDropped {
 		c.finalResponseTerm[a.letter] = a.term
-		c.isAccepted[a.letter] = in.Outcome == replica.MailAccepted
+		c.isCertain[a.letter] = in.Outcome != replica.MailBounced
 		c.isOutdated[a.letter] = c.wasReconfigured(a.pos, uint64(v.Status.Applied))
 		c.k.markOn(in.Outcome == replica.MailAccepted, EmailAccepted, v.Name)
 	}
@@ -124,7 +131,7 @@ func (c *emailCheck) wasReconfigured(from, to uint64) bool {
 // once the relay has refused a second recipient, or if the configuration changed during the attempt.
 func (c *emailCheck) isFinished(id chat.LetterID, term raft.Term) bool {
 	isCredible := c.firstRefused[term] != "" && !c.isOutdated[id]
-	return c.finalResponseTerm[id] == term && (c.isAccepted[id] || isCredible)
+	return c.finalResponseTerm[id] == term && (c.isCertain[id] || isCredible)
 }
 
 func (c *emailCheck) stepped(step view.Step) {
@@ -135,7 +142,7 @@ func (c *emailCheck) stepped(step view.Step) {
 		k.Looked(ofEmail)
 		if rule := c.describeViolation(v, mail); rule != "" {
 			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sent %s",
-				v.ID, rule, v.Status.Applied, describe.Value(mail.Letter))
+				v.ID, rule, v.Status.Applied, describe.Email(&mail.Letter))
 			return
 		}
 		id := chat.LetterID{Entry: mail.Entry, Account: mail.Account}
@@ -172,7 +179,7 @@ func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) strin
 	case l == nil || !l.MayBeSent(pos):
 		return "sent an email that was never queued, or whose link was cancelled"
 	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
-		return "sent a link to the wrong address, or sent the wrong link"
+		return "sent a link to the wrong address, or sent the wrong link\nexpected " + queuedText(l)
 	}
 	return ""
 }
@@ -191,18 +198,33 @@ func (c *emailCheck) describeBatchViolation(a *chatmodel.Account, entry uint64) 
 	delay := cmp.Or(m.MailRelay(entry).DelayNs, int64(15*time.Minute))
 	opened := int64(c.k.Log[entry-1].Time)
 	if missed := m.MissedAt(a, entry); len(missed) == 0 || opened-missed[0].Time < delay {
-		return "sent an email about missed messages before the delay had passed"
+		return "sent an email about missed messages before the delay had passed\n" + c.describeOldest(missed, opened, delay)
 	}
 	if closed != 0 && opened-int64(c.k.Log[closed-1].Time) < 4*m.MailRelay(closed).DelayNs {
-		return "sent emails to an account too often"
+		return fmt.Sprintf("sent emails to an account too often\nentry %d finished the previous one, only %v earlier",
+			closed, time.Duration(opened-int64(c.k.Log[closed-1].Time)))
 	}
 	return ""
+}
+
+func (c *emailCheck) describeOldest(missed []*chatmodel.Alert, now, delay int64) string {
+	if len(missed) == 0 {
+		return "the account had missed no message"
+	}
+	return fmt.Sprintf("the delay is %v, and the oldest message was %v old: %s",
+		time.Duration(delay), time.Duration(now-missed[0].Time), c.k.Ledger.Model.AlertText(missed[0]))
+}
+
+// queuedText describes an email that the model has queued.
+func queuedText(l *chatmodel.QueuedEmail) string {
+	return describe.Email(&chat.Letter{Kind: l.Kind, Entry: l.Entry, To: l.To, Link: l.Link})
 }
 
 func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replica.Mail, pos uint64) string {
 	m := c.k.Ledger.Model
 	if e := a.Email(pos); mail.To != e.Address || mail.Version != e.Version {
-		return "sent an email to an address that is not the account's"
+		return fmt.Sprintf("sent an email to an address that is not the account's\nexpected %q in version %d, got version %d",
+			e.Address, e.Version, mail.Version)
 	}
 	reports := func(p chat.Missed, author string, alert *chatmodel.Alert) bool {
 		want := m.Content(alert, pos)
@@ -217,13 +239,17 @@ func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replic
 			if !slices.ContainsFunc(allowed, func(alert *chatmodel.Alert) bool {
 				return reports(p, author, alert) && (i > 0 || alert.Seq == p.Seq)
 			}) {
-				return "emailed about a message that is read, deleted, muted or not in the batch"
+				return fmt.Sprintf("emailed about a message that is read, deleted, muted or not in the batch\n"+
+					"it is from %s, at or after message %d of conversation %d", author, p.Seq, p.Conversation)
 			}
 			owed = slices.DeleteFunc(owed, func(alert *chatmodel.Alert) bool { return reports(p, author, alert) })
 		}
 	}
-	if len(mail.Missed) == 0 || (len(owed) > 0 && owed[0].Index < mail.Entry) {
-		return "omitted a missed message from its email"
+	switch {
+	case len(owed) > 0 && owed[0].Index < mail.Entry:
+		return "omitted a missed message from its email\nthe message is " + m.AlertText(owed[0])
+	case len(mail.Missed) == 0:
+		return "sent an email about missed messages that lists none"
 	}
 	return ""
 }
@@ -242,21 +268,28 @@ func (c *emailCheck) committed(e *raft.Entry) {
 	mailed, _ := req.Command.(chat.Mailed)
 	for _, item := range mailed.Done {
 		k.Looked(ofEmail)
-		if !k.rewinding && c.finalResponseTerm[item.Letter] == 0 && c.mustBeSent(item.Letter, int64(e.Time)) {
-			k.fail(ofEmail,
-				"an email was dropped before the relay accepted it\nentry %d removed the email that entry %d queued",
-				e.Index, item.Letter.Entry)
+		if k.rewinding || c.finalResponseTerm[item.Letter] != 0 {
+			continue
+		}
+		if owed := c.describeOwed(item.Letter, int64(e.Time)); owed != "" {
+			k.fail(ofEmail, "an email was dropped before the relay accepted it\nentry %d removed %s", e.Index, owed)
 		}
 	}
 }
 
-func (c *emailCheck) mustBeSent(id chat.LetterID, now int64) bool {
+// describeOwed describes an email if it must still be sent, or returns "".
+func (c *emailCheck) describeOwed(id chat.LetterID, now int64) string {
 	m := c.k.Ledger.Model
 	if l := m.QueuedEmail(id.Entry); l != nil {
-		return l.MustBeSent(now)
+		if l.MustBeSent(now) {
+			return queuedText(l)
+		}
+		return ""
 	}
-	owed := m.Account(id.Account).PendingMissedMessages(now)
-	return len(owed) > 0 && owed[0].Index < id.Entry
+	if owed := m.Account(id.Account).PendingMissedMessages(now); len(owed) > 0 && owed[0].Index < id.Entry {
+		return fmt.Sprintf("the missed-message email of entry %d\nthe message is %s", id.Entry, m.AlertText(owed[0]))
+	}
+	return ""
 }
 
 // clusterTimeBound returns an upper bound for the current cluster time, which keeps advancing after the last entry.
@@ -273,7 +306,7 @@ func (k *Checks) PendingEmail(dates ...int64) string {
 	}
 	for _, l := range m.QueuedEmails() {
 		if l.MustBeSent(k.clusterTimeBound()) {
-			return "it is for " + l.To + ", from entry " + describe.Value(l.Entry)
+			return "it is " + queuedText(l)
 		}
 	}
 	for _, a := range m.Accounts() {

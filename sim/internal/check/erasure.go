@@ -310,8 +310,8 @@ func (k *Checks) AllErased() {
 		}
 		for _, r := range s.Disk.AllRows() {
 			if k.isRowOfSweptMessage(r) {
-				k.fail(ofErasure, "n%d still has a row for a message that was swept\ntable %s: %v",
-					s.ID, r.Table.Name, r.Values)
+				k.fail(ofErasure, "n%d still has a row for a message that was swept\nit is %s",
+					s.ID, describe.Key(r))
 			}
 		}
 		for _, v := range m.Conversations() {

@@ -72,7 +72,7 @@ func (k *Checks) written(s *view.Server, r row.Row) {
 		return
 	}
 	if first, ok := k.once.messages[body]; ok && first != id {
-		k.fail(ofExactlyOnce, "n%d stored %q twice, as message %x and earlier as message %x", s.ID, body, id, first)
+		k.fail(ofExactlyOnce, "n%d stored %q twice, in entry %d and earlier in entry %d", s.ID, body, id>>16, first>>16)
 	}
 	k.once.messages[body] = id
 }

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
 )
@@ -254,13 +255,16 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 		k.fail(ofQuarantine, "n%d applied entry %d to state that it had discarded as corrupt", s.ID, s.Status.Applied)
 	}
 	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
-		k.fail(ofQuarantine, "n%d served a feed or a read from state that it had discarded as corrupt", s.ID)
+		k.fail(ofQuarantine, "n%d served a feed or a read from state that it had discarded as corrupt\n"+
+			"in this step, it pushed %d events, opened %d feeds and started %d reads",
+			s.ID, len(s.Out.Pushes), len(s.Out.Attached), len(s.Out.Fetches))
 	}
 	// The result of a test push notification doesn't depend on the database, so it may still be returned.
 	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone)
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.answersChange(s, r) && !ofPushService {
-			k.fail(ofQuarantine, "n%d responded to a request from state that it had discarded as corrupt", s.ID)
+			k.fail(ofQuarantine, "n%d responded to a request from state that it had discarded as corrupt\nresponse: %s",
+				s.ID, describe.Reply(r))
 		}
 	}
 	for i := range s.Out.Sends {

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -171,9 +172,9 @@ func (l *scheduledCheck) checkProposal(lead *view.Server, c chat.Fire, date int6
 	l.proposedInTerm[t] = lead.Leads()
 	if shown := l.recentMajorityDate(lead); date > shown {
 		k.fail(ofLater,
-			"n%d sent a scheduled item at a time that no majority of the clocks has confirmed\nitem %d is due at %d, and the entry's date is %d; a majority of the clocks has reached at most %d",
+			"n%d sent a scheduled item at a time that no majority of the clocks has confirmed\nitem %d is due at %s, and the entry's date is %s; a majority of the clocks has reached at most %s",
 			lead.ID,
-			c.ID, c.Due, date, shown)
+			c.ID, describe.Date(c.Due), describe.Date(date), describe.Date(shown))
 	}
 	if fork := k.w.Fork(); c.Fork != fork {
 		k.fail(ofLater,
@@ -263,8 +264,8 @@ func (l *scheduledCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c
 	k.markIf(want.Doubled, reminderDoubledTime)
 	if c.Next != want.Date {
 		k.fail(ofLater,
-			"n%d computed the wrong next time for a repeating reminder\nitem %d repeats as %+v; after %d, expected %d, got %d",
-			lead.ID, c.ID, r, date, want.Date, c.Next)
+			"n%d computed the wrong next time for a repeating reminder\nitem %d repeats as %s; after %s, expected %s, got %s",
+			lead.ID, c.ID, describe.Value(r), describe.Date(date), describe.Date(want.Date), describe.Date(c.Next))
 	}
 }
 

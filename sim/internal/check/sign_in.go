@@ -32,7 +32,7 @@ func signInChecker() Checker {
 				usedProofs:          map[string]raft.Index{},
 				tokenReplacedInTerm: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
 			k.signIn = s
-			return Hooks{Applied: s.applied, Stepped: s.stepped}
+			return Hooks{Applied: s.applied, Stepped: s.stepped, Settled: s.checkWarnings}
 		},
 	}
 }

@@ -2,6 +2,7 @@ package check
 
 import (
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -126,11 +127,15 @@ func (s *signInCheck) stepped(step view.Step) {
 			return r.server == n.ID && r.life == n.Life && r.id == done.ID
 		})
 	}
+	if _, ok := step.In.(replica.RefreshDone); ok {
+		s.checkWarning(n)
+	}
 	for _, ask := range n.Out.Refreshes {
 		k.Looked(ofSignIn)
 		switch term, replaced := s.tokenReplacedInTerm[ask.Token]; {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
-			k.fail(ofSignIn, "n%d refreshed an SSO token before an operator confirmed the restore", n.ID)
+			k.fail(ofSignIn, "n%d refreshed an SSO token before an operator confirmed the restore\nit is that of %q",
+				n.ID, ask.Subject)
 		case n.Leads() == 0, replaced && term <= n.Leads(),
 			slices.ContainsFunc(s.refreshes, func(r *refreshRequest) bool {
 				return r.term == n.Leads() && r.token == ask.Token
@@ -143,6 +148,33 @@ func (s *signInCheck) stepped(step view.Step) {
 	for i := range n.Out.Proofs {
 		if ask := &n.Out.Proofs[i]; ask.Way == chat.ByProvider {
 			s.checkCodeExchange(n, ask)
+		}
+	}
+}
+
+func (s *signInCheck) checkWarnings() {
+	if lead := s.k.w.Leader(); lead != nil {
+		s.checkWarning(lead)
+	}
+}
+
+// checkWarning verifies that a leader warns operators while accounts are not being checked at the identity provider.
+func (s *signInCheck) checkWarning(n *view.Server) {
+	k := s.k
+	if n.Leads() == 0 || int(n.Status.Applied) != len(k.Log) || n.Status.Quarantine != "" || s.provider.Issuer == "" {
+		return
+	}
+	k.Looked(ofSignIn)
+	warning := n.Machine.ProviderTrouble()
+	if s.provider.Epoch != k.w.Epoch() {
+		if warning == "" {
+			k.fail(ofSignIn, "n%d does not warn that a restored cluster renews no SSO tokens", n.ID)
+		}
+		return
+	}
+	for _, a := range k.Ledger.Model.Accounts() {
+		if a.LastRefreshFailed() && !strings.Contains(warning, a.Name) && !strings.Contains(warning, " more. ") {
+			k.fail(ofSignIn, "n%d does not warn about an account whose SSO token it cannot renew\nit is %s", n.ID, a.Name)
 		}
 	}
 }

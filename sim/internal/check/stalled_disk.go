@@ -5,6 +5,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 )
 
@@ -118,8 +119,8 @@ func (v *saveWait) checkOutOfService(k *Checks, step view.Step) {
 		for _, r := range s.Out.Replies {
 			if r.Conn == c.Conn && r.ID == c.ID && r.Class != session.NotApplied {
 				k.fail(ofStalledDisk,
-					"n%d has a stalled disk and should reject requests, but served request %d on connection %d",
-					s.ID, c.ID, c.Conn)
+					"n%d has a stalled disk and should reject requests, but served one\nrequest: %s; response: %s",
+					s.ID, describe.Kind(c.Command, c.Query), describe.Reply(&r))
 			}
 		}
 	}

@@ -22,6 +22,21 @@ func constantNames(t reflect.Type) []string {
 	switch t {
 	case reflect.TypeFor[chat.FileState]():
 		return []string{chat.FileReserved: "reserved", chat.FileStored: "stored", chat.FileLost: "lost"}
+	case reflect.TypeFor[chat.MailKind]():
+		return []string{chat.ConfirmMail: "address confirmation", chat.ChangedMail: "address change notice",
+			chat.InviteMail: "invitation", chat.ResetMail: "password reset", chat.MissedMail: "missed-message email"}
+	case reflect.TypeFor[chat.MailFailureState]():
+		return []string{chat.MailRetrying: "retrying", chat.MailUndelivered: "undelivered", chat.MailStopped: "stopped"}
+	case reflect.TypeFor[replica.MailOutcome]():
+		return []string{replica.MailAccepted: "accepted", replica.MailBounced: "bounced", replica.MailDropped: "dropped",
+			replica.MailDeferred: "deferred", replica.MailFailed: "failed", replica.MailRejected: "rejected",
+			replica.MailThrottled: "throttled", replica.MailUnrecognized: "unrecognized",
+			replica.MailUnconfirmed: "unconfirmed"}
+	case reflect.TypeFor[chat.Delivery]():
+		return []string{chat.DeliveryQueued: "queued", chat.DeliverySent: "sent", chat.DeliveryFailed: "failed"}
+	case reflect.TypeFor[chat.PauseReason]():
+		return []string{chat.PausedByRevocation: "by revocation", chat.PausedBySuspension: "by suspension",
+			chat.PausedByDeparture: "by departure"}
 	case reflect.TypeFor[chat.ImportRole]():
 		return []string{chat.AsMember: "member", chat.AsGuest: "guest", chat.AsBot: "bot",
 			chat.AsDeleted: "deleted account",

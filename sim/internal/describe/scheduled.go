@@ -20,7 +20,7 @@ func scheduledCommand(cmd chat.Command) string {
 	case chat.ManageScheduled:
 		forms := [...]string{chat.CancelScheduled: "cancel scheduled item %d",
 			chat.SendScheduledNow: "send scheduled item %d now",
-			chat.PutOffReminder:   "put reminder %d off until " + date(c.Due),
+			chat.PutOffReminder:   "put reminder %d off until " + Date(c.Due),
 			chat.ReminderDone:     "mark reminder %d as done"}
 		if c.Op != 0 && int(c.Op) < len(forms) {
 			return fmt.Sprintf(forms[c.Op], c.ID)
@@ -28,17 +28,17 @@ func scheduledCommand(cmd chat.Command) string {
 	case chat.ManageReminder:
 		switch what := fmt.Sprintf("reminder %d of %q", c.ID, c.Room); c.Op {
 		case chat.SkipReminder:
-			return "skip " + what + " until " + date(c.Due)
+			return "skip " + what + " until " + Date(c.Due)
 		case chat.CancelReminder:
 			return "cancel " + what
 		case chat.TakeOverReminder:
-			return fmt.Sprintf("take over %s with the text %q, from %s", what, c.Body, date(c.Due))
+			return fmt.Sprintf("take over %s with the text %q, from %s", what, c.Body, Date(c.Due))
 		}
 	case chat.Rewind:
-		return fmt.Sprintf("rewind reminder %d from %s to %s", c.ID, date(c.Due), date(c.Next))
+		return fmt.Sprintf("rewind reminder %d from %s to %s", c.ID, Date(c.Due), Date(c.Next))
 	case chat.Fire:
-		next := ifElse(c.Next == 0, "", ", and is next due at "+date(c.Next))
-		return fmt.Sprintf("send scheduled item %d, which is due at %s%s", c.ID, date(c.Due), next)
+		next := ifElse(c.Next == 0, "", ", and is next due at "+Date(c.Next))
+		return fmt.Sprintf("send scheduled item %d, which is due at %s%s", c.ID, Date(c.Due), next)
 	case chat.TellWriter:
 		return fmt.Sprintf("tell account %d of scheduled items that were late, have failed or are held", c.Account)
 	}
@@ -63,17 +63,17 @@ func schedule(c chat.Schedule) string {
 
 func scheduleText(first int64, r chat.Repeat) string {
 	if r == (chat.Repeat{}) {
-		return date(first)
+		return Date(first)
 	}
 	days := ifElse(r.MonthDay == 0, fmt.Sprintf("the weekdays %07b", r.Days),
 		fmt.Sprint("day ", r.MonthDay, " of each month"))
 	if r.Interval != 0 {
 		days += fmt.Sprintf(", with interval %d and phase %d", r.Interval, r.Phase)
 	}
-	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", date(first), r.Minute/60, r.Minute%60, r.Zone, days)
+	return fmt.Sprintf("%s and then at %02d:%02d in %q on %s", Date(first), r.Minute/60, r.Minute%60, r.Zone, days)
 }
 
-// date formats Unix milliseconds as the time since the start of the simulated wall clocks.
-func date(ms int64) string {
+// Date formats Unix milliseconds as the time since the start of the simulated wall clocks.
+func Date(ms int64) string {
 	return (time.Duration(ms-timing.WallClockStart) * time.Millisecond).String()
 }

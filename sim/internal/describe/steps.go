@@ -273,7 +273,7 @@ func PacketNote(m *replica.PeerMessage) string {
 	case m.Files != nil && len(m.Files.Lacks)+len(m.Files.Holds)+len(m.Files.Put) > 0:
 		return fmt.Sprintf(" (lacks %d, holds new %d, has put %d)", m.Files.Lacks, m.Files.Holds, m.Files.Put)
 	case m.Clock != nil && m.Clock.Answer:
-		return " (its wall clock shows " + date(m.Clock.Date) + ")"
+		return " (its wall clock shows " + Date(m.Clock.Date) + ")"
 	case m.Raft != nil && m.Raft.Kind == raft.Vote && m.Raft.Transfer:
 		return " (leadership transfer)"
 	}

@@ -197,8 +197,8 @@ func (c *Client) pushed(t *stream, p replica.Push) {
 	needsRooms := p.Room != "" || !p.IsEvent() || p.Event.Kind > chat.CatchUpEvent
 	if current && !c.knowsRooms() && needsRooms {
 		c.World.fail("feed",
-			"c%d opened its feed as an older release, but received something that this release cannot read",
-			c.Number)
+			"c%d opened its feed as an older release, but received something that this release cannot read\nit is %s",
+			c.Number, describe.Push(&p))
 	}
 	if current && p.IsEvent() {
 		c.World.tape.heard(c, t, &p)

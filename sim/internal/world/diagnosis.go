@@ -43,7 +43,7 @@ func (w *World) describeAbility(s *Server) string {
 	default:
 		text = w.describeElectability(s)
 	}
-	return text + w.describeImpairments(s)
+	return text + w.describeImpairments(s) + s.describeReachedLimits()
 }
 
 // whyInactive returns the reason why a server can't take part in elections, or "" if it can.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
@@ -21,6 +22,17 @@ type mailRelay struct {
 	attempts  uint64
 	down      bool         // set during the email epilogue's relay outage
 	difficult *faultyRelay // if it is set, it responds instead
+
+	recent []mailAttempt // the last few attempts, for failure reports
+}
+
+// mailAttempt is a delivery attempt and the relay's response.
+type mailAttempt struct {
+	at      time.Duration
+	server  raft.ID
+	letter  chat.Letter
+	outcome replica.MailOutcome
+	after   time.Duration
 }
 
 // SetMailRelay returns the command that turns email on for this cluster.
@@ -34,9 +46,11 @@ func (s *Server) sendMails(out *replica.Output) {
 	for i := range out.Mails {
 		mail := &out.Mails[i]
 		if w.tape.Tape != nil {
-			w.say(tape.Node(s.ID), "emails %s", describe.Value(mail.Letter))
+			w.say(tape.Node(s.ID), "emails %s", describe.Email(&mail.Letter))
 		}
 		outcome, after := w.relayResponse(mail)
+		w.mail.recent = append(w.mail.recent[max(0, len(w.mail.recent)-2):],
+			mailAttempt{w.now, s.ID, mail.Letter, outcome, after})
 		done := replica.MailDone{ID: mail.ID, Outcome: outcome}
 		s.later(after, "mail-done", func() { s.take(done) })
 	}
@@ -61,6 +75,8 @@ func (w *World) relayResponse(mail *replica.Mail) (replica.MailOutcome, time.Dur
 		return []replica.MailOutcome{replica.MailRejected, replica.MailDeferred, replica.MailThrottled}[w.mail.attempts%3], after
 	case fault == 2:
 		after = r.Between(after, 2*time.Second)
+	case fault == 3 && r.UpTo(4) == 0:
+		return replica.MailDropped, after
 	}
 	return replica.MailAccepted, after
 }
@@ -111,6 +127,8 @@ func (w *World) runEmailScenario() {
 	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Network.Streams = true
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
+	w.Plan.Knobs.Limits.EmailsPerStep = saved.Knobs.Limits.EmailsPerStep
+	w.Plan.Knobs.Limits.EmailFailuresPerEntry = saved.Knobs.Limits.EmailFailuresPerEntry
 	w.restartAll()
 	devices := w.addEmailAddresses()
 	r := w.Roll("email drill", 0)
@@ -121,8 +139,13 @@ func (w *World) runEmailScenario() {
 		before := w.mail.attempts
 		w.runUntil(7*time.Second, func() bool { return w.mail.attempts > before })
 		w.run(w.now + 100*time.Millisecond) // wait until the attempt has failed
+		w.requireMailWarning()
 		w.changeOpenBatches(devices, r)
+		w.sendTestEmail(replica.MailFailed)
 		w.mail.down = false
+		if r.UpTo(3) == 0 {
+			w.sendTestEmail(replica.MailAccepted)
+		}
 		if lead := w.leader(); lead != nil && round == 0 {
 			w.announce("the mail relay is back, and the leader dies")
 			w.run(w.now + r.Between(0, 3*time.Second))
@@ -136,6 +159,23 @@ func (w *World) runEmailScenario() {
 	}
 	if w.failure == nil && len(devices) > 1 {
 		w.runDifficultRelay(devices, r)
+	}
+	if w.failure == nil && len(devices) > 1 && r.UpTo(2) == 0 {
+		w.bounceOneUser(devices)
+	}
+}
+
+// requireMailWarning requires the leader's status to explain why a queued email has just failed.
+func (w *World) requireMailWarning() {
+	lead := w.leader()
+	if lead == nil || len(w.mail.recent) == 0 {
+		return
+	}
+	last := &w.mail.recent[len(w.mail.recent)-1]
+	hasFailed := last.server == lead.ID && last.outcome == replica.MailFailed
+	isOver := lead.won < last.at && last.at+last.after < w.now
+	if st := lead.Machine.MailStatus(); hasFailed && isOver && st.Waiting > 0 && st.Failure == "" {
+		w.fail("email", "n%d does not report that the relay is failing", lead.ID)
 	}
 }
 

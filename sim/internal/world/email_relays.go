@@ -103,7 +103,7 @@ func (w *World) queueInvitations(count int) []*chatmodel.QueuedEmail {
 	before := len(w.model().QueuedEmails())
 	for i := range count { // the cluster takes one operator's command at a time
 		w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: chat.MailInvite{
-			Address: fmt.Sprintf("guest%d@example.org", i), LifeNs: int64(time.Hour),
+			Address: fmt.Sprintf("guest%d@Example.org", i), LifeNs: int64(time.Hour),
 			Link: chatfuzz.MailLink(1<<42 + uint64(i)),
 		}}}})
 	}
@@ -161,8 +161,16 @@ func (w *World) rejectEveryone(d *faultyRelay, devices []*chatmodel.Device, r *p
 	isBatch := len(batch) == 6 && w.now-began < time.Second/2
 	isObvious := d.rejection != replica.MailBounced || len(d.rejected) > 1 || isBatch
 	w.run(w.now + 3*time.Second)
+	if lead := w.leader(); isObvious && len(batch) == 6 && w.leaderTerm() == term {
+		if !lead.Machine.MailStatus().RejectsEveryone {
+			w.fail("email", "n%d does not report that the relay rejects everyone", lead.ID)
+		}
+	}
 	w.announce("the mail relay is repaired")
 	d.rejection = 0
+	if r.UpTo(2) == 0 {
+		w.sendTestEmail(replica.MailAccepted)
+	}
 	w.settleEmails()
 	if !isObvious || w.leaderTerm() != term {
 		return
@@ -173,6 +181,43 @@ func (w *World) rejectEveryone(d *faultyRelay, devices []*chatmodel.Device, r *p
 			w.fail("email", "a user gets no more emails after the relay rejected everyone\n%s is marked as bounced", a.Name)
 		}
 	}
+}
+
+// sendTestEmail tells the leader the result of an operator's test email.
+func (w *World) sendTestEmail(outcome replica.MailOutcome) {
+	if lead := w.leader(); lead != nil {
+		lead.take(replica.MailDone{Outcome: outcome})
+	}
+}
+
+// bounceOneUser requires an address that has bounced once to get emails again an hour later.
+func (w *World) bounceOneUser(devices []*chatmodel.Device) {
+	const resumedAfter = time.Hour
+	a := devices[1].Account
+	isBounced := func() bool { return a.Email(chatmodel.Now).Bounced }
+	if w.daysPassed > 0 || isBounced() { // the aging epilogue accounts for every leap of the clock
+		return
+	}
+	w.announce("the mail relay says that one user does not exist")
+	w.mail.difficult = &faultyRelay{latency: time.Millisecond, rejection: replica.MailBounced}
+	w.sendMessagesInRing(devices[:2], 1)
+	w.runUntil(10*time.Second, isBounced)
+	w.mail.difficult = nil
+	if !isBounced() || !w.waitUntilCaughtUp() {
+		return
+	}
+	lead := w.leader()
+	failures := slices.DeleteFunc(lead.Machine.MailFailures().List, func(f chat.MailFailure) bool { return f.Name != a.Name })
+	clusterTime := func() time.Duration { return time.Duration(w.Checks.Log[len(w.Checks.Log)-1].Time) }
+	bouncedBy := clusterTime()
+	lead.advanceClock(resumedAfter)
+	w.run(w.now + time.Second)
+	// An address that has failed before waits longer, and the leap is lost if the leader steps down before recording it.
+	isDue := len(failures) == 1 && clusterTime()-bouncedBy >= resumedAfter
+	if isDue && !w.runUntil(time.Minute, func() bool { return !isBounced() }) {
+		w.fail("email", "an address is still marked as bounced an hour after its first bounce\nit is that of %s", a.Name)
+	}
+	w.settleEmails()
 }
 
 func (w *World) requireAccepted(d *faultyRelay, batch []*chatmodel.QueuedEmail) {

@@ -28,7 +28,7 @@ func (w *World) explanation(checker, text string) string {
 	case (checker == "halt" || checker == "snapshots") && namesServer:
 		return w.Checks.StoredRows(w.views[who.N-1])
 	}
-	return ""
+	return w.partState(checker, text)
 }
 
 // Limits of a failure report: the lines available for details and earlier entries, and the longest log that is shown in

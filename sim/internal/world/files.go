@@ -95,6 +95,8 @@ type transfers struct {
 
 	runningJobs int  // file jobs that have not finished
 	unmounted   bool // the replica has been told that its attachment volume is unmounted
+
+	unreadableUntil time.Duration // reads of copies fail until then
 }
 
 func (w *World) fileRoll() *plan.Roll {
@@ -258,7 +260,7 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 	s := j.s
 	c, there := s.Files.Visible.Find(j.Key)
 	switch {
-	case s.Disk.Trouble.Read() != nil:
+	case s.Disk.Trouble.Read() != nil, s.w.now < s.transfers.unreadableUntil:
 		j.end(replica.FileFailed, "input/output error")
 	case !there:
 		j.end(replica.FileMissing, "no such file")

@@ -23,10 +23,14 @@ const (
 	slowCopies plan.FaultKind = "slow-copies" // a server's fetches from peers are delayed until the fault ends
 	// filesAway unmounts a server's attachment volume, or those of all servers if Arg is odd.
 	filesAway plan.FaultKind = "files-away"
-	// copyReturns makes an operator put a server's lost copies back in its directory.
+	// copyReturns is like badCopies, but an operator then puts the server's lost copies back in its directory.
 	copyReturns plan.FaultKind = "copy-returns"
-	declareLost plan.FaultKind = "declare-lost" // an operator declares a random file lost, whether or not it is
-	setBucket   plan.FaultKind = "set-bucket"   // an operator selects one of two buckets, or none
+	// filesFull leaves only a few bytes free on a server's attachment volume, or on those of all servers if Arg is odd.
+	filesFull plan.FaultKind = "files-full"
+	// unreadableCopies makes reads of a server's copies fail, and has an operator verify them meanwhile.
+	unreadableCopies plan.FaultKind = "unreadable-copies"
+	declareLost      plan.FaultKind = "declare-lost" // an operator declares a random file lost, whether or not it is
+	setBucket        plan.FaultKind = "set-bucket"   // an operator selects one of two buckets, or none
 	// Buckets are unreachable or, if Arg is odd, perform requests but lose the responses.
 	bucketOutage plan.FaultKind = "bucket-outage"
 	badObject    plan.FaultKind = "bad-object" // an object in the bucket is corrupted or deleted
@@ -52,6 +56,14 @@ func fileFaultTypes() []FaultType {
 			}
 		}
 	}
+	// withCopies aims a fault at a server that is writing a copy, and has written others before.
+	withCopies := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
+		f.On = plan.ThatOne
+		f.When = copyUnsynced
+		f.Nth = 3 + r.LogUpTo(16)
+		f.At = 0
+		f.Arg = uint64(r.UpTo(12))
+	}
 	early := func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.At = f.At / plan.Span(1+r.UpTo(3))
 		f.Arg = uint64(r.UpTo(4))
@@ -66,7 +78,10 @@ func fileFaultTypes() []FaultType {
 		}},
 		{plan.FaultSpec{Kind: filesAway, Aim: after(coverage.FileSent, aimRandomServer), Shortest: time.Second,
 			Longest: 4 * time.Second}, (*World).unmountFiles},
-		{plan.FaultSpec{Kind: copyReturns, Aim: after(badCopyFound, aimRandomServer)}, (*World).returnCopies},
+		{plan.FaultSpec{Kind: copyReturns, Aim: withCopies, Chance: 750_000}, (*World).returnCopies},
+		{plan.FaultSpec{Kind: filesFull, Aim: after(copyUnsynced, aimRandomServer), Shortest: time.Second,
+			Longest: 3 * time.Second}, (*World).fillFileVolumes},
+		{plan.FaultSpec{Kind: unreadableCopies, Aim: withCopies, Chance: 750_000}, (*World).failCopyReads},
 		{plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, nobody)}, func(w *World, f plan.Fault) {
 			if file := w.someStoredFile(f); file != nil {
 				w.operate(chat.LoseFiles{Files: chat.FileIDsOf(file.Key().ID), GiveUp: f.Arg%2 == 0})
@@ -223,15 +238,39 @@ func (w *World) unmountFiles(f plan.Fault) {
 	}
 }
 
+// returnCopies destroys some of a server's copies, and puts all its lost copies back when the fault ends.
 func (w *World) returnCopies(f plan.Fault) {
 	s := w.serverOf(f)
-	if !s.Up || s.Paused || !s.Status.Files.Scanned {
-		return
+	w.destroyCopies(f)
+	s.fetchesBlockedUntil = max(s.fetchesBlockedUntil, w.now+time.Duration(f.For))
+	s.verifyFiles()
+	s.later(time.Duration(f.For), "copy-returns", func() {
+		if !s.Status.Files.Scanned {
+			return
+		}
+		for _, key := range s.Files.Corrupted {
+			s.Files.Write(disk.Copy{Key: key, Bytes: w.files.uploaded[key.Sum]})
+		}
+		s.listFiles()
+	})
+}
+
+func (w *World) fillFileVolumes(f plan.Fault) {
+	target := w.serverOf(f)
+	for _, s := range w.Servers {
+		if w.files.enabled && s.Up && (s == target || f.Arg%2 == 1) {
+			s.later(0, "files-full", func() { s.take(replica.FilesDisk{Room: int64(f.Arg)}) })
+			s.later(time.Duration(f.For), "files-room", func() { s.take(replica.FilesDisk{Room: 1 << 30}) })
+		}
 	}
-	for _, key := range s.Files.Corrupted {
-		s.Files.Write(disk.Copy{Key: key, Bytes: w.files.uploaded[key.Sum]})
+}
+
+func (w *World) failCopyReads(f plan.Fault) {
+	s := w.serverOf(f)
+	s.transfers.unreadableUntil = max(s.transfers.unreadableUntil, w.now+time.Duration(f.For))
+	for _, c := range s.Files.Visible {
+		s.reportCorruptFile(c.Key)
 	}
-	s.listFiles()
 }
 
 // chooseBucket retries a SetBucket command until it takes effect, for up to ten seconds.
@@ -253,7 +292,7 @@ func (w *World) chooseBucket(f plan.Fault) {
 // QueryMissingFiles asks a random server which members lack which files. Only the checkers observe the response.
 func (w *World) QueryMissingFiles(r *plan.Roll) {
 	if w.files.enabled {
-		w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.SurveyFiles{}})
+		w.Servers[r.UpTo(len(w.Servers))].Call(replica.Call{ID: r.Next(), Query: replica.SurveyFiles{Limit: r.UpTo(3)}})
 	}
 }
 

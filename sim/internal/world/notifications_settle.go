@@ -103,6 +103,8 @@ func (w *World) runNotificationScenarios() {
 	}()
 	w.Plan.Network = plan.ReliableNetwork()
 	w.Plan.Knobs = plainReplicaKnobs(&saved.Knobs)
+	w.Plan.Knobs.Limits.PushTesters = saved.Knobs.Limits.PushTesters
+	w.Plan.Knobs.Limits.PushTexts = saved.Knobs.Limits.PushTexts
 	w.Plan.Network.Streams = true
 	w.restartAll() // discard any backoff from earlier failures
 	devices := w.subscribeDevices()
@@ -118,6 +120,7 @@ func (w *World) runNotificationScenarios() {
 
 // editAfterFailure edits messages after the leader has already read their text for a notification that failed.
 func (w *World) editAfterFailure(devices []*chatmodel.Device) {
+	w.requestTestNotifications(devices[0], 3, time.Millisecond) // the later requests join the first
 	w.announce("all push services fail for a moment")
 	w.writeToAll(devices[:1], 1)
 	w.push.outages = []pushServiceOutage{{how: pushFails, until: w.now + 1400*time.Millisecond, survivesHealing: true}}

@@ -34,22 +34,21 @@ func (w *World) failOneEndpoint(devices []*chatmodel.Device) {
 	w.push.outages = []pushServiceOutage{{endpoint: sub.Endpoint, how: pushFails, until: w.now + time.Hour, survivesHealing: true}}
 	w.writeToAll(devices[1:], 1)
 	w.run(w.now + untilLongPause)
-	w.exceedTestNotifications(devices[0])
+	w.requestTestNotifications(devices[0], 4, 100*time.Millisecond) // more than a server allows
 	w.writeToAll(devices[:2], 1)
 	w.awaitNotifications(notificationLimit, sub.Endpoint, "it was written, with only a different endpoint failing")
 	w.push.outages = nil
 	w.awaitNotifications(longestPause+notificationLimit, "", "the endpoint recovered")
 }
 
-// exceedTestNotifications simulates a user who requests more test notifications than a server allows.
-func (w *World) exceedTestNotifications(d *chatmodel.Device) {
-	const tests = 4
+// requestTestNotifications simulates a user who requests several test notifications.
+func (w *World) requestTestNotifications(d *chatmodel.Device, tests int, every time.Duration) {
 	device := w.Checks.Ledger.Devices[session.DeviceID(d.ID)]
 	for range tests {
 		if lead := w.leader(); lead != nil {
 			lead.ask(replica.Call{Device: device.ID, Token: device.Token, Query: replica.TryNotify{}})
 		}
-		w.run(w.now + 100*time.Millisecond)
+		w.run(w.now + every)
 	}
 }
 
