@@ -59,3 +59,9 @@ func (s *swarm) liftLimits() {
 		}
 	}
 }
+
+// warn posts or resolves a warning for the administrators, as a server's health checks do.
+func (s *swarm) warn() {
+	s.commitAsOperator(chat.Warn{Topic: pick(s.fuzzer, "disk", "backup", "clock"),
+		Text: pick(s.fuzzer, "", s.text(), s.text()), Date: int64(s.next())})
+}

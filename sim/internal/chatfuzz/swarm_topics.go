@@ -148,7 +148,7 @@ func (s *swarm) administrationTopics() []topic {
 		},
 		{
 			name:  "settings",
-			moves: []func(){s.changeHarmlessSetting, s.changeHarmlessSetting, s.changeSetting},
+			moves: []func(){s.changeHarmlessSetting, s.changeHarmlessSetting, s.changeSetting, s.warn},
 			reads: queries(replica.ListSettings{}),
 		},
 		{

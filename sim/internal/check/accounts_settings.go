@@ -76,6 +76,10 @@ func (k *Checks) checkSettingsAfterCommand(a AppliedCommand) {
 		return
 	}
 	k.mark(coverage.SettingChanged)
+	if err := c.Check(); err != nil {
+		k.fail(ofAccounts, "entry %d (%s) succeeded, but clients would refuse to send it: %v",
+			a.Entry.Index, describe.Command(c), err)
+	}
 	k.markIf(len(a.Outcome.Endings)+len(a.Outcome.Closed) > 0, coverage.PolicyEndedDevice)
 	l.Settings["backup-off-site"] = l.Model.Setting("backup-off-site") // other settings can turn it off
 	l.Settings[c.Name] = c.Value
