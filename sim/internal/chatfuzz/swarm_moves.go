@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
 )
 
@@ -82,9 +83,18 @@ func (s *swarm) deleteSection() {
 	s.do(s.person, chat.ChangeSidebar{Op: chat.DeleteSection, Section: s.section()})
 }
 
+// changeSection changes one section several times, because one change may wrongly undo another.
 func (s *swarm) changeSection() {
-	op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.MoveSection, chat.CollapseSection, chat.ExpandSection)
-	s.do(s.person, chat.ChangeSidebar{Op: op, Section: s.section(), Name: s.profileLine(80), Before: s.section()})
+	section := s.section()
+	if section.IsBuiltIn() && !s.oneIn(4) {
+		s.createSection()
+		section = s.section()
+	}
+	for range 1 + s.upTo(4) {
+		op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.ExpandSection)
+		s.do(s.person, chat.ChangeSidebar{Op: op, Section: section, Name: s.profileLine(80), Before: s.section()})
+		s.ask(s.person, replica.ListChoices{})
+	}
 }
 
 // ---- Scheduled messages, reminders and expiring statuses.

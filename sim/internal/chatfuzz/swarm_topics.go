@@ -98,8 +98,9 @@ func (s *swarm) personalTopics() []topic {
 		[]func(){s.passTime})
 	return []topic{
 		{
-			name:    "sidebar and preferences",
-			moves:   []func(){s.createSection, s.fillSection, s.fillSection, s.deleteSection, s.changeSection, s.setChoice},
+			name: "sidebar and preferences",
+			moves: []func(){s.createSection, s.fillSection, s.fillSection, s.deleteSection, s.changeSection,
+				s.changeSection, s.setChoice},
 			stories: []func(string){s.setPreferences, s.arrangeSidebar},
 			reads:   queries(replica.ListChoices{}),
 		},

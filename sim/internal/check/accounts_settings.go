@@ -42,6 +42,11 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 		result = l.outcome.Result
 		call.Dev = lin.Operator
 		call.Dseq = seq
+	case chat.MailInvite:
+		if !c.Guest || c.Name != "" { // the checker needs to know only that a sign-up may create a guest
+			return
+		}
+		call.Kind = lin.AdminInviteGuest
 	case chat.FinishLimitedImport:
 		// To the linearizability checker, this is the same as restoring a room.
 		call = describe.Call(chat.FinishRestore{Finish: c.Finish, First: c.First})

@@ -17,8 +17,18 @@ import (
 // TryCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
 // fail with an error or lose nothing.
 func (k *Checks) TryCorruptInput(upTo func(n int) int) {
-	const loads, decodes = 24, 100
+	const loads, decodes = 32, 100
 	rows := k.Ledger.Chat.HotRows()
+	tables := chat.Tables()
+	slices.SortFunc(rows, func(a, b row.Row) int { // the order in which a store returns them
+		if a.Table != b.Table {
+			return slices.Index(tables, a.Table) - slices.Index(tables, b.Table)
+		}
+		return row.CompareKeys(a.Table, a.Key(), b.Key())
+	})
+	if _, err := k.load(rows); err != nil {
+		k.fail(ofDigest, "the chat cannot load its own rows: %v", err)
+	}
 	var starts []int // the index of each table's first row, so that small tables are chosen as often as large ones
 	for i, r := range rows {
 		if i == 0 || r.Table != rows[i-1].Table {
@@ -36,6 +46,12 @@ func (k *Checks) TryCorruptInput(upTo func(n int) int) {
 	}
 }
 
+func (k *Checks) load(rows []row.Row) (*chat.State, error) {
+	p := k.w.Plan()
+	s := chat.NewSized(p.Settings(), p.Knobs.Sizes)
+	return s, s.Load(rows)
+}
+
 // loadWithCorruptRow loads the rows with the one at index i removed or changed.
 func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int) {
 	was := rows[i]
@@ -51,9 +67,8 @@ func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int)
 			v.Str = string(corrupt([]byte(v.Str), upTo))
 		}
 	}
-	p := k.w.Plan()
-	loaded := chat.NewSized(p.Settings(), p.Knobs.Sizes)
-	if loaded.Load(rows) != nil {
+	loaded, err := k.load(rows)
+	if err != nil {
 		return
 	}
 	var want row.Digest
