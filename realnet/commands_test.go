@@ -334,6 +334,10 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 		case chat.NoteDelivery:
 			c.Socket = 0
 			c.Replaces = 0
+			c.Delivery.Open = slices.Clone(c.Delivery.Open)
+			for i := range c.Delivery.Open {
+				c.Delivery.Open[i].Reaction = chat.ReportedReaction{}
+			}
 			older = append(older, c)
 		case chat.Post:
 			c.Files = ""
@@ -428,6 +432,8 @@ func fill(v reflect.Value, n *int) {
 	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text
 		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7,
 			Chain: chat.Chain{8}, Placement: chat.InBoth}))
+	case v.Type() == reflect.TypeFor[chat.ReportedReaction](): // it must not renumber the fields after it
+		v.Set(reflect.ValueOf(chat.ReportedReaction{Actor: 101, Emoji: "🎉", Removed: true, Date: 102}))
 	case v.Type() == reflect.TypeFor[chat.Repeat](): // its later fields must not renumber the fields after it
 		v.Set(reflect.ValueOf(chat.Repeat{Interval: 101, Phase: 102}))
 		for i := range 4 {

@@ -45,9 +45,25 @@ func (p EnvelopePlace) Compare(other EnvelopePlace) int {
 type Envelope struct {
 	Place        EnvelopePlace
 	Conversation ConversationID
-	Edit         uint64 // log index of the reported edit; 0 for a new message
+	Edit         uint64 // log index of the reported edit or reaction; 0 for a new message
 	Timeouts     uint64 // number of acknowledgement timeouts while the bot was connected
+
+	Reaction ReportedReaction // zero unless the envelope reports a reaction
 }
+
+// ReportedReaction is the addition or removal of a reaction, which can't be reconstructed from the message.
+type ReportedReaction struct {
+	Actor   UID
+	Emoji   string
+	Removed bool
+	Date    int64
+}
+
+// maxReportedEmojiBytes exceeds the length of any emoji or custom emoji name.
+const maxReportedEmojiBytes = 128
+
+// ReportsReaction reports whether the envelope is a reaction_added or reaction_removed event.
+func (e Envelope) ReportsReaction() bool { return e.Reaction != ReportedReaction{} }
 
 // BotDelivery records how far Socket Mode events have been delivered to a bot. Of the events up to Through, only the
 // unacknowledged ones in Open need redelivery.
@@ -97,6 +113,9 @@ func (d BotDelivery) isValid(feedLength uint64) bool {
 	places := make([]EnvelopePlace, len(d.Open))
 	for i, e := range d.Open {
 		places[i] = e.Place
+		if len(e.Reaction.Emoji) > maxReportedEmojiBytes {
+			return false
+		}
 	}
 	return d.Through.Compare(EnvelopePlace{After: feedLength}) <= 0 && arePlacesUpTo(d.Through, places)
 }
@@ -145,7 +164,7 @@ func (c NoteDelivery) passesFeed() bool { return c.Socket != 0 || c.Replaces != 
 
 func (c NoteDelivery) info() Info {
 	info := Info{Kind: 145, Name: "notedelivery", Level: Level10, From: FromOperators, Rate: Unlimited, Background: true}
-	if c.passesFeed() {
+	if c.passesFeed() || slices.ContainsFunc(c.Delivery.Open, Envelope.ReportsReaction) {
 		info.Level = Level13
 	}
 	return info
@@ -188,17 +207,46 @@ func (r *reader) envelopePlace() EnvelopePlace {
 func (d BotDelivery) appendTo(b []byte) []byte {
 	b = appendNumber(d.Through.appendTo(b), uint64(len(d.Open)))
 	for _, e := range d.Open {
-		b = appendNumber(e.Place.appendTo(b), uint64(e.Conversation))
-		b = appendNumber(appendNumber(b, e.Edit), e.Timeouts)
+		b = e.appendTo(b)
 	}
 	return b
 }
 
 func (r *reader) botDelivery() BotDelivery {
-	envelope := func() Envelope {
-		return Envelope{r.envelopePlace(), ConversationID(r.number()), r.number(), r.number()}
+	return BotDelivery{r.envelopePlace(), readList(r, 6, r.envelope)}
+}
+
+// The bits of the byte that ends an encoded envelope's place.
+const (
+	envelopeIsMention = 1 << iota
+	envelopeHasReaction
+)
+
+func (e Envelope) flagBits() byte {
+	return byte(envelopeIsMention*bit(e.Place.Mention) | envelopeHasReaction*bit(e.ReportsReaction()))
+}
+
+func (e Envelope) appendTo(b []byte) []byte {
+	b = append(appendNumber(appendNumber(b, e.Place.After), e.Place.Seq), e.flagBits())
+	b = appendNumber(appendNumber(appendNumber(b, uint64(e.Conversation)), e.Edit), e.Timeouts)
+	if r := e.Reaction; e.ReportsReaction() {
+		b = appendNumber(appendFlag(appendText(appendNumber(b, uint64(r.Actor)), r.Emoji), r.Removed), zigzag(r.Date))
 	}
-	return BotDelivery{r.envelopePlace(), readList(r, 6, envelope)}
+	return b
+}
+
+func (r *reader) envelope() Envelope {
+	place := EnvelopePlace{After: r.number(), Seq: r.number()}
+	flags := r.byte()
+	place.Mention = flags&envelopeIsMention != 0
+	e := Envelope{Place: place, Conversation: ConversationID(r.number()), Edit: r.number(), Timeouts: r.number()}
+	if flags&envelopeHasReaction != 0 {
+		e.Reaction = ReportedReaction{UID(r.number()), r.text(), r.flag(), unzigzag(r.number())}
+	}
+	if flags != e.flagBits() {
+		r.fail(errCanonical)
+	}
+	return e
 }
 
 func (c NoteDelivery) isValid(feedLength uint64) bool {

@@ -74,6 +74,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.MarkThread]():           {3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.CleanRooms]():           {2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Post]():                 {6, 6, 6, 6, 6, 8, 9, 9, 9, 9},
+	reflect.TypeFor[chat.Envelope]():             {4, 4, 4, 4, 4, 4, 4, 4, 4, 4},
 	reflect.TypeFor[chat.NoteDelivery]():         {6, 6, 6, 6, 6, 6, 6, 6, 6, 6},
 	reflect.TypeFor[replica.Post]():              {5, 5, 5, 5, 5, 6, 7, 7, 7, 7},
 	reflect.TypeFor[chat.Hook]():                 {7, 7, 7, 7, 7, 9, 9, 9, 10, 10},

@@ -5,8 +5,8 @@ package slack
 // replaces these markers with a list of offsets.
 
 import (
-	"regexp"
 	"strings"
+	"unicode"
 )
 
 const literalAt = "@\x00"
@@ -16,14 +16,35 @@ func markLiteral(text string) string { return strings.ReplaceAll(text, "@", lite
 
 func removeLiteralMarks(text string) string { return strings.ReplaceAll(text, literalAt, "@") }
 
-var markedUser = regexp.MustCompile(`<@\x00([\pL\pN][\pL\pM\pN._-]*(?:\|[^<>]*)?>)`)
-
 // markVerbatim is like markLiteral, but preserves user references in angle brackets, which are the only mentions in
 // verbatim mrkdwn.
 func markVerbatim(text string) string {
-	// The pattern is slow, and no message shows this much text.
-	end := min(len(text), ShownMarkup)
-	return markedUser.ReplaceAllString(markLiteral(text[:end]), "<@$1") + markLiteral(text[end:])
+	var out strings.Builder
+	for {
+		before, after, found := strings.Cut(text, "<@")
+		out.WriteString(markLiteral(before))
+		if !found {
+			return out.String()
+		}
+		if completesUserReference(after) {
+			out.WriteString("<@")
+		} else {
+			out.WriteString("<" + literalAt)
+		}
+		text = after
+	}
+}
+
+// completesUserReference reports whether text starts with a name, an optional label and a closing bracket. It avoids
+// regular expressions, because it runs on the whole of a long message.
+func completesUserReference(text string) bool {
+	end := strings.IndexAny(text, "<>")
+	if end < 0 || text[end] != '>' {
+		return false
+	}
+	name, _, _ := strings.Cut(text[:end], "|")
+	isInName := func(r rune) bool { return isWordCharacter(r) || strings.ContainsRune("._-", r) }
+	return unicode.In(firstRune(name), unicode.L, unicode.N) && strings.TrimLeftFunc(name, isInName) == ""
 }
 
 // markMarkdown applies markVerbatim to the Markdown blocks, which have no verbatim flag of their own.

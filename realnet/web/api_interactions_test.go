@@ -169,7 +169,7 @@ func TestButtonLimits(t *testing.T) {
 		"blocks", approvalBlocks).has("warning", "parts_left_out")
 }
 
-// A bot that subscribes to reactions gets those of other users.
+// A bot that subscribes to reactions gets those of other users, again after a reconnection until it acknowledges them.
 func TestSocketModeReactions(t *testing.T) {
 	room, b := botInOps(t, 1)
 	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents,
@@ -179,7 +179,18 @@ func TestSocketModeReactions(t *testing.T) {
 	b.ok("reactions.add", "channel", "ops", "timestamp", posted.get("ts"), "name", "eyes")
 	for _, kind := range []string{"reaction_added", "reaction_removed"} {
 		room.do(chat.React{In: ops, Seq: room.lastMessage("#ops").Seq, Emoji: "🎉", Remove: kind == "reaction_removed"})
-		s.ack(s.next()).has("payload.event.type", kind, "payload.event.reaction", "tada",
+		id := s.next().get(eventID)
+		check(t, s.Close(websocket.StatusNormalClosure, ""))
+		room.c.Until("the cursor to pass the event", func() bool {
+			s = b.connect()
+			if botAccount(t, room).Queued == 0 {
+				return true
+			}
+			s.next()
+			_ = s.Close(websocket.StatusNormalClosure, "")
+			return false
+		})
+		s.ack(s.next()).has(eventID, id, "payload.event.type", kind, "payload.event.reaction", "tada",
 			"payload.event.user", b.ok("users.list").get("members.0.id"), "payload.event.item.ts", posted.get("ts"),
 			"payload.event.item.channel", posted.get("channel"), "payload.event.item_user", posted.get("message.user"))
 	}

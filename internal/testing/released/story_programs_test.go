@@ -270,6 +270,7 @@ var socketChapter = chapter{"socket", storyOpeningWithBot + `
 	ada room invite: ops echo
 	ada hook create: ops alerts
 	! keep HOOK ` + storyLink + `
+	ada bot set: echo backlog all
 	bob send: #ops before the socket
 	anybody apps.connections.open => not_authed
 	echo apps.connections.open
@@ -298,7 +299,7 @@ var socketChapter = chapter{"socket", storyOpeningWithBot + `
 	bob unsend: #ops last
 	echo Socket: message_deleted
 
-	ada bot set: echo events reaction_added => 64
+	ada bot set: echo events team_join => 64
 	ada bot set: echo events app_mention
 	ada bot set: echo retry-forever on
 	bob send: #ops '@echo the chosen marker'

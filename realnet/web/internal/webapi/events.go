@@ -74,9 +74,10 @@ func (c *apiCall) eventRules(id chat.ConversationID) (rules eventRules, err erro
 
 // messageChange is the change to a message that an event reports. The zero value means that the message is new.
 type messageChange struct {
-	edit        uint64 // log position of the edit
+	edit        uint64 // log position of the edit or reaction
 	addsMention bool   // the edit made the message mention the bot
 	dateMs      int64  // date of the edit, or 0 if it is unknown
+	reaction    chat.ReportedReaction
 }
 
 // eventsForMessage returns the events that the bot subscribes to for a new message or an edit, unless they are skipped
@@ -124,22 +125,31 @@ func (c *apiCall) eventsForMessage(
 	return chosen, false, nil
 }
 
-// reactionEvent builds the reaction_added or reaction_removed event for a feed event about message m. It returns nil if
-// the event is skipped for being too old.
-func (c *apiCall) reactionEvent(e chat.Event, m chat.Message, opened backlogCutoff) (_ *apiEvent, skipped bool, _ error) {
+func subscriptionForReaction(r chat.ReportedReaction) chat.EventSet {
+	if r.Removed {
+		return chat.ReactionsRemoved
+	}
+	return chat.ReactionsAdded
+}
+
+// eventsForReaction is like eventsForMessage, for a change to the reactions of m.
+func (c *apiCall) eventsForReaction(
+	m chat.Message, change messageChange, opened backlogCutoff,
+) (_ []apiEvent, skipped bool, _ error) {
+	r := change.reaction
 	rules, err := c.eventRules(m.Conversation)
-	if err != nil || opened.excludes(c.options, rules.start, e.Index, e.Date) {
-		return nil, err == nil, err
+	if err != nil || m.Unsent() || !c.options.Events.Has(subscriptionForReaction(r)) {
+		return nil, false, err
 	}
-	kind := chat.ReactionsAdded.String()
-	if e.Kind == chat.ReactionRemovedEvent {
-		kind = chat.ReactionsRemoved.String()
+	if opened.excludes(c.options, rules.start, change.edit, r.Date) {
+		return nil, true, nil
 	}
-	return &apiEvent{kind: kind, dateMs: e.Date, body: object{
-		"type": kind, "user": c.userID(e.Actor), "reaction": slack.EmojiName(e.Emoji), "item_user": c.userID(m.Author),
+	kind := subscriptionForReaction(r).String()
+	return []apiEvent{{kind: kind, dateMs: r.Date, body: object{
+		"type": kind, "user": c.userID(r.Actor), "reaction": slack.EmojiName(r.Emoji), "item_user": c.userID(m.Author),
 		"item":     object{"type": "message", "channel": c.channelID(rules.in), "ts": tsOf(m.Date, m.Seq)},
-		"event_ts": tsOf(e.Date, e.Index),
-	}}, false, nil
+		"event_ts": tsOf(r.Date, change.edit),
+	}}}, false, nil
 }
 
 // chooseEvents returns the events for a message that the bot subscribes to, without bodies or dates.

@@ -17,7 +17,6 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/slack"
-	"parley/realnet/web/internal/httpbase"
 )
 
 // ackLifetime is how long a socket waits for the acknowledgement of an interaction. The user has been told by then that
@@ -26,7 +25,7 @@ const ackLifetime = 2 * time.Minute
 
 // sentInteraction is an interaction whose envelope the bot hasn't acknowledged.
 type sentInteraction struct {
-	*chat.Interaction
+	id     uint64
 	origin responseOrigin
 	sent   time.Time
 }
@@ -36,12 +35,11 @@ func (s *botSocket) sendInteraction(in *chat.Interaction) error {
 	var envelope object
 	var origin responseOrigin
 	err := s.withCall(func(c *apiCall) (err error) {
-		envelope, origin, err = c.interactionEnvelope(in)
-		return err
+		if envelope, origin, err = c.interactionEnvelope(in); err != nil {
+			return err
+		}
+		return c.handleInteraction(in.ID, chat.ClaimInteraction)
 	})
-	if err == nil {
-		err = s.handleInteraction(s.r.Context(), in, chat.ClaimInteraction)
-	}
 	if isPermanent(err) || in.IsLate(time.Now().UnixMilli()) {
 		return nil // if the token was revoked, the feed closes too
 	} else if err != nil {
@@ -51,25 +49,15 @@ func (s *botSocket) sendInteraction(in *chat.Interaction) error {
 	envelope["envelope_id"] = id
 	s.interactionsMu.Lock()
 	maps.DeleteFunc(s.interactions, func(_ string, old sentInteraction) bool { return time.Since(old.sent) > ackLifetime })
-	s.interactions[id] = sentInteraction{in, origin, time.Now()}
+	s.interactions[id] = sentInteraction{in.ID, origin, time.Now()}
 	s.interactionsMu.Unlock()
 	return s.write(s.r.Context(), envelope)
 }
 
-// handleInteraction commits a step of an interaction. It retries with one idempotency key for as long as the step can
-// succeed, because a claim with an unknown outcome could otherwise be committed without its envelope being sent.
-func (s *botSocket) handleInteraction(ctx context.Context, in *chat.Interaction, step chat.InteractionStep) error {
-	key := rand.Text()
-	for {
-		c, end := s.api.newCall(s.r.WithContext(ctx), s.hash)
-		_, err := c.submit(key, chat.HandleInteraction{ID: in.ID, Step: step}, nil)
-		end()
-		isOver := ctx.Err() != nil || in.IsLate(time.Now().UnixMilli())
-		if err == nil || isPermanent(err) || isOver {
-			return err
-		}
-		httpbase.Sleep(ctx, 200*time.Millisecond)
-	}
+// handleInteraction commits a step of an interaction.
+func (c *apiCall) handleInteraction(id uint64, step chat.InteractionStep) error {
+	_, err := c.submit("", chat.HandleInteraction{ID: id, Step: step}, nil)
+	return err
 }
 
 // acknowledgeInteraction handles the acknowledgement of an envelope, and reports whether it was an interaction's. The
@@ -84,14 +72,12 @@ func (s *botSocket) acknowledgeInteraction(envelope string, payload json.RawMess
 	}
 	// The commits must not delay reading pongs, and must complete even if the bot disconnects right away.
 	s.running.Go(func() {
-		ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(context.WithoutCancel(s.r.Context()), postTimeout)
-		defer cancel()
-		c, end := s.api.newCall(s.r.WithContext(ctx), s.hash)
+		c, end := s.api.newCall(s.r.WithContext(context.WithoutCancel(s.r.Context())), s.hash)
 		defer end()
 		c.heldBytes.Add(len(payload))
 		// If the response is lost, withhold the acknowledgement so that the user is told.
 		if c.respondWithAck(sent.origin, payload) == nil {
-			_ = s.handleInteraction(ctx, sent.Interaction, chat.AcknowledgeInteraction)
+			_ = c.handleInteraction(sent.id, chat.AcknowledgeInteraction) // after a failure, the user is told too
 		}
 	})
 	return true

@@ -139,40 +139,33 @@ func (s *socketFeed) sendFeedEvent(event uint64, m chat.Message, change messageC
 			s.mentionedThrough[m.Index] = m.Edited
 		}
 		place := chat.EnvelopePlace{After: event - 1, Seq: m.Seq, Mention: events[i].isMention()}
-		err = s.offerEnvelope(chat.Envelope{Place: place, Conversation: m.Conversation, Edit: change.edit}, m, events[i])
+		envelope := chat.Envelope{Place: place, Conversation: m.Conversation, Edit: change.edit, Reaction: change.reaction}
+		err = s.offerEnvelope(envelope, m, events[i])
 	}
 	return err
 }
 
 func (s *socketFeed) eventsOf(m chat.Message, change messageChange) (events []apiEvent, skipped bool, err error) {
 	err = s.withCall(func(c *apiCall) (err error) {
-		events, skipped, err = c.eventsForMessage(m, change, s.backlogCutoff)
+		build := c.eventsForMessage
+		if change.reaction != (chat.ReportedReaction{}) {
+			build = c.eventsForReaction
+		}
+		events, skipped, err = build(m, change, s.backlogCutoff)
 		return err
 	})
 	return events, skipped, err
 }
 
-// sendReaction offers the envelope for a reaction event. The envelope names no conversation, so it is not redelivered
-// once the feed's cursor has passed it: a stored envelope can't say who reacted and how.
+// sendReaction offers the envelope for a reaction event.
 func (s *socketFeed) sendReaction(e chat.Event) error {
 	messages, err := s.readMessages(e.Conversation, e.From-1, 1)
 	if err != nil || len(messages) == 0 || messages[0].Seq != e.From {
 		return err
 	}
-	var event *apiEvent
-	var skipped bool
-	err = s.withCall(func(c *apiCall) (err error) {
-		event, skipped, err = c.reactionEvent(e, messages[0], s.backlogCutoff)
-		return err
-	})
-	if skipped {
-		s.countSkipped(e.N)
-	}
-	if event == nil {
-		return err
-	}
-	return s.offerEnvelope(chat.Envelope{Place: chat.EnvelopePlace{After: e.N - 1, Seq: e.From}, Edit: e.Index},
-		messages[0], *event)
+	reaction := chat.ReportedReaction{Actor: e.Actor, Emoji: e.Emoji, Removed: e.Kind == chat.ReactionRemovedEvent,
+		Date: e.Date}
+	return s.sendFeedEvent(e.N, messages[0], messageChange{edit: e.Index, reaction: reaction})
 }
 
 // offerEnvelope writes a Socket Mode envelope if the redelivery state machine decides to send it. It blocks while too
@@ -252,7 +245,7 @@ func (s *socketFeed) redeliverDue() (err error) {
 }
 
 func (s *socketFeed) redeliver(envelope chat.Envelope, m chat.Message) error {
-	change := messageChange{edit: envelope.Edit, addsMention: envelope.Place.Mention}
+	change := messageChange{edit: envelope.Edit, addsMention: envelope.Place.Mention, reaction: envelope.Reaction}
 	events, _, err := s.eventsOf(m, change)
 	if err == nil {
 		err = s.checkTurn()
@@ -337,6 +330,9 @@ func (s *socketFeed) writeNote(ctx context.Context, out redelivery.Output) error
 			return err
 		}
 		note.Event = subscriptionFor(in, last.Place.Mention).String()
+		if last.ReportsReaction() {
+			note.Event = subscriptionForReaction(last.Reaction).String()
+		}
 		note.Channel = chat.SanitizeLine(in.Name, chat.MaxRefusalText)
 		note.Date = time.Now().UnixMilli()
 	}

@@ -204,7 +204,7 @@ func (s *socketFeed) handlePush(push *wire.Push) error {
 		err = s.sendFeedEvent(e.N, *p.Message, messageChange{})
 	case e.Kind == chat.EditEvent && p.Message != nil:
 		addsMention := e.NewMention && e.Index > s.mentionedThrough[p.Message.Index]
-		err = s.sendFeedEvent(e.N, *p.Message, messageChange{e.Index, addsMention, e.Date})
+		err = s.sendFeedEvent(e.N, *p.Message, messageChange{edit: e.Index, addsMention: addsMention, dateMs: e.Date})
 	case e.Kind == chat.ReactionAddedEvent, e.Kind == chat.ReactionRemovedEvent:
 		err = s.sendReaction(e)
 	case e.Kind == chat.InteractionEvent && p.Interaction != nil:

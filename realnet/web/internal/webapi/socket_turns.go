@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/web/internal/httpbase"
+	"parley/realnet/web/internal/redelivery"
 )
 
 const (
@@ -100,7 +101,9 @@ func (s *botSocket) standBy() error {
 			last = p
 			since = time.Now()
 		}
-		if p.holder == 0 || time.Since(since) >= stallTimeout {
+		// Ping first, because this socket may be the dead one.
+		isUnserved := p.holder == 0 || time.Since(since) >= stallTimeout
+		if isUnserved && httpbase.PingAnswered(s.r.Context(), s.ws.Ping, redelivery.Never) {
 			if err := s.passFeed(s.r.Context(), p.holder, s.id); err != nil || s.checkTurn() == nil {
 				return err
 			}
