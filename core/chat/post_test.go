@@ -151,3 +151,22 @@ func TestCutText(t *testing.T) {
 		equal(t, "cut", TruncateText("aäöü", most), want)
 	}
 }
+
+// From feature level 13 on, a webhook can attach its own upload to a post, but nobody else's.
+func TestWebhookAttachesItsUpload(t *testing.T) {
+	w, hook := withHook(t)
+	reserve := ReserveFile{Upload: Upload{Owner: hook, Key: 1, Size: 1, Name: "a.txt"}, LifeNs: 3600 * second}
+	w.internal(reserve)
+	equal(t, "below level 13", w.out.Result.Code, NoSuchUser)
+	w.at.Level = Level13
+	w.internal(Raise{Level: Level13})
+	w.internal(reserve)
+	own := FileID(w.at.Index)
+	w.internal(StoreFiles{Files: FileIDsOf(own), LifeNs: 3600 * second})
+	w.s = w.reload()
+	post := Post{Hash: hookHash, Body: WithFiles("see", "a.txt"), Files: FileIDsOf(w.upload("ada", "a.txt", 1))}
+	w.operated(post, NoSuchFile)
+	post.Files = FileIDsOf(own)
+	w.operated(post, OK)
+	equal(t, "bob may read it", w.reload().MayReadFile(w.s.Whoami(dev("bob")).UID, own), true)
+}
