@@ -121,7 +121,8 @@ func TestManualApprovalBot(t *testing.T) {
 	cmd.Dir = filepath.Dir(program)
 	cmd.Env = []string{"SERVER=" + w.login.Server, "TOKEN=" + w.login.Token}
 	w.must(cmd.Start())
-	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
 
 	w.do(w.ada, client.SlashCommand(ops, "/deploy", "v2"))
 	w.cluster.Until("the question", func() bool { return w.lastInOps().Blocks != "" })

@@ -254,13 +254,13 @@ var rooms = []room{
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
 	{name: "realnet/web/internal/hookformat", ours: "core/chat internal/text/markup realnet/slack"},
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
-		"internal/slack/slackid realnet realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
+		"internal/slack/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/realnettest " + goja},
+		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
 	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/trust realnet/wire",
