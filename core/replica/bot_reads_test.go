@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"parley/core/chat"
@@ -74,7 +75,7 @@ func TestTokenReadsLikeADevice(t *testing.T) {
 }
 
 // Only the present token of a bot that is not suspended reads, only if the shell sets Bot, and only what
-// the Web API needs.
+// the Web API needs. A webhook can only upload.
 func TestOtherTokensReadNothing(t *testing.T) {
 	a, ada, _, reads := botWithDevice(t)
 	refused := func(what string, call replica.Call, code string, queries ...replica.Query) {
@@ -85,9 +86,17 @@ func TestOtherTokensReadNothing(t *testing.T) {
 	}
 	token := replica.Call{Token: session.Token(hookHash), Bot: true}
 	webhook := chat.InviteHash{8}
+	byWebhook := replica.Call{Token: session.Token(webhook), Bot: true}
+	hook := a.apply(ada, chat.CreateHook{Room: ops, Name: "alerts", Hash: webhook}).UID
+	isUpload := func(q replica.Query) bool {
+		_, is := q.(replica.MayUpload)
+		return is
+	}
+	refused("a webhook", byWebhook, string(chat.NoSuchHook), slices.DeleteFunc(slices.Clone(reads), isUpload)...)
+	want(t, "a webhook uploads", a.askByToken(webhook, uploadOf("b")).Code, "")
 	reads = append(reads, uploadOf("b"))
-	a.apply(ada, chat.CreateHook{Room: ops, Name: "alerts", Hash: webhook})
-	refused("a webhook", replica.Call{Token: session.Token(webhook), Bot: true}, string(chat.NoSuchHook), reads...)
+	a.apply(ada, chat.RevokeHook{ID: hook})
+	refused("a revoked webhook", byWebhook, string(chat.NoSuchHook), reads...)
 	refused("the hash from a client", replica.Call{Token: token.Token}, string(session.NoSession), reads...)
 	refused("another query", token, string(session.NoSession), replica.Whoami{}, replica.ListDevices{},
 		replica.ListAccounts{}, replica.ListHooks{})
