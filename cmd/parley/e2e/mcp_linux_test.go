@@ -67,7 +67,7 @@ func BenchmarkMCPSearch(b *testing.B) {
 		})
 	}
 	writers.Wait()
-	home := b.TempDir()
+	home := filepath.Join(b.TempDir(), "ada")
 	proctest.Output(b, parley(b, home, servers, "signup", "ada"))
 	for _, rooms := range []string{"", "--rooms=r1,r2,r3,r4,r5"} {
 		a := connectAgent(b, &sdk.CommandTransport{Command: parley(b, home, servers, strings.Fields("mcp "+rooms)...)})

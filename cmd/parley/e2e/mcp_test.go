@@ -230,7 +230,7 @@ func TestMCPResultsArePaged(t *testing.T) {
 	p := newInProcess(t)
 	p.all("ada room create dev", "ada room invite dev bob", "ada send #ops tea a", "ada send #dev tea b", "ada send #dev tea c",
 		"ada send #dev tea d", "ada send #ops tea e", "ada send #ops --thread 2 f", "ada send #ops --thread 2 g")
-	for _, flags := range []string{"", "--rooms ops,dev"} {
+	for _, flags := range []string{"", "--rooms ops,dev,ops"} {
 		a := p.agent("bob", flags)
 		a.lists("search", `"query": "tea", "limit": 2`, "text", "tea e tea d|tea c tea b|tea a")
 		a.lists("history", `"conversation": "#dev", "limit": 3`, "number", "2 3 4|1")

@@ -143,9 +143,10 @@ func (t tools) search(ctx context.Context, a searchArguments) (page[message], er
 	var hits []event.Event
 	var searchedTo uint64 // every place has been searched down to this index
 	isIncomplete := false
+	namesPlace := q.In != ""
 	for _, q.In = range places {
 		reply, err := t.session.Query(ctx, q, problem.Details{Name: q.In})
-		if reply.Found == nil && len(places) > 1 && isOutOfReach(err) { // a bot can see a room that it can't read
+		if !namesPlace && isOutOfReach(err) { // the room is archived, or the account isn't in it
 			continue
 		}
 		if err != nil || reply.Found == nil {
@@ -159,6 +160,7 @@ func (t tools) search(ctx context.Context, a searchArguments) (page[message], er
 	}
 	hits = slices.DeleteFunc(hits, func(e event.Event) bool { return e.Pos < searchedTo })
 	slices.SortFunc(hits, func(a, b event.Event) int { return cmp.Compare(b.Pos, a.Pos) })
+	hits = slices.CompactFunc(hits, func(a, b event.Event) bool { return a.Pos == b.Pos }) // a room may be named twice
 	p := pageOf(hits, limit, false, func(e *event.Event) (message, string) { return messageOf(e), numberCursor(e.Pos) })
 	if p.Next == "" && searchedTo != 0 {
 		p.Next = numberCursor(searchedTo)
@@ -190,9 +192,5 @@ func (t tools) planSearch(ctx context.Context, text string) (q replica.Search, p
 	if !t.scope.isLimited() {
 		return q, []string{""}, nil
 	}
-	rooms, err := t.scope.rooms(ctx)
-	for _, r := range rooms {
-		places = append(places, r.address)
-	}
-	return q, places, err
+	return q, t.scope.names, nil
 }
