@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"testing"
 
+	"parley/core/replica"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
 )
@@ -36,4 +37,15 @@ func TestWebhookAcceptsGitHubEvents(t *testing.T) {
 	}
 	v.posts(webapi.HooksPath+"unknown", `{}`, "404 no_service")
 	room.has("#ops", posted, posted, "From Gitea")
+}
+
+// A webhook's owner can see why its last request was rejected.
+func TestWebhookKeepsItsLastRejection(t *testing.T) {
+	t.Parallel()
+	room := hookRoom(t, start(t, Config{}, realnettest.Options{Size: 1, NoSearch: true}))
+	sender(t, room.c, 0).posts(room.path, `{"unknown": "shape"}`, "400 no_text")
+	realnettest.Until(t, "the rejection in the list", func() bool {
+		reply, err := room.owner.Query(room.patient(), replica.ListHooks{Room: ops})
+		return err == nil && reply.Hooks.Hooks[0].Refusal.Error == "no_text"
+	})
 }

@@ -51,7 +51,7 @@ func (a *API) recordEarlyRejection(r *http.Request, method string, err error) {
 	(&apiCall{API: a, r: r}).recordRejection(method, err)
 }
 
-// recordHookRejection records a rejected webhook post if its token belongs to a bot. It returns answer unchanged.
+// recordHookRejection records a rejected post for its webhook or bot. It returns answer unchanged.
 func (a *API) recordHookRejection(r *http.Request, answer hookResponse) hookResponse {
 	if answer.status/100 == 4 && answer.text != noService.text {
 		word, _, _ := strings.Cut(answer.text, ":")
