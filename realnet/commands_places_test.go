@@ -48,7 +48,8 @@ func wantPlaces(t *testing.T) {
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
 			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
 			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
-			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors`},
+			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors
+			HandleInteraction SetSlashCommand`},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", `HandleInteraction`},

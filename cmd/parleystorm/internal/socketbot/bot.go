@@ -2,10 +2,12 @@
 // that checks the servers' behaviour against docs/reference/http-api.md. It shares no code with the servers and is
 // independent of the chaos test.
 //
-//	bot.go     the socket, and replies to commands
-//	calls.go   Web API calls and their retries
-//	ledger.go  which events must arrive, and which may be redelivered
-//	chores.go  calls to the remaining methods, with their expected responses
+//	bot.go           the socket, and replies to commands
+//	calls.go         Web API calls and their retries
+//	ledger.go        which events must arrive, and which may be redelivered
+//	clicks.go        buttons, and the envelopes of their clicks
+//	click_ledger.go  when a click may arrive, and when its user must be told that it failed
+//	chores.go        calls to the remaining methods, with their expected responses
 package socketbot
 
 import (
@@ -54,6 +56,7 @@ type Bot struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 	replySlots chan struct{} // semaphore for replies in flight
+	dialled    time.Time     // when the current socket began to open; only stayConnected's goroutine uses it
 
 	mu         sync.Mutex // never held while blocking, which would stop the virtual clock
 	ledger     Ledger
@@ -157,6 +160,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 		return true
 	}
 	options := &websocket.DialOptions{HTTPClient: &http.Client{Transport: b.cfg.Transport}, OnPingReceived: pinged}
+	b.dialled = time.Now()
 	socket, response, err := websocket.Dial(ctx, server+pathOf(opened.text("url")), options)
 	if err == nil {
 		silence = time.AfterFunc(pingTimeout, func() { _ = socket.CloseNow() }) // makes listen return
@@ -178,6 +182,7 @@ type frame struct {
 	Payload    struct {
 		EventID string `json:"event_id"`
 		Event   struct{ Type, Channel, TS, Text string }
+		Actions []struct{ Value string }
 	} `json:"payload"`
 }
 
@@ -197,6 +202,10 @@ func (b *Bot) listen(socket *websocket.Conn, silence *time.Timer) error {
 		case err == nil && greeted && f.Type == "events_api":
 			if err := b.handleEnvelope(socket, f); err != nil {
 				return fmt.Errorf("%w\n%s", err, text)
+			}
+		case err == nil && greeted && f.Type == "interactive":
+			if err := b.handleClick(socket, f); err != nil {
+				return err
 			}
 		case err == nil && f.Type == "disconnect" && f.Reason != "link_disabled":
 			// link_disabled would mean a revoked token.
@@ -270,9 +279,13 @@ func (b *Bot) acknowledge(socket *websocket.Conn, e Envelope, envelopeID string)
 	}
 	b.mu.Unlock()
 	if sends {
-		// listen detects a closed socket.
-		_ = socket.Write(b.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelopeID))
+		b.writeAck(socket, envelopeID)
 	}
+}
+
+func (b *Bot) writeAck(socket *websocket.Conn, envelopeID string) {
+	// listen detects a closed socket.
+	_ = socket.Write(b.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelopeID))
 }
 
 // AnswerPrefix starts each of the bot's replies, and is followed by the command's number.

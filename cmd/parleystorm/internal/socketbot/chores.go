@@ -192,9 +192,9 @@ const (
 func (w *Workshop) postBlocks() {
 	content := arguments{"text": "fallback", "blocks": fmt.Sprintf(someBlocks, w.partner),
 		"attachments": someAttachments}
-	ts := w.post(content, "warning", "parts_left_out")
+	ts := w.post(content, "message.blocks.4.elements.0.text.text", "Approve")
 	w.wantParts(ts, "*Report*", "<@"+w.partner+">", "<https://a.example|the plan> &amp; more",
-		"*first*", "Approve", "12 GB")
+		"*first*", "12 GB")
 	w.change("chat.update",
 		arguments{"channel": w.room, "ts": ts, "markdown_text": "**all** is [done](https://b.example)"})
 	w.wantParts(ts, "*all* is <https://b.example|done>", "12 GB")

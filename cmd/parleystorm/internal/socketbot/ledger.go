@@ -65,6 +65,8 @@ func (e Envelope) String() string { return fmt.Sprintf("the %s of number %d", e.
 // not safe for concurrent use. The bot is "served" while its own machine and a majority of the servers are healthy. The
 // zero value is ready for use.
 type Ledger struct {
+	Clicks ClickLedger
+
 	messages  []*message           // indexed by number - 1
 	done      int                  // the first done messages have arrived and been replied to
 	delivered []*delivery          // in order of first arrival

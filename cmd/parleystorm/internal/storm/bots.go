@@ -39,10 +39,11 @@ const (
 
 // bots is the company of the bot and its boss.
 type bots struct {
-	c     *machines
-	bot   *socketbot.Bot // nil until join
-	boss  *person
-	token string // the bot's
+	c        *machines
+	bot      *socketbot.Bot // nil until join
+	boss     *person
+	approver *person // see clicks.go
+	token    string  // the bot's
 
 	places  map[int]messageKey // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
 	flooded bool               // the bot has had its long backlog
@@ -60,7 +61,7 @@ func (b *bots) join(c *machines) error {
 	c.bots = b
 	token, err := b.createBot(botName)
 	if err == nil {
-		err = b.signInBoss()
+		err = inOrder(b.keepBacklog, b.signInBoss, b.signUpApprover)
 	}
 	if err != nil {
 		return err
@@ -72,11 +73,18 @@ func (b *bots) join(c *machines) error {
 	b.watching.Go(b.watch)
 	b.startWorker(b.command)
 	b.startWorker(b.doChores)
+	b.startWorker(b.approve)
 	return c.await("the bot to work", b.progress())
 }
 
 func (b *bots) createBot(name string) (token string, err error) {
 	return b.c.operate(b.c.members()[0], "", "bot", "create", name)
+}
+
+// keepBacklog makes every event due, including those from before the bot's first socket or during a long fault.
+func (b *bots) keepBacklog() error {
+	_, err := b.c.operate(b.c.members()[0], "", "bot", "set", botName, "backlog", "all")
+	return err
 }
 
 // signInBoss also has it make the rooms.
@@ -91,12 +99,16 @@ func (b *bots) signInBoss() error {
 	}
 	b.boss.random = rand.New(rand.NewPCG(b.c.Seed, 'b'))
 	secret := secretOf(bossName)
-	for _, r := range []client.Request{
-		{Command: chat.Login{Name: bossName, Token: sha256.Sum256(secret[:])}, Password: token},
-		{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsLobby}}},
-		{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsRoom}, Private: true}},
-		{Command: chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: botsRoom}, User: botName}},
-	} {
+	return b.bossDoes(
+		client.Request{Command: chat.Login{Name: bossName, Token: sha256.Sum256(secret[:])}, Password: token},
+		client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsLobby}}},
+		client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: botsRoom}, Private: true}},
+		client.Request{Command: chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{Name: botsRoom}, User: botName}},
+	)
+}
+
+func (b *bots) bossDoes(requests ...client.Request) error {
+	for _, r := range requests {
 		if code := b.boss.request(r).Code; code != "" {
 			return fmt.Errorf("%s: %T is refused with %s", bossName, r.Command, code)
 		}
@@ -118,6 +130,7 @@ func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+wh
 func botOperations() (list []string) {
 	for _, what := range append(
 		socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog",
+		"click", "double-click", "click-dropped",
 	) {
 		list = append(list, "bot-"+what)
 	}
@@ -239,10 +252,11 @@ func (b *bots) doChores() {
 	b.fail(err)
 }
 
-// progress demands a new message with all before it, and the end of a chore.
+// progress demands a new message with all before it, the end of a chore, and a click.
 func (b *bots) progress() func() error {
 	next := b.given() + 1
 	chores := b.chores.Load()
+	clicks := b.arrivedClicks()
 	return func() error {
 		if b.c.team.availability.exempts(botName) {
 			return nil
@@ -253,6 +267,9 @@ func (b *bots) progress() func() error {
 		}
 		if b.chores.Load() == chores {
 			return fmt.Errorf("%s gets no answers from the Web API", botName)
+		}
+		if b.arrivedClicks() == clicks {
+			return fmt.Errorf("%s gets no clicks", botName)
 		}
 		b.recovering.Store(false)
 		return nil
@@ -265,6 +282,7 @@ func (b *bots) finish() error {
 	if err := b.await("the bot and its boss to finish", b.unfinished); err != nil {
 		return err
 	}
+	lastClick := time.Now()
 	b.c.team.setPace(resting)
 	defer b.c.team.setPace(brisk)
 	if err := b.await("a socket to last", func() error {
@@ -281,7 +299,8 @@ func (b *bots) finish() error {
 		return err
 	}
 	b.startWorker(func() { b.fail(b.compareAnswers()) })
-	return b.await("the boss to read the answers", b.unfinished)
+	b.startWorker(func() { b.fail(b.compareNotices(lastClick)) })
+	return b.await("the answers and notices to be read", b.unfinished)
 }
 
 func (b *bots) unfinished() error {
@@ -303,29 +322,35 @@ func (b *bots) await(what string, obstacle func() error) error {
 func (b *bots) compareAnswers() error {
 	var found []int
 	for _, with := range []string{botName, botsRoom} {
-		for page := (replica.History{With: with, Limit: 500}); ; {
-			r := b.boss.request(client.Request{Query: page})
-			if r.Thread == nil {
-				return fmt.Errorf("the history of %s is refused with %s", with, r.Code)
+		messages, err := b.boss.wholeHistory(with)
+		if err != nil {
+			return err
+		}
+		for _, m := range messages {
+			if !strings.HasPrefix(m.Body, socketbot.AnswerPrefix) {
+				continue
 			}
-			if len(r.Thread.Messages) == 0 {
-				break
+			number := socketbot.NumberIn(m.Body)
+			if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.places[number] {
+				return fmt.Errorf("number %d is answered in the thread of %v, want %v", number, at, b.places[number])
 			}
-			for _, m := range r.Thread.Messages {
-				page.After = m.Seq
-				if !strings.HasPrefix(m.Body, socketbot.AnswerPrefix) {
-					continue
-				}
-				number := socketbot.NumberIn(m.Body)
-				if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.places[number] {
-					return fmt.Errorf("number %d is answered in the thread of %v, want %v",
-						number, at, b.places[number])
-				}
-				found = append(found, number)
-			}
+			found = append(found, number)
 		}
 	}
 	return b.bot.Note(func(l *socketbot.Ledger) error { return l.Compare(found) })
+}
+
+func (p *person) wholeHistory(with string) (messages []chat.Message, _ error) {
+	for page := (replica.History{With: with, Limit: 500}); ; page.After = messages[len(messages)-1].Seq {
+		r := p.request(client.Request{Query: page})
+		if r.Thread == nil {
+			return nil, fmt.Errorf("the history of %s is refused with %s", with, r.Code)
+		}
+		if len(r.Thread.Messages) == 0 {
+			return messages, nil
+		}
+		messages = append(messages, r.Thread.Messages...)
+	}
 }
 
 func (b *bots) close() {
@@ -334,8 +359,10 @@ func (b *bots) close() {
 	if b.bot != nil {
 		b.bot.Close()
 	}
-	if b.boss != nil {
-		_ = b.boss.client.Close() // it has no outbox file to fail on
+	for _, p := range []*person{b.boss, b.approver} {
+		if p != nil {
+			_ = p.client.Close() // it has no outbox file to fail on
+		}
 	}
 	b.working.Wait()
 	b.watching.Wait()

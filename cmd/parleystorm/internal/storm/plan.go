@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"parley/cmd/parleystorm/internal/socketbot"
 )
 
 // Plan is all that a seed chooses in virtual time.
@@ -140,7 +142,7 @@ func drawPlan(seed uint64, kinds []kind) Plan {
 }
 
 // addRareRound has seeds take turns at two situations that 30 random draws often miss: replacing a dead server, and a
-// bot that is offline long enough to get a backlog.
+// bot that is offline long enough to get a backlog and miss clicks.
 func (p *Plan) addRareRound(seed uint64, kinds []kind) {
 	k, isDue := findKind(kinds, map[uint64]string{7: "replace-dead", 15: "sleep"}[seed%16])
 	if !isDue {
@@ -149,6 +151,8 @@ func (p *Plan) addRareRound(seed uint64, kinds []kind) {
 	r := plannedRound{kind: k, round: round{minDuration: briskFor, brief: true, pickSeed: seed}}
 	if k.target == oneClient {
 		r.client = botName
+		r.minDuration = briskFor + socketbot.ToldWithin
+		r.brief = false
 	}
 	p.rounds = slices.Insert(p.rounds, 0, r)
 }
