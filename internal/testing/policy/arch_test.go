@@ -319,6 +319,7 @@ var rooms = []room{
 		modules: "github.com/spf13"},
 	{name: "internal/terminal/invites", ours: "internal/terminal/shell core/chat core/replica realnet/trust realnet/wire"},
 	{name: "internal/terminal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
+	{name: "internal/terminal/botsetup", ours: "internal/terminal/overview internal/terminal/safe internal/text/textfile core/chat", tests: goCmp},
 	{name: "internal/terminal/exit"},
 	{name: "internal/terminal/safe"},
 	{name: "internal/terminal/geotag"},
@@ -360,7 +361,7 @@ var rooms = []room{
 		"core/chat core/replica realnet/client", modules: mcpSDK},
 	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
 		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
-		"internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
+		"internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
 		"cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
@@ -386,7 +387,7 @@ var rooms = []room{
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +
 		"internal/server/exposure internal/auth/secretscope " +
-		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
+		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
 		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
