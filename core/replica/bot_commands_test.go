@@ -38,6 +38,23 @@ func TestBotHasOneRateAtAllServers(t *testing.T) {
 	}
 }
 
+// Handling users' clicks neither waits for a bot's send-rate nor uses it up.
+func TestClaimsAreExemptFromTheRate(t *testing.T) {
+	c, leader := relaying(t)
+	for _, cmd := range []chat.Command{chat.CreateBot{Name: "ci", Hash: hookHash},
+		chat.Set{Name: "send-burst", Value: "1"}, chat.Set{Name: "send-rate", Value: "1"}} {
+		c.shellAsks(leader, replica.Operate{Command: cmd})
+	}
+	c.shellAsks(leader, replica.Require{Level: chat.NewestLevel})
+	claim := chat.HandleInteraction{ID: 1, Step: chat.ClaimInteraction}
+	for at := range 3 {
+		r := c.shellAsks(at, replica.Post{Hash: hookHash, Key: chat.PostKey{byte(at)}, Command: claim})
+		want(t, "the result of a claim", r.Code, string(chat.InteractionExpired))
+	}
+	r := c.shellAsks(leader, replica.Post{Hash: hookHash, Key: chat.PostKey{9}, Command: chat.Send{To: "u0", Body: "hi"}})
+	want(t, "the result of the next message", r.Code, "")
+}
+
 // The leader takes one post with a key at a time. When it is refused, the next one does not wait for its timer.
 func TestRefusedPostMakesWayForAnotherWithItsKey(t *testing.T) {
 	c, leader := relaying(t)

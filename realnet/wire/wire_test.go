@@ -270,6 +270,9 @@ func TestFeedRoundTrip(t *testing.T) {
 		{Sub: 1, Pos: at, Typist: &replica.Typist{Conversation: 3, Root: 1, UID: 2, Name: "bob"}},
 		{Sub: 1, Pos: at, NotifyChanged: true},
 		{Sub: 1, Pos: at, Erased: true},
+		{Sub: 1, Event: chat.Event{N: 5, Kind: chat.ReactionAddedEvent, Actor: 2, Emoji: "👍", NewMention: true, Date: 7}},
+		{Sub: 1, Event: chat.Event{N: 6, Kind: chat.InteractionEvent}, Interaction: &chat.Interaction{ID: 1, Date: 2, User: 3,
+			UserName: "a", Conversation: 4, Room: "#b", Seq: 5, Version: 6, Button: chat.Button{Value: "c"}, Command: "/d", Text: "e"}},
 		{Sub: 1, Pos: at, UserGroupsChanged: true},
 		{Sub: 1, Room: "#ops", Event: chat.Event{Account: 1, N: 4, Kind: chat.ErasedEvent, Index: 5, Conversation: 3, From: 2, To: 2}},
 	}
@@ -315,6 +318,11 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 60, Factors: &chat.FactorList{List: []chat.Factor{{ID: 7, Passkey: true, Name: "phone", Host: "chat.test", Credential: "\xff", Added: 1, Used: 2}}, Recovery: 9}},
 		{ID: 96, Email: &replica.EmailState{Address: "a@example.org", Pending: "b@example.org", FromSSO: true, Off: true,
 			Bounced: true, Available: true, Resets: true}},
+		{ID: 1600, SlashCommands: &replica.SlashCommandList{Commands: []chat.SlashCommand{{Name: "/a", Description: "b", Hint: "c", Bot: "d"}}}},
+		{ID: 1601, Thread: &replica.Thread{Messages: []chat.Message{{Body: "a", Blocks: chat.Blocks{JSON: "[]", Buttons: []chat.Button{{
+			BlockID: "b", ActionID: "c", Label: "d", Value: "e", URL: "https://f.example", Style: chat.DangerButton,
+			Confirm: chat.Confirmation{Title: "g", Text: "h", Yes: "i", No: "j"},
+		}}}.Encode()}}}},
 		{ID: 961, MailFailures: &replica.MailFailureList{More: true, Waiting: 3, List: []chat.MailFailure{{
 			Kind: chat.InviteMail, State: chat.MailRetrying, Name: "ada", Invite: "01020304", Address: "a@example.org",
 			Reason: "550 No", AgeNs: 1}}}},
