@@ -379,6 +379,16 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			}
 			return r
 		}},
+		{"E_NO_SUCH_COMMAND", true, nil, func(a *alone) replica.Reply {
+			return a.do(administrator(a), chat.Interact{In: chat.Where{Name: chat.General}, Command: "/deploy"})
+		}},
+		{"E_INTERACTION_EXPIRED", true, nil, func(a *alone) replica.Reply {
+			return a.do(administrator(a), chat.HandleInteraction{ID: 1, Step: chat.ClaimInteraction})
+		}},
+		{"E_BAD_BLOCKS", true, nil, func(a *alone) replica.Reply {
+			a.apply(administrator(a), chat.CreateBot{Name: "ci", Hash: hookHash})
+			return a.call(replica.Call{Query: replica.Post{Hash: hookHash, Command: chat.Send{To: "ada", Body: "hi", Blocks: "\xff"}}})
+		}},
 		{"E_BAD_IMPORT", true, nil, func(a *alone) replica.Reply {
 			newest(a)
 			return a.call(replica.Call{Query: replica.Operate{Command: chat.BeginImport{}}})
@@ -393,6 +403,8 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 	met = append(met, "E_TOO_MANY_OWN_INVITES")                                          // and 200 invites
 	met = append(met, "E_BAD_DOMAIN", "E_NO_DOMAIN", "E_ORDER_ENDED", "E_ORDER_NOT_DUE") // and no client can give the commands of a domain
 	met = append(met, "E_USER_GROUP_FULL", "E_TOO_MANY_USER_GROUPS")                     // and these need many accounts or groups
+	// These need a message with buttons, or a hundred commands. The simulator's topic for buttons reaches them.
+	met = append(met, "E_BOT_UNAVAILABLE", "E_MESSAGE_CHANGED", "E_NO_SUCH_BUTTON", "E_TOO_MANY_COMMANDS", "E_TOO_MANY_INTERACTIONS")
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

@@ -202,14 +202,28 @@ func (s *swarm) clickAfterLeaving() {
 	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.other})
 }
 
-// approve plays an approval from the click to the bot's edit, after which a click on the old version is rejected.
+// approve plays an approval. Its double click is followed by two claims and the bot's edit, and by clicks that are too
+// old, for an old version or from a former member.
 func (s *swarm) approve(name string) {
-	before := s.buttonMessage()
-	c := s.clickOn(before)
-	s.do(name, c, c)
+	s.commit()
+	msg := s.buttonMessage()
+	c := chat.Interact{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Version: msg.Version(), Date: s.cluster.Date()}
+	old := c
+	old.Date -= 61_000
+	s.do(name, old, c, c)
+	s.claim()
 	s.claim()
 	s.clickDuringEdit()
 	s.commit()
-	s.do(s.other, s.clickOn(before))
+	s.do(s.other, c)
+	s.clickAfterLeaving()
 	s.outlastInteraction()
+}
+
+// playApproval ends a third of the swarms, because the topic alone rarely gets as far as an interaction's deadline.
+func (s *swarm) playApproval() {
+	if s.turn("swarm approval", 0) && s.oneIn(3) && s.chooseSubject() {
+		s.inviteButtonBot()
+		s.approve(s.person)
+	}
 }

@@ -96,6 +96,7 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 			c.stealAccount(s.person)
 		}
 	}
+	s.playApproval()
 	c.turn("end of swarm", 0)
 	cluster.SettleSignIns()
 	cluster.Settle()

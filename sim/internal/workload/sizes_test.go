@@ -104,8 +104,7 @@ func TestEveryLimitIsAccountedFor(t *testing.T) {
 
 // undrawnSizes lists the fields of chat.Sizes that generated plans leave at their defaults.
 var undrawnSizes = []string{
-	"Cleaned",                       // histories do not record which rooms a cleanup leaves for later
-	"Interactions", "SlashCommands", // package chatmodel has no rules for them
+	"Cleaned", // histories do not record which rooms a cleanup leaves for later
 }
 
 // Every field of chat.Sizes and replica.Limits is small in at least one of the first 100 default plans.
