@@ -36,7 +36,8 @@ var constantLimits = map[string]string{
 		chat.maxReminder chat.maxRules chat.maxSectionName chat.maxSlashHelpBytes chat.maxSlashNameBytes
 		chat.maxSource chat.maxZone chat.MaxOpenEnvelopes notify.maxNotifiedText raft.MaxAddress raft.MaxServers
 		raft.MaxTickets raft.MaxVoters replica.MaxImportBytes replica.MaxImportMessages replica.maxBotCommandBytes
-		replica.maxExcluded replica.maxPostRecipientBytes replica.maxRow replica.maxSnapshot`,
+		replica.maxExcluded replica.maxPostRecipientBytes replica.maxRow replica.maxSnapshot
+		chat.maxReportedEmojiBytes`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
 		replica.maxStretchOffset session.MaxAhead`,
