@@ -154,7 +154,9 @@ func TestEveryConfiguredCountIsAccountedFor(t *testing.T) {
 // to min. Timeouts are left to TestEveryLongTimeoutIsAccountedFor in package chatfuzz.
 func coreLimits(t *testing.T) map[string]bool {
 	t.Helper()
-	constants, bounds, sizes := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	constants := map[string]bool{}
+	bounds := map[string]bool{}
+	sizes := map[string]bool{}
 	err := filepath.WalkDir("../../../core", func(path string, _ fs.DirEntry, err error) error {
 		isTest := strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test")
 		if err != nil || isTest || !strings.HasSuffix(path, ".go") {
