@@ -96,8 +96,10 @@ func decodeManifest(data []byte) (from manifestJSON, _ error) {
 		return from, err
 	case !utf8.ValidString(text):
 		return from, errors.New("it is not valid UTF-8. Save it as UTF-8")
+	case strings.TrimSpace(text) == "":
+		return from, errors.New("it is empty")
 	case !strings.HasPrefix(strings.TrimSpace(text), "{"):
-		return from, errors.New("it is not a JSON object. If it is YAML, copy it again from the JSON tab of the app's manifest page in Slack")
+		return from, errors.New("it does not start with {, so it is not a JSON object. If it is YAML, copy it again from the JSON tab of the app's manifest page in Slack")
 	}
 	data = []byte(text)
 	err = json.Unmarshal(data, &from)

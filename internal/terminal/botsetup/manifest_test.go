@@ -53,7 +53,7 @@ func TestManifestWithoutEvents(t *testing.T) {
 func TestBadManifest(t *testing.T) {
 	commands := func(list string) string { return `{"features": {"slash_commands": [` + list + `]}}` }
 	for text, want := range map[string]string{
-		"":                                     "not a JSON object",
+		"":                                     "empty",
 		"display_information:\n  name: Deploy": "YAML",
 		`{"name": "a package.json"}`:           "not a Slack app manifest",
 		"{\n\"features\": {},\n}":              "line 3",

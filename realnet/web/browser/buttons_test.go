@@ -3,18 +3,19 @@
 package browser
 
 import (
+	"crypto/sha256"
+	"strings"
 	"testing"
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet/client"
-	"parley/realnet/trust"
 )
 
 // bot creates a bot and signs it in.
 func (c *cluster) bot(name string) person {
-	token, hash := trust.NewToken()
-	c.give(chat.CreateBot{Name: name, Hash: hash})
+	token := strings.Repeat("b", 32)
+	c.give(chat.CreateBot{Name: name, Hash: sha256.Sum256([]byte(token))})
 	return c.signIn(chat.Login{Name: name}, token)
 }
 

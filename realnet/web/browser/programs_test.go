@@ -74,11 +74,6 @@ func TestWebhooks(t *testing.T) {
 	}
 	bob.sees(".hooks", "never used")
 	bob.look("hook-list")
-	bob.click("Settings for alerts")
-	bob.clickAmong("dialog label", "parse=none")
-	bob.clicks("Save", "Settings for alerts")
-	bob.until("all('[name=mentions]')[0].checked")
-	bob.click("Save")
 	bob.clicks("New webhook", "Create webhook")
 	second := bob.shownSecret()
 	bob.until("texts('.hooks b').join() === 'alerts,webhook'")
@@ -89,6 +84,7 @@ func TestWebhooks(t *testing.T) {
 	bob.click("Close")
 	postTo(t, second, `{"text":"revoked"}`, http.StatusNotFound)
 
+	postTo(t, url, `{}`, http.StatusBadRequest)
 	postTo(t, url, `{"text":"one"}`, http.StatusOK)
 	postTo(t, url, `{"text":"two"}`, http.StatusOK)
 	for _, p := range []person{namesake, mimic} {
@@ -101,6 +97,7 @@ func TestWebhooks(t *testing.T) {
 	ada.clicks("Administration", "Webhooks")
 	ada.lists("alerts in #ops")
 	ada.sees(".entries small", "last used")
+	ada.sees(".entries small", "no_text")
 	ada.clicks("Revoke alerts", "Revoke")
 	ada.sees(".hint", "0 webhooks")
 	postTo(t, url, `{"text":"revoked"}`, http.StatusNotFound)
@@ -168,7 +165,7 @@ func TestBotRefusalAndSettings(t *testing.T) {
 	ada.clicks("Bot settings")
 	ada.until("document.querySelector('dialog[open] [name=forever]')?.checked")
 	ada.until("[...document.querySelectorAll('dialog [type=checkbox]:not(:checked)')].map((c) => c.name).join() === $[0]",
-		"edits,app_mention")
+		"edits,app_mention,reaction_added,reaction_removed")
 }
 
 // Replacing a bot's token offers to hold its scheduled messages, and still shows the new token.

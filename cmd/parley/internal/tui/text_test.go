@@ -2,23 +2,27 @@ package tui
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/charmbracelet/x/ansi"
-	"pgregory.net/rapid"
 )
 
 // Reading a window of a text finds the same first character as reading all of it.
 func TestFirstCharacterIgnoresItsWindow(t *testing.T) {
 	pieces := []string{"👩", "\u200d", "\u0301", "\ufe0f", "🏽", "🇨", "é", "a", strings.Repeat("\u0301", 13)}
-	rapid.Check(t, func(t *rapid.T) {
-		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 1, 40).Draw(t, "pieces"), "")
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 2000 {
+		text := ""
+		for range 1 + random.IntN(40) {
+			text += pieces[random.IntN(len(pieces))]
+		}
 		cluster, _ := ansi.FirstGraphemeCluster(text, ansi.WcWidth)
 		if got, want := firstCharacter(text), firstJoined(cluster); got != want {
 			t.Fatalf("the first character of %+q is %+q, want %+q", text, got, want)
 		}
-	})
+	}
 }
 
 // The time to wrap a chain of joined emoji is proportional to its length.
