@@ -333,8 +333,13 @@ func (w window) ringsUnlessMuted() {
 }
 
 func (w window) answersHabitsOfIRC() {
+	w.line("/join #new")
+	w.see("/create #new")
+	w.see("Cannot open #new")
+	w.press("Escape")
+	w.gone("Cannot open #new")
 	for _, c := range [][2]string{
-		{"/delete 3", "/unsend N"}, {"/join #new", "/create #new"}, {"/me waves", "/me sends no action"},
+		{"/delete 3", "/unsend N"}, {"/me waves", "/me sends no action"},
 		{"/names", "ada (owner)"}, {"/help", "/join #ROOM"}, {"/tmp is full", "/help shows all"},
 	} {
 		w.line(c[0])
