@@ -87,18 +87,25 @@ func (c *fuzzer) eraseUser(name string) {
 	}
 }
 
-// moderate has a user react to a removed message, and to a message whose author they block.
+// moderate has a user react to a removed message, and to a message whose author they block. An
+// administrator then tries to delete #general.
 func (c *fuzzer) moderate(string) {
 	author, reader := c.twoUsers()
 	in := chat.Where{Name: chat.General}
 	seq := c.sendTexts(author, in.Name, 1)
-	c.do(reader, chat.ReportMessage{In: in, Seq: seq, Reason: pick(c, "rude", "a\nb", strings.Repeat("r", 501))})
+	for _, reason := range []string{"a\nb", strings.Repeat("r", 501), "rude"} {
+		c.do(reader, chat.ReportMessage{In: in, Seq: seq, Reason: reason})
+	}
 	remove := chat.RemoveMessage{In: in, Seq: seq}
 	c.do(c.administrator(), pick[chat.Command](c, remove, chat.DismissReport{In: in, Seq: seq}), remove)
 	c.do(reader, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.ReportMessage{In: in, Seq: seq})
-	in = chat.Where{Name: pick(c, author, author, "nobody")}
+	c.do(reader, chat.React{In: chat.Where{Name: "nobody"}, Seq: seq, Emoji: chatmodel.Emoji()[0]})
+	in = chat.Where{Name: author}
 	seq = c.sendTexts(author, reader, 1)
 	c.do(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.Unblock{Name: author})
+	if v, _ := c.model.Find(c.account(reader), chat.Where{Name: chat.General}, chatmodel.Now); v != nil {
+		c.do(c.administrator(), chat.DeleteRoom{Room: v.ID, Name: chat.General})
+	}
 }
 
 // reachLimits sets several room limits in turn to a user's current usage, or one more. That user then invites a member
@@ -119,10 +126,10 @@ func (c *fuzzer) reachLimits(string) {
 	for _, owns := range []bool{true, c.oneIn(4)} { // owners are exempt from max-added-room
 		c.do(owner, chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: v.ID}, User: name, Owner: owns})
 	}
-	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth user
+	c.commitAsOperator(chat.ImportAccount{Source: "fourth", Name: "fourth", Role: chat.AsMember})
+	c.do(name, change(chat.InviteMember, "fourth"))
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
-	for range 4 {
-		limit := pick(c, roomLimits...)
+	for _, limit := range []string{"max-added-room", pick(c, roomLimits...), pick(c, roomLimits...), pick(c, roomLimits...)} {
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
 		c.do(name, change(chat.InviteMember, guest))
 		c.newRoom(name, false)

@@ -112,7 +112,8 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
-	if c.awaitsLevel = in.All; in.All {
+	c.awaitsLevel = in.All
+	if in.All {
 		c.requireLevel(pick(c, chat.FloorLevel, chat.FloorLevel, chat.NewestLevel))
 	}
 	c.setUp()

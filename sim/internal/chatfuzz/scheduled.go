@@ -158,6 +158,7 @@ func (c *fuzzer) loseRights(string) {
 	root := c.sendTexts(other, v.Name, 1)
 	for _, cmd := range []chat.Schedule{
 		{Kind: chat.ScheduledMessage, To: v.Name, ReplyTo: root, Placement: chat.InThread},
+		{Kind: chat.ScheduledMessage, To: "nobody"},
 		{Kind: chat.ScheduledMessage, To: other},
 		{Kind: chat.ScheduledMessage, To: other + "," + c.somebody()},
 		{Kind: chat.Reminder, To: v.Name, Repeat: c.anyRepeat()},

@@ -79,7 +79,7 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 			s.play(n, o.FirstTopic+uint64(n))
 		}
 	}
-	stories := leastStories + o.Commands/commandsPerSeries
+	stories := max(leastStories, o.Commands/commandsPerStory)
 	for n := 0; n < stories && !cluster.Failed(); n++ {
 		if c.turn("swarm story", n) {
 			s.playStory(o.FirstTopic*uint64(stories) + uint64(n))
@@ -103,8 +103,11 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	c.restartAndRead()
 }
 
-// leastStories is how many stories a short swarm plays after its episodes.
-const leastStories = 3
+// After its episodes, a swarm plays a story for each commandsPerStory of its commands, but at least leastStories.
+const (
+	commandsPerStory = 100
+	leastStories     = 3
+)
 
 // playStory plays one of all topics' stories, which are numbered consecutively. An episode picks its story at random, so
 // it would take hundreds of seeds to play them all.

@@ -40,7 +40,7 @@ func (s *swarm) conversationTopics() []topic {
 			moves: append(s.byUser(s.clean), s.lowerLimit, s.lowerLimit, s.createRoom, s.createRoom, s.toggleMembership,
 				s.toggleMembership, s.archiveOrReopen, s.writeToGroup, s.liftLimits),
 			prepare: s.lowerLimit,
-			stories: anyUser(s.lowLimits, s.dailyLimit, s.cleanUp),
+			stories: append(anyUser(s.lowLimits, s.dailyLimit, s.cleanUp), s.reachLimits),
 			reads:   conversation,
 		},
 		{

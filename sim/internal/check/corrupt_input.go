@@ -17,7 +17,10 @@ import (
 // TryCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
 // fail with an error or lose nothing.
 func (k *Checks) TryCorruptInput(upTo func(n int) int) {
-	const loads, decodes = 32, 100
+	const (
+		loads   = 32
+		decodes = 100
+	)
 	rows := k.Ledger.Chat.HotRows()
 	tables := chat.Tables()
 	slices.SortFunc(rows, func(a, b row.Row) int { // the order in which a store returns them
