@@ -6,7 +6,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,8 +66,8 @@ func tableRow(cells []string) string { return "| " + strings.Join(cells, " | ") 
 // their mutants were not tried now, and worlds are of the same kind.
 func (c *mutantsCommand) scores(old string, trials []trial) string {
 	var out strings.Builder
-	head := fmt.Sprintf("Worlds of profile %s, seeds from 0 on, %s, %s/%s. Each row says how many seeds, and at which commit.", c.profile,
-		runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	head := fmt.Sprintf("The runs use the %s profile and start at seed 0. Each row gives the number of seeds and the commit.",
+		c.profile)
 	rows := map[string][]string{}
 	if strings.HasPrefix(strings.TrimSpace(old), head) {
 		rows = rowsOf(old)
