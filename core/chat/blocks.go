@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"parley/core/row"
 )
@@ -95,7 +94,7 @@ func (b Button) check() error {
 		}
 	}
 	switch {
-	case b.Label == "" || strings.ContainsFunc(b.Label, unicode.IsControl):
+	case b.Label == "" || strings.ContainsFunc(b.Label, isControl):
 		return errors.New("the label must be one line of text")
 	case b.URL != "" && !strings.HasPrefix(b.URL, "https://") && !strings.HasPrefix(b.URL, "http://"):
 		return errors.New("the URL must start with https:// or http://")

@@ -54,3 +54,6 @@ func validLine(text string) bool {
 func printableASCII(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
+
+// isControl reports whether r is a C0 or C1 control character.
+func isControl(r rune) bool { return r < ' ' || (0x7f <= r && r < 0xa0) }

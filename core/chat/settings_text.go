@@ -62,9 +62,8 @@ func (t *textSetting) check(text string) error {
 	// The value is printed to terminals, for example by parleyd set, so reject control characters, line separators and
 	// bidirectional controls.
 	controls := func(r rune) bool {
-		isControl := r < ' ' || (0x7f <= r && r < 0xa0)
 		endsOrTurnsLine := (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
-		return isControl || endsOrTurnsLine
+		return isControl(r) || endsOrTurnsLine
 	}
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("invalid value %.40q for %s; expected one line of at most %d bytes", text, t.name, t.maxBytes)

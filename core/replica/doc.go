@@ -13,6 +13,7 @@
 //
 //   - input.go: every input and output. Read this file first.
 //   - machine.go, config.go: the state, New and Step.
+//   - limits.go: the limits on memory and work, and the current usage.
 //   - duties.go: the background work at the end of each Step, and its deadlines.
 //   - consensus.go, cluster_time.go: Raft's outputs, messages from peers and log compaction.
 //   - entry.go, apply.go: encoding log entries and applying them to the state.
@@ -27,6 +28,7 @@
 //   - password.go, password_throttle.go, password_reset.go, rate.go, broadcast.go: passwords and rate limits.
 //   - auth_proof.go, two_factor.go: 2FA and authentication methods other than passwords.
 //   - evidence.go, own_message_count.go: the data that the leader reads from the store before proposing a command.
+//   - interactions.go: the evidence for a click, the list of slash commands, and the duty that expires interactions.
 //   - operator.go: operator commands.
 //
 // # Queries
@@ -118,7 +120,7 @@
 //
 // Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
 //
-// Uses: date, door, role, room, store, wall.
+// Uses: date, door, role, room, wall.
 //
 // # Erasure
 //
@@ -140,14 +142,13 @@
 //
 //   - relay.go: forwarding commands without a device to the leader until they are applied.
 //   - webhooks.go, import.go: posts from webhooks and bots, and imported messages.
-//   - interactions.go: buttons and slash commands.
 //   - bot_commands.go: posts that carry a command.
 //   - bot_layout.go: locating the attachments in a bot's message.
 //
 // State: relays.
 //
 // Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating,
-// entryOf, answer, needsNoRead, layoutFetched.
+// entryOf, answer, needsNoRead, layoutFetched, addUsage.
 //
-// Uses: comparing, date, door, raft, role, room, store, turns.
+// Uses: comparing, date, door, raft, role, room, turns.
 package replica

@@ -21,7 +21,7 @@ func (m *Machine) Usage(u *Usages) {
 	u.Add("rate buckets of addresses", len(m.door.origins), l.RateBuckets)
 	u.Add("time quotas", len(m.shares.full), l.RateBuckets)
 	u.Add("unapplied operator entries", len(m.operatorEntries), l.OperatorEntries)
-	u.Add("forwarded posts", len(m.relays.waiting), l.Relays)
+	m.relays.addUsage(u, l)
 	u.Add("compared digests", len(m.comparing.list), l.ComparedDigests)
 	u.Add("waiting feeds", len(m.feeds.waiting), l.WaitingAttaches)
 	u.Add("departed feeds", len(m.heard.left), l.DepartedFeeds)

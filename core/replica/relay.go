@@ -285,3 +285,7 @@ func (rs *relays) summary(m *Machine) (s string) {
 	}
 	return s
 }
+
+func (rs *relays) addUsage(u *Usages, l *Limits) {
+	u.Add("forwarded posts", len(rs.waiting), l.Relays)
+}

@@ -142,7 +142,7 @@ var rooms = []room{
 	{name: "sim/internal/chatmodel", ours: ofSim("describe coverage") + "core/checksum", std: simStd, tests: examples},
 	{name: "sim/internal/proofs", ours: ofSim("chatmodel"), std: simStd},
 	{name: "sim/internal/valuereuse", ours: "core/chat", std: simStd + " reflect"},
-	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd},
+	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd + " reflect"},
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge, std: simStd, tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},
