@@ -71,6 +71,9 @@ func (v *conversations) findScheduled(calls []*call) {
 		}
 		for _, it := range named {
 			it.commands = append(it.commands, c)
+			if lowerASCII(it.To) == "#parley" && c.delivers() { // no other call may have named that room
+				v.roomsByName["#parley"] = append(v.roomsByName["#parley"], c.answer.Room)
+			}
 		}
 	}
 }

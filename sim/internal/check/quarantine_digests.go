@@ -263,7 +263,7 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 		if f.compared.newest == nil || c.index > f.compared.newest.index {
 			f.compared.newest = c
 		}
-		f.compared.rememberComparison(c)
+		f.compared.rememberComparison(c, k.minRememberedComparisons())
 		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.sinceSplit, c) {
 			f.compared.sinceSplit = append(f.compared.sinceSplit, c)
 		}

@@ -15,17 +15,20 @@ import (
 // comparison settles it. Stopped writes exempt a cluster from the liveness checks, so the checker requires evidence for
 // both stopping and resuming.
 
-// minRememberedComparisons is a lower bound for the number of digest comparisons that a replica remembers.
-const minRememberedComparisons = 12
+// minRememberedComparisons returns a lower bound for the number of recent digest comparisons that a replica remembers.
+// Its other places may be taken by an old split and by comparisons that the checker has not seen it learn.
+func (k *Checks) minRememberedComparisons() int {
+	return max(0, k.w.Plan().Knobs.Limits.WithDefaults().ComparedDigests-4)
+}
 
-// rememberComparison records that a replica has learned of a comparison.
-func (f *comparisonFacts) rememberComparison(c *digestComparison) {
+// rememberComparison records that a replica has learned of a comparison, and keeps the most recent ones.
+func (f *comparisonFacts) rememberComparison(c *digestComparison, keep int) {
 	at, known := slices.BinarySearchFunc(f.recent, c, func(a, b *digestComparison) int {
 		return cmp.Compare(a.index, b.index)
 	})
 	if !known {
 		f.recent = slices.Insert(f.recent, at, c)
-		f.recent = f.recent[max(0, len(f.recent)-minRememberedComparisons):]
+		f.recent = f.recent[max(0, len(f.recent)-keep):]
 	}
 }
 

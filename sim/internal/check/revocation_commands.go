@@ -363,6 +363,9 @@ func (r *revocationCheck) offboard(c chat.Offboard) {
 		} else {
 			r.end(x)
 		}
+		if isValidToken && !isKept { // the token no longer exists, even below the feature level that records its end
+			x.creator = actor{}
+		}
 		if x.kind == webhookAsset && successor != 0 {
 			x.creator = actor{account: successor}
 		}

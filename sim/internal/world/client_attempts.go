@@ -28,9 +28,13 @@ func (c *Client) noteAttempt(s *session.ClientSend, t *stream) {
 	}
 }
 
-// noteRejection rules out an attempt that a server has reported as not applied.
+// noteRejection rules out an attempt that a server has reported as not applied. If another command has the attempt's
+// number, no attempt under that number can take effect.
 func (c *Client) noteRejection(r *replica.Reply) {
-	if r.Class == session.NotApplied {
+	switch {
+	case r.Code == string(session.SeqReused):
+		c.ruleOut(func(a openAttempt) bool { return c.numbers[a.id] == c.numbers[r.ID] })
+	case r.Class == session.NotApplied, r.Code == string(session.Window):
 		c.ruleOut(func(a openAttempt) bool { return a.id == r.ID })
 	}
 }
