@@ -13,7 +13,7 @@ import (
 //	go test ./sim -run TestIncidents -count=1 -v -seeds=1-200
 func TestIncidents(t *testing.T) {
 	t.Parallel()
-	const kinds = 4
+	const kinds = 5
 	from, to := seedRange(t, 11)
 	marks := map[Mark]int{}
 	for seed := from; seed <= to; seed++ {

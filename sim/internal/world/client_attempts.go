@@ -63,14 +63,23 @@ func (c *Client) recallOverdue() {
 	}
 }
 
-// checkOutcome fails the run if the client reports a command as not applied while one of its attempts is still open. A
-// command that the user withdrew is decided by its Void instead.
+// checkOutcome fails the run if the client reports a command as not applied while one of its attempts is still open, or
+// while a crash would make it send the command again. A command that the user withdrew is decided by its Void instead.
 func (c *Client) checkOutcome(o *session.Outcome) {
 	e := c.open[o.ID]
 	open := c.ruleOut(func(a openAttempt) bool { return a.of == e })
-	if len(open) > 0 && o.Reply.Class == session.NotApplied && e.withdrawal == notWithdrawn {
+	if e == nil || e.cmd == nil || o.Reply.Class != session.NotApplied || e.withdrawal != notWithdrawn {
+		return
+	}
+	isLine := func(l session.Line) bool { return l.DSeq == o.DSeq && !l.Void && string(l.Command) == string(e.bytes) }
+	switch {
+	case len(open) > 0:
 		c.World.fail("client",
 			"c%d reported command %d as not applied (%s), although no server had rejected %d of its attempts\nthe command is: %s",
 			c.Number, o.DSeq, o.Reply.Code, len(open), describe.Command(e.cmd))
+	case slices.ContainsFunc(c.box.Lines, isLine):
+		c.World.fail("client",
+			"c%d reported command %d as not applied (%s), although a crash would bring it back from the outbox\nthe command is: %s",
+			c.Number, o.DSeq, o.Reply.Code, describe.Command(e.cmd))
 	}
 }

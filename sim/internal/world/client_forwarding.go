@@ -76,10 +76,12 @@ func (w *World) hideLeader(f plan.Fault) {
 		c.take(session.ServerUp{Server: place}) // the client's background probe has succeeded
 	})
 	for i := range uint64(6) {
-		op := plan.Op{ID: f.ID<<4 + i, To: c.Account}
 		c.insertedSteps = append(c.insertedSteps, func() {
-			r := c.Roll("op", op.ID)
-			c.sendWithTimeout(r.Between(timing.Heartbeat, 2*timing.ClientSilence), r, op)
+			r := c.Roll("impatient", f.ID<<4+i)
+			patience := r.Between(timing.Heartbeat, 2*timing.ClientSilence)
+			for j := range uint64(1 + r.UpTo(2)) { // concurrent messages time out at about the same time
+				c.sendWithTimeout(patience+r.Between(0, timing.Heartbeat), r, plan.Op{ID: f.ID<<6 + i<<1 + j, To: c.Account})
+			}
 		})
 	}
 }
@@ -94,6 +96,7 @@ func (n *incident) sendPastLeader() {
 	f := plan.Fault{ID: n.r.Next() >> 8, Kind: leaderUnreachable, On: c.Name, Arg: n.variant, For: plan.Span(3 * time.Second)}
 	w.announce("c%d cannot reach the leader", c.Number)
 	w.Plan.Faults = []plan.Fault{f}
+	w.Plan.Knobs.Outbox = plan.Span(n.r.Between(0, timing.Heartbeat))
 	w.isLeaderHidden = true
 	c.crash()
 	c.finished = false
@@ -106,6 +109,7 @@ func (n *incident) sendPastLeader() {
 		w.fail("liveness", "a client is stuck although it can reach the leader again: %s", c.state())
 	}
 	w.Plan.Faults = nil
+	w.Plan.Knobs.Outbox = 0
 }
 
 // silence returns how long this incarnation of the client waits for a server before it tries the next one. Short waits

@@ -9,7 +9,6 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
@@ -126,12 +125,7 @@ func (h *changeHolder) startUploads() {
 	h.holdsUploads = true
 	members := w.standing()
 	for _, s := range members {
-		bytes := fmt.Sprintf("%016x", h.r.Next())
-		q := replica.Upload{Key: h.r.Next(), Temp: h.r.Next(), Size: int64(len(bytes)), Sum: disk.SumOf(bytes),
-			Name: bytes, ByOperator: true}
-		w.files.uploaded[q.Sum] = bytes
-		s.transfers.temps[q.Temp] = bytes
-		s.callOnNewConn(replica.Call{Query: q}, func(*replica.Reply) {})
+		s.uploadAsOperator(h.r, func(*replica.Reply) {})
 	}
 	w.runUntil(timing.ElectionBase, func() bool { return len(h.heldUploads) == len(members) })
 }

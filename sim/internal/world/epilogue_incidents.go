@@ -21,6 +21,7 @@ const incidentFault plan.FaultKind = "incident"
 func incidentKinds() []func(*incident) {
 	return []func(*incident){
 		(*incident).strandReader, (*incident).catchUp, (*incident).restoreOldOutbox, (*incident).sendPastLeader,
+		(*incident).restartAfterUptime,
 	}
 }
 
@@ -79,7 +80,7 @@ func (w *World) runIncidents() {
 func (n *incident) foundCluster() {
 	w := n.w
 	p := plan.Plan{Seed: w.Plan.Seed, Voters: 3, Clients: 1, Prefer: n.r.UpTo(2) == 0, Knobs: plan.DefaultKnobs(),
-		Network: plan.ReliableNetwork()}
+		Network: plan.ReliableNetwork(), Ops: []plan.Op{{Kind: DoUpload}}} // the operation enables files
 	if w.Plan.Machines() >= 5 && n.r.UpTo(4) == 0 {
 		p.Voters = 5
 	}

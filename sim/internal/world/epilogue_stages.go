@@ -32,6 +32,11 @@ type stage struct {
 	life   int
 }
 
+func (st *stage) failInstead() {
+	st.resume = st.fail
+	st.text += ", which fails instead"
+}
+
 // mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
 func (c *JobCluster) mayHold(work chatfuzz.StageSet) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
@@ -83,8 +88,15 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 		st.work = chatfuzz.Reads
 	case replica.Verified, replica.Hashed:
 		st.work = chatfuzz.Passwords
-	case replica.Exported, replica.Loaded, replica.Staged:
+	case replica.Exported:
 		st.work = chatfuzz.Snapshots
+		st.fail = func() { s.step(replica.Exported{ID: in.ID, Failed: true}) }
+	case replica.Loaded:
+		st.work = chatfuzz.Snapshots
+		st.fail = func() { s.step(replica.Loaded{Load: in.Load, Failed: true}) }
+	case replica.Staged:
+		st.work = chatfuzz.Snapshots
+		st.fail = func() { s.step(replica.Staged{Snapshot: in.Snapshot, Bad: true}) }
 	case replica.Stored:
 		if staged, size := s.Machine.Arriving(); size > 0 && staged == size {
 			st.work = chatfuzz.Snapshots
@@ -181,8 +193,7 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 	case st == nil || c.laggard != nil:
 	case st.fail != nil && c.r.UpTo(2) == 0:
 		c.w.Mark(stageFailed, st.server.Name)
-		st.resume = st.fail
-		st.text += ", which fails instead"
+		st.failInstead()
 	case c.w.unfinishedChange() != "" || st.work == chatfuzz.Snapshots: // the remaining servers might not be a majority
 	case c.r.UpTo(3) == 0:
 		c.ReplaceLeader()

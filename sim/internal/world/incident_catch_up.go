@@ -14,8 +14,8 @@ import (
 
 // In this incident, a server returns after an outage, often with a corrupt log. How it recovers depends on where the
 // corruption is, on what the server had applied, and on what its peers have compacted, so all three are drawn within a
-// few entries of each other. If it needs a snapshot, single reads and writes of that snapshot are delayed while the
-// transfer is disturbed.
+// few entries of each other. If it needs a snapshot, single reads and writes of that snapshot fail, or are delayed
+// while the transfer is disturbed.
 
 const transferDisturbed plan.Mark = "snapshot transfer is disturbed while its I/O is delayed"
 
@@ -119,7 +119,10 @@ func (n *incident) disturbTransfers(s *Server) {
 func (n *incident) disturb(receiver *Server) {
 	w := n.w
 	lead := w.leader()
-	switch choice := n.r.UpTo(6); {
+	switch choice := n.r.UpTo(9); {
+	case choice > 5 && w.jobs.held.fail != nil:
+		w.jobs.held.failInstead()
+		return
 	case choice == 0 || lead == nil:
 		w.kill(receiver, time.Millisecond)
 	case choice == 1:
