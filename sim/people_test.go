@@ -41,6 +41,7 @@ func TestRulesWithTinySizesAndOldValues(t *testing.T) {
 			o := Options{}
 			if seed%4 == 3 { // the judge has no rule for which rooms a cleanup leaves for later
 				p.Knobs.Sizes.Cleaned = 1 + int(seed%3)
+				p.Knobs.Sizes.ExcessRooms = 1
 				o.Without = []string{"history"}
 			}
 			r := RunWith(p, o)

@@ -136,7 +136,7 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	mayWait := s.sizes.WaitingFiles
 	if owner == 0 {
 		quota = 0
-		mayWait = maxWaitingImports
+		mayWait = s.sizes.WaitingImports
 	}
 	switch a := s.byUID(owner); {
 	case owner != 0 && !a.isLiving() && !s.isUploadingHook(owner):
@@ -152,8 +152,8 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 		return Result{Code: Quota, Label: "file-quota-cluster=" + formatSize(settings.ClusterFileQuota)}
 	case count(fs.unattached, func(f *file) bool { return f.owner == owner }) >= mayWait:
 		return Result{Code: Quota, Label: fmt.Sprint("waiting-files=", mayWait)}
-	case len(fs.all) >= maxClusterFiles:
-		return Result{Code: Quota, Label: fmt.Sprint("cluster-files=", maxClusterFiles)}
+	case len(fs.all) >= s.sizes.ClusterFiles:
+		return Result{Code: Quota, Label: fmt.Sprint("cluster-files=", s.sizes.ClusterFiles)}
 	}
 	return Result{}
 }

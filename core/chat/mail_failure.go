@@ -117,7 +117,7 @@ func (m Mail) recordFailure(item FailedItem, now int64) {
 	}
 	f.reason = strings.Clone(f.reason)
 	failures.put(m.s, f)
-	if len(*failures) > maxFailedLetters {
+	if len(*failures) > m.s.sizes.FailedEmails {
 		oldest := slices.MinFunc(*failures, func(a, b failedLetter) int { return cmp.Compare(a.time, b.time) })
 		failures.remove(m.s, oldest.key())
 	}

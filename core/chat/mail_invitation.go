@@ -130,7 +130,7 @@ func (m Mail) revokePersonalInvite(hash InviteHash) {
 // expiry.
 func (m Mail) PersonalInvites(now int64) (list []OpenInvite) {
 	for _, v := range m.s.mail.invitations {
-		if v.account == 0 || v.isOffer() || v.expires <= now || len(list) == maxPersonalInvites {
+		if v.account == 0 || v.isOffer() || v.expires <= now || len(list) == m.s.sizes.ListedPersonalInvites {
 			continue
 		}
 		open := OpenInvite{Hash: v.hash, Uses: 1, LeftNs: v.expires - now, Address: v.address, Delivery: v.delivery,

@@ -69,7 +69,7 @@ func (c RequestReset) apply(s *State, x execution) {
 	switch e := m.findAccount(c.Account); {
 	case !m.mayReset(e), e.Address != c.Address, m.refuseLetter(c.Address, c.Link) != OK:
 	case e.reset.hash == c.Link.Hash: // a retry
-	case !e.reset.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= maxMailResets:
+	case !e.reset.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= s.sizes.EmailedResets:
 	default:
 		e.reset.issue(c.Link, now, mailResetLifeNs)
 		m.touch(e)

@@ -60,7 +60,7 @@ func (m Mail) refuseLetter(address string, link MailLink) Code {
 		return MailOff
 	case CheckEmail(address) != nil, link.Hash == InviteHash{}:
 		return BadEmail
-	case len(m.s.mail.queue) >= maxQueuedLetters:
+	case len(m.s.mail.queue) >= m.s.sizes.QueuedEmails:
 		return TooManyEmails
 	}
 	return OK

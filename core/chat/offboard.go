@@ -122,7 +122,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 			s.retireProgram(p.account)
 		case p.isHook() && !c.KeepHooks && s.level >= Level13:
 			s.pause(x, p, PausedByDeparture)
-			if successor != nil && notices < maxNamedPrograms {
+			if successor != nil && notices < s.sizes.NamedPrograms {
 				notices++
 				s.Schedules().queueNotice([]*account{successor}, s.handoverNotice(p, successor))
 			}

@@ -94,37 +94,37 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	_, b.Devices, _ = s.Devices(nil, a.name, now)
 	for _, m := range a.rooms {
 		if m.owner && !m.room.archived {
-			b.Rooms = appendBelonging(b, b.Rooms, s.roomOverview(m.room, a))
+			b.Rooms = appendBelonging(s, b, b.Rooms, s.roomOverview(m.room, a))
 		}
 	}
 	for _, p := range s.programs.all {
 		switch {
 		case p.isHeldBy(a) && !p.isHook():
-			b.Bots = appendBelonging(b, b.Bots, p.account.name)
+			b.Bots = appendBelonging(s, b, b.Bots, p.account.name)
 			if s.pauseOf(p.account.uid) != 0 {
-				b.PausedBots = appendBelonging(b, b.PausedBots, p.account.name)
+				b.PausedBots = appendBelonging(s, b, b.PausedBots, p.account.name)
 			}
 		case p.isHeldBy(a) && (seesAll || s.managesHook(a, p)):
-			b.Hooks = appendBelonging(b, b.Hooks, s.describeHook(p))
+			b.Hooks = appendBelonging(s, b, b.Hooks, s.describeHook(p))
 		case p.hasToken() && p.responsible == 0 && seesAll:
-			b.OtherBots = appendBelonging(b, b.OtherBots, p.account.name)
+			b.OtherBots = appendBelonging(s, b, b.OtherBots, p.account.name)
 		}
 	}
 	viewer := newUserGroupViewer(s, asker)
 	for _, g := range s.userGroups.of(a) {
 		if viewer.seesGroup(g) {
-			b.UserGroups = appendBelonging(b, b.UserGroups, g.name)
+			b.UserGroups = appendBelonging(s, b, b.UserGroups, g.name)
 		}
 		if seesAll && slices.Equal(g.members.list(), []uint64{uint64(a.uid)}) {
-			b.EmptiedGroups = appendBelonging(b, b.EmptiedGroups, g.name)
+			b.EmptiedGroups = appendBelonging(s, b, b.EmptiedGroups, g.name)
 		}
 	}
 	for _, left := range s.Schedules().roomRemindersOf(a, by) {
-		b.Reminders = appendBelonging(b, b.Reminders, left)
+		b.Reminders = appendBelonging(s, b, b.Reminders, left)
 	}
 	if seesAll {
 		for _, items := range s.Schedules().botItemsOf(a) {
-			b.BotItems = appendBelonging(b, b.BotItems, items)
+			b.BotItems = appendBelonging(s, b, b.BotItems, items)
 		}
 	}
 	b.Scheduled = uint64(count(s.Schedules().agenda(a.uid).due, (*scheduledItem).sends))
@@ -132,7 +132,7 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	b.Address = s.Mail().addedAddress(a)
 	b.AddressDevice = s.deviceOfCredential(a, addressCredential)
 	b.Passkeys = len(a.factors().passkeys)
-	b.listMemberships(a, by)
+	s.listMemberships(b, a, by)
 	if seesAll {
 		b.SharedInvites = s.sharedInvites(a, now)
 		b.Successor = s.proposeSuccessor(b)
@@ -145,14 +145,14 @@ func (r *room) hidesMembersFrom(asker *account) bool {
 	return r.private && asker != nil && r.member(asker) == nil
 }
 
-func (b *Belongings) listMemberships(a, asker *account) {
+func (s *State) listMemberships(b *Belongings, a, asker *account) {
 	for _, m := range a.rooms {
 		switch r := m.room; {
 		case r.archived || r.isGroup():
 		case r.hidesMembersFrom(asker):
 			b.OtherRooms++
 		default:
-			b.MemberOf = appendBelonging(b, b.MemberOf, r.name)
+			b.MemberOf = appendBelonging(s, b, b.MemberOf, r.name)
 		}
 	}
 }
@@ -201,8 +201,8 @@ func (s *State) CheckHandover(b *Belongings, asker UID, to string) {
 	}
 }
 
-func appendBelonging[T any](b *Belongings, list []T, item T) []T {
-	if len(list) == maxBelongings {
+func appendBelonging[T any](s *State, b *Belongings, list []T, item T) []T {
+	if len(list) == s.sizes.ListedBelongings {
 		b.More = true
 		return list
 	}

@@ -104,8 +104,8 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	case i >= 0 && slices.Contains(a.reactions[i].by, by):
 	case i < 0 && s.isAtLimit(limitReactions, len(a.reactions)):
 		return s.limitError(limitReactions, TooManyReactions)
-	case total >= MaxTotalReactions:
-		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", MaxTotalReactions)}
+	case total >= s.sizes.TotalReactions:
+		return Result{Code: TooManyReactions, Label: fmt.Sprintf("reactions-in-all=%d", s.sizes.TotalReactions)}
 	}
 	a.addReaction(emoji, by)
 	return Result{}

@@ -88,8 +88,8 @@ func (s *State) endHeldTokens(x execution, a *account) {
 	if len(bots) == 0 {
 		return
 	}
-	if more := len(bots) - maxNamedPrograms; more > 0 {
-		bots = append(bots[:maxNamedPrograms], fmt.Sprintf("and %d more", more))
+	if more := len(bots) - s.sizes.NamedPrograms; more > 0 {
+		bots = append(bots[:s.sizes.NamedPrograms], fmt.Sprintf("and %d more", more))
 	}
 	admins := slices.DeleteFunc(s.successorOrAdmins(nil), func(admin *account) bool { return admin == a })
 	s.Schedules().queueNotice(admins, fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+

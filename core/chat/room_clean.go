@@ -202,6 +202,6 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // users can read them without joining.
 func (s *State) archiveExcessRooms(d deletion) {
 	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
-		s.archiveWhere(excessBatch, func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
+		s.archiveWhere(uint64(s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
 }

@@ -73,8 +73,8 @@ func missedInGroups(s *State, v view, body string) (reasons []string) {
 			continue
 		}
 		seen = append(seen, g)
-		if len(seen) > maxMentionedUserGroups {
-			return append(reasons, fmt.Sprintf("only the first %d user groups count", maxMentionedUserGroups))
+		if len(seen) > s.sizes.MentionedUserGroups {
+			return append(reasons, fmt.Sprintf("only the first %d user groups count", s.sizes.MentionedUserGroups))
 		}
 		if g.members == "" && viewer.seesGroup(g) {
 			reasons = append(reasons, "@"+g.name+" has no members")

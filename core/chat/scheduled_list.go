@@ -8,7 +8,7 @@ func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Sched
 	l := s.Schedules()
 	bytes := 0
 	for _, it := range sortedAfter(l.agenda(uid).items, after, compareScheduledID) {
-		if len(list) == limit || bytes >= MaxScheduledPage {
+		if len(list) == limit || bytes >= s.sizes.ListedScheduledBytes {
 			return list, true
 		}
 		list = append(list, l.authorView(it))

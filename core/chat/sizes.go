@@ -69,7 +69,52 @@ type Sizes struct {
 
 	Interactions  int `json:"interactions,omitempty"` // clicks and slash commands per user in about a minute
 	SlashCommands int `json:"slash_commands,omitempty"`
+
+	// TotalReactions is the number of reactions on one message at which users can add no more. Imports ignore it.
+	TotalReactions      int `json:"total_reactions,omitempty"`
+	UserGroupManagers   int `json:"user_group_managers,omitempty"`
+	MentionedUserGroups int `json:"mentioned_user_groups,omitempty"` // per text
+	ExcessRooms         int `json:"excess_rooms,omitempty"`          // archived when an account is deleted
+	ClusterFiles        int `json:"cluster_files,omitempty"`
+	WaitingImports      int `json:"waiting_imports,omitempty"` // unattached uploads of operators
+	QueuedEmails        int `json:"queued_emails,omitempty"`
+	FailedEmails        int `json:"failed_emails,omitempty"`   // remembered delivery failures
+	EmailedResets       int `json:"emailed_resets,omitempty"`  // open reset links in the cluster
+	NamedPrograms       int `json:"named_programs,omitempty"`  // in the notices about one departure
+	NamedUnreached      int `json:"named_unreached,omitempty"` // in Result.Unreached
+
+	// These limit the length of a response.
+	// ListedItems is the size of a page of conversations, rooms, people or accounts.
+	ListedItems int `json:"listed_items,omitempty"`
+	// ListedIndexRows is roughly how many index rows one page of a message list reads across all of its ranges.
+	ListedIndexRows       int `json:"listed_index_rows,omitempty"`
+	ListedBelongings      int `json:"listed_belongings,omitempty"` // of each kind
+	ListedPersonalInvites int `json:"listed_personal_invites,omitempty"`
+	ListedHooks           int `json:"listed_hooks,omitempty"`
+	ListedMailFailures    int `json:"listed_mail_failures,omitempty"`
+	ListedReports         int `json:"listed_reports,omitempty"`
+	ListedScheduledBytes  int `json:"listed_scheduled_bytes,omitempty"` // the last text may exceed it
+	// A page of user groups ends when it reaches either ListedUserGroups or ListedGroupMembers, which counts their
+	// members and managers.
+	ListedUserGroups   int `json:"listed_user_groups,omitempty"`
+	ListedGroupMembers int `json:"listed_group_members,omitempty"`
 }
+
+// MaxListItems is the default of Sizes.ListedItems.
+const MaxListItems = 1000
+
+// The defaults of the other sizes that only package replica applies.
+const (
+	maxListRows             = 1000
+	maxListedHooks          = 10_000
+	maxMailFailures         = 1000
+	reportsPerPage          = 50
+	userGroupsPerPage       = 200
+	userGroupMembersPerPage = 4000
+)
+
+// Sizes returns the sizes in force, with the defaults filled in.
+func (s *State) Sizes() Sizes { return s.sizes }
 
 // sizeField associates a field of Sizes with its name and default.
 type sizeField struct {
@@ -118,6 +163,27 @@ func (z *Sizes) fields() []sizeField {
 		{"section_conversations", &z.SectionConversations, maxSectionConversations},
 		{"interactions", &z.Interactions, maxInteractions},
 		{"slash_commands", &z.SlashCommands, MaxSlashCommands},
+		{"total_reactions", &z.TotalReactions, MaxTotalReactions},
+		{"user_group_managers", &z.UserGroupManagers, MaxUserGroupManagers},
+		{"mentioned_user_groups", &z.MentionedUserGroups, maxMentionedUserGroups},
+		{"excess_rooms", &z.ExcessRooms, excessBatch},
+		{"cluster_files", &z.ClusterFiles, maxClusterFiles},
+		{"waiting_imports", &z.WaitingImports, maxWaitingImports},
+		{"queued_emails", &z.QueuedEmails, maxQueuedLetters},
+		{"failed_emails", &z.FailedEmails, maxFailedLetters},
+		{"emailed_resets", &z.EmailedResets, maxMailResets},
+		{"named_programs", &z.NamedPrograms, maxNamedPrograms},
+		{"named_unreached", &z.NamedUnreached, maxUnreached},
+		{"listed_items", &z.ListedItems, MaxListItems},
+		{"listed_index_rows", &z.ListedIndexRows, maxListRows},
+		{"listed_belongings", &z.ListedBelongings, maxBelongings},
+		{"listed_personal_invites", &z.ListedPersonalInvites, maxPersonalInvites},
+		{"listed_hooks", &z.ListedHooks, maxListedHooks},
+		{"listed_mail_failures", &z.ListedMailFailures, maxMailFailures},
+		{"listed_reports", &z.ListedReports, reportsPerPage},
+		{"listed_scheduled_bytes", &z.ListedScheduledBytes, MaxScheduledPage},
+		{"listed_user_groups", &z.ListedUserGroups, userGroupsPerPage},
+		{"listed_group_members", &z.ListedGroupMembers, userGroupMembersPerPage},
 	}
 }
 

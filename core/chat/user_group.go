@@ -194,8 +194,8 @@ func (c ChangeUserGroup) setManagers(s *State, g *userGroup) Result {
 			return Result{Code: NotAllowed, Label: a.name}
 		}
 	}
-	if len(people) > MaxUserGroupManagers {
-		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-managers=%d", MaxUserGroupManagers)}
+	if len(people) > s.sizes.UserGroupManagers {
+		return Result{Code: UserGroupFull, Label: fmt.Sprintf("user-group-managers=%d", s.sizes.UserGroupManagers)}
 	}
 	g.managers = encodeNumberSet(people, len(people))
 	g.membersManage = c.MembersManage

@@ -51,7 +51,7 @@ func (u userGroups) mentionedIn(
 	for word := range mentionedNames(body, at.Level) {
 		name := fold(word)
 		switch kept, g := earlier.index(name), u.findByKey(name); {
-		case len(list) == maxMentionedUserGroups || list.index(name) >= 0:
+		case len(list) == s.sizes.MentionedUserGroups || list.index(name) >= 0:
 		case kept >= 0:
 			list = append(list, earlier[kept])
 		case g != nil:
@@ -60,7 +60,7 @@ func (u userGroups) mentionedIn(
 			unreached = append(unreached, missed...)
 		}
 	}
-	noteUnreached(newUserGroupViewer(s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
+	s.noteUnreached(newUserGroupViewer(s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
 	return list
 }
 
@@ -81,9 +81,9 @@ func (g *userGroup) splitByReach(s *State, v view) (reached, missed []uint64) {
 	return reached, missed
 }
 
-func noteUnreached(people []UserGroupMember, result *Result) {
+func (s *State) noteUnreached(people []UserGroupMember, result *Result) {
 	var names []string
-	for _, p := range people[:min(len(people), maxUnreached)] {
+	for _, p := range people[:min(len(people), s.sizes.NamedUnreached)] {
 		names = append(names, p.Name)
 	}
 	result.Unreached = strings.Join(names, ",")

@@ -111,9 +111,10 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 // Accounts returns a page of accounts for an operator, sorted by name and starting at the name from. It reflects the
 // state after the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
-	list := m.chat.Accounts(from, maxListItems+1)
-	if len(list) > maxListItems {
-		return &AccountList{list[:maxListItems], list[maxListItems].Name}
+	most := m.chat.Sizes().ListedItems
+	list := m.chat.Accounts(from, most+1)
+	if len(list) > most {
+		return &AccountList{list[:most], list[most].Name}
 	}
 	return &AccountList{Accounts: list}
 }
@@ -121,6 +122,6 @@ func (m *Machine) Accounts(from string) *AccountList {
 // Rooms returns a page of all rooms for an operator, starting after the given ID. It reflects the state after the last
 // Step.
 func (m *Machine) Rooms(after chat.ConversationID) *RoomList {
-	list, more := m.chat.AllRooms(after, maxListItems)
+	list, more := m.chat.AllRooms(after, m.chat.Sizes().ListedItems)
 	return &RoomList{list, more}
 }

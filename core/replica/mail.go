@@ -94,10 +94,8 @@ type MailFailureList struct {
 	Waiting int  // the number of queued emails, including those that have not failed
 }
 
-const maxMailFailures = 1000
-
-func (ListMailFailures) price(*Machine) (messages, bytes int) {
-	return 0, maxMailFailures * listItemBytes
+func (ListMailFailures) price(m *Machine) (messages, bytes int) {
+	return 0, m.chat.Sizes().ListedMailFailures * listItemBytes
 }
 
 func (ListMailFailures) answer(m *Machine, a asking) {
@@ -111,7 +109,8 @@ func (ListMailFailures) answer(m *Machine, a asking) {
 func (m *Machine) MailFailures() *MailFailureList {
 	mail := m.chat.Mail()
 	list := mail.Failures(m.clusterNow(m.now))
-	return &MailFailureList{list[:min(len(list), maxMailFailures)], len(list) > maxMailFailures, len(mail.Queued())}
+	most := m.chat.Sizes().ListedMailFailures
+	return &MailFailureList{list[:min(len(list), most)], len(list) > most, len(mail.Queued())}
 }
 
 // mailHost gives the mailer access to the replica, by implementing mailer.Host. The mailer shares the push notifier's

@@ -70,16 +70,13 @@ func (q ListMessages) ranges(m *Machine, c *Call) (lists []row.Range, code chat.
 		lists = m.chat.MentionLists(uid)
 	}
 	for i := range lists {
-		lists[i].Limit = 1 + min(q.limit(), max(maxListRows/len(lists), 1))
+		lists[i].Limit = 1 + min(q.limit(), max(m.chat.Sizes().ListedIndexRows/len(lists), 1))
 		if q.Before != 0 {
 			lists[i].To = int64(min(q.Before-1, uint64(lists[i].To)))
 		}
 	}
 	return lists, chat.OK
 }
-
-// maxListRows is the approximate limit on the index rows that one page reads across all of its ranges.
-const maxListRows = 1000
 
 func (q ListMessages) answer(m *Machine, a asking) {
 	lists, code := q.ranges(m, a.call)

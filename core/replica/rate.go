@@ -34,11 +34,6 @@ type contacts struct{ all, vain, refused time.Duration }
 // marksPerSend is how many read marks an account may set for each message that it may send. They have a bucket of their own.
 const marksPerSend = 4
 
-// That bucket also holds marksPerSend marks for each of the account's conversations, up to so many conversations. So marking all of
-// them does not wait, and a flood still gets only the rate.
-// Threads have another bucket, with so many marks more: only the disk knows how many threads an account follows.
-const markedAtOnce = 5000
-
 // rateSend says how long a command must wait for its chat.RateLimitKind; 0 lets it pass.
 func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	set := m.chat.Settings()
@@ -55,10 +50,10 @@ func (m *Machine) rateSend(now time.Duration, c *Call) time.Duration {
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	burst := set.SendBurst
 	if _, thread := c.Command.(chat.MarkThread); thread {
-		kind, burst = markingThreads, burst+markedAtOnce/marksPerSend
+		kind, burst = markingThreads, burst+m.cfg.Limits.MarkedAtOnce/marksPerSend
 	}
 	if kind == reading {
-		burst += min(m.chat.ConversationCount(uid), markedAtOnce)
+		burst += min(m.chat.ConversationCount(uid), m.cfg.Limits.MarkedAtOnce)
 	}
 	return m.door.spend(now, usage{uid, kind}, time.Second/time.Duration(times*set.SendPerSec), times*burst)
 }

@@ -39,18 +39,17 @@ func (q ListConversations) answer(m *Machine, a asking) {
 		m.respondWithListing(a, Listing{Conversations: []chat.Summary{one}}, code)
 		return
 	}
-	list, more := m.chat.ListConversations(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems), q.Groups)
+	list, more := m.chat.ListConversations(a.uid, q.After, m.listLimit(q.Limit), q.Groups)
 	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
 func (q ListRooms) answer(m *Machine, a asking) {
 	if q.Archived {
-		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID,
-			clampPage(q.Limit, maxListItems, maxListItems))
+		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID, m.listLimit(q.Limit))
 		m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 		return
 	}
-	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems))
+	list, more := m.chat.ListRooms(a.uid, q.After, m.listLimit(q.Limit))
 	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
@@ -91,9 +90,15 @@ func (t *Thread) Author(i int) string {
 
 // These are the maximum number of items in a list response, and the approximate maximum size of a Listing.
 const (
-	maxListItems    = 1000
+	maxListItems    = chat.MaxListItems
 	maxListingBytes = maxListItems * (perMessage + chat.MaxTopic)
 )
+
+// listLimit returns the size of a page of a list, given the limit that the query asks for.
+func (m *Machine) listLimit(asked int) int {
+	most := m.chat.Sizes().ListedItems
+	return clampPage(asked, most, most)
+}
 
 // size estimates the size of a Listing in bytes.
 func (l *Listing) size() int {

@@ -25,19 +25,17 @@ type People struct {
 // directoryEntryBytes is the approximate size of a directory entry, excluding its profile text.
 const directoryEntryBytes = 2 * perName
 
-func (q ListPeople) limit() int { return clampPage(q.Limit, maxListItems, maxListItems) }
-
-func (q ListPeople) price(*Machine) (messages, bytes int) {
-	return 0, q.limit() * (directoryEntryBytes + chat.MaxDisplayName + chat.MaxTitle + chat.MaxStatus)
+func (q ListPeople) price(m *Machine) (messages, bytes int) {
+	return 0, m.listLimit(q.Limit) * (directoryEntryBytes + chat.MaxDisplayName + chat.MaxTitle + chat.MaxStatus)
 }
 
 func (q ListPeople) answer(m *Machine, a asking) {
 	var people People
 	if q.Only == "" {
-		people.List, people.More = m.chat.People(a.uid, q.After, q.limit())
+		people.List, people.More = m.chat.People(a.uid, q.After, m.listLimit(q.Limit))
 	}
 	for name := range strings.SplitSeq(q.Only, ",") {
-		if p, ok := m.chat.Person(a.uid, name); ok && len(people.List) < q.limit() {
+		if p, ok := m.chat.Person(a.uid, name); ok && len(people.List) < m.listLimit(q.Limit) {
 			people.List = append(people.List, p)
 		}
 	}

@@ -20,18 +20,14 @@ type UserGroupList struct {
 	More bool
 }
 
-// A page ends when it reaches either the limit on groups or the limit on their members and managers.
-const (
-	userGroupsPerPage       = 200
-	userGroupMembersPerPage = 4000
-	// userGroupOverheadBytes is the approximate size of a user group in a response, excluding its description, members
-	// and managers.
-	userGroupOverheadBytes = 2 * perName
-)
+// userGroupOverheadBytes is the approximate size of a user group in a response, excluding its description, members and
+// managers.
+const userGroupOverheadBytes = 2 * perName
 
-func (ListUserGroups) price(*Machine) (messages, bytes int) {
-	people := userGroupMembersPerPage + chat.MaxUserGroupMembers + chat.MaxUserGroupManagers
-	return 0, people*perName + userGroupsPerPage*(userGroupOverheadBytes+chat.MaxUserGroupDescription)
+func (ListUserGroups) price(m *Machine) (messages, bytes int) {
+	sizes := m.chat.Sizes()
+	people := sizes.ListedGroupMembers + sizes.UserGroupMembers + sizes.UserGroupManagers
+	return 0, people*perName + sizes.ListedUserGroups*(userGroupOverheadBytes+chat.MaxUserGroupDescription)
 }
 
 func (q ListUserGroups) answer(m *Machine, a asking) {
@@ -47,9 +43,10 @@ func (q ListUserGroups) page(s *chat.State, viewer chat.UID) (page UserGroupList
 		}
 		return page
 	}
+	sizes := s.Sizes()
 	people := 0
 	for g := range s.UserGroupsAfter(viewer, q.After) {
-		if len(page.List) == userGroupsPerPage || people >= userGroupMembersPerPage {
+		if len(page.List) == sizes.ListedUserGroups || people >= sizes.ListedGroupMembers {
 			page.More = true
 			break
 		}

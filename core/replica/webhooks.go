@@ -24,11 +24,8 @@ func (q ListHooks) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
-	m.respondWithList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
+	m.respondWithList(a, Reply{Hooks: &HookList{list[:min(len(list), m.chat.Sizes().ListedHooks)]}})
 }
-
-// maxListedHooks limits the list of all webhooks so that it fits in one response.
-const maxListedHooks = 10 * maxListItems
 
 // Post sends a message as the bot or webhook whose token has this hash (see chat.Post). Only the shell sends this
 // query, and it needs no device. An overlong body is truncated. Apply doesn't remember rejected posts, so a copy that

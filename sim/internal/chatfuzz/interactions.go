@@ -222,7 +222,7 @@ func (s *swarm) approve(name string) {
 
 // playApproval ends a third of the swarms, because the topic alone rarely gets as far as an interaction's deadline.
 func (s *swarm) playApproval() {
-	if s.turn("swarm approval", 0) && s.oneIn(3) && s.chooseSubject() {
+	if c := s.jobs.fuzzer; c.turn("swarm approval", 0) && c.oneIn(3) && s.chooseSubject() {
 		s.inviteButtonBot()
 		s.approve(s.person)
 	}

@@ -210,9 +210,10 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
 	case slices.Contains(s.reactions, own):
 	case !used && m.settings.limitReached("max-reactions", len(s.emoji)):
-		// No simulation run reaches the other limit, 5,000 reactions in total.
 		m.observer.RecordMark(coverage.ReactionLimitReached)
 		return m.settings.limitError("max-reactions", chat.TooManyReactions)
+	case len(s.reactions) >= m.sizes.TotalReactions:
+		return chat.Result{Code: chat.TooManyReactions, Label: fmt.Sprint("reactions-in-all=", m.sizes.TotalReactions)}
 	case !used:
 		m.markIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
 		s.emoji = append(s.emoji, c.Emoji)

@@ -230,9 +230,15 @@ func (m *Model) devicesDifference(
 		listsDiffer(got.Devices, want, fields))
 }
 
-func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, pos uint64) *difference {
+func (m *Model) accountsDifference(q replica.ListAccounts, got *replica.AccountList, pos uint64) *difference {
 	var want []chat.Account
-	for _, name := range m.sortedNames(func(a *Account) bool { return a.has(pos) && a.lowerName >= lower(q.From) }) {
+	names := m.sortedNames(func(a *Account) bool { return a.has(pos) && a.lowerName >= lower(q.From) })
+	next := ""
+	if most := m.sizes.ListedItems; len(names) > most {
+		next = names[most]
+		names = names[:most]
+	}
+	for _, name := range names {
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
 			Devices: len(m.signedInDevices(a, pos)), Recreated: a.namesakeDeletedOn,
@@ -245,17 +251,19 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, p
 			want[len(want)-1].FileBytes += when(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
 		}
 	}
-	return listsDiffer(got, want, fields)
+	return cmp.Or(listsDiffer(got.Accounts, want, fields), differ(got.Next, next, fields).inField("Next"))
 }
 
-func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview, pos uint64) *difference {
+func (m *Model) roomsDifference(q replica.ListAllRooms, got *replica.RoomList, pos uint64) *difference {
 	var want []chat.RoomOverview
 	for _, v := range filter(m.conversations, func(v *Conversation) bool {
 		return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos)
 	}) {
 		want = append(want, m.overview(v, nil, pos))
 	}
-	return listsDifferBy(func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }, got, want, fields)
+	more := truncate(&want, m.sizes.ListedItems)
+	same := func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }
+	return cmp.Or(listsDifferBy(same, got.Rooms, want, fields), differ(got.More, more, moreText))
 }
 
 // overview returns a room's summary for administrators. Its list of owners omits the account but, which may be nil.

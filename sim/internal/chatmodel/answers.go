@@ -129,6 +129,12 @@ func pageOf[T any](list []T, asked, usual, most int) (page []T, more bool) {
 	return list[:n], n < len(list)
 }
 
+// truncate shortens a list to at most the given length, and reports whether that removed anything.
+func truncate[T any](list *[]T, most int) (more bool) {
+	*list, more = pageOf(*list, most, most, most)
+	return more
+}
+
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos),
 		Topic: v.topic.at(pos), Private: v.privateAt(pos)}
@@ -170,7 +176,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 
 func (m *Model) conversationListing(a *Account, list []*Conversation, limit int, pos uint64) response {
 	l := &replica.Listing{}
-	list, l.More = pageOf(list, limit, 1000, 1000)
+	list, l.More = pageOf(list, limit, m.sizes.ListedItems, m.sizes.ListedItems)
 	for _, v := range list {
 		l.Conversations = append(l.Conversations, m.summary(v, a, pos))
 	}

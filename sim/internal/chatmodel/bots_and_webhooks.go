@@ -227,6 +227,7 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response 
 	case !admin && !v.ownedBy(a, pos) && len(shown) == 0:
 		return response{code: chat.NotAllowed}
 	}
+	truncate(&shown, m.sizes.ListedHooks)
 	list := &replica.HookList{}
 	for _, p := range shown {
 		m.observer.RecordMark(coverage.HookListed)

@@ -154,7 +154,8 @@ func (m *Model) cancelEmailedResets() {
 
 func (m *Model) validateEmailRequest(address string, link chat.MailLink) chat.Code {
 	return cmp.Or(when(!m.hasRelay(Now), chat.MailOff),
-		when(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail))
+		when(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail),
+		when(m.isMailQueueFull(), chat.TooManyEmails))
 }
 
 func (m *Model) setEmail(d *Device, c chat.SetEmail) chat.Code {
@@ -240,6 +241,13 @@ func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {
 		return false
 	}
 	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.links.isExhausted(m.at.Time, 3) {
+		return false
+	}
+	open := count(m.accounts, func(o *Account) bool {
+		_, code := o.EmailedCodes()
+		return o.Exists() && o.mail.reset.accepts(code, m.at.Time)
+	})
+	if open >= m.sizes.EmailedResets || m.isMailQueueFull() {
 		return false
 	}
 	a.mail.links.spend(m.at.Time)

@@ -1,6 +1,7 @@
 package chatmodel
 
 import (
+	"fmt"
 	"slices"
 
 	"parley/core/chat"
@@ -15,8 +16,15 @@ func (m *Model) resumeEmail(a *Account) {
 }
 
 // mailFailuresDifference checks that the list names exactly the accounts whose address has bounced, and no deleted
-// account. The reasons come from the relay, so the model doesn't predict them.
+// account. The reasons come from the relay, so the model doesn't predict them. A full list may omit accounts.
 func (m *Model) mailFailuresDifference(got *replica.MailFailureList, pos uint64) *difference {
+	most := m.sizes.ListedMailFailures
+	if len(got.List) > most || (got.More && len(got.List) < most) {
+		return textDifference(fmt.Sprint(len(got.List), " failures"), fmt.Sprint("a list that is cut off at ", most))
+	}
+	if n := count(got.List, func(f chat.MailFailure) bool { return f.Reason != "" }); n > m.sizes.FailedEmails {
+		return textDifference(fmt.Sprint(n, " failures with a reason"), fmt.Sprint("at most ", m.sizes.FailedEmails))
+	}
 	var listed, want []string
 	for _, f := range got.List {
 		if f.Name != "" && m.Named(f.Name, pos) == nil {
@@ -31,6 +39,7 @@ func (m *Model) mailFailuresDifference(got *replica.MailFailureList, pos uint64)
 			want = append(want, a.Name+" "+e.Address)
 		}
 	}
+	want = slices.DeleteFunc(want, func(text string) bool { return got.More && !slices.Contains(listed, text) })
 	slices.Sort(listed)
 	slices.Sort(want)
 	return listsDiffer(listed, want, func(text *string) string { return "the bounced address of " + *text })

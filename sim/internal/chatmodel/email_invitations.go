@@ -163,7 +163,7 @@ func (m *Model) personalInvites(pos uint64, time int64) (list []chat.OpenInvite)
 		}
 	}
 	slices.SortStableFunc(list, func(x, y chat.OpenInvite) int { return cmp.Compare(x.LeftNs, y.LeftNs) })
-	return list
+	return list[:min(len(list), m.sizes.ListedPersonalInvites)]
 }
 
 // personalInvitesDifference infers the server's cluster time like invitesDifference. CompareInvitations finds an

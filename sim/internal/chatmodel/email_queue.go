@@ -30,6 +30,16 @@ func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat
 	return l
 }
 
+// isMailQueueFull reports whether commands that email a link are rejected. An obsolete email takes up space until the
+// leader has finished with it, unless its address had to be erased.
+func (m *Model) isMailQueueFull() bool {
+	return count(m.mail.letters, func(l *QueuedEmail) bool {
+		v := first(m.mail.invitations, func(v *invitation) bool { return v.QueuedEmail == l })
+		hasEnded := v != nil && (v.delivery.now() == 0 || m.at.Time >= v.Expires)
+		return !l.finished && !hasEnded && (l.Account == nil || l.Account.Exists())
+	}) >= m.sizes.QueuedEmails
+}
+
 func (l *QueuedEmail) cancel() {
 	if l != nil {
 		l.cancelled = true

@@ -182,7 +182,8 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 	m := s.model
 	open := filter(m.openReports(pos), func(r *report) bool { return !r.isAbout(by) })
 	m.markIf(len(open) < len(m.openReports(pos)), coverage.ReportHiddenFromSubject)
-	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
+	page := filter(open, func(r *report) bool { return r.since > q.After })
+	more := truncate(&page, m.sizes.ListedReports)
 	next := uint64(0)
 	m.markIf(len(page) > 0, coverage.ReportListed)
 	if more {

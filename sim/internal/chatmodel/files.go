@@ -124,12 +124,15 @@ func (m *Model) pendingUpload(u chat.Upload, pos uint64) *File {
 // checkUploadLimits checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
 // and a limit in any other unit is too large for their files to reach.
 func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Result {
-	var own, all, waiting int64
+	var own, all int64
+	var files, waiting int
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
+		files++
 		all += f.file.Size
 		own += when(f.ownerAt(pos) == a, f.file.Size)
-		waiting += when[int64](a != nil && f.ownerAt(pos) == a && f.IsPending(pos), 1)
+		waiting += when(f.ownerAt(pos) == a && f.IsPending(pos), 1)
 	}
+	mayWait := cmp.Or(when(a == nil, m.sizes.WaitingImports), m.sizes.WaitingFiles)
 	exceeds := func(limit string, used int64, code chat.Code) chat.Result {
 		text := m.settings.texts[limit].at(pos)
 		most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
@@ -138,8 +141,9 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 	r := cmp.Or(refusal(cmp.Or(when(a != nil && !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
 		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)),
 		exceeds("file-quota-cluster", all, chat.Quota),
-		when(waiting >= int64(m.sizes.WaitingFiles),
-			chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(m.sizes.WaitingFiles)}))
+		when(waiting >= mayWait, chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(mayWait)}),
+		when(files >= m.sizes.ClusterFiles,
+			chat.Result{Code: chat.Quota, Label: "cluster-files=" + strconv.Itoa(m.sizes.ClusterFiles)}))
 	if r.Code == chat.Quota {
 		m.observer.RecordMark(coverage.FileOverQuota)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // This file models whom user group mentions reach, and which mention flag each reader gets with a message, as specified
-// in docs/internals/rules/user-groups.md. No simulated text reaches the limit of 20 groups.
+// in docs/internals/rules/user-groups.md.
 
 // mentionedText records whom one version of a message's text mentions.
 type mentionedText struct {
@@ -63,7 +63,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 	for _, name := range names {
 		hasName := func(g groupMention) bool { return g.name == name }
 		switch kept, g := slices.IndexFunc(earlier, hasName), m.userGroup(name); {
-		case slices.ContainsFunc(groups, hasName):
+		case slices.ContainsFunc(groups, hasName), len(groups) == m.sizes.MentionedUserGroups:
 		case kept >= 0:
 			m.markIf(g == nil || g.state.changed() > msg.Index, coverage.GroupKeptByEdit)
 			groups = append(groups, earlier[kept])
@@ -105,7 +105,7 @@ func (m *Model) groupsReadByLeader(msg *Message, versions []Edit) []groupMention
 func (m *Model) withUnreached(r chat.Result) chat.Result {
 	names := m.want.unreached
 	m.markIf(len(names) > 0, coverage.UnreachedTold)
-	r.Unreached = strings.Join(names[:min(len(names), 20)], ",")
+	r.Unreached = strings.Join(names[:min(len(names), m.sizes.NamedUnreached)], ",")
 	r.UnreachedCount = uint64(len(names))
 	return r
 }

@@ -176,9 +176,10 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 			next = page[len(page)-1].sortKey
 		}
 		// The store may still have had rows for removed items. The page then ends early, at the sort key of one of
-		// them.
-		if n := count(list, func(x listItem) bool { return x.sortKey >= got.Next }); shrunk && got.Next != 0 &&
-			got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
+		// them. It may also end once it has used up its index rows.
+		n := count(list, func(x listItem) bool { return x.sortKey >= got.Next })
+		mayEndEarly := shrunk || n > m.sizes.ListedIndexRows
+		if mayEndEarly && got.Next != 0 && got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
 			page = page[:n]
 			next = got.Next
 		}

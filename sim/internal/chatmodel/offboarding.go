@@ -2,6 +2,7 @@ package chatmodel
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"parley/core/chat"
@@ -9,8 +10,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models offboarding, as specified in docs/admin/offboarding.md. It omits the limits of 1,000 webhooks, rooms
-// or bots per account, which no simulation run reaches.
+// This file models offboarding, as specified in docs/admin/offboarding.md.
 
 // owners returns the accounts that count as the room's owners at a log position.
 func (m *Model) owners(v *Conversation, pos uint64) []*Account {
@@ -87,6 +87,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 			m.archive(v)
 		}
 	}
+	hooks := 0
 	for _, p := range m.tokensHeldBy(a, Now) {
 		switch bot := p.Room == nil; {
 		case bot && c.KeepTokens:
@@ -97,7 +98,8 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		case c.EndHooks:
 			m.setToken(p, chat.InviteHash{})
 		default:
-			m.handOverHook(p, to, c.KeepHooks)
+			hooks++
+			m.handOverHook(p, to, c.KeepHooks, hooks)
 		}
 	}
 	if c.Refuse != "" {
@@ -124,8 +126,8 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 }
 
 // handOverHook gives a leaver's webhook to their successor, who may be nil. The leaver knows its URL, so it is paused
-// unless keep is set. No simulation run pauses more than the 20 webhooks that a successor is told about.
-func (m *Model) handOverHook(p *Integration, to *Account, keep bool) {
+// unless keep is set. The successor is told only about the first few, and this is the nth.
+func (m *Model) handOverHook(p *Integration, to *Account, keep bool, nth int) {
 	if to != nil {
 		m.observer.RecordMark(coverage.HookHandedOver)
 		p.maker.set(m.at.Index, to)
@@ -135,7 +137,7 @@ func (m *Model) handOverHook(p *Integration, to *Account, keep bool) {
 		return
 	}
 	m.pause(p, chat.PausedByDeparture)
-	if to != nil && m.revokes() {
+	if to != nil && m.revokes() && nth <= m.sizes.NamedPrograms {
 		command := when(p.Room.readableBy(to, Now), p.Account.Name+" --new-url")
 		m.expectNoticeAbout([]*Account{to}, p.Account, "the webhook "+p.Account.Name, command)
 	}
@@ -196,6 +198,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 		if v.ownedBy(a, pos) {
 			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
 			switch to := m.Named(q.To, pos); {
+			case len(b.Rooms) > m.sizes.ListedBelongings:
 			case !admin, to == nil, v.Private && to != by && v.Member(by, pos) == nil:
 			case v.Member(to, pos) != nil:
 				b.WithTo = append(b.WithTo, v.name.at(pos))
@@ -238,7 +241,16 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 		}
 	}
 	m.addRevocable(b, a, by, pos)
+	m.truncateBelongings(b)
 	return response{belongings: b}
+}
+
+func (m *Model) truncateBelongings(b *chat.Belongings) {
+	most := m.sizes.ListedBelongings
+	b.More = slices.Contains([]bool{truncate(&b.Rooms, most), truncate(&b.Bots, most), truncate(&b.PausedBots, most),
+		truncate(&b.Hooks, most), truncate(&b.OtherBots, most), truncate(&b.UserGroups, most),
+		truncate(&b.EmptiedGroups, most), truncate(&b.Reminders, most), truncate(&b.BotItems, most),
+		truncate(&b.MemberOf, most)}, true)
 }
 
 // addRevocable adds what a revocation or a change of role would affect, as by sees it.

@@ -96,7 +96,7 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 			}
 		}
 	}
-	list, more := pageOf(list, q.Limit, 1000, 1000)
+	list, more := pageOf(list, q.Limit, m.sizes.ListedItems, m.sizes.ListedItems)
 	return &replica.People{List: list, More: more && q.Only == ""}
 }
 

@@ -247,9 +247,9 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 	case r.Devices != nil:
 		return m.devicesDifference(d, c.Query.(replica.ListDevices), r.Devices, uint64(r.Pos.Index))
 	case r.Accounts != nil:
-		return m.accountsDifference(c.Query.(replica.ListAccounts), r.Accounts.Accounts, uint64(r.Pos.Index))
+		return m.accountsDifference(c.Query.(replica.ListAccounts), r.Accounts, uint64(r.Pos.Index))
 	case r.Rooms != nil:
-		return m.roomsDifference(c.Query.(replica.ListAllRooms), r.Rooms.Rooms, uint64(r.Pos.Index))
+		return m.roomsDifference(c.Query.(replica.ListAllRooms), r.Rooms, uint64(r.Pos.Index))
 	case r.Settings != nil:
 		return m.settings.difference(r.Settings.Settings, uint64(r.Pos.Index))
 	case r.Erased != nil:

@@ -1,6 +1,7 @@
 package chatmodel
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -97,7 +98,9 @@ func (m *Model) depart(a *Account) {
 	}
 	if len(bots) > 0 {
 		others := filter(m.administrators(Now), func(admin *Account) bool { return admin != a })
-		m.expectNoticeAbout(others, bots[0].Account, bots[0].Account.Name, "parley bot token ")
+		unnamed := len(bots) - m.sizes.NamedPrograms
+		m.expectNoticeAbout(others, bots[0].Account, bots[0].Account.Name, "parley bot token ",
+			when(unnamed > 0, fmt.Sprintf("and %d more", unnamed)))
 	}
 }
 

@@ -416,6 +416,6 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 // is disabled.
 func (m *Model) archiveExcessRooms(a *Account) {
 	if m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
-		m.archiveAll(len(m.rooms), func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
+		m.archiveAll(m.sizes.ExcessRooms, func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
 	}
 }

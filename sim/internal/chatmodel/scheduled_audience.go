@@ -138,6 +138,17 @@ func (m *Model) groupsNamed(text string) []*UserGroup {
 	return filter(m.UserGroups(Now), func(g *UserGroup) bool { return slices.Contains(names, lower(g.Name())) })
 }
 
+// ignoredGroups lists the user groups that a text mentions after it has reached the limit.
+func (m *Model) ignoredGroups(text string) []*UserGroup {
+	var list []*UserGroup
+	for _, name := range m.mentionNamesIn(text) {
+		if g := m.userGroup(name); g != nil && !slices.Contains(list, g) {
+			list = append(list, g)
+		}
+	}
+	return list[min(len(list), m.sizes.MentionedUserGroups):]
+}
+
 // MeansUserGroup reports whether the item's author mentioned the user group g, and g still exists.
 func (it *ScheduledItem) MeansUserGroup(g *UserGroup) bool {
 	return g.has(Now) && slices.Contains(it.groups, g)
@@ -148,7 +159,11 @@ func (it *ScheduledItem) MeansUserGroup(g *UserGroup) bool {
 func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.Outcome) (why []string) {
 	v := m.Conversation(m.want.message.Conversation)
 	author := m.Account(m.want.message.Author)
-	for _, g := range groups {
+	ignored := m.ignoredGroups(m.want.message.Body)
+	if len(ignored) > 0 {
+		why = append(why, fmt.Sprintf("only the first %d user groups count", m.sizes.MentionedUserGroups))
+	}
+	for _, g := range filter(groups, func(g *UserGroup) bool { return !slices.Contains(ignored, g) }) {
 		people = append(people, g.state.now().members...)
 		if len(g.state.now().members) == 0 && !author.Guest() {
 			why = append(why, "@"+g.Name()+" has no members")

@@ -13,13 +13,18 @@ import (
 // This file models what an author sees of their scheduled items, and which item texts must be erased.
 // scheduled_rooms.go covers what other users see.
 
-// listScheduled returns the expected page of an account's scheduled messages and reminders. It omits the limit on a
-// page's size in bytes, which no simulation run reaches.
+// listScheduled returns the expected page of an account's scheduled messages and reminders.
 func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
 	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *ScheduledItem) bool { return it.ID > q.After }), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
+	bytes := 0
 	for _, it := range items {
+		if bytes >= m.sizes.ListedScheduledBytes {
+			list.More = true
+			break
+		}
 		list.List = append(list.List, m.shownItem(it, pos))
+		bytes += len(it.At(pos).Body)
 	}
 	return list
 }
@@ -83,8 +88,16 @@ func (m *Model) CompareItems(s *chat.State) bool {
 
 func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	const page = 500
-	got, _ := s.ScheduledOf(a.UID, 0, page)
-	want := m.listScheduled(a, replica.ListScheduled{Limit: page}, Now).List
+	got, more := s.ScheduledOf(a.UID, 0, page)
+	for more {
+		var next []chat.Scheduled
+		next, more = s.ScheduledOf(a.UID, got[len(got)-1].ID, page)
+		got = append(got, next...)
+	}
+	var want []chat.Scheduled
+	for _, it := range m.itemsOf(a, Now) {
+		want = append(want, m.shownItem(it, Now))
+	}
 	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
 		m.mismatch(ofLater, "the scheduled items after an entry differ from the chat model", diff,
 			"entry", m.entryText(m.at.Index),

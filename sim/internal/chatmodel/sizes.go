@@ -45,5 +45,28 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 
 		Interactions:  cmp.Or(z.Interactions, 100),
 		SlashCommands: cmp.Or(z.SlashCommands, 100),
+
+		TotalReactions:      cmp.Or(z.TotalReactions, 5000),
+		UserGroupManagers:   cmp.Or(z.UserGroupManagers, 20),
+		MentionedUserGroups: cmp.Or(z.MentionedUserGroups, 20),
+		ExcessRooms:         cmp.Or(z.ExcessRooms, 10_000),
+		ClusterFiles:        cmp.Or(z.ClusterFiles, 1_000_000),
+		WaitingImports:      cmp.Or(z.WaitingImports, 1000),
+		QueuedEmails:        cmp.Or(z.QueuedEmails, 10_000),
+		FailedEmails:        cmp.Or(z.FailedEmails, 200),
+		EmailedResets:       cmp.Or(z.EmailedResets, 600),
+		NamedPrograms:       cmp.Or(z.NamedPrograms, 20),
+		NamedUnreached:      cmp.Or(z.NamedUnreached, 20),
+
+		ListedItems:           cmp.Or(z.ListedItems, 1000),
+		ListedIndexRows:       cmp.Or(z.ListedIndexRows, 1000),
+		ListedBelongings:      cmp.Or(z.ListedBelongings, 1000),
+		ListedPersonalInvites: cmp.Or(z.ListedPersonalInvites, 5000),
+		ListedHooks:           cmp.Or(z.ListedHooks, 10_000),
+		ListedMailFailures:    cmp.Or(z.ListedMailFailures, 1000),
+		ListedReports:         cmp.Or(z.ListedReports, 50),
+		ListedScheduledBytes:  cmp.Or(z.ListedScheduledBytes, 256<<10),
+		ListedUserGroups:      cmp.Or(z.ListedUserGroups, 200),
+		ListedGroupMembers:    cmp.Or(z.ListedGroupMembers, 4000),
 	}
 }

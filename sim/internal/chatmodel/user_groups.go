@@ -11,8 +11,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models user groups, as specified in docs/internals/rules/user-groups.md. No simulation run has 20 managers, or
-// more groups than fit on a page.
+// This file models user groups, as specified in docs/internals/rules/user-groups.md.
 
 // UserGroup is an existing or deleted user group.
 type UserGroup struct {
@@ -151,11 +150,14 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 		guest = chat.Result{Code: chat.NotAllowed, Label: a.Name}
 	}
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
+	tooManyManagers := chat.Result{Code: chat.UserGroupFull,
+		Label: fmt.Sprint("user-group-managers=", m.sizes.UserGroupManagers)}
 	return s, cmp.Or(refusal(when(!isName(s.name) || isBroadcast(lower(strings.TrimRight(s.name, punctuation))),
 		chat.BadName)),
 		refusal(when(isTaken, chat.NameTaken)), validateTextLine("description", s.description, 140),
 		when(takesPeople, unknown), guest,
-		when(len(s.members) > m.sizes.UserGroupMembers, full))
+		when(len(s.members) > m.sizes.UserGroupMembers, full),
+		when(len(s.managers) > m.sizes.UserGroupManagers, tooManyManagers))
 }
 
 func isBroadcast(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
@@ -220,11 +222,17 @@ func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup
 
 func (m *Model) listUserGroups(a *Account, q replica.ListUserGroups, pos uint64) *replica.UserGroupList {
 	list := &replica.UserGroupList{}
+	people := 0
 	for _, g := range m.UserGroups(pos) {
 		key := lower(g.state.at(pos).name)
 		isAsked := key == lower(q.Only) || (q.Only == "" && key > lower(q.After))
 		if shown := m.shownGroup(a, g, pos); shown != nil && isAsked {
+			if len(list.List) == m.sizes.ListedUserGroups || people >= m.sizes.ListedGroupMembers {
+				list.More = true
+				break
+			}
 			list.List = append(list.List, *shown)
+			people += len(shown.Members) + len(shown.Managers)
 		}
 	}
 	return list

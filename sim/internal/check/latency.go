@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -93,7 +94,7 @@ func (k *Checks) checkOpenCallLatency() {
 	for _, s := range w.Servers() {
 		// Reads are queued while unconsumed responses occupy the server's memory budget.
 		crowded := w.HasUnreadResponses(s, last)
-		for _, c := range k.Calls[s.ID] {
+		for i, c := range k.Calls[s.ID] {
 			// A membership change is exempt, because it is forwarded only once and its operator retries it. While
 			// replicas differ, the leader drops what a follower forwards for an operator, a bot or a webhook, and the
 			// follower may not know why.
@@ -101,7 +102,7 @@ func (k *Checks) checkOpenCallLatency() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			mayWait := dropped || (crowded && c.Query != nil)
+			mayWait := dropped || (crowded && c.Query != nil) || k.waitsForOwnCommand(c, k.Calls[s.ID][:i])
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
 				continue
@@ -117,6 +118,15 @@ func (k *Checks) checkOpenCallLatency() {
 			}
 		}
 	}
+}
+
+// waitsForOwnCommand reports whether a command may be queued behind an earlier one of its device, because the plan lets
+// a user have only one uncommitted command. The earliest command is still timed.
+func (k *Checks) waitsForOwnCommand(c *OpenCall, earlier []*OpenCall) bool {
+	if c.Query != nil || k.w.Plan().Knobs.Limits.UncommittedBytesPerUser == 0 {
+		return false
+	}
+	return slices.ContainsFunc(earlier, func(o *OpenCall) bool { return o.Query == nil && o.Device == c.Device })
 }
 
 // healthyServers returns the leader and, indexed by ID, the servers that have been healthy since the given time. If

@@ -56,6 +56,27 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.SectionConversations = tiny(2)
 	z.Interactions = 2 * limit(3)
 	z.SlashCommands = limit(2)
+	z.TotalReactions = limit(3)
+	z.UserGroupManagers = limit(1)
+	z.MentionedUserGroups = limit(1)
+	z.ClusterFiles = 2 * limit(4)
+	z.WaitingImports = limit(2)
+	z.QueuedEmails = limit(3)
+	z.FailedEmails = tiny(2)
+	z.EmailedResets = limit(1)
+	z.NamedPrograms = tiny(1)
+	z.NamedUnreached = tiny(1)
+	// Short lists are rare too, because they hide their later items from the checkers.
+	z.ListedItems = limit(4)
+	z.ListedIndexRows = limit(2)
+	z.ListedBelongings = limit(2)
+	z.ListedPersonalInvites = limit(1)
+	z.ListedHooks = limit(2)
+	z.ListedMailFailures = limit(2)
+	z.ListedReports = limit(2)
+	z.ListedScheduledBytes = 8 * limit(3)
+	z.ListedUserGroups = limit(2)
+	z.ListedGroupMembers = limit(3)
 	return z
 }
 

@@ -71,18 +71,12 @@ var constantLimits = map[string]string{
 		replica.busyQueued replica.busyRunnable replica.floodRunnable replica.paceAboveSessions`,
 
 	// Default runs do not reach the remaining limits.
-	"Apply depends on them, so they need a field in chat.Sizes and a rule in package chatmodel": `
-		chat.MaxTotalReactions chat.MaxUserGroupManagers chat.excessBatch chat.maxClusterFiles chat.maxFailedLetters
-		chat.maxMailResets chat.maxMentionedUserGroups chat.maxNamedPrograms chat.maxOpenThreads chat.maxQueuedLetters
-		chat.maxUnreached chat.maxWaitingImports`,
-	"they truncate a list, and package chatmodel expects the production length": `
-		chat.MaxScheduledPage chat.maxBelongings chat.maxPersonalInvites replica.maxListItems replica.maxListRows
-		replica.maxListedHooks replica.maxMailFailures replica.reportsPerPage replica.userGroupMembersPerPage
-		replica.userGroupsPerPage`,
+	"an import that reaches it can't finish, which the imports checker does not excuse": `
+		chat.maxOpenThreads`,
 	"reaching them stops sign-ins or replication for days, which the liveness checker does not excuse": `
 		raft.maxBacklog replica.refusedBurst session.MaxClosed session.MaxRefused`,
 	"they are not configurable, and guard against a flood or more values than exist": `
-		mailer.maxRefusals raft.maxReads replica.markedAtOnce session.maxReadAttempts wallclock.maxKnownZones`,
+		mailer.maxRefusals raft.maxReads session.maxReadAttempts wallclock.maxKnownZones`,
 }
 
 // Every limit in core is configurable, so that the simulator can draw it, or is listed with a reason.
@@ -105,7 +99,8 @@ func TestEveryLimitIsAccountedFor(t *testing.T) {
 
 // undrawnSizes lists the fields of chat.Sizes that generated plans leave at their defaults.
 var undrawnSizes = []string{
-	"Cleaned", // histories do not record which rooms a cleanup leaves for later
+	"Cleaned",     // histories do not record which rooms a cleanup leaves for later
+	"ExcessRooms", // the linearizability checker expects a deletion to archive all of them
 }
 
 // Every field of chat.Sizes and replica.Limits is small in at least one of the first 100 default plans.

@@ -207,13 +207,14 @@ func (w *World) bounceOneUser(devices []*chatmodel.Device) {
 		return
 	}
 	lead := w.leader()
-	failures := slices.DeleteFunc(lead.Machine.MailFailures().List, func(f chat.MailFailure) bool { return f.Name != a.Name })
+	all := lead.Machine.MailFailures()
+	failures := slices.DeleteFunc(all.List, func(f chat.MailFailure) bool { return f.Name != a.Name })
 	clusterTime := func() time.Duration { return time.Duration(w.Checks.Log[len(w.Checks.Log)-1].Time) }
 	bouncedBy := clusterTime()
 	lead.advanceClock(resumedAfter)
 	w.run(w.now + time.Second)
 	// An address that has failed before waits longer, and the leap is lost if the leader steps down before recording it.
-	isDue := len(failures) == 1 && clusterTime()-bouncedBy >= resumedAfter
+	isDue := len(failures) == 1 && !all.More && clusterTime()-bouncedBy >= resumedAfter
 	if isDue && !w.runUntil(time.Minute, func() bool { return !isBounced() }) {
 		w.fail("email", "an address is still marked as bounced an hour after its first bounce\nit is that of %s", a.Name)
 	}

@@ -25,6 +25,9 @@ type Limits struct {
 	// Contacts is how many first contacts one address may make at once, and VainContacts is how many of them may fail.
 	Contacts     int `json:"contacts,omitempty"`
 	VainContacts int `json:"vain_contacts,omitempty"`
+	// MarkedAtOnce is how many conversations an account may mark as read in a burst, so that marking them all doesn't
+	// wait but a flood does. It may mark as many threads, because only the store knows how many it follows.
+	MarkedAtOnce int `json:"marked_at_once,omitempty"`
 	// Lookups limits the commands whose messages are read concurrently.
 	Lookups int `json:"lookups,omitempty"`
 	// OwnMessageCounts limits the mark-as-read commands for which the leader counts the user's own messages
@@ -168,6 +171,7 @@ func (l *Limits) Fields() []LimitField {
 		{&l.RateBuckets, 1 << 16, 1},
 		{&l.Contacts, 1000, 1},
 		{&l.VainContacts, 100, 1},
+		{&l.MarkedAtOnce, 5000, 1},
 		{&l.Lookups, 16, 1},
 		{&l.OwnMessageCounts, 2, 1},
 		{&l.OperatorEntries, 32, 1},
