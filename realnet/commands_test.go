@@ -337,6 +337,7 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Delivery.Open = slices.Clone(c.Delivery.Open)
 			for i := range c.Delivery.Open {
 				c.Delivery.Open[i].Reaction = chat.ReportedReaction{}
+				c.Delivery.Open[i].EditDate = 0
 			}
 			older = append(older, c)
 		case chat.Post:
@@ -432,8 +433,12 @@ func fill(v reflect.Value, n *int) {
 	case v.Type() == reflect.TypeFor[chat.Message](): // as evidence, which has no text
 		v.Set(reflect.ValueOf(chat.Message{Index: 1, Conversation: 2, Seq: 3, Author: 4, Time: 5, Date: 6, ReplyTo: 7,
 			Chain: chat.Chain{8}, Placement: chat.InBoth}))
-	case v.Type() == reflect.TypeFor[chat.ReportedReaction](): // it must not renumber the fields after it
-		v.Set(reflect.ValueOf(chat.ReportedReaction{Actor: 101, Emoji: "🎉", Removed: true, Date: 102}))
+	case v.Type() == reflect.TypeFor[chat.Envelope](): // its later fields must not renumber the fields after it
+		v.Set(reflect.ValueOf(chat.Envelope{EditDate: 103,
+			Reaction: chat.ReportedReaction{Actor: 101, Emoji: "🎉", Removed: true, Date: 102}}))
+		for i := range 4 {
+			fill(v.Field(i), n)
+		}
 	case v.Type() == reflect.TypeFor[chat.Repeat](): // its later fields must not renumber the fields after it
 		v.Set(reflect.ValueOf(chat.Repeat{Interval: 101, Phase: 102}))
 		for i := range 4 {

@@ -13,16 +13,21 @@ import (
 //
 // Block b of an account has the events b·blockEvents+1 … (b+1)·blockEvents. The bytes of an event are
 // its kind, one byte, then the numbers index, conversation, first, and how many follow that one. An EditEvent ends with Said,
-// and a reaction event with Actor and Emoji. NewMention is a bit in the kind. Date comes last, where it is set.
+// and a reaction event with Actor and Emoji. Two bits of the kind mark an edit with NewMention, and any other edit with a
+// Date. Date comes last, where it is set.
 const blockEvents = 16
 
-const newMentionBit = 0x80
+const (
+	newMentionBit = 0x80
+	datedEditBit  = 0x40
+)
 
 // tailStart is the number of the event before the tail of a feed with so many events.
 func tailStart(length uint64) uint64 { return length / blockEvents * blockEvents }
 
 func appendEvent(b []byte, e *Event) []byte {
-	b = appendNumber(append(b, byte(e.Kind)|newMentionBit*byte(bit(e.NewMention))), e.Index)
+	isDatedEdit := e.Kind == EditEvent && !e.NewMention && e.Date != 0
+	b = appendNumber(append(b, byte(e.Kind)|byte(newMentionBit*bit(e.NewMention)|datedEditBit*bit(isDatedEdit))), e.Index)
 	b = appendNumber(b, uint64(e.Conversation))
 	b = appendNumber(appendNumber(b, e.From), e.To-e.From)
 	if e.Kind == EditEvent {
@@ -31,7 +36,7 @@ func appendEvent(b []byte, e *Event) []byte {
 	if e.Kind.isReaction() {
 		b = appendText(appendNumber(b, uint64(e.Actor)), e.Emoji)
 	}
-	if e.Kind.isReaction() || e.NewMention {
+	if e.Kind.isReaction() || e.NewMention || isDatedEdit {
 		b = appendNumber(b, zigzag(e.Date))
 	}
 	return b
@@ -46,9 +51,10 @@ func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
 		*e = Event{Account: uid, N: after + uint64(i) + 1, Kind: EventKind(r.byte()), Index: r.number(),
 			Conversation: ConversationID(r.number()), From: r.number()}
 		e.To = e.From + r.number()
-		if e.Kind == EditEvent|newMentionBit {
+		e.NewMention = e.Kind == EditEvent|newMentionBit
+		isDatedEdit := e.Kind == EditEvent|datedEditBit
+		if e.NewMention || isDatedEdit {
 			e.Kind = EditEvent
-			e.NewMention = true
 		}
 		if e.Kind == EditEvent {
 			e.Said = r.number()
@@ -57,7 +63,7 @@ func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
 			e.Actor = UID(r.number())
 			e.Emoji = r.text()
 		}
-		if e.Kind.isReaction() || e.NewMention {
+		if e.Kind.isReaction() || e.NewMention || isDatedEdit {
 			e.Date = unzigzag(r.number())
 		}
 		if e.Kind.Level() == 0 {

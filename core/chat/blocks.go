@@ -148,6 +148,14 @@ func (m *Message) Buttons() []Button {
 	return b.Buttons
 }
 
+// BlocksFor returns the message's blocks as an account may read them. Only the author gets the layout.
+func (m *Message) BlocksFor(reader UID) EncodedBlocks {
+	if m.Blocks == "" || reader == m.Author {
+		return m.Blocks
+	}
+	return Blocks{Buttons: m.Buttons()}.Encode()
+}
+
 // Version identifies the current text and buttons of a message. It is the log index of the entry that wrote them.
 func (m *Message) Version() uint64 { return max(m.Index, m.Edited) }
 
@@ -200,6 +208,14 @@ func dropBlocks(s *State, msg *Message, out *Outcome) {
 func (s *State) MayHaveBlocks(msg *Message) bool {
 	p := s.program(msg.Author)
 	return s.level >= Level13 && p != nil && !p.account.isLabel()
+}
+
+// LongestBlocks returns the size of the blocks that a read must expect with each message.
+func (s *State) LongestBlocks() int {
+	if s.level < Level13 || len(s.programs.all) == 0 {
+		return 0
+	}
+	return MaxBlocksBytes
 }
 
 // storedBlocks is the row that holds the blocks of one message.
@@ -271,6 +287,14 @@ func (f FetchedBlocks) find(message uint64) storedBlocks {
 		return f.list[i]
 	}
 	return storedBlocks{}
+}
+
+// Bytes returns the total size of the blocks.
+func (f FetchedBlocks) Bytes() (n int) {
+	for _, b := range f.list {
+		n += len(b.encoded)
+	}
+	return n
 }
 
 // Of returns the blocks of a message, which must already include its latest edit.

@@ -49,6 +49,7 @@ type Envelope struct {
 	Timeouts     uint64 // number of acknowledgement timeouts while the bot was connected
 
 	Reaction ReportedReaction // zero unless the envelope reports a reaction
+	EditDate int64            // date of the reported edit; 0 for other envelopes and below feature level 13
 }
 
 // ReportedReaction is the addition or removal of a reaction, which can't be reconstructed from the message.
@@ -164,7 +165,8 @@ func (c NoteDelivery) passesFeed() bool { return c.Socket != 0 || c.Replaces != 
 
 func (c NoteDelivery) info() Info {
 	info := Info{Kind: 145, Name: "notedelivery", Level: Level10, From: FromOperators, Rate: Unlimited, Background: true}
-	if c.passesFeed() || slices.ContainsFunc(c.Delivery.Open, Envelope.ReportsReaction) {
+	needsLevel13 := func(e Envelope) bool { return e.ReportsReaction() || e.EditDate != 0 }
+	if c.passesFeed() || slices.ContainsFunc(c.Delivery.Open, needsLevel13) {
 		info.Level = Level13
 	}
 	return info
@@ -220,10 +222,12 @@ func (r *reader) botDelivery() BotDelivery {
 const (
 	envelopeIsMention = 1 << iota
 	envelopeHasReaction
+	envelopeHasEditDate
 )
 
 func (e Envelope) flagBits() byte {
-	return byte(envelopeIsMention*bit(e.Place.Mention) | envelopeHasReaction*bit(e.ReportsReaction()))
+	return byte(envelopeIsMention*bit(e.Place.Mention) | envelopeHasReaction*bit(e.ReportsReaction()) |
+		envelopeHasEditDate*bit(e.EditDate != 0))
 }
 
 func (e Envelope) appendTo(b []byte) []byte {
@@ -231,6 +235,9 @@ func (e Envelope) appendTo(b []byte) []byte {
 	b = appendNumber(appendNumber(appendNumber(b, uint64(e.Conversation)), e.Edit), e.Timeouts)
 	if r := e.Reaction; e.ReportsReaction() {
 		b = appendNumber(appendFlag(appendText(appendNumber(b, uint64(r.Actor)), r.Emoji), r.Removed), zigzag(r.Date))
+	}
+	if e.EditDate != 0 {
+		b = appendNumber(b, zigzag(e.EditDate))
 	}
 	return b
 }
@@ -242,6 +249,9 @@ func (r *reader) envelope() Envelope {
 	e := Envelope{Place: place, Conversation: ConversationID(r.number()), Edit: r.number(), Timeouts: r.number()}
 	if flags&envelopeHasReaction != 0 {
 		e.Reaction = ReportedReaction{UID(r.number()), r.text(), r.flag(), unzigzag(r.number())}
+	}
+	if flags&envelopeHasEditDate != 0 {
+		e.EditDate = unzigzag(r.number())
 	}
 	if flags != e.flagBits() {
 		r.fail(errCanonical)

@@ -256,11 +256,8 @@ func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentio
 		s.touchRoom(v.room)
 		for _, m := range v.room.members {
 			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
-				own := e
-				if at.Level >= Level13 && m.account.program && isNewMention(mentions, m, msg.Seq) {
-					own.NewMention = true
-					own.Date = at.Date
-				}
+				own := e.datedFor(m.account, at)
+				own.NewMention = at.Level >= Level13 && m.account.program && isNewMention(mentions, m, msg.Seq)
 				s.tell(m.account, own, out)
 			}
 		}
@@ -268,15 +265,23 @@ func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentio
 	}
 	s.touchConversation(v.thread)
 	if v.viewer.ended == 0 && s.feedHasSpace(v.viewer) {
-		s.tell(v.viewer, e, out)
+		s.tell(v.viewer, e.datedFor(v.viewer, at), out)
 	}
 	p := v.thread.partner(v.viewer)
 	if p == v.viewer || p.ended != 0 || !s.feedHasSpace(p) {
 		return
 	}
 	if !p.blocks(v.viewer) || msg.RemovedBy != "" {
-		s.tell(p, e, out)
+		s.tell(p, e.datedFor(p, at), out)
 	}
+}
+
+// datedFor adds the date to a bot's edit event, because its backlog setting applies to the age of the edit.
+func (e Event) datedFor(reader *account, at Stamp) Event {
+	if at.Level >= Level13 && reader.program {
+		e.Date = at.Date
+	}
+	return e
 }
 
 // isNewMention reports whether an edit has added a mention of a member. If the message is older than all mentions that the

@@ -146,7 +146,7 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	case isAttempt != nil && slices.ContainsFunc(fs.unattached, isAttempt):
 	case size > settings.LargestFile():
 		return Result{Code: TooLarge, Label: "max-file=" + formatSize(settings.LargestFile())}
-	case over(quota, fs.bytesOf[owner]):
+	case over(quota, s.fileQuotaUsage(owner)):
 		return Result{Code: Quota, Label: "file-quota=" + formatSize(settings.FileQuota)}
 	case over(settings.ClusterFileQuota, fs.totals.All.Bytes):
 		return Result{Code: Quota, Label: "file-quota-cluster=" + formatSize(settings.ClusterFileQuota)}
@@ -156,6 +156,21 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 		return Result{Code: Quota, Label: fmt.Sprint("cluster-files=", s.sizes.ClusterFiles)}
 	}
 	return Result{}
+}
+
+// fileQuotaUsage returns the bytes that count against an uploader's file-quota. As with the daily limit (see quotaKey), all
+// webhooks of one responsible user share a quota, including the revoked ones.
+func (s *State) fileQuotaUsage(owner UID) (bytes int64) {
+	if !s.isUploadingHook(owner) {
+		return s.files.bytesOf[owner]
+	}
+	key := s.program(owner).quotaKey()
+	for _, p := range s.programs.all {
+		if p.quotaKey() == key {
+			bytes += s.files.bytesOf[p.account.uid]
+		}
+	}
+	return bytes
 }
 
 // StoreFiles is the leader command that records that a majority of voters has synced these files, or that a bucket has

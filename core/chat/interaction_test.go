@@ -237,3 +237,48 @@ func TestWebhookKeepsItsLastRefusal(t *testing.T) {
 	w.must(dev("lea"), RevokeHook{w.hook})
 	equal(t, "the row remains", w.stores(botTable, "account", row.I(int64(w.hook))), false)
 }
+
+// A click that repeats a late one fails, unless the bot has claimed that one.
+func TestClickAfterALateClickFails(t *testing.T) {
+	for claimed, want := range map[bool]Code{false: InteractionExpired, true: OK} {
+		w := withApprover(t)
+		if id := w.interact("bob", w.click).Cursor; claimed {
+			w.handle(id, ClaimInteraction)
+		}
+		w.at.Time += 61 * second
+		equal(t, "second click", w.interact("bob", w.click).Code, want)
+	}
+}
+
+// Creating another webhook gains no file quota, and webhooks don't use up that of their creator.
+func TestWebhooksShareAFileQuota(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	w.must(dev("lea"), CreateHook{Room: w.board, Name: "second", Hash: InviteHash{77}})
+	other, _ := w.s.UploaderOf(InviteHash{77})
+	w.operated(Set{"file-quota", "1000"}, OK)
+	w.internal(ReserveFile{Upload: Upload{Owner: w.hook, Key: 1, Size: 600, Name: "a.txt"}, LifeNs: 3600 * second})
+	w.must(dev("lea"), RevokeHook{w.hook})
+	equal(t, "the rest of the quota", w.s.CheckUpload(other, 1, 400).Code, OK)
+	equal(t, "more", w.s.CheckUpload(other, 1, 401).Code, Quota)
+	equal(t, "the creator", w.s.CheckUpload(w.lea, 1, 600).Code, OK)
+}
+
+// Reads expect blocks wherever a bot can store them.
+func TestReadsExpectBlocks(t *testing.T) {
+	equal(t, "level 12", withLeaver(t, Level12).s.LongestBlocks(), 0)
+	w := withApprover(t)
+	fetched, _, _ := BlocksOf(w.store.rows(blocksTable))
+	equal(t, "sizes", [...]int{w.s.LongestBlocks(), fetched.Bytes()}, [...]int{MaxBlocksBytes, len(approval.Encode())})
+}
+
+// A stored feed keeps the date of an edit.
+func TestEditEventKeepsItsDate(t *testing.T) {
+	for _, e := range []Event{{}, {Date: 7}, {Date: 7, NewMention: true}} {
+		e.Kind = EditEvent
+		e.N = 1
+		list, err := decodeEvents(0, 0, 1, string(appendEvent(nil, &e)))
+		if err != nil || list[0] != e {
+			t.Errorf("%+v decodes to %+v, %v", e, list, err)
+		}
+	}
+}

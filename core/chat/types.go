@@ -224,9 +224,9 @@ type Event struct {
 
 	// These are only in the feeds of bots.
 	Actor      UID    // reaction events: who reacted
-	Emoji      string // reaction events
+	Emoji      string // reaction events; empty in a push if Actor has been erased since
 	NewMention bool   // EditEvent: the edit has added a mention of the bot
-	Date       int64  // reaction events, and an EditEvent with NewMention
+	Date       int64  // reaction events, and an EditEvent from feature level 13
 }
 
 // Message is one message as it is stored.

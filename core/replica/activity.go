@@ -80,6 +80,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
 	msg.Blocks = f.blocks.Of(&msg)
+	msg.Blocks = msg.BlocksFor(uid)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
 		return cmp.Compare(a.Message, index)
 	}); found {

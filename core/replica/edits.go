@@ -3,6 +3,7 @@ package replica
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/row"
@@ -62,6 +63,9 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 	if f.blocks, rows, err = chat.BlocksOf(rows); err != nil {
 		m.stop("read blocks: %v; verify the store", err)
 		return
+	}
+	if size := f.blocks.Bytes(); size > 0 {
+		m.charge(&m.turns.people[f.place], reading, time.Duration(size)*costOfReading)
 	}
 	if f.edits, err = chat.RevisionsOf(rows); err != nil {
 		m.stop("read edits: %v; verify the store", err)

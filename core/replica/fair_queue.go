@@ -408,7 +408,9 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 }
 
 // maxMessageBytes returns the maximum size of one message in a response.
-func (m *Machine) maxMessageBytes() int { return m.chat.LongestBody() + perMessage }
+func (m *Machine) maxMessageBytes() int {
+	return m.chat.LongestBody() + m.chat.LongestBlocks() + perMessage
+}
 
 // executeRead starts or continues a read that has reached its turn.
 func (m *Machine) executeRead(i int, r *turn, messages, bytes int, out *Output) {

@@ -209,6 +209,10 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 			invariant(false, "event %d of account %d without its message", e.N, e.Account)
 		}
 		p.Message = msg
+		if blocks := msg.BlocksFor(e.Account); blocks != msg.Blocks {
+			p.Message = new(*msg) // other pushes share msg
+			p.Message.Blocks = blocks
+		}
 	}
 	if e.Kind == chat.InteractionEvent {
 		p.Interaction = m.chat.Interactions().Waiting(e.Index)
@@ -216,6 +220,9 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 	}
 	if e.Actor != 0 {
 		p.Author = m.chat.ShownName(e.Actor)
+		if m.chat.IsErased(e.Actor) {
+			p.Event.Emoji = ""
+		}
 	}
 	var direct bool
 	if p.Members, direct = m.chat.Members(e.Conversation); !direct {

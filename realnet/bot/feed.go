@@ -274,7 +274,7 @@ func (r *feedReader) yieldEvent(ctx context.Context, index uint64, behind feedPo
 	r.loopExited = !r.yield(e)
 	collected.flush = nil
 	if failed == nil {
-		_, failed = r.commit(ctx, collected.commands, behind)
+		_, failed = r.commit(ctx, collected.takePart(), behind)
 	}
 	if failed == nil && r.loopExited {
 		return errLoopExited

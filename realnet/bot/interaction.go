@@ -124,7 +124,7 @@ func (r *feedReader) deliverInteraction(ctx context.Context, p *replica.Push, be
 		return err
 	}
 	to := newResponse(page.Room, in.Conversation, in.UserName, in.User)
-	to.commands = []chat.Command{chat.HandleInteraction{ID: in.ID, Step: chat.AcknowledgeInteraction}}
+	to.ack = chat.HandleInteraction{ID: in.ID, Step: chat.AcknowledgeInteraction}
 	if in.Seq == 0 {
 		to.origin = cmp.Or(to.origin, in.Room)
 		return r.yieldEvent(ctx, in.ID, behind, &Command{ID: eventID(p), From: in.UserName,
@@ -138,6 +138,9 @@ func (r *feedReader) deliverInteraction(ctx context.Context, p *replica.Push, be
 
 func (r *feedReader) deliverReaction(ctx context.Context, p *replica.Push, behind feedPosition) error {
 	e := p.Event
+	if e.Emoji == "" { // the user has been erased
+		return nil
+	}
 	page, err := r.readMessage(ctx, e.Conversation, e.From)
 	if err != nil || len(page.Messages) == 0 || page.Messages[0].Unsent() {
 		return err

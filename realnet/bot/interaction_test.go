@@ -100,6 +100,40 @@ func TestReactions(t *testing.T) {
 	w.same(w.answers(w.ada, "#ops"), "vote", "ada🎉echovotefalse", "ada🎉echovotetrue")
 }
 
+// A bot doesn't get the reaction of an account that was erased before the delivery.
+func TestErasedReactionIsSkipped(t *testing.T) {
+	w := newTeam(t, 1)
+	w.operate(chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.ReactionsAdded)})
+	bob := w.person("bob")
+	w.do(bob, chat.ChangeRoom{Op: chat.JoinRoom, Room: ops})
+	b := w.open(w.dir, w.login)
+	w.must(b.Send(w.ctx, "#ops", "vote"))
+	seq := w.lastInOps().Seq
+	w.do(bob, chat.React{In: ops, Seq: seq, Emoji: "👍"})
+	w.do(bob, chat.DeleteAccount{Erase: true})
+	w.do(w.ada, chat.React{In: ops, Seq: seq, Emoji: "🎉"})
+	w.handleOne(b, func(e Event) { w.same([]string{e.(*Reaction).From}, "ada") })
+}
+
+// An interaction is acknowledged after its response, and not at all if that is rejected, so that the user is told.
+func TestRejectedResponseIsNotAcknowledged(t *testing.T) {
+	w := newTeam(t, 1)
+	b := w.open(w.dir, w.login)
+	for to, wantAck := range map[string]bool{"#ops": true, "#missing": false} {
+		// The interaction doesn't exist, so its acknowledgement is reported if it is sent.
+		r := response{commands: []chat.Command{chat.Send{To: to, Body: "done"}},
+			ack: chat.HandleInteraction{ID: 1, Step: chat.AcknowledgeInteraction}}
+		for _, cmd := range r.takePart() {
+			b.state.addPending(cmd, false)
+		}
+		refused, err := b.sendPending(w.ctx)
+		w.must(err)
+		if strings.Contains(fmt.Sprint(refused), "handleinteraction") != wantAck {
+			t.Errorf("after a response to %s, the rejections are: %v", to, refused)
+		}
+	}
+}
+
 // The manual's approval bot deploys once after a double click, although the leader has just died.
 func TestManualApprovalBot(t *testing.T) {
 	tier.Slow(t)

@@ -27,6 +27,12 @@ type pendingCommand struct {
 	Date   int64 `json:"date"` // when it was stored, in Unix milliseconds
 }
 
+func (p pendingCommand) isAcknowledgement() bool {
+	cmd, _ := chat.DecodeCommand(p.Command) // submit reports the error
+	_, is := cmd.(chat.HandleInteraction)
+	return is
+}
+
 // closedDeviceRetention is how long the cluster reports command outcomes to a signed-out device, minus a safety margin
 // of one day.
 const closedDeviceRetention = 6 * 24 * time.Hour
@@ -56,6 +62,7 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 			if no != nil {
 				slog.Warn("bot: dropped a command", "error", no)
 				refused = errors.Join(refused, no)
+				next.Pending = slices.DeleteFunc(slices.Clone(next.Pending), pendingCommand.isAcknowledgement)
 			}
 		}
 		if err := b.save(next); err != nil {

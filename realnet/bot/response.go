@@ -12,6 +12,7 @@ type response struct {
 	user          chat.Send // addresses the user who caused the event
 	origin        string    // the room or group DM that a private reply names, if any
 	commands      []chat.Command
+	ack           chat.Command                        // acknowledges a click or slash command; nil once it is sent, and for other events
 	flush         func(commands []chat.Command) error // nil once the loop body has finished
 }
 
@@ -67,9 +68,19 @@ func (r *response) Send(to, text string, files ...File) {
 // Each part of the response is therefore sent once, but different parts may come from different runs.
 func (r *response) Flush() error {
 	r.checkOpen()
+	return r.flush(r.takePart())
+}
+
+// takePart removes and returns the collected commands. The acknowledgement ends the first part, and sendPending drops it
+// if that part is rejected, so that the user is told.
+func (r *response) takePart() []chat.Command {
 	part := r.commands
+	if r.ack != nil {
+		part = append(part, r.ack)
+	}
 	r.commands = nil
-	return r.flush(part)
+	r.ack = nil
+	return part
 }
 
 func (r *response) add(cmd chat.Command) {

@@ -1,16 +1,19 @@
 package web
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
@@ -151,7 +154,7 @@ func TestUpdateChangesButtons(t *testing.T) {
 	}
 }
 
-// Blocks beyond a limit are rejected, and methods that can't store buttons say that they left them out.
+// Blocks beyond a limit lose their layout or their buttons, and methods that can't store buttons say that they left them out.
 func TestButtonLimits(t *testing.T) {
 	room, b := botInOps(t, 1)
 	buttons := func(n, valueBytes int) string {
@@ -159,11 +162,18 @@ func TestButtonLimits(t *testing.T) {
 		return `[{"type": "actions", "elements": [` + strings.TrimSuffix(strings.Repeat(button, n), ",") + `]}]`
 	}
 	for _, blocks := range []string{buttons(chat.MaxButtons+1, 1), buttons(1, 8001), buttons(20, 2000)} {
-		b.fails("invalid_blocks", "chat.postMessage", "channel", "ops", "blocks", blocks)
+		b.ok("chat.postMessage", "channel", "ops", "blocks", blocks).has("warning", "parts_left_out")
+		contains(t, room.lastMessage("#ops").Body, "left out")
 	}
-	room.has("#ops")
+	b.ok("chat.postMessage", "channel", "ops", "blocks", buttons(10, 2000)).has("warning", "blocks_not_stored")
+	s := b.connect()
+	room.clickLast("#ops", 9)
+	s.next().has("payload.actions.0.value", strings.Repeat("v", 2000), "payload.message.blocks", "")
 	b.ok("chat.postMessage", "channel", "ops", "blocks", buttons(2, 1))
-	room.has("#ops", "b · b")
+	m := room.lastMessage("#ops")
+	if blocks, _ := m.Blocks.Decode(); m.Body != "b · b" || len(blocks.Buttons) != 2 || blocks.JSON != "" {
+		t.Errorf("a user reads %q with %+v, want two buttons and no layout", m.Body, blocks)
+	}
 	b.ok("conversations.history", "channel", "ops").has("messages.0.blocks.0.elements.*.value", "v|v|")
 	b.ok("chat.scheduleMessage", "channel", "ops", "post_at", fmt.Sprint(room.lastMessage("#ops").Date/1000+3600),
 		"blocks", approvalBlocks).has("warning", "parts_left_out")
@@ -194,6 +204,82 @@ func TestSocketModeReactions(t *testing.T) {
 			"payload.event.user", b.ok("users.list").get("members.0.id"), "payload.event.item.ts", posted.get("ts"),
 			"payload.event.item.channel", posted.get("channel"), "payload.event.item_user", posted.get("message.user"))
 	}
+}
+
+// A socket that answers no ping leaves a click for the bot's next socket.
+func TestDeadSocketClaimsNoClick(t *testing.T) {
+	room, b := botInOps(t, 1)
+	pinged := make(chan struct{}, 100)
+	dead := b.connectWith(&websocket.DialOptions{OnPingReceived: func(context.Context, []byte) bool {
+		pinged <- struct{}{}
+		return false
+	}})
+	dead.CloseRead(dead.ctx)
+	b.ok("chat.postMessage", "channel", "ops", "blocks", approvalBlocks)
+	room.clickLast("#ops", 0)
+	room.c.Until("a ping", func() bool { return len(pinged) > 0 })
+	b.connect().next().has("payload.actions.0.value", "v2")
+}
+
+// A click isn't delivered once its message has changed.
+func TestClickOnAChangedMessageIsDropped(t *testing.T) {
+	room, b := botInOps(t, 1)
+	ts := b.ok("chat.postMessage", "channel", "ops", "blocks", approvalBlocks).get("ts")
+	room.clickLast("#ops", 0)
+	b.ok("chat.update", "channel", "ops", "ts", ts, "blocks", approvalBlocks)
+	room.clickLast("#ops", 1)
+	b.connect().next().has("payload.actions.0.text.text", "Deny")
+}
+
+// The repeat window merges identical responses only if they are to the same interaction.
+func TestRepeatWindowKeepsInteractionsApart(t *testing.T) {
+	room, b := botInOps(t, 1)
+	room.registerDeploy()
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotRepeatWindow, Value: 120})
+	s := b.connect()
+	for range 2 {
+		room.do(client.SlashCommand(ops, "/deploy", ""))
+		command := s.ack(s.next())
+		for range 2 {
+			contains(t, room.respond(0, command, `{"response_type": "in_channel", "text": "Done"}`), "200 ok")
+		}
+	}
+	room.has("#ops", "Done", "Done")
+}
+
+// The backlog setting applies to the age of an edit, also on redelivery, and counts the redeliveries that it skips.
+func TestBacklogUsesTheDateOfAnEdit(t *testing.T) {
+	tier.Slow(t)
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEditEvents, Value: 1})
+	s := b.connect()
+	seq := room.do(chat.Send{To: "#ops", Body: "old"}).Seq
+	sent := time.Now()
+	s.next().has(eventText, "old")
+	room.c.Until("the message to be old", func() bool { return time.Since(sent) > 5010*time.Millisecond })
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotBacklog, Value: 5})
+	room.do(chat.Edit{In: ops, Seq: seq, Body: "@echo"})
+	s.next().has("payload.event.subtype", "message_changed")
+	s.next().has("payload.event.type", "app_mention")
+	check(t, s.Close(websocket.StatusNormalClosure, "")) // stores the unacknowledged envelopes
+	s = b.connect()
+	s.next().has("payload.event.subtype", "message_changed")
+	s.next().has("payload.event.type", "app_mention")
+	room.c.Until("the count of skipped events", func() bool { return botAccount(t, room).Skipped == 1 })
+}
+
+// A bot doesn't get the reaction of an account that was erased before the delivery.
+func TestSocketModeSkipsErasedReactions(t *testing.T) {
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.ReactionsAdded)})
+	other := newAPIBot(t, room.c, "other")
+	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "other"})
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "Vote").get("ts")
+	seq := room.lastMessage("#ops").Seq
+	other.ok("reactions.add", "channel", "ops", "timestamp", ts, "name", "eyes")
+	operateOn(t, room.c, chat.EraseUser{Name: "other", UID: operateOn(t, room.c, chat.Resume{Name: "other"}).UID})
+	room.do(chat.React{In: ops, Seq: seq, Emoji: "🎉"})
+	b.connect().next().has("payload.event.reaction", "tada")
 }
 
 // BenchmarkClickToBot measures the time from a user's click until the bot has read the envelope, on three idle servers.

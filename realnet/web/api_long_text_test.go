@@ -3,7 +3,9 @@ package web
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"parley/core/chat"
@@ -57,4 +59,30 @@ func TestLongTextSaysThatItWasTruncated(t *testing.T) {
 	const note = "…\n[truncated from 19017 bytes]"
 	want := longReport[:chat.DefaultSettings().MaxBody-len(note)] + note
 	room.has("#ops", want, want, want)
+}
+
+// The retries of a rejected long post share one file, so they don't use up the quota.
+func TestRejectedLongPostLeavesOneFile(t *testing.T) {
+	room, b := botInOps(t, 1)
+	operateOn(t, room.c, chat.Set{Name: "file-quota", Value: "30000"})
+	post := func(status int, to string) {
+		b.want(status, "POST", webapi.HooksPath+b.token, fmt.Sprintf(`{"channel": %q, "text": %q}`, to, longReport))
+	}
+	post(http.StatusNotFound, "#missing")
+	post(http.StatusNotFound, "#missing")
+	post(http.StatusOK, "#ops")
+	b.ok("conversations.history", "channel", "ops").has("messages.0.files.*.name", "message.txt|")
+}
+
+// Concurrent posts of the same long text each get their own file.
+func TestConcurrentLongPosts(t *testing.T) {
+	room, b := botInOps(t, 1)
+	body := fmt.Sprintf(`{"channel": "ops", "text": %q}`, longReport)
+	var posts sync.WaitGroup
+	for _, path := range slices.Repeat([]string{room.path, "/api/chat.postMessage"}, 3) {
+		posts.Go(func() { b.want(http.StatusOK, "POST", path, body) })
+	}
+	posts.Wait()
+	b.ok("conversations.history", "channel", "ops", "limit", "6").
+		has("messages.*.files.0.name", strings.Repeat("message.txt|", 6))
 }

@@ -19,8 +19,8 @@ def say(line):
 
 
 def dispatch(_, request):
-    event = request.payload["event"]
-    command = event["type"] == "message" and re.search(r"deploy (\d+)", event["text"])
+    event = request.payload.get("event", {})  # clicks and slash commands have none
+    command = event.get("type") == "message" and re.search(r"deploy (\d+)", event["text"])
     if not command:
         say(f"ignored attempt {request.retry_attempt} {request.retry_reason}")
         return

@@ -482,7 +482,7 @@ func (m *Model) newSearchHit(a *Account, v *Conversation, msg chat.Message, at r
 }
 
 func sameHit(a, b replica.Hit) bool {
-	return a.In == b.In && a.Author == b.Author && sameMessage(withoutMention(a.Message), b.Message)
+	return a.In == b.In && a.Author == b.Author && sameMessage(withoutMention(a.Message), withoutLayout(b.Message))
 }
 
 // MessageOf returns the message that an entry created, or nil.

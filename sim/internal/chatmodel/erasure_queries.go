@@ -192,6 +192,7 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 	same := func(a, b replica.Report) bool {
 		a.Message = withoutMention(a.Message)
 		a.Message.Files = nil
+		b.Message = withoutLayout(b.Message)
 		return a == b
 	}
 	for i := range got.Reports {

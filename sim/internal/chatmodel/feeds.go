@@ -38,7 +38,7 @@ func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from,
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
 		e.NewMention = m.at.Level >= chat.Level13 && a.IsIntegration() && slices.Contains(m.want.newlyMentioned, a)
-		e.Date = when(e.NewMention, m.at.Date)
+		e.Date = when(m.at.Level >= chat.Level13 && a.IsIntegration(), m.at.Date)
 		m.markIf(e.NewMention, coverage.MentionAddedByEdit)
 	}
 	m.appendEvent(a, e)

@@ -129,7 +129,7 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
 		files++
 		all += f.file.Size
-		own += when(f.ownerAt(pos) == a, f.file.Size)
+		own += when(sharesFileQuota(f.ownerAt(pos), a, pos), f.file.Size)
 		waiting += when(f.ownerAt(pos) == a && f.IsPending(pos), 1)
 	}
 	mayWait := cmp.Or(when(a == nil, m.sizes.WaitingImports), m.sizes.WaitingFiles)
@@ -148,6 +148,12 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 		m.observer.RecordMark(coverage.FileOverQuota)
 	}
 	return r
+}
+
+// sharesFileQuota reports whether two accounts are the same, or are webhooks of the same user. Either may be nil.
+func sharesFileQuota(a, b *Account, pos uint64) bool {
+	isHook := func(a *Account) bool { return a != nil && a.program != nil && a.program.Room != nil }
+	return a == b || (isHook(a) && isHook(b) && a.program.maker.at(pos) == b.program.maker.at(pos))
 }
 
 func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {

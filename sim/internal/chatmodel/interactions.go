@@ -79,6 +79,8 @@ func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
 	case code != chat.OK:
 	case c.Seq == 0:
 		code = m.findSlashCommand(in)
+	case same != nil && !same.Claimed() && same.isLate(m.at):
+		code = chat.InteractionExpired
 	case same != nil:
 		m.observer.RecordMark(coverage.ClickRepeated)
 		return chat.Result{UID: same.Bot.UID, Label: same.Bot.shownName(Now), Cursor: same.ID()}
@@ -250,6 +252,26 @@ func Buttons(text string) chat.EncodedBlocks {
 		{ActionID: "no", Label: "Deny", Value: "no " + text},
 		{Label: "Menu", Style: chat.UnavailableControl},
 	}}.Encode()
+}
+
+// checkLayout checks that a message's author, and no other reader, receives the layout of its blocks.
+func (s *Server) checkLayout(checker string, reader *Account, got *chat.Message, said *Message) {
+	if said == nil || got.Blocks == "" {
+		return
+	}
+	m := s.model
+	is, _ := got.Blocks.Decode()
+	stored, _ := said.At(got.Version()).Blocks.Decode()
+	if due := when(reader.UID == got.Author, stored.JSON); is.JSON != due {
+		m.mismatch(checker, s.name+" sent a reader the wrong layout of a message's blocks", textDifference(is.JSON, due),
+			"message", m.messageText(got),
+			"reader", m.accountText(reader.UID))
+	}
+}
+
+func withoutLayout(msg chat.Message) chat.Message {
+	msg.Blocks = chat.Blocks{Buttons: msg.Buttons()}.Encode()
+	return msg
 }
 
 // addReactionEvents reports a changed reaction to the bots that have subscribed and may read the message.

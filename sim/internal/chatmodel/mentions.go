@@ -185,13 +185,14 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	}
 }
 
-// checkMention checks that a reader's mention flag matches the text version that it receives. Other comparisons ignore
-// the flag by using withoutMention.
+// checkMention checks that a reader's mention flag matches the text version that it receives, and calls checkLayout.
+// Other comparisons ignore the flag and the layout by using withoutMention.
 func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
 	// A substitute for an older client is not a real message.
 	said := when(got.Conversation != 0, m.MessageOf(got.Index))
+	s.checkLayout(checker, a, got, said)
 	if said != nil && got.Body != chat.ReplacedBody {
 		want = said.mentionsAt(max(got.Index, got.Edited))
 	}
@@ -223,5 +224,5 @@ func (s *Server) checkMentionsIn(a *Account, r *replica.Reply) {
 func withoutMention(msg chat.Message) chat.Message {
 	msg.Mention = chat.MentionUntold
 	msg.MentionedAs = ""
-	return msg
+	return withoutLayout(msg)
 }

@@ -284,7 +284,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		x.Activity = nil
 		x.Files = nil
 		x.RemovedBy = y.RemovedBy
-		return withoutMention(x) == y
+		return withoutMention(x) == withoutLayout(y)
 	}
 	if diff := cmp.Or(
 		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields),

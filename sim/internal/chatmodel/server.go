@@ -389,6 +389,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 	want := visiblePush{event: *e, room: v.name.at(pos)}
 	if e.Actor != 0 {
 		want.author = m.authorName(e.Actor, pos)
+		want.event.Emoji = when(!m.Account(e.Actor).Erased(pos), e.Emoji)
 	}
 	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
 		m.observer.RecordMark(coverage.ErasedEventShown)
@@ -396,7 +397,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 		e.Kind = chat.ErasedEvent
 		e.Said = 0
 	} else if hasText {
-		want.message = m.textInFeed(a, v, e, at)
+		want.message = withoutLayout(m.textInFeed(a, v, e, at))
 		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
 	}
 	if v.IsDirect() {

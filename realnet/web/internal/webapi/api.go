@@ -134,6 +134,9 @@ type apiCall struct {
 	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
 	isAck       bool // the arguments are the payload of an acknowledgement, which need not contain a message
 
+	fullText     string      // the text of a message that is too long
+	fullTextFile chat.FileID // the upload that contains fullText, or 0
+
 	// The remaining fields are filled in from the replica's state on each call of withView.
 	bot             chat.UID
 	botName         string

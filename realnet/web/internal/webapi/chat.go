@@ -39,6 +39,11 @@ func (c *apiCall) submitPost(key string, post replica.Post, refusal error) (repl
 	}
 	if refusal == nil {
 		r, err := c.query(post)
+		if chat.Code(r.Code) == chat.NoSuchFile && c.fullTextFile != 0 {
+			if post.Command, err = c.withOwnFullText(post.Command); err == nil {
+				r, err = c.query(post)
+			}
+		}
 		if send, sends := post.Command.(chat.Send); sends && err == nil {
 			if missed := c.cfg.Gateway.ExplainMissedMentions(c.ctx, post.Hash, r.Result.Conversation, send.Body); missed != "" {
 				c.warn(mentionMissed, "not everyone was notified: "+missed)
@@ -87,10 +92,8 @@ func (c *apiCall) draftMessage(in apiChannel, thread string, text slack.Post, fi
 	if d.in.byID {
 		d.send.ToUID = cmp.Or(d.in.Partner, chat.UID(d.in.ID))
 	}
+	d.send.Blocks = c.encodeBlocks(text.Blocks)
 	outgoing, err := c.outgoing(text, in)
-	if err == nil {
-		d.send.Blocks, err = c.encodeBlocks(text.Blocks)
-	}
 	if err == nil && thread != "" {
 		d.root, err = c.threadRoot(d.in, thread)
 		d.send.ReplyTo = d.root.Seq
@@ -107,7 +110,8 @@ func (c *apiCall) draftMessage(in apiChannel, thread string, text slack.Post, fi
 		if _, err := c.writableChannel(c.channelID(in)); err != nil {
 			return chat.File{}, false
 		}
-		return c.storeFullText(c.ctx, c.r, c.tokenHash, c.postKey(c.idempotencyKey()), text.Text)
+		c.fullText = text.Text
+		return c.storeCallText(sharedUploadKey(c.tokenHash, text.Text))
 	})
 	if wasLong {
 		c.warnOfTruncation()
@@ -300,8 +304,8 @@ func (c *apiCall) draftUpdate() (none replica.Post, _ error) {
 		return none, err
 	}
 	edit := chat.Edit{In: in.where(), Seq: m.Seq, Body: chat.WithFiles(parts.text(), m.Files.Names()...)}
-	edit.Blocks, err = c.encodeBlocks(c.mergeUnchangedControls(m, given, text.Blocks))
-	if err == nil && len(edit.Body) > c.maxBody {
+	edit.Blocks = c.encodeBlocks(c.mergeUnchangedControls(m, given, text.Blocks))
+	if len(edit.Body) > c.maxBody {
 		// Truncating can expose an @ that was inside code, so treat each @ in a part that was kept as literal.
 		switch {
 		case parts.own != given.own:

@@ -22,6 +22,9 @@ const (
 	mentionMissed = "mention_missed"
 )
 
+// blocksNotStored is the warning for a message that keeps its buttons, but whose layout is too large.
+const blocksNotStored = "blocks_not_stored"
+
 // turnsMentionsOff reports whether the link_names and parse arguments disable bare @name mentions, which are enabled by
 // default. As in Slack, either parse=full or link_names=true enables them regardless of the other argument.
 func turnsMentionsOff(linkNames, parse string) bool {
@@ -80,6 +83,12 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		content, err := args.content()
 		content.KeepsControls = keepsControls
 		text = postOf(content, c.hasMentionsOff(), ids.names())
+		if exceeded := (chat.Blocks{Buttons: text.Blocks.Buttons}).Check(); exceeded != nil {
+			c.warnOfLostControls(exceeded)
+			keepsControls = false
+			content.KeepsControls = false
+			text = postOf(content, c.hasMentionsOff(), ids.names())
+		}
 		return err
 	}
 	err = c.serializeIfLarge(c.convertSlot, size, convert)
@@ -128,17 +137,27 @@ func (c *apiCall) warnOfTruncation() {
 	c.warn(messageTruncated, fmt.Sprintf("the message shows only the first %d bytes of the text (max-body)", c.maxBody))
 }
 
-// encodeBlocks returns a message's controls in their stored form, or an error that names the limit that they exceed.
-func (c *apiCall) encodeBlocks(blocks chat.Blocks) (chat.EncodedBlocks, error) {
-	if err := blocks.Check(); err != nil {
-		return "", slackError("invalid_blocks", err.Error())
+// encodeBlocks returns a message's controls in their stored form. A message is never rejected for its length, so it loses
+// first its layout and then its controls if they exceed a limit.
+func (c *apiCall) encodeBlocks(blocks chat.Blocks) chat.EncodedBlocks {
+	if exceeded := blocks.Check(); exceeded != nil {
+		blocks.JSON = ""
+		if exceeded := blocks.Check(); exceeded != nil { // an update has added to the controls that it keeps
+			c.warnOfLostControls(exceeded)
+			return ""
+		}
+		c.warn(blocksNotStored, "the buttons work, but clicks and reads omit the message's blocks: "+exceeded.Error())
 	}
 	for _, b := range blocks.Buttons {
 		if b.Style == chat.UnavailableControl {
 			c.warn(partsLeftOut, "Parley shows controls other than buttons as unavailable")
 		}
 	}
-	return blocks.Encode(), nil
+	return blocks.Encode()
+}
+
+func (c *apiCall) warnOfLostControls(exceeded error) {
+	c.warn(partsLeftOut, "the message has no buttons: "+exceeded.Error())
 }
 
 // withHeading prepends heading to text and adjusts its offsets.

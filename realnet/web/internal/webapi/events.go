@@ -100,7 +100,7 @@ func (c *apiCall) eventsForMessage(
 	if err != nil || !isForBot || textIsGone {
 		return nil, false, err
 	}
-	// An edit without a date counts as being as old as its message.
+	// An edit from below feature level 13 has no date, and counts as being as old as its message.
 	if opened.excludes(c.options, rules.start, cmp.Or(edit, m.Index), cmp.Or(change.dateMs, m.Date)) {
 		return nil, true, nil
 	}
@@ -137,8 +137,12 @@ func (c *apiCall) eventsForReaction(
 	m chat.Message, change messageChange, opened backlogCutoff,
 ) (_ []apiEvent, skipped bool, _ error) {
 	r := change.reaction
+	var isErased bool
 	rules, err := c.eventRules(m.Conversation)
-	if err != nil || m.Unsent() || !c.options.Events.Has(subscriptionForReaction(r)) {
+	if err == nil {
+		err = c.withView(func(v botView) { isErased = v.state.IsErased(r.Actor) })
+	}
+	if err != nil || isErased || m.Unsent() || !c.options.Events.Has(subscriptionForReaction(r)) {
 		return nil, false, err
 	}
 	if opened.excludes(c.options, rules.start, change.edit, r.Date) {

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -124,6 +125,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	ctx, cancel := a.cfg.Gateway.WithClusterTimeout(r.Context(), postTimeout)
 	defer cancel()
 	var postedIn chat.ConversationID
+	var lastCode chat.Code
 	send := func(q replica.Post) hookResponse {
 		q.Hash = trust.TokenHash(token)
 		reply, err := a.cfg.Gateway.Post(ctx, httpbase.ConnOf(r), a.cfg.ClientAddr(r), q)
@@ -131,6 +133,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 			return retryResponse(reply)
 		}
 		postedIn = reply.Result.Conversation
+		lastCode = chat.Code(reply.Code)
 		return hookResponseFor(reply, q.To)
 	}
 	// Check the token first, so that unauthenticated clients can't occupy the conversion slot.
@@ -181,12 +184,18 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if wasLong, err = a.fitPost(ctx, r, &post, text); err != nil {
+		if wasLong, err = a.fitPost(ctx, r, &post, text, sharedUploadKey(post.Hash, text.Text)); err != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
 	}
 	post.AttachmentsLine = uint64(text.AttachmentsLine)
 	answer := send(post)
+	if lastCode == chat.NoSuchFile { // see sharedUploadKey
+		if _, err = a.fitPost(ctx, r, &post, text, rand.Uint64()); err != nil {
+			return tryAgain("the server cannot reach a majority", 0)
+		}
+		answer = send(post)
+	}
 	answer.to = to
 	if answer.status == http.StatusOK {
 		answer.warning = warningFor(text, wasLong, ids)

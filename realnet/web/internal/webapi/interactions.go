@@ -17,11 +17,15 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/slack"
+	"parley/realnet/web/internal/httpbase"
 )
 
 // ackLifetime is how long a socket waits for the acknowledgement of an interaction. The user has been told by then that
 // the bot didn't answer.
 const ackLifetime = 2 * time.Minute
+
+// claimPongTimeout is how quickly a bot must answer the ping that precedes a claim.
+const claimPongTimeout = 2 * time.Second
 
 // sentInteraction is an interaction whose envelope the bot hasn't acknowledged.
 type sentInteraction struct {
@@ -30,8 +34,27 @@ type sentInteraction struct {
 	sent   time.Time
 }
 
-// sendInteraction sends an interaction unless it has expired or another socket has claimed it.
-func (s *botSocket) sendInteraction(in *chat.Interaction) error {
+// errMessageChanged means that the message has changed since the click, typically in response to another user's click.
+var errMessageChanged = slackError("message_changed", "")
+
+// awaitPong waits until the bot has just answered a ping, because a claim can't be undone if the connection turns out to
+// be dead. A busy bot keeps its turn, and otherwise a standby notices the stall and takes the feed.
+func (s *socketFeed) awaitPong(in *chat.Interaction) error {
+	for !in.IsLate(time.Now().UnixMilli()) {
+		// The context of the turn would close the connection if it ended while the ping is being written.
+		answered := httpbase.PingAnswered(s.r.Context(), s.ws.Ping, claimPongTimeout)
+		if err := cmp.Or(context.Cause(s.ctx), s.checkTurn()); err != nil || answered {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendInteraction sends an interaction unless it has expired, its message has changed or another socket has claimed it.
+func (s *socketFeed) sendInteraction(in *chat.Interaction) error {
+	if err := s.awaitPong(in); err != nil || in.IsLate(time.Now().UnixMilli()) {
+		return err
+	}
 	var envelope object
 	var origin responseOrigin
 	err := s.withCall(func(c *apiCall) (err error) {
@@ -91,7 +114,7 @@ func (c *apiCall) interactionEnvelope(in *chat.Interaction) (envelope object, or
 	if err != nil {
 		return nil, origin, err
 	}
-	origin = responseOrigin{Channel: c.channelID(channel), User: c.userID(in.User)}
+	origin = responseOrigin{Interaction: in.ID, Channel: c.channelID(channel), User: c.userID(in.User)}
 	if channel.Partner == 0 {
 		origin.Name = channel.Name
 	}
@@ -99,6 +122,9 @@ func (c *apiCall) interactionEnvelope(in *chat.Interaction) (envelope object, or
 	payload := c.commandPayload(in, channel)
 	if in.Seq != 0 {
 		m, err := c.messageAt(channel, in.Seq)
+		if err == nil && m.Version() != in.Version {
+			err = errMessageChanged
+		}
 		if err == nil {
 			payload, err = c.clickPayload(in, channel, m)
 		}

@@ -82,21 +82,53 @@ func (t outgoingText) fit(files []chat.File, store func() (chat.File, bool)) (bo
 	return t.truncated(names), files, true
 }
 
+// sharedUploadKey returns the upload key that all posts of a text share, so that the retries of a rejected post leave one
+// file behind. Concurrent posts of that text also get the same file, and only the first can attach it. The others fail
+// with chat.NoSuchFile and must upload the text again with a random key.
+func sharedUploadKey(hash chat.InviteHash, text string) uint64 {
+	sum := sha256.Sum256(append(hash[:], text...))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+func (c *apiCall) storeCallText(uploadKey uint64) (chat.File, bool) {
+	file, stored := c.storeFullText(c.ctx, c.r, c.tokenHash, c.postKey(c.idempotencyKey()), uploadKey, c.fullText)
+	c.fullTextFile = file.ID
+	return file, stored
+}
+
+// withOwnFullText replaces the full text, which is a command's last file, with an upload that no other post shares.
+func (c *apiCall) withOwnFullText(cmd chat.Command) (chat.Command, error) {
+	shared := chat.FileIDsOf(c.fullTextFile)
+	file, stored := c.storeCallText(rand.Uint64())
+	if !stored {
+		return nil, busyError("the full text could not be stored")
+	}
+	replace := func(ids chat.FileIDs) chat.FileIDs {
+		return chat.FileIDs(strings.TrimSuffix(string(ids), string(shared))) + chat.FileIDsOf(file.ID)
+	}
+	switch cmd := cmd.(type) {
+	case chat.Send:
+		cmd.Files = replace(cmd.Files)
+		return cmd, nil
+	case chat.Schedule:
+		cmd.Files = replace(cmd.Files)
+		return cmd, nil
+	}
+	return cmd, nil
+}
+
 // storeFullText uploads text for the post with the given token and idempotency key, which may be zero. It stores
 // nothing if the post is a retry of one that succeeded, because that file would never be attached.
 func (a *API) storeFullText(
-	ctx context.Context, r *http.Request, hash chat.InviteHash, key chat.PostKey, text string,
+	ctx context.Context, r *http.Request, hash chat.InviteHash, key chat.PostKey, uploadKey uint64, text string,
 ) (_ chat.File, stored bool) {
 	ctx, cancel := context.WithTimeout(ctx, fullTextTimeout)
 	defer cancel()
-	uploadKey := rand.Uint64()
 	if key != (chat.PostKey{}) {
 		known := a.cfg.Gateway.AskAsBot(ctx, hash, replica.Post{Hash: hash, Key: key, CheckOnly: true})
 		if known.Code != "" || known.Replayed {
 			return chat.File{}, false
 		}
-		sum := sha256.Sum256(key[:])
-		uploadKey = binary.BigEndian.Uint64(sum[:])
 	}
 	for {
 		file, err := a.cfg.Gateway.Upload(ctx, httpbase.ConnOf(r), botCaller(hash), transfer.Upload{
@@ -118,7 +150,9 @@ func (a *API) needsFitting(text slack.Post) bool {
 
 // fitPost sets the body and files of a webhook's post from its text. It reports whether the text was too long, and
 // fails if the cluster is unavailable.
-func (a *API) fitPost(ctx context.Context, r *http.Request, post *replica.Post, given slack.Post) (wasLong bool, _ error) {
+func (a *API) fitPost(
+	ctx context.Context, r *http.Request, post *replica.Post, given slack.Post, uploadKey uint64,
+) (wasLong bool, _ error) {
 	text := outgoingText{Post: given}
 	var mayAttach bool
 	err := a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
@@ -134,7 +168,7 @@ func (a *API) fitPost(ctx context.Context, r *http.Request, post *replica.Post, 
 		if !mayAttach {
 			return chat.File{}, false
 		}
-		return a.storeFullText(ctx, r, post.Hash, post.Key, text.Text)
+		return a.storeFullText(ctx, r, post.Hash, post.Key, uploadKey, text.Text)
 	})
 	post.Files = fileIDsOf(files)
 	return wasLong, nil

@@ -6,6 +6,7 @@ package webapi
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,6 +24,7 @@ const (
 
 // responseOrigin identifies where an interaction happened, which limits what a response can affect.
 type responseOrigin struct {
+	Interaction   uint64
 	Channel, User string // Slack-style IDs
 	Name          string `json:",omitempty"` // the conversation's name, unless it is the bot's DM with the user
 	Message       string `json:",omitempty"` // the ts of the message that was clicked
@@ -66,7 +68,8 @@ func (c *apiCall) respondWithAck(origin responseOrigin, payload json.RawMessage)
 
 func (c *apiCall) respondWithBody(origin responseOrigin, contentType string, body []byte) error {
 	c.method = responseMethod
-	c.token = string(c.tokenHash[:]) // only derives idempotency keys
+	// The token only derives idempotency keys here. Identical responses to different interactions are not duplicates.
+	c.token = fmt.Sprint(c.tokenHash, origin.Interaction)
 	err := c.serializeIfLarge(c.parseSlot, len(body), func() (err error) {
 		c.args, err = readArguments("", contentType, body)
 		return err

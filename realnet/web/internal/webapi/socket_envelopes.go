@@ -139,7 +139,8 @@ func (s *socketFeed) sendFeedEvent(event uint64, m chat.Message, change messageC
 			s.mentionedThrough[m.Index] = m.Edited
 		}
 		place := chat.EnvelopePlace{After: event - 1, Seq: m.Seq, Mention: events[i].isMention()}
-		envelope := chat.Envelope{Place: place, Conversation: m.Conversation, Edit: change.edit, Reaction: change.reaction}
+		envelope := chat.Envelope{Place: place, Conversation: m.Conversation, Edit: change.edit,
+			Reaction: change.reaction, EditDate: change.dateMs}
 		err = s.offerEnvelope(envelope, m, events[i])
 	}
 	return err
@@ -216,7 +217,7 @@ func (s *socketFeed) readMessages(in chat.ConversationID, after uint64, limit in
 // envelopes.
 func (s *socketFeed) redeliverLoop() error {
 	for s.pongReceived.wait(s.ctx) {
-		if err := s.redeliverDue(); err != nil {
+		if _, err := s.redeliverDue(); err != nil {
 			return err
 		}
 	}
@@ -224,8 +225,8 @@ func (s *socketFeed) redeliverLoop() error {
 }
 
 // redeliverDue redelivers the envelopes that are due. It reads their messages again, so that pending envelopes store no text
-// and erased text is never redelivered.
-func (s *socketFeed) redeliverDue() (err error) {
+// and erased text is never redelivered. It returns the places of the messages that have become too old.
+func (s *socketFeed) redeliverDue() (tooOld []chat.EnvelopePlace, err error) {
 	var page []chat.Message
 	for _, e := range inspect(s, (*redelivery.Machine).Due) {
 		isWanted := func(m chat.Message) bool { return m.Conversation == e.Conversation && m.Seq == e.Place.Seq }
@@ -233,33 +234,36 @@ func (s *socketFeed) redeliverDue() (err error) {
 			page, err = s.readMessages(e.Conversation, e.Place.Seq-1, messagesPerRead)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if i := slices.IndexFunc(page, isWanted); i < 0 {
 			s.step(redelivery.Undeliverable{Place: e.Place})
-		} else if err := s.redeliver(e, page[i]); err != nil {
-			return err
+		} else if skipped, err := s.redeliver(e, page[i]); err != nil {
+			return nil, err
+		} else if skipped {
+			tooOld = append(tooOld, chat.EnvelopePlace{After: e.Place.After, Seq: e.Place.Seq})
 		}
 	}
-	return nil
+	return slices.Compact(tooOld), nil // a message and its mention count once
 }
 
-func (s *socketFeed) redeliver(envelope chat.Envelope, m chat.Message) error {
-	change := messageChange{edit: envelope.Edit, addsMention: envelope.Place.Mention, reaction: envelope.Reaction}
-	events, _, err := s.eventsOf(m, change)
+func (s *socketFeed) redeliver(envelope chat.Envelope, m chat.Message) (skipped bool, _ error) {
+	change := messageChange{edit: envelope.Edit, addsMention: envelope.Place.Mention, dateMs: envelope.EditDate,
+		reaction: envelope.Reaction}
+	events, skipped, err := s.eventsOf(m, change)
 	if err == nil {
 		err = s.checkTurn()
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, e := range events {
 		if e.isMention() == envelope.Place.Mention {
-			return s.offerEnvelope(envelope, m, e)
+			return false, s.offerEnvelope(envelope, m, e)
 		}
 	}
 	s.step(redelivery.Undeliverable{Place: envelope.Place})
-	return nil
+	return skipped, nil
 }
 
 // loadDeliveryState reads from the replica which envelopes the bot hasn't acknowledged, and passes that to the

@@ -160,9 +160,16 @@ func (s *socketFeed) handleAttached(a *wire.Attached) error {
 	}
 	s.start(s.syncNotes)
 	s.markProcessed(a.GetAfter())
-	if err := s.redeliverDue(); err != nil {
+	tooOld, err := s.redeliverDue()
+	if err != nil {
 		return err
 	}
+	for _, place := range tooOld {
+		if place.After < s.lastProcessed { // later events are counted when the feed repeats them
+			s.countSkipped(place.After + 1)
+		}
+	}
+	s.reportSkipped()
 	// Start this only now, because two concurrent senders would reorder the envelopes.
 	s.start(s.redeliverLoop)
 	return nil
