@@ -156,10 +156,15 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 // rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
 // all its commands on rejections.
 func (c *fuzzer) requireLevel(level uint8) {
-	c.order(Request{Query: replica.Require{Level: level}})
+	require := Request{Query: replica.Require{Level: level}}
+	c.order(require)
 	c.commit()
-	for waits := 0; c.awaitsLevel && c.model.Level() < level && waits < 100; waits++ {
+	for waits := 1; c.awaitsLevel && c.model.Level() < level && waits <= 100; waits++ {
 		c.cluster.Wait(func() bool { return c.model.Level() >= level })
+		if waits%5 == 0 { // the leader rejects the request until all members have reported their levels
+			c.orders = append(c.orders, require)
+			c.commit()
+		}
 	}
 }
 

@@ -16,7 +16,7 @@ func (c *fuzzer) source() string {
 	if c.oneIn(5) {
 		return pick(c, "", "again", "again")
 	}
-	return fmt.Sprint("S", c.next())
+	return fmt.Sprint("export/S", c.next())
 }
 
 func (c *fuzzer) importAccounts(name string) {

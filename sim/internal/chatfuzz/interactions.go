@@ -17,9 +17,10 @@ func (s *swarm) interactionTopic() topic {
 	return topic{
 		name: "buttons and slash commands",
 		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claim, s.claim,
-			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.outlastInteraction},
+			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.outlastInteraction,
+			s.openSocket, s.postFile},
 		prepare: s.inviteButtonBot,
-		stories: []func(string){s.approve},
+		stories: append(anyUser(s.openSocket, s.postFile, s.reactForBot, s.mentionBotByEdit, s.postAtRateLimit), s.approve),
 		reads: func() []replica.Query {
 			return []replica.Query{replica.ListSlashCommands{}, replica.ListAccounts{},
 				replica.History{Conversation: s.room.ID, Latest: true, Limit: 8}}
@@ -51,6 +52,38 @@ func (s *swarm) byButtonBot(cmd chat.Command) {
 		return
 	}
 	s.order(Request{Query: replica.Post{Hash: token, Key: chat.DerivedKey(s.next(), 0, 0), Command: cmd}})
+}
+
+// openSocket signs the bot in twice as Socket Mode does. Only the first sign-in starts its backlog.
+func (s *swarm) openSocket() {
+	for range 2 {
+		id := s.newDeviceID()
+		s.order(Request{Device: id,
+			Command: chat.Login{Name: buttonBot, Token: TokenOf(id), Label: chat.SocketModeLabel, Takeover: true}})
+		s.commit()
+	}
+}
+
+// postFile has the bot upload a file, which is then attached to two posts. One may have another sender's token.
+func (s *swarm) postFile() {
+	s.uploadAs(buttonBot)
+	bot := s.account(buttonBot)
+	token := s.model.TokenOf(bot)
+	for _, f := range s.jobs.files(func(f *chatmodel.File) bool { return f.Owner == bot && f.IsPending(chatmodel.Now) }) {
+		file := f.At(chatmodel.Now)
+		for _, hash := range []chat.InviteHash{pick(s.fuzzer, token, s.recentToken()), token} {
+			s.order(Request{Query: replica.Post{Hash: hash, Key: chat.DerivedKey(s.next(), 0, 0), To: s.room.Name,
+				Body: chat.WithFiles(s.text(), file.Name), Files: chat.FileIDsOf(file.ID)}})
+		}
+	}
+}
+
+// postAtRateLimit has the bot send commands in one round while a send rate applies.
+func (s *swarm) postAtRateLimit() {
+	s.commitAsOperator(chat.Set{Name: "send-rate", Value: pick(s.fuzzer, "1", "1000")})
+	for range 4 {
+		s.postButtons()
+	}
 }
 
 func (s *swarm) postButtons() {
@@ -172,7 +205,8 @@ func (s *swarm) registerCommand() {
 
 // reactForBot changes which reactions the bot subscribes to, and adds and removes one.
 func (s *swarm) reactForBot() {
-	events := pick(s.fuzzer, 0, chat.ReactionsAdded, chat.ReactionsRemoved, chat.ReactionsAdded|chat.ReactionsRemoved)
+	const both = chat.ReactionsAdded | chat.ReactionsRemoved
+	events := pick(s.fuzzer, 0, chat.ReactionsAdded, chat.ReactionsRemoved, both, both)
 	s.commitAsOperator(chat.SetBotOption{Name: buttonBot, Option: chat.BotEvents, Value: uint64(events)})
 	s.watchBotFeed()
 	msg := s.buttonMessage()
@@ -224,6 +258,7 @@ func (s *swarm) approve(name string) {
 func (s *swarm) playApproval() {
 	if c := s.jobs.fuzzer; c.turn("swarm approval", 0) && c.oneIn(3) && s.chooseSubject() {
 		s.inviteButtonBot()
+		pick(c, s.reactForBot, s.mentionBotByEdit, s.openSocket, s.postFile)()
 		s.approve(s.person)
 	}
 }

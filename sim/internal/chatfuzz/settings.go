@@ -3,8 +3,10 @@ package chatfuzz
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 )
 
 // This file has the moves that change settings and limits. settingValues lists the settings that affect background
@@ -33,6 +35,29 @@ var harmlessSettings = [][]string{
 func (s *swarm) changeHarmlessSetting() {
 	row := pick(s.fuzzer, harmlessSettings...)
 	s.administer(s.person, chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
+}
+
+// changeAllHarmlessSettings gives each of these settings one of its values, and reads them back.
+func (s *swarm) changeAllHarmlessSettings() {
+	for _, row := range harmlessSettings {
+		s.commitAsOperator(chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
+	}
+	s.ask(s.administrator(), replica.ListSettings{})
+}
+
+// switchLoginPolicy makes sign-ins exclusive while the user has several devices, which fences them all.
+func (s *swarm) switchLoginPolicy(name string) {
+	s.addDevice()
+	s.commitAsOperator(chat.Set{Name: "login-policy", Value: "exclusive"})
+	s.login(name, s.oneIn(2))
+}
+
+// shortenIdleLimit makes devices expire sooner than their last use is recorded, and lets time pass.
+func (s *swarm) shortenIdleLimit() {
+	s.commitAsOperator(chat.Set{Name: "session-idle", Value: "1h"})
+	s.cluster.AdvanceTime(pick[time.Duration](s.fuzzer, 59, 61) * time.Minute)
+	s.ask(s.person, replica.ListDevices{})
+	s.relaxSignIn()
 }
 
 // roomLimits are the limits on creating, joining and filling rooms.

@@ -47,6 +47,21 @@ func (s *swarm) inviteAndRemoveGuest() {
 	s.do(by, change)
 }
 
+// adoptAbandonedRoom has the only member of a private room leave it. An operator then appoints an owner, and retries.
+func (s *swarm) adoptAbandonedRoom(name string) {
+	v := s.newRoom(name, true)
+	if v == nil {
+		return
+	}
+	s.sendTexts(name, v.Name, 1)
+	s.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
+	s.commit()
+	for _, owner := range []string{"nobody", s.other, s.other} {
+		s.commitAsOperator(chat.ManageRoom{Room: v.ID, Owner: owner})
+	}
+	s.readAll(s.other, chat.Where{ID: v.ID})
+}
+
 // ---- The sidebar.
 
 // section usually returns one of the user's custom sections.
@@ -90,10 +105,11 @@ func (s *swarm) changeSection() {
 		s.createSection()
 		section = s.section()
 	}
-	for range 1 + s.upTo(4) {
-		op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.ExpandSection)
-		s.do(s.person, chat.ChangeSidebar{Op: op, Section: section, Name: s.profileLine(80), Before: s.section()})
-		s.ask(s.person, replica.ListChoices{})
+	for range 2 + s.upTo(4) {
+		op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.CollapseSection,
+			chat.ExpandSection)
+		s.do(s.person, chat.ChangeSidebar{Op: op, Section: section,
+			Name: pick(s.fuzzer, s.label(), s.label(), s.profileLine(80)), Before: s.section()})
 	}
 }
 
@@ -294,6 +310,18 @@ func (s *swarm) signInBot() {
 	if s.device(botName) == nil {
 		s.commitAsOperator(chat.CreateBot{Name: botName, Hash: s.newToken()})
 		s.login(botName, true)
+	}
+}
+
+// setAllBotOptions turns each of a bot's options on and off.
+func (s *swarm) setAllBotOptions(string) {
+	s.signInBot()
+	for _, value := range []uint64{1, 0} {
+		for _, option := range []chat.BotOption{chat.BotRepeatWindow, chat.BotBacklog, chat.BotEditEvents, chat.BotEvents,
+			chat.BotRetryForever} {
+			s.commitAsOperator(chat.SetBotOption{Name: botName, Option: option, Value: value})
+		}
+		s.ask(s.administrator(), replica.ListAccounts{})
 	}
 }
 

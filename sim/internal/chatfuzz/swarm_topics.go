@@ -27,7 +27,7 @@ func (s *swarm) conversationTopics() []topic {
 			name:  "rooms",
 			moves: append(s.roomMoves(), s.byUser(s.manageRoom, s.manageRoom, s.manageRoom, s.clean)...),
 			stories: []func(string){s.restrictWriting, s.useAutoJoin, s.addGuest, s.reachLimits, s.cleanUpReaders,
-				s.reclaimRoom},
+				s.reclaimRoom, s.adoptAbandonedRoom},
 			reads: conversation,
 		},
 		{
@@ -101,7 +101,7 @@ func (s *swarm) personalTopics() []topic {
 			name: "sidebar and preferences",
 			moves: []func(){s.createSection, s.fillSection, s.fillSection, s.deleteSection, s.changeSection,
 				s.changeSection, s.setChoice},
-			stories: []func(string){s.setPreferences, s.arrangeSidebar},
+			stories: append(anyUser(s.changeSection, s.changeSection), s.setPreferences, s.arrangeSidebar),
 			reads:   queries(replica.ListChoices{}),
 		},
 		{
@@ -150,6 +150,8 @@ func (s *swarm) administrationTopics() []topic {
 		{
 			name:  "settings",
 			moves: []func(){s.changeHarmlessSetting, s.changeHarmlessSetting, s.changeSetting, s.warn},
+			stories: append(anyUser(s.changeAllHarmlessSettings, s.changeAllHarmlessSettings, s.shortenIdleLimit),
+				s.switchLoginPolicy),
 			reads: queries(replica.ListSettings{}),
 		},
 		{
@@ -160,7 +162,7 @@ func (s *swarm) administrationTopics() []topic {
 				func() { s.postTwice(s.recentToken()) },
 				func() { s.configureBot(s.person, s.jobs.bot()) }),
 			prepare: s.onSubject(job.addPrograms)[0],
-			stories: []func(string){s.useHook, s.useBot, s.useBot, s.readAsOutsideBot},
+			stories: []func(string){s.useHook, s.useBot, s.useBot, s.readAsOutsideBot, s.setAllBotOptions},
 			reads:   s.adminQueries,
 		},
 		{
@@ -220,9 +222,11 @@ func (s *swarm) relaxSignIn() {
 }
 
 // upload uploads a file and waits until it can be used.
-func (s *swarm) upload() {
+func (s *swarm) upload() { s.uploadAs(s.person) }
+
+func (s *swarm) uploadAs(name string) {
 	before := len(s.model.Files())
-	s.jobs.upload(target{s.person, s.room})
+	s.jobs.upload(target{name, s.room})
 	s.cluster.Wait(func() bool {
 		files := s.model.Files()
 		return len(files) > before && files[before].IsPending(chatmodel.Now)

@@ -318,7 +318,9 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	}
 	r := refusal(m.refuseStopped(p))
 	if r.Code == chat.OK {
-		r = m.chargeDailyLimit(spent, int64(len(c.Body))+messageCost, c, func() chat.Result { return m.sendPost(e, p, c) })
+		r = m.chargeDailyLimit(spent, int64(len(c.Body))+messageCost, c, func() chat.Result {
+			return m.sendPostWithFiles(e, p, c)
+		})
 	}
 	m.markIf(r.Code != chat.OK, coverage.PostRefusedInLog)
 	if r.Code != chat.OK {

@@ -6,13 +6,14 @@ import (
 	"parley/core/chat"
 )
 
-// CompareState checks the summaries, alerts and bot delivery state of each account that has an open device, in a state
-// at the latest position. Responses would reveal a wrong count only if a client asked in time, and notifications would
+// CompareState checks the summaries, alerts, sidebar and bot delivery state of each account that has an open device, in
+// a state at the latest position. Responses would reveal a wrong count only if a client asked in time, and notifications would
 // reveal a wrong alert only if it were the newest.
 func (m *Model) CompareState(s *chat.State) {
 	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
 		if diff := cmp.Or(
 			m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a),
+			sectionsDiffer(s.Sections(a.UID), a.listedSections(Now)),
 		); diff != nil {
 			m.mismatch(ofAnswers, "an account's state differs from the chat model", diff,
 				"after", m.entryText(m.at.Index),

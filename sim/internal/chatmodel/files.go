@@ -320,6 +320,12 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	if r.Code != chat.OK {
 		return r
 	}
+	m.attachFiles(list)
+	return r
+}
+
+// attachFiles attaches files to the message that the entry has created.
+func (m *Model) attachFiles(list []*File) {
 	msg := m.want.message
 	msg.files = list
 	for _, f := range list {
@@ -328,13 +334,12 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 		m.expectFileRowChange(f)
 	}
 	m.observer.RecordMark(coverage.FileSent)
-	if c.Placement != chat.InConversation {
+	if msg.Placement != chat.InConversation {
 		m.observer.RecordMark(coverage.FileInThread)
 	}
 	if m.Conversation(msg.Conversation).IsGroup() {
 		m.observer.RecordMark(coverage.FileInGroup)
 	}
-	return r
 }
 
 // filesAt returns a message's attachments at a log position. msg may be nil.
@@ -500,4 +505,20 @@ func (m *Model) reservationResult(u chat.Upload, index uint64) chat.Result {
 	e := cmp.Or(m.entry(index), &entry{})
 	c, reserves := e.command.(chat.ReserveFile)
 	return when(reserves && c.Upload == u, e.result)
+}
+
+// sendPostWithFiles sends a post, which may have attachments.
+func (m *Model) sendPostWithFiles(e *Entry, p *Integration, c chat.Post) chat.Result {
+	if c.Files == "" {
+		return m.sendPost(e, p, c)
+	}
+	list, code := m.filesToAttach(p.Account, chat.Send{Body: c.Body, Files: c.Files}, nil)
+	if code != chat.OK {
+		return refusal(code)
+	}
+	r := m.sendPost(e, p, c)
+	if r.Code == chat.OK {
+		m.attachFiles(list)
+	}
+	return r
 }

@@ -51,6 +51,10 @@ func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
 		b.Message.Body = ""
 		b.Message.Edited = 0
 		b.Message.Program = false
+		b.Written = msg.Index
+		for _, e := range msg.Edits {
+			b.Written = max(b.Written, when(e.imported, e.Index))
+		}
 		if len(msg.storedActivity) > 0 {
 			b.Activity = msg.storedActivity[len(msg.storedActivity)-1]
 		}

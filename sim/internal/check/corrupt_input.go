@@ -61,14 +61,12 @@ func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int)
 	rows = slices.Clone(rows)
 	if upTo(5) == 0 {
 		rows = slices.Delete(rows, i, i+1)
-	} else {
-		rows[i].Values = slices.Clone(was.Values)
+	} else if other := rows[max(i-1, 0)]; other.Table == was.Table && upTo(3) == 0 { // it claims what the other has
 		column := upTo(len(was.Values))
-		if v := &rows[i].Values[column]; was.Table.Columns[column].Kind == row.Int {
-			v.Int = []int64{0, -1, v.Int - 1, v.Int + 1, 1 << 40}[upTo(5)]
-		} else {
-			v.Str = string(corrupt([]byte(v.Str), upTo))
-		}
+		rows[i].Values = slices.Clone(was.Values)
+		rows[i].Values[column] = other.Values[column]
+	} else {
+		rows[i] = corruptRow(was, upTo)
 	}
 	loaded, err := k.load(rows)
 	if err != nil {
@@ -96,6 +94,18 @@ func (k *Checks) decodeCorruptEntry(data []byte, upTo func(n int) int) {
 		k.fail(ofDigest, "a corrupt command was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %s",
 			changed, describe.Command(cmd))
 	}
+}
+
+// corruptRow returns a copy of r with one column changed.
+func corruptRow(r row.Row, upTo func(n int) int) row.Row {
+	r.Values = slices.Clone(r.Values)
+	column := upTo(len(r.Values))
+	if v := &r.Values[column]; r.Table.Columns[column].Kind == row.Int {
+		v.Int = []int64{0, -1, v.Int - 1, v.Int + 1, 1 << 40}[upTo(5)]
+	} else {
+		v.Str = string(corrupt([]byte(v.Str), upTo))
+	}
+	return r
 }
 
 // corrupt returns a copy of b that is truncated, extended or has one byte changed.

@@ -174,6 +174,9 @@ func (c *fuzzCluster) await(lead *Server) {
 	if (w.Plan.AllRules || c.comparesState) && !c.Failed() {
 		w.model().CompareState(w.Checks.Ledger.Chat)
 	}
+	if c.comparesState && len(w.Checks.Log)%64 == 0 {
+		w.Checks.CompareLookups(&lead.Server, c.r.UpTo)
+	}
 }
 
 func (c *fuzzCluster) SubscriptionAt(path string) chat.Subscribe {
@@ -208,7 +211,9 @@ func (c *fuzzCluster) Attach(server int, in replica.Attach) func(replica.Input) 
 
 func (c *fuzzCluster) Wait(until func() bool) {
 	c.slowReads = false
-	c.w.runUntil(timing.Heartbeat, until)
+	if end := c.w.now + timing.Heartbeat; !c.w.runUntil(timing.Heartbeat, until) {
+		c.w.run(end) // an idle server may have no event until then, but the time must still pass
+	}
 }
 
 func (c *fuzzCluster) Settle() {

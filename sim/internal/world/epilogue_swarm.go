@@ -42,6 +42,9 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 	w.foundCluster(planOfSwarm(&before, sizes, len(w.Servers), w.crowd.r))
 	chatfuzz.RunSwarm(swarmCluster{signInCluster{w.crowd}}, complete(&JobCluster{fuzzCluster: w.crowd}), w.model(), w.crowd.r.UpTo,
 		options)
+	if level := w.model().Level(); level < chat.NewestLevel && w.failure == nil {
+		w.fail("liveness", "the swarm's cluster has stayed at feature level %d, although a newer one was requested", level)
+	}
 	w.crowd.slowReads = false
 	w.settleErasure()
 	w.settleFiles()
@@ -49,6 +52,19 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 	if w.waitUntilCaughtUp() {
 		w.Checks.Settled()
 		w.Checks.TryCorruptInput(w.Roll("corrupt input", 0).UpTo)
+		w.Checks.TryShellPolicies(w.Roll("shell policies", 0).UpTo)
+		w.compareDirectReads()
+	}
+}
+
+// compareDirectReads checks what the leader's shell would read from its state and its store.
+func (w *World) compareDirectReads() {
+	if s := w.leader(); s != nil {
+		w.runUntil(time.Second, func() bool { return s.Disk.Applied == s.Status.Applied })
+		upTo := w.Roll("direct reads", 0).UpTo
+		w.Checks.CompareLookups(&s.Server, upTo)
+		w.Checks.CompareStoredRows(&s.Server, upTo)
+		w.Checks.TryCorruptStorage(&s.Server, upTo)
 	}
 }
 
