@@ -192,7 +192,7 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 	same := func(a, b replica.Report) bool {
 		a.Message = withoutMention(a.Message)
 		a.Message.Files = nil
-		b.Message = withoutLayout(b.Message)
+		b.Message.Blocks = "" // a report shows the text without its buttons
 		return a == b
 	}
 	for i := range got.Reports {
