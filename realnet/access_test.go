@@ -131,7 +131,7 @@ var everyCall = map[string]struct {
 
 	"interact":            {command: chat.Interact{In: chat.Where{Name: "#general"}, Command: "/deploy"}},
 	"handle_interaction":  {command: chat.HandleInteraction{ID: 1, Step: chat.ClaimInteraction}},
-	"set_slash_command":   {command: chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy"}}, admin: true},
+	"set_slash_command":   {command: chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy"}, Remove: true}, admin: true},
 	"list_slash_commands": {query: replica.ListSlashCommands{}},
 	"list_mail_failures":  {query: replica.ListMailFailures{}, admin: true},
 

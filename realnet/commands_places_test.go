@@ -43,13 +43,15 @@ func wantPlaces(t *testing.T) {
 		paths, form string
 		leftOut     string
 	}{
-		{ofClients, "sim/internal/chatfuzz", "chat.%s{", ``},
+		{ofClients, "sim/internal/chatfuzz", "chat.%s{", `SignIn Subscribe`}, // the next two rows cover these
+		{[]string{"SignIn"}, "sim/internal/chatfuzz", "Command: chat.%s(", ``},
+		{[]string{"Subscription"}, "sim/internal/chatfuzz", ".%s()", ``},
 		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
 			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
 			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
 			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
 			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors
-			HandleInteraction SetSlashCommand`},
+			Interact HandleInteraction SetSlashCommand`},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{ofClients, "realnet/web/page", "{ %s: ", `HandleInteraction SetSlashCommand`},
