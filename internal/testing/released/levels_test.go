@@ -43,7 +43,7 @@ func describeLevels(highest uint8) (lines []string) {
 		note(chat.LevelOf(c), "command %s %d", v.Type().Name(), chat.InfoOf(c).Kind)
 		setEachField(v, v.Type().Name(), func(name string, field reflect.Value) {
 			isForReaders := strings.HasSuffix(name, ".Message.Mention") ||
-				strings.HasSuffix(name, ".Message.MentionedAs")
+				strings.HasSuffix(name, ".Message.MentionedAs") || strings.HasSuffix(name, ".Message.Blocks")
 			if level := chat.LevelOf(v.Interface().(chat.Command)); !isForReaders || reachesLog(v, field) {
 				note(level, "field %s", name)
 			}
