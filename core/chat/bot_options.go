@@ -222,5 +222,6 @@ func (b botRecord) row() row.Row { return rowOf(botTable, &b) }
 func (s *State) canHaveBotRecord(b botRecord) bool {
 	inRange := b.options.RepeatSec <= BotRepeatWindow.Max() && b.options.BacklogSec <= BotBacklog.Max()
 	p := s.program(b.account)
-	return p != nil && (p.account.isLiving() || p.isHook()) && inRange && b.refusal.isValid()
+	exists := p != nil && (p.account.isLiving() || p.isHook())
+	return exists && inRange && b.refusal.isValid()
 }

@@ -429,8 +429,8 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 		return refusal(chat.NoSuchMessage)
 	}
 	msg := v.Messages[c.Seq-1]
-	allowedAtAnyAge := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always") ||
-		(by.IsIntegration() && m.at.Level >= chat.Level13)
+	allowedBySetting := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
+	allowedAtAnyAge := allowedBySetting || (by.IsIntegration() && m.at.Level >= chat.Level13)
 	switch {
 	case !m.hasEvidence(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)
