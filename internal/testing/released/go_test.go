@@ -27,9 +27,11 @@ func TestReleasedGoNames(t *testing.T) {
 	check(t, err)
 	cmd := exec.Command("go", "run", "-C", filepath.Join(root, "tools"), "./apicheck", r.Source(t), root)
 	cmd.Stdin = strings.NewReader(r.manual(t).markdown())
-	out, err := cmd.CombinedOutput() // compiling both versions can take longer than proctest waits
+	var stderr strings.Builder // the go command reports its downloads here
+	cmd.Stderr = &stderr
+	out, err := cmd.Output() // compiling both versions can take longer than proctest waits
 	if err != nil {
-		t.Fatalf("apicheck: %v\n%s", err, out)
+		t.Fatalf("apicheck: %v\n%s", err, stderr.String())
 	}
 	reportBreaks(t, strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }))
 }
