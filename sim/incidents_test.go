@@ -5,6 +5,7 @@ import (
 
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
+	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
@@ -13,15 +14,12 @@ import (
 //	go test ./sim -run TestIncidents -count=1 -v -seeds=1-200
 func TestIncidents(t *testing.T) {
 	t.Parallel()
-	const kinds = 5
 	from, to := seedRange(t, 11)
 	marks := map[Mark]int{}
 	for seed := from; seed <= to; seed++ {
 		p := Plan{Format: 1, Seed: seed, Voters: 5, Clients: 1, Chaos: Span(timing.ElectionBase),
 			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}}}
-		for kind := range uint64(kinds) {
-			p.Faults = append(p.Faults, Fault{ID: 1 + kind, Kind: "incident", Arg: seed*kinds + kind})
-		}
+		p.Faults = world.IncidentFaults(seed)
 		r := Run(p)
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", seed, r.Failure)

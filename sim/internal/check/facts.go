@@ -174,7 +174,7 @@ func (k *Checks) leastCrowdedEntries() int {
 	if l.SealedBytes != 0 {
 		return 0
 	}
-	return cmp.Or(l.SealedBatches, 8)
+	return l.WithDefaults().SealedBatches
 }
 
 // recordInput updates a server's facts from an input.

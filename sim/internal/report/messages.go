@@ -88,8 +88,12 @@ func (l *messageLog) sentDuringFaults() (n int) {
 	return n
 }
 
-// isHistoryChecked reports whether the linearizability checker has accepted the responses that it models.
+// isHistoryChecked reports whether the linearizability checker has accepted the responses that it models. If it is
+// inconclusive, Porcupine must have decided every send instead.
 func isHistoryChecked(r *result.Result) bool {
+	if result.IsInconclusive(&r.Report) {
+		return r.Stats.Porcupine.SendsChecked == r.Stats.Porcupine.Sends
+	}
 	return r.Report.Stats.Events > 0 && (r.Report.Verdict == lin.Pass || r.Vacuous)
 }
 

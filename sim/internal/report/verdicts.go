@@ -66,6 +66,8 @@ func linearizabilityVerdict(r *result.Result) verdict {
 		return verdict{by, "Unknown", "no violation, but only a part of the final phase may have been checked"}
 	case s.Events == 0:
 		return verdict{by, "Skipped", notRun}
+	case result.IsInconclusive(&r.Report):
+		return verdict{by, "Unknown", result.InconclusiveText}
 	case r.Report.Verdict == lin.Unknown && s.Outside > 0:
 		return verdict{by, "Unknown", fmt.Sprintf("no violation, but Parley's checker doesn't model %d of %s",
 			s.Outside, describe.Count(s.Operations, "response"))}

@@ -23,6 +23,21 @@ func IsVacuous(r *lin.Report) bool {
 	return r.Verdict == lin.Unknown && MostSevere(r).Rule == lin.RuleVacuous
 }
 
+// InconclusiveText explains the verdict of an Inconclusive report.
+const InconclusiveText = "the run has commands that Parley's checker has no rules for"
+
+// Inconclusive returns the report for a history whose violations may be correct behaviour. Like a vacuous report, it
+// doesn't fail a run, but it vouches for nothing.
+func Inconclusive(stats lin.Stats) lin.Report {
+	finding := lin.Finding{Verdict: lin.Unknown, Rule: lin.RuleVacuous, Text: InconclusiveText}
+	return lin.Report{Verdict: lin.Unknown, Stats: stats, Findings: []lin.Finding{finding}}
+}
+
+// IsInconclusive reports whether Inconclusive created the report.
+func IsInconclusive(r *lin.Report) bool {
+	return IsVacuous(r) && r.Findings[0].Text == InconclusiveText
+}
+
 // Explanation returns the linearizability checker's explanation of a violation as lines of the form "label: text".
 func Explanation(r *lin.Report) (lines []string) {
 	if r.Core == nil {

@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	lin "parley/linearizability"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/result"
 	"parley/sim/plan"
 )
 
@@ -71,10 +72,8 @@ func (w *World) Unrestricted() bool {
 // correct behaviour, so the verdict is then unknown.
 func (w *World) checkLinearizable(h *lin.History, o lin.Options) lin.Report {
 	report := lin.Check(h, o)
-	if w.Unrestricted() && report.Verdict != lin.Pass {
-		return lin.Report{Verdict: lin.Unknown, Stats: report.Stats, Findings: []lin.Finding{
-			{Verdict: lin.Unknown, Rule: lin.RuleVacuous, Text: "the run has moves that the checker has no rules for"},
-		}}
+	if w.Unrestricted() && report.Verdict != lin.Pass && !result.IsVacuous(&report) {
+		return result.Inconclusive(report.Stats)
 	}
 	return report
 }

@@ -96,8 +96,10 @@ func (c *Client) submitWithin(
 	e := &pending{op: c.record(cmd), cmd: cmd, bytes: chat.EncodeCommand(cmd), after: after}
 	c.open[id] = e
 	c.ops = append(c.ops, e)
+	info := chat.InfoOf(cmd)
 	c.take(session.Submit{ID: id, Command: e.bytes, First: check.IsLogin(cmd) && !ahead, Alone: check.NeedsSecret(cmd),
-		Secret: secret, Again: check.NeedsSecret(cmd), Patient: id%2 == 0, Ahead: ahead, Persist: true, Timeout: limit})
+		Secret: secret, Again: info.ChecksPassword || info.FirstContact, Patient: id%2 == 0,
+		Ahead: ahead, Persist: true, Timeout: limit})
 	return e
 }
 
@@ -217,7 +219,9 @@ func (c *Client) recordOutcome(e *pending, o *session.Outcome, reply *replica.Re
 		}
 	case reply == nil || o.Reply.Class == session.Unknown:
 		h.unknown(e.op, o.Reply.Code)
-		c.ops = append(c.ops, e)
+		if o.Reply.Code != string(session.Window) { // after which the command leaves the outbox
+			c.ops = append(c.ops, e)
+		}
 	default:
 		c.recordFinalResponse(e, reply)
 	}

@@ -25,6 +25,15 @@ func incidentKinds() []func(*incident) {
 	}
 }
 
+// IncidentFaults returns the faults for one variant of each kind of incident.
+func IncidentFaults(variant uint64) (faults []plan.Fault) {
+	kinds := uint64(len(incidentKinds()))
+	for kind := range kinds {
+		faults = append(faults, plan.Fault{ID: 1<<28 + 1<<23 + kind, Kind: incidentFault, Arg: variant*kinds + kind})
+	}
+	return faults
+}
+
 // Incidents returns the feature that takes a new cluster through incidents.
 func Incidents() Feature {
 	spec := plan.FaultSpec{Kind: incidentFault, Aim: nobody, ByHand: true, Mixed: true}
@@ -34,13 +43,8 @@ func Incidents() Feature {
 		Marks:  []plan.Mark{strandedReaderMoved, transferDisturbed, outboxCaughtUp},
 		// The variant rotates with the seed, so that consecutive seeds cover all variants evenly.
 		Mix: func(p *plan.Plan, _ *plan.Roll) {
-			if p.Machines() < 3 {
-				return
-			}
-			kinds := uint64(len(incidentKinds()))
-			for kind := range kinds {
-				f := plan.Fault{ID: 1<<28 + 1<<23 + kind, Kind: incidentFault, Arg: p.Seed%1000*kinds + kind}
-				p.Faults = append(p.Faults, f)
+			if p.Machines() >= 3 {
+				p.Faults = append(p.Faults, IncidentFaults(p.Seed%1000)...)
 			}
 		},
 		Epilogue: &Epilogue{

@@ -258,7 +258,9 @@ func (w *World) checkEpilogueHistories() *lin.History {
 		w.checkedLogGeneration = h.logNo
 		w.stats.EpilogueCalls += h.calls
 		w.stats.EpilogueUnjudged += h.uncertifiedCalls
-		w.certify(h.certifiable)
+		if report := w.certify(h.certifiable); result.IsInconclusive(&report) {
+			w.stats.EpilogueUnjudged += h.calls - h.uncertifiedCalls
+		}
 		if !h.onlyVoid {
 			w.stats.EpiloguePorcupine.Add(w.askPorcupine(h.whole))
 		}
@@ -272,16 +274,17 @@ func (w *World) checkEpilogueHistories() *lin.History {
 
 // certify verifies the order that the log positions in h claim. A vacuous verdict passes, because the epilogue
 // deliberately provokes rejections that the checker doesn't model. All other responses are still checked.
-func (w *World) certify(h *lin.History) {
+func (w *World) certify(h *lin.History) (report lin.Report) {
 	if slices.Contains(w.without, "history") || slices.Contains(w.without, check.Certificate) {
-		return
+		return report
 	}
 	w.Checks.Looked("history")
-	report := w.checkLinearizable(h, lin.Options{Certificate: true})
+	report = w.checkLinearizable(h, lin.Options{Certificate: true})
 	if report.Verdict == lin.Pass || result.IsVacuous(&report) {
-		return
+		return report
 	}
 	f := result.MostSevere(&report)
 	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(result.Explanation(&report), "\n"))
 	w.failure.Rule = f.Rule
+	return report
 }

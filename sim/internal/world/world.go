@@ -24,7 +24,7 @@
 //	liveness*.go                  the phases in which a healthy majority must make progress, and their deadlines
 //	epilogue*.go                  final scenarios: restores, rollbacks, timed failovers and membership changes,
 //	                              aging, simulated users who try edge cases, and background jobs
-//	incident*.go                  the last scenario: a feed on a failed server, a corrupt log, and an old outbox
+//	incident*.go                  the last scenario: recovery from rare combinations of failures
 //	history*.go                   the histories for the linearizability checker and Porcupine
 //	trace.go, tape.go, marks.go   the record of a run: its hash, its steps and the coverage points that it reached
 //	outline*.go                   data for the visualization: server and link states, and the path of each call
