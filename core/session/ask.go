@@ -127,7 +127,11 @@ func passing(code string) bool {
 
 func (c *Client) askRefused(a *ask, from int, r Reply, out *ClientOutput) {
 	if r.Code == notLeader {
+		waits := c.route.waits
 		c.redirect(from, r.Leader, out)
+		if c.route.waits > waits { // the hint was of no use, and route.hold delays only commands
+			a.hold = c.now + c.backoff(c.route.waits)
+		}
 		return
 	}
 	c.route.waits++

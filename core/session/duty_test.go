@@ -394,6 +394,17 @@ func TestRedirectTurnsAll(t *testing.T) {
 	r.want(late, "")
 }
 
+// A read that is redirected without a usable hint waits before it tries the next server, as a command does.
+func TestRedirectedReadBacksOff(t *testing.T) {
+	r := newRig(t, ClientRecovered{}, nil)
+	r.do(Ask{ID: 1})
+	r.want(r.answer(0, NotApplied, notLeader, leader(-1)), "")
+	r.now = r.c.Deadline()
+	if got := r.do(Tick{}); !strings.HasPrefix(got, "send s1") || r.now > 20*time.Millisecond {
+		t.Errorf("got %q after %v", got, r.now)
+	}
+}
+
 // E_BUSY and E_RATE are waited out, at the same server.
 func TestBusy(t *testing.T) {
 	r := newRig(t, ClientRecovered{}, nil)
