@@ -7,6 +7,7 @@ import (
 
 	lin "parley/linearizability"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/world"
 )
 
 var roomWorlds = flag.Int("room-worlds", 4, "how many worlds TestRoomsUnderFaults runs")
@@ -22,7 +23,7 @@ func TestRoomsUnderFaults(t *testing.T) {
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *roomWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !p.HasRooms() {
+		if !p.HasRooms() || world.IsUnrestricted(&p) { // the checker has no rules for moves
 			continue
 		}
 		n++

@@ -77,9 +77,11 @@ func (k *Checks) checkAuthorization(d *Device, req *replica.Request, at raft.Ind
 	}
 	k.Looked(ofAccounts)
 	// These authentication methods replace the password. The "sign-in" checker verifies them.
-	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByFreshProof, chat.BySinglePassword}
+	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.BySinglePassword}
 	way := k.authMethodAt(at)
-	isReplaced := slices.Contains(instead, way) && k.presentedProofs[proofKey{commandOf(req), way}] != nil
+	// A recent authentication suffices too, and the leader falls back on it for an account with 2FA.
+	isReplaced := way == chat.ByFreshProof ||
+		(slices.Contains(instead, way) && k.presentedProofs[proofKey{commandOf(req), way}] != nil)
 	if list := l.passwords[d.UID]; len(list) > 0 && !isReplaced {
 		if right := list[len(list)-1]; right.Text == "" ||
 			!slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {

@@ -15,7 +15,9 @@ func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
 
 // Calm returns a seed's plan with its faults and unusual conditions removed.
 func Calm(seed uint64) plan.Plan {
-	p := Catalog().Generate(seed, plan.Lite)
+	catalog := Catalog() // without moves, so that Parley's linearizability checker has a verdict
+	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool { return m.Name == "moves" })
+	p := catalog.Generate(seed, plan.Lite)
 	p.Voters = 3
 	p.Older = nil
 	p.Faults = nil
@@ -23,6 +25,8 @@ func Calm(seed uint64) plan.Plan {
 	p.Multi = false
 	p.Network = plan.ReliableNetwork()
 	p.Knobs.KeepEntries = 1 << 20
+	p.Knobs.KeepLog = 0
+	p.Knobs.Limits = plan.DefaultKnobs().Limits
 	p.Knobs.MaxQueue = 10_000
 	p.Knobs.DriftPpm = 0
 	p.Knobs.MaxDevices = 0

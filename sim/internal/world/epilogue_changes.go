@@ -149,10 +149,9 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
 	w.Mark(coverage.ChangeTimed, lead.Name)
 	k.Looked("liveness")
-	writers := k.Ledger.Open(0)
 	begin()
 	for over := false; !over && w.failure == nil; w.run(w.now + writeEvery) {
-		took := w.timeWrite(writers, pause)
+		took := w.timeWrite(pause)
 		why := w.unfinishedChange()
 		newest := term
 		for _, s := range w.members() {
@@ -185,12 +184,16 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 
 // timeWrite sends the leader a command from one of the devices, retrying after each rejection, and returns the time
 // until one commits. It gives up after limit.
-func (w *World) timeWrite(writers []*check.Device, limit time.Duration) time.Duration {
+func (w *World) timeWrite(limit time.Duration) time.Duration {
 	k := w.Checks
 	began := w.now
 	before := len(w.Checks.Log)
 	var asked *Server
 	for w.failure == nil && w.now-began <= limit {
+		writers := k.Ledger.Open(0)
+		if len(writers) == 0 { // the last session has expired during the change
+			return 0
+		}
 		if i := slices.IndexFunc(k.Log[before:], isVoid); i >= 0 {
 			return k.CommittedAt[before+i] - began
 		}
