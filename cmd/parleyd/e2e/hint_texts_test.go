@@ -15,7 +15,7 @@ import (
 
 func checkedProgram() hinttest.Program {
 	requires := func(cmd *cobra.Command) []string {
-		finds := cmd.PersistentPreRunE != nil || (cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil)
+		finds := program.FindsData(cmd)
 		switch {
 		case cmd.CommandPath() == "parleyd room restore":
 			return []string{"from|at", "owner|with-members"}

@@ -137,6 +137,7 @@ var waysToAsk = map[string]struct {
 	"listMembers":        {[]string{"Details"}, "2 members"},
 	"listMessages":       {[]string{"Mentions"}, "the invoice is a zebra"},
 	"listPeople":         {[]string{"Directory"}, "Bob Berg"},
+	"listSlashCommands":  {[]string{"askNow({ listSlashCommands: {} })"}, ""},
 	"listMailFailures":   {[]string{"#/admin/email"}, "in the queue"},
 	"listReports":        {[]string{"#/admin/reports"}, ""},
 	"listRoomReminders":  {[]string{"Later"}, "New reminder"},

@@ -38,6 +38,11 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	return report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
 }
 
+// FindsData reports whether a command searches for a data directory when --data is missing.
+func FindsData(cmd *cobra.Command) bool {
+	return cmd.PersistentPreRunE != nil || (cmd.HasParent() && FindsData(cmd.Parent()))
+}
+
 // explainMissingData adds a hint to a usage error that asks for --data, if the command searched for a data directory
 // and found none.
 func explainMissingData(cmd *cobra.Command, err error) error {
@@ -45,8 +50,7 @@ func explainMissingData(cmd *cobra.Command, err error) error {
 	if !ok || usage.Hint != "" || !strings.Contains(err.Error(), "--data DIR") {
 		return err
 	}
-	hasSearched := cmd.PersistentPreRunE != nil || (cmd.HasParent() && cmd.Parent().PersistentPreRunE != nil)
-	if data := cmd.Flag("data"); !hasSearched || data == nil || data.Value.String() != "" {
+	if data := cmd.Flag("data"); !FindsData(cmd) || data == nil || data.Value.String() != "" {
 		return err
 	}
 	return cli.Fail(usage.Code, err,
