@@ -102,7 +102,7 @@ func (k *Checks) checkOpenCallLatency() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			mayWait := dropped || (crowded && c.Query != nil) || k.waitsForOwnCommand(c, k.Calls[s.ID][:i])
+			mayWait := dropped || (crowded && c.Query != nil) || k.waitsForTinyLimit(c, k.Calls[s.ID][:i])
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
 				continue
@@ -120,13 +120,16 @@ func (k *Checks) checkOpenCallLatency() {
 	}
 }
 
-// waitsForOwnCommand reports whether a command may be queued behind an earlier one of its device, because the plan lets
-// a user have only one uncommitted command. The earliest command is still timed.
-func (k *Checks) waitsForOwnCommand(c *OpenCall, earlier []*OpenCall) bool {
-	if c.Query != nil || k.w.Plan().Knobs.Limits.UncommittedBytesPerUser == 0 {
-		return false
-	}
-	return slices.ContainsFunc(earlier, func(o *OpenCall) bool { return o.Query == nil && o.Device == c.Device })
+// waitsForTinyLimit reports whether a call may be queued behind an earlier one, because the plan lets a user have only
+// one uncommitted command, or a server read only a few messages at a time. The earliest call is still timed.
+func (k *Checks) waitsForTinyLimit(c *OpenCall, earlier []*OpenCall) bool {
+	limits := &k.w.Plan().Knobs.Limits
+	return slices.ContainsFunc(earlier, func(o *OpenCall) bool {
+		if c.Query != nil {
+			return o.Query != nil && limits.Loading+limits.LoadingPerUser > 0
+		}
+		return o.Query == nil && o.Device == c.Device && limits.UncommittedBytesPerUser > 0
+	})
 }
 
 // healthyServers returns the leader and, indexed by ID, the servers that have been healthy since the given time. If

@@ -29,7 +29,10 @@ func (k *Checks) checkServesNothingBelowFloor(s *view.Server) {
 		k.fail(ofLevels, "n%d served a feed at feature level %d, which is below the floor", s.ID, level)
 	}
 	for i := range s.Out.Replies {
-		if r := &s.Out.Replies[i]; r.Class == session.Applied || r.Class == session.Rejected {
+		r := &s.Out.Replies[i]
+		// A lagging follower may relay the leader's response to a membership change.
+		isRelayed := r.Pos.Index > s.Status.Applied && k.levels.at(r.Pos.Index) >= chat.FloorLevel
+		if !isRelayed && (r.Class == session.Applied || r.Class == session.Rejected) {
 			k.fail(ofLevels, "n%d gave a final response at feature level %d, which is below the floor\nresponse: %s",
 				s.ID, level, describe.Reply(r))
 		}

@@ -27,6 +27,7 @@ type faultyRelay struct {
 	rejection   replica.MailOutcome // if it is set, the response to everyone
 
 	busyUntil []time.Duration // when each open connection ends
+	stalled   uint64          // the entry of the email whose attempt has stalled
 	accepted  []acceptedMail
 	rejected  []chat.UID // the distinct accounts that were rejected
 }
@@ -43,6 +44,7 @@ func (d *faultyRelay) respond(now time.Duration, mail *replica.Mail) (replica.Ma
 	switch stall := d.stallsFor; {
 	case stall > 0:
 		d.stallsFor = 0
+		d.stalled = mail.Entry
 		return replica.MailUnconfirmed, stall
 	case d.rejection != 0:
 		if mail.Account != 0 && !slices.Contains(d.rejected, mail.Account) {
@@ -138,7 +140,8 @@ func (w *World) drainBatch(d *faultyRelay, a *chatmodel.Account) {
 	w.settleEmails()
 	w.requireAccepted(d, batch)
 	for _, l := range w.model().QueuedEmails() {
-		if overtaken := d.position(l.Entry) - acceptedBeforeReset; l.Link == link && overtaken > replica.MaxMailsInFlight {
+		overtaken := d.position(l.Entry) - acceptedBeforeReset
+		if l.Link == link && l.Entry != d.stalled && overtaken > replica.MaxMailsInFlight {
 			w.fail("email", "a password reset waited behind a batch\nthe relay accepted %d other emails first", overtaken)
 		}
 	}
