@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/internal/testing/tier"
+	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
@@ -98,7 +99,7 @@ func TestSeedsDoAllThereIs(t *testing.T) {
 		all.Replayed += r.Stats.Replayed
 		all.Snapshots += r.Stats.Snapshots
 	}
-	for _, k := range (Options{}).catalog().Ops {
+	for _, k := range generatedOps() {
 		if ops[k] == 0 {
 			t.Errorf("no seed asks for %q", k)
 		}
@@ -250,4 +251,11 @@ func TestFaultsThatNeverStruckStillShapeThePinnedPlan(t *testing.T) {
 	if again.Pinned.Machines() != p.Machines() || again.Trace != r.Trace {
 		t.Errorf("%d machines and trace %x, want %d and %x", again.Pinned.Machines(), again.Trace, p.Machines(), r.Trace)
 	}
+}
+
+// generatedOps returns the kinds of operations, without those that only saved plans contain.
+func generatedOps() []OpKind {
+	return slices.DeleteFunc(Options{}.catalog().Ops, func(kind OpKind) bool {
+		return slices.ContainsFunc(world.MoveTopics(), func(m world.MoveTopic) bool { return m.Kind == kind && m.Topic != "" })
+	})
 }

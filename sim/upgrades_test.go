@@ -33,15 +33,16 @@ func TestEveryOperationMeetsAnUpgrade(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	catalog := Options{}.catalog()
+	kinds := generatedOps()
 	met := map[OpKind]bool{}
-	for seed := uint64(0); seed < 1000 && len(met) < len(catalog.Ops); seed++ {
+	for seed := uint64(0); seed < 1000 && len(met) < len(kinds); seed++ {
 		if p := catalog.Generate(seed, plan.Lite); p.Has(plan.Upgrade) {
 			for _, op := range p.Ops {
 				met[op.Kind] = true
 			}
 		}
 	}
-	for _, kind := range catalog.Ops {
+	for _, kind := range kinds {
 		if !met[kind] {
 			t.Errorf("no plan with %q upgrades", kind)
 		}

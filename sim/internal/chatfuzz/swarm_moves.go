@@ -251,6 +251,14 @@ func (s *swarm) emailMoves() []func() {
 
 // ---- Custom emoji.
 
+// addEmoji uploads and uses a few files, until one of them has become a custom emoji.
+func (s *swarm) addEmoji() {
+	for tries := 0; tries < 8 && len(s.model.CustomEmoji(chatmodel.Now)) == 0; tries++ {
+		s.shareFile()
+		s.commit()
+	}
+}
+
 // changeEmoji adds a pending file as a custom emoji, or removes an emoji.
 func (s *swarm) changeEmoji() {
 	if emoji := s.jobs.files(func(f *chatmodel.File) bool { return f.IsEmoji(chatmodel.Now) }); len(emoji) > 0 && s.oneIn(2) {

@@ -74,6 +74,8 @@ func (s *swarm) conversationTopics() []topic {
 			name: "files and custom emoji", needs: Files,
 			moves: append(s.onSubject(job.usePendingFiles, job.usePendingFiles, job.unshare, job.download, job.setBucket),
 				s.upload, s.upload, s.changeEmoji, s.changeEmoji, s.reactWithEmoji, s.changeEmojiPolicy),
+			prepare: s.addEmoji,
+			restore: s.changeEmoji, // often removes one, which frees its place under the limit
 			stories: []func(string){s.tryCustomEmoji},
 			reads:   func() []replica.Query { return append(conversation(), replica.ListEmoji{}, replica.ListPeople{}) },
 		},

@@ -60,8 +60,11 @@ func RunPlanted(p plan.Plan, c world.Config) result.Result {
 
 // Planted returns a large plan that fails because of the bug in RunPlanted.
 func Planted() plan.Plan {
-	catalog := Catalog() // omit notifications below, because their faults would change the report that tests expect
-	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool { return m.Name == "notifications" })
+	// The faults of notifications would change the report that tests expect, and an upgrade also restarts n2.
+	catalog := Catalog()
+	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool {
+		return m.Name == "notifications" || m.Name == "upgrades"
+	})
 	for seed := range uint64(200) {
 		p := catalog.Generate(seed, plan.Lite)
 		p.Prefer = false                                                 // its extra elections would clutter the report
