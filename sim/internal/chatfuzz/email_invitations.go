@@ -25,6 +25,9 @@ func (c *fuzzer) emailInvitation(name string) {
 	if c.oneIn(3) {
 		invite.Name = fmt.Sprint("invited", c.upTo(2))
 		c.commitAsOperator(chat.ImportAccount{Source: invite.Name, Name: invite.Name, Role: chat.AsMember})
+	} else { // all roles are equally likely
+		invite.Guest = c.oneIn(3)
+		invite.Admin = !invite.Guest && c.oneIn(2)
 	}
 	c.administer(name, invite)
 	c.commit()

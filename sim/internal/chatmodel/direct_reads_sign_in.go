@@ -39,7 +39,7 @@ func (r directReads) compareCredentials() {
 	r.expect("ParseApprovalCode", typed, []any{parsed, acceptsPart}, []any{code, false})
 	for _, a := range filter(r.accounts, func(a *Account) bool { return a.Exists() && a.Email(Now).Address != "" }) {
 		want := when(r.mayResetByEmail(a), []chat.RequestReset{{Account: a.UID, Address: a.Email(Now).Address}})
-		r.expect("ResetRequests", a.Name, s.Mail().ResetRequests(strings.ToUpper(a.Name)), want)
+		r.expect("ResetRequests", a.Name, s.Mail().ResetRequests(strings.ToUpper(a.Name)), want) //arch:allow unicode table: names are ASCII
 	}
 }
 

@@ -24,7 +24,11 @@ func (n *incident) restartAfterUptime() {
 	if n.variant%4 != 0 {
 		return
 	}
+	n.victim().uploadAsOperator(n.r, func(*replica.Reply) {}) // servers exchange file reports only once there is a file
 	w.run(w.now + longUptime)
+	if !w.waitUntilCaughtUp() {
+		return
+	}
 	lead := w.leader()
 	for _, s := range w.Servers {
 		if s != lead && w.waitUntilCaughtUp() {
