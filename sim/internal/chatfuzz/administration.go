@@ -115,6 +115,9 @@ func (c *fuzzer) reachLimits(string) {
 	name := order[0]
 	owner := order[1]
 	guest := order[2]
+	for _, member := range c.names[1:] { // administrators are exempt from max-added-room, and guests can't invite
+		c.commitAsOperator(chat.SetRole{Name: member})
+	}
 	v := c.newRoom(owner, c.oneIn(2), name)
 	own := c.newRoom(name, false, guest)
 	if v == nil || own == nil || c.account(name) == nil || c.account(guest) == nil {
@@ -126,10 +129,11 @@ func (c *fuzzer) reachLimits(string) {
 	for _, owns := range []bool{true, c.oneIn(4)} { // owners are exempt from max-added-room
 		c.do(owner, chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: v.ID}, User: name, Owner: owns})
 	}
-	c.commitAsOperator(chat.ImportAccount{Source: "fourth", Name: "fourth", Role: chat.AsMember})
-	c.do(name, change(chat.InviteMember, "fourth"))
+	fourth := fmt.Sprint("fourth", c.next()) // an earlier story may have deleted or suspended its namesake
+	c.commitAsOperator(chat.ImportAccount{Source: fourth, Name: fourth, Role: chat.AsMember})
+	c.do(name, change(chat.InviteMember, fourth))
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
-	for _, limit := range []string{"max-added-room", pick(c, roomLimits...), pick(c, roomLimits...), pick(c, roomLimits...)} {
+	for _, limit := range []string{"max-added-room", "max-added-room", pick(c, roomLimits...), pick(c, roomLimits...), pick(c, roomLimits...)} {
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
 		c.do(name, change(chat.InviteMember, guest))
 		c.newRoom(name, false)

@@ -21,5 +21,6 @@ func (c *fuzzer) arrangeSidebar(name string) {
 		c.ask(pick(c, name, name, c.somebody()), replica.ListChoices{})
 		c.commit()
 	}
+	c.do(name, chat.ChangeSidebar{Op: chat.MoveToSection, Section: section()}) // without a conversation
 	c.set("call-url", pick(c, "", "https://meet.example.com/{id}", "http://meet.example.com/{id}"))
 }

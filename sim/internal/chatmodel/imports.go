@@ -257,14 +257,19 @@ func (m *Model) writeImported(
 
 func (m *Model) importReactions(own *activityDraft, list []chat.ImportedReaction) {
 	for _, r := range list {
+		// An emoji keeps the place of its first reaction, even if that is from an erased account.
+		isListed := slices.ContainsFunc(own.emoji, func(e string) bool { return plainEmoji(e) == plainEmoji(r.Emoji) })
+		if !isListed && len(r.By) > 0 {
+			own.emoji = append(own.emoji, r.Emoji)
+		}
 		for _, uid := range r.By {
 			if by := m.Account(uid); !by.Erased(Now) &&
 				!slices.Contains(own.reactions, reaction{plainEmoji(r.Emoji), by}) {
-				own.emoji = append(own.emoji, when(len(own.reactors(r.Emoji)) == 0, []string{r.Emoji})...)
 				own.reactions = append(own.reactions, reaction{plainEmoji(r.Emoji), by})
 			}
 		}
 	}
+	own.emoji = slices.DeleteFunc(own.emoji, func(emoji string) bool { return len(own.reactors(emoji)) == 0 })
 }
 
 // compareImported checks the database row of an imported message against the model, because the outcome of an import

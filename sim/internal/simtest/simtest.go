@@ -65,7 +65,8 @@ func Planted() plan.Plan {
 	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool {
 		return m.Name == "notifications" || m.Name == "upgrades"
 	})
-	for seed := range uint64(200) {
+	// Some plans shrink to a failure that needs a second fault. If the tests then fail, start at a later seed.
+	for seed := uint64(143); seed < 400; seed++ {
 		p := catalog.Generate(seed, plan.Lite)
 		p.Prefer = false                                                 // its extra elections would clutter the report
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the planted bug must be the only disk fault

@@ -52,7 +52,7 @@ func FuzzAPIRequest(f *testing.F) {
 		}
 		if !utf8.ValidString(content.Post(slack.Names{}).Text) ||
 			(badPage == nil && (page.limit < 1 || page.limit > 1000)) {
-			t.Errorf("read as %q and %+v", content, page)
+			t.Errorf("read as %+v and %+v", content, page)
 		}
 		r := httptest.NewRequest("POST", uploadPath, bytes.NewReader(body))
 		r.Header.Set("Content-Type", contentType)
