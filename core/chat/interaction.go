@@ -27,9 +27,9 @@ const (
 	// BotUnavailable means that the bot is suspended, paused or deleted, has no token, or has left the conversation.
 	// Rejected: ask an administrator to check `parley bot list`.
 	BotUnavailable Code = "E_BOT_UNAVAILABLE"
-	// InteractionExpired means that a click or slash command is dated more than a minute ago or in the future, that a
-	// click repeats one that has just expired, or that a bot tried to claim one that is no longer waiting. `Result.Date` is
-	// the server's time.
+	// InteractionExpired means that a click or slash command is dated more than a minute in the past, or in the future.
+	// It is also returned for a click that repeats one that has just expired, and to a bot that claims one that is no
+	// longer waiting. `Result.Date` is the server's time.
 	// Rejected: try again. If the error persists, correct the device's clock.
 	InteractionExpired Code = "E_INTERACTION_EXPIRED"
 	// TooManyInteractions means that the account has sent 100 clicks and slash commands in about a minute.
