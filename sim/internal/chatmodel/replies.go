@@ -261,7 +261,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 	case r.Notify != nil:
 		return m.notifyDifference(d, r)
 	case r.Invites != nil:
-		return cmp.Or(m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index), c.TimeAt(uint64(r.Pos.Index))),
+		return cmp.Or(m.invitesDifference(r.Invites.Open, uint64(r.Pos.Index), c),
 			m.personalInvitesDifference(r.Invites.Personal, uint64(r.Pos.Index)))
 	}
 	return nil
@@ -352,10 +352,10 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 }
 
 // invitesDifference infers the server's cluster time from the list, because time advances after the last entry. An
-// empty list can be compared only with the invites that outlast the longest clock jump.
-func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, entryTime int64) *difference {
-	earliest := entryTime - int64(time.Millisecond) // a drifting clock may step back a little
-	time := m.at.Time + 100*day
+// empty list can be compared only with the invites that outlast the latest time that the server's clock allows.
+func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, c Call) *difference {
+	earliest := c.TimeAt(pos) - int64(time.Millisecond) // a drifting clock may step back a little
+	time := m.at.Time + int64(c.Elapsed)
 	for _, v := range m.invites {
 		if len(got) > 0 && v.hash == got[0].Hash && v.uses.at(pos) > 0 {
 			time = max(v.expires-got[0].LeftNs, earliest)
