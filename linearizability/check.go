@@ -36,6 +36,9 @@ type Options struct {
 	Certificate bool // verify the order that the positions claim
 	Search      bool // look for any order, without looking at positions
 	Budget      int  // configurations per engine, for the search 16 more for each operation; 0 means DefaultBudget
+	// PassOnly is for callers that only need to know whether the history passes. Check then neither grades a violation
+	// nor reduces it to a Core, which can take far longer than finding it.
+	PassOnly bool
 }
 
 // A Report is what Check found.
@@ -192,6 +195,9 @@ func Check(h *History, o Options) Report {
 			"All recordings of the cluster together can be judged (parley check --join)"})
 		return r
 	}
+	if o.PassOnly && r.Verdict > Unknown {
+		return r
+	}
 	if ev.odd != nil && ev.odd.verdict == r.Verdict && !ev.onlyFeeds(&r) {
 		acquit(h, o, &r)
 	}
@@ -258,6 +264,7 @@ func (ev *evidence) engines(h *History, o Options, r *Report) *ledger {
 	}
 	switch {
 	case r.Verdict == Illegal: // an axiom has said it, and more clearly
+	case o.PassOnly && r.Verdict > Unknown:
 	case len(ev.closings) > 0: // the search has no place for them
 	case (o.Search || byNeed) && claimed && l == nil && ev.convict(h, sharePerOperation*len(ev.ops), o, r):
 	case o.Search || byNeed && l == nil:

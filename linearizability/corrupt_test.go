@@ -469,6 +469,9 @@ func TestCorruptedHistories(t *testing.T) {
 					if r.Verdict != want {
 						t.Errorf("%s %d: want %v:\n%v\n%s", name, i, want, r, dump(h))
 					}
+					if brief := Check(h, Options{PassOnly: true}); (brief.Verdict == Pass) != (want == Pass) {
+						t.Errorf("%s %d: %v with PassOnly, want %v\n%s", name, i, brief.Verdict, want, dump(h))
+					}
 					switch want {
 					case Illegal:
 						illegal++

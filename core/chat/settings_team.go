@@ -102,16 +102,19 @@ func (s *Settings) teamOptions() []settingOption {
 	}
 }
 
+// teamSettings is used only to look up names and levels. Never write through its pointers.
+var teamSettings = new(Settings).teamList()
+
 // teamSettingNamed returns the key of a setting's row.
 func teamSettingNamed(name string) (id int, ok bool) {
-	id = slices.IndexFunc(new(Settings).teamList(), func(f setting) bool { return f.name == name })
+	id = slices.IndexFunc(teamSettings, func(f setting) bool { return f.name == name })
 	return id, id >= 0
 }
 
 // teamSettingLevel returns the feature level that introduced a team setting, or 0 for any other name.
 func teamSettingLevel(name string) uint8 {
 	if id, ok := teamSettingNamed(name); ok {
-		return max(Teams, new(Settings).teamList()[id].level)
+		return max(Teams, teamSettings[id].level)
 	}
 	return 0
 }

@@ -71,6 +71,7 @@ func (w *World) Unrestricted() bool {
 // checkLinearizable runs Parley's linearizability checker. In an unrestricted run, a violation of its rules may be
 // correct behaviour, so the verdict is then unknown.
 func (w *World) checkLinearizable(h *lin.History, o lin.Options) lin.Report {
+	o.PassOnly = w.Unrestricted()
 	report := lin.Check(h, o)
 	if w.Unrestricted() && report.Verdict != lin.Pass && !result.IsVacuous(&report) {
 		return result.Inconclusive(report.Stats)
