@@ -1,5 +1,5 @@
 // Package slack converts message content between Slack's format and Parley's text, for webhooks, the Web API, imports
-// and exports. docs/reference/webhooks.md lists how each element is converted, and docs/reference/message-syntax.md
+// and exports. docs/reference/slack-markup.md lists how each element is converted, and docs/reference/message-syntax.md
 // describes Parley's syntax.
 //
 // Senders are inconsistent about field types, so conversion never fails: an element that cannot be parsed is omitted.

@@ -2,7 +2,7 @@ package web
 
 // This file serves attachment uploads, downloads and previews. The server checks permissions, sizes and rate limits.
 // This file translates its responses to HTTP and prevents browsers from executing downloaded content.
-// docs/reference/security.md lists the guarantees.
+// docs/operating/security.md lists the guarantees.
 
 import (
 	"bytes"

@@ -9,7 +9,7 @@ import (
 
 // This file separates a server's public status from its details. Anyone who can reach a server learns the servers'
 // addresses, the leader, the log position and whether something is wrong. Everything else requires proof that the
-// caller can read a server's data directory (see docs/reference/security.md).
+// caller can read a server's data directory (see docs/operating/security.md).
 
 // Hidden replaces the version in a public status. It isn't empty, because older releases omit an empty version from
 // their JSON.

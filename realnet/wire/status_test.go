@@ -10,7 +10,7 @@ import (
 	"parley/core/replica"
 )
 
-// A status without details has no field that docs/reference/security.md calls a detail, and no text of a reason. It
+// A status without details has no field that docs/operating/security.md calls a detail, and no text of a reason. It
 // still says that something is wrong, in the fields that released programs read.
 func TestPublicStatusHasNoDetails(t *testing.T) {
 	const secret = "/home/eve"

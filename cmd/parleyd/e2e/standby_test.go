@@ -66,12 +66,13 @@ func TestStandbyFollowsTheManual(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			const voter = 0
 			const standby = 1
-			blocks := manualBlocks(t, "operating/servers.md", "Run a standby")
+			add := manualBlocks(t, "operating/servers.md", "Add servers")
+			failOver := manualBlocks(t, "operating/servers.md", "Run a standby")[0]
 			a := newAlbum(t, 1)
 			first := a.s
 			s := serversAt(t, []string{first.Dirs[0], proctest.ServerDirs(t, 1)[0]},
 				append(slices.Clone(first.Addresses), realnettest.FreeAddresses(t, 1)...))
-			s.followManual(standby, blocks[1], s.followManual(voter, blocks[0], ""))
+			s.followManual(standby, add[1], s.followManual(voter, add[0], ""))
 			ada, err := client.New(client.Config{Servers: s.Addresses, Device: [16]byte{1}, Secret: [32]byte{1},
 				Timeout: realnettest.Patience, FollowRestore: true})
 			a.must(err)
@@ -102,7 +103,7 @@ func TestStandbyFollowsTheManual(t *testing.T) {
 			a.until(standby, "parleyd recover --data "+s.Dirs[standby]+"  to continue from n2", "status")
 			says(t, cli.ExitNoQuorum, "Fail over to the standby", "status", "--data", s.Dirs[standby])
 
-			s.followManual(standby, blocks[2], "")
+			s.followManual(standby, failOver, "")
 			a.do(chat.Send{To: "ada", Body: "after"})
 			a.compare()
 			r, err := ada.Ask(patient(t), replica.History{With: "ada", Limit: 10}, false)

@@ -1,5 +1,5 @@
 // Package exporter writes conversations to a zip file in Slack's export format, for parleyd export and parley
-// export. docs/reference/import.md describes the output.
+// export. docs/admin/export.md describes the output.
 //
 // Because the first message of a thread lists its replies, each conversation takes two passes: from the caller into a
 // temporary file, and from that file into the zip. Only the zip's central directory and a few numbers per message of

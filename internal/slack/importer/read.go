@@ -1,4 +1,4 @@
-// Package importer imports a Slack export into a cluster, for parleyd import. docs/reference/import.md describes the
+// Package importer imports a Slack export into a cluster, for parleyd import. docs/reference/slack-mapping.md describes the
 // result.
 //
 // Read is the first pass: it validates all files and builds an index of the messages without their text. Import

@@ -98,7 +98,7 @@ func (s *service) joinOnNewDisk() {
 	s.run("mount /dev/vda /var/lib/parley")
 	token := s.replacementToken()
 	s.enter(s.page.command("sudo install -d"))
-	s.enter("echo '" + token + "' | " + s.page.command("parleyd join"))
+	s.enter("echo '" + token + "' | " + manual(s.t, "operating/servers.md").command("parleyd join"))
 	s.enter(s.page.command("systemctl enable"))
 	s.checkServes("n4", s.crowd)
 	s.awaitAs("ada", s.page.command("parleyd status"), "3 of 3 up")

@@ -3,10 +3,8 @@
 package browser
 
 import (
-	"fmt"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -16,16 +14,8 @@ import (
 //   - Commands behind a prompt such as "n1$ ", each with all of its output. "…" stands for a part of a line that
 //     varies, or alone for any lines. A command must exit with 0, unless "echo $?" follows it and shows another code.
 //   - A file, whose first line is a comment such as "# /etc/default/parleyd on n1".
-//   - A block of notRun.
 
 const tutorialPage = "../../../docs/tutorial.md"
-
-// notRun has the whole text of each block that is not run, and the reason.
-var notRun = map[string]string{
-	"go run -C tools ./package\n": "it builds for four platforms, which takes minutes; .ci/package runs it",
-	"sudo apt install ./parley-chat_*_linux_amd64.deb\n": "it would change the machine that runs the test; " +
-		".ci/package installs the package in a root of its own",
-}
 
 // tutorialStep is a command, a file to write, or the heading of a section.
 type tutorialStep struct {
@@ -74,23 +64,6 @@ func parseCommands(block string) (steps []tutorialStep) {
 	return steps
 }
 
-// unlistedBlocks names the blocks that are neither run nor in notRun, and the entries of notRun that the page lacks.
-func unlistedBlocks(page string) (faults []string) {
-	_, others := parseTutorial(page)
-	for _, block := range others {
-		if notRun[block] == "" {
-			faults = append(faults,
-				fmt.Sprintf("nothing runs %q: give it a prompt, or list it in notRun with the reason", block))
-		}
-	}
-	for block := range notRun {
-		if !slices.Contains(others, block) {
-			faults = append(faults, fmt.Sprintf("notRun has %q, and the page does not", block))
-		}
-	}
-	return faults
-}
-
 // isShown reports whether the page's text stands for this output. Empty lines and the widths of columns do not count.
 func isShown(output, shown string) bool {
 	pattern := ""
@@ -119,18 +92,17 @@ func readTutorial(t *testing.T) string {
 	return string(page)
 }
 
-// Each block of the tutorial is run, or is listed with the reason why it is not.
+// Each block of the tutorial is run.
 func TestTutorialSkipsNoBlock(t *testing.T) {
 	page := readTutorial(t)
-	for _, fault := range unlistedBlocks(page) {
-		t.Error(fault)
+	if _, others := parseTutorial(page); others != nil {
+		t.Errorf("nothing runs these blocks, so give their commands a prompt: %q", others)
 	}
 	for name, planted := range map[string]string{
 		"a block without a prompt": page + "```sh\nparleyd status\n```\n",
 		"an indented block":        page + "1. Run this:\n   ```\n   n1$ parleyd status\n   ```\n",
-		"a line in a listed block": strings.Replace(page, "./package\n", "./package\nparleyd status\n", 1),
 	} {
-		if unlistedBlocks(planted) == nil {
+		if _, others := parseTutorial(planted); others == nil {
 			t.Errorf("%s goes unnoticed", name)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the servers' warnings to administrators, as specified in docs/reference/servers.md.
+// This file models the servers' warnings to administrators, as specified in docs/operating/monitoring.md.
 
 const warningRoom = "#parley"
 

@@ -160,7 +160,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	s.recordDevicesSignedOut(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
-// The intervals that docs/reference/sso.md promises.
+// The intervals that docs/admin/sso.md promises.
 const (
 	defaultRefreshInterval = int64(time.Hour)
 	maxRetryPause          = int64(time.Minute) // longest wait after a failed renewal

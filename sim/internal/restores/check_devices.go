@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// This file checks the rules for devices from docs/reference/recovery.md and core/session/epoch.go. A pending command
+// This file checks the rules for devices from docs/reference/restores.md and core/session/epoch.go. A pending command
 // runs once in the new history, and the outcome that its caller receives is true. A device is notified of each data
 // loss, follows the newest history that it encounters, and never returns to an older one. Switching to another history
 // is called crossing.

@@ -10,7 +10,7 @@ import (
 	"parley/sim/plan"
 )
 
-// A restart while other servers are silent must pause writes only as long as docs/reference/recovery.md says, and a
+// A restart while other servers are silent must pause writes only as long as docs/reference/failures.md says, and a
 // shorter pause must not cost a rollback its protection. The waits involved outlast the faults of a plan, so some runs
 // end with these scenarios, on a plain network and with production's limits. Only the minute of silence is shortened.
 

@@ -15,9 +15,9 @@ import (
 // A disk rollback restores one server's directory from an earlier snapshot. It can hit any server in any role, whether
 // or not the product would notice it.
 //
-// The rolled-back server may then break a promise that it has forgotten. docs/storage.md allows that only while every
-// server that knows better is down or unreachable. In that case the run ends without a verdict. The decision uses only
-// the contents of disks and the state of processes and links.
+// The rolled-back server may then break a promise that it has forgotten. docs/reference/rollbacks.md allows that only
+// while every server that knows better is down or unreachable. In that case the run ends without a verdict. The
+// decision uses only the contents of disks and the state of processes and links.
 
 // ServerRollbacks returns the feature that combines a disk rollback with lagging and slow peers.
 func ServerRollbacks() Feature {

@@ -135,7 +135,7 @@ func (w *World) awaitsExile() bool {
 	return false
 }
 
-// allowedWait returns how long docs/reference/recovery.md lets a restarted server wait for a peer. It depends only on
+// allowedWait returns how long docs/reference/rollbacks.md lets a restarted server wait for a peer. It depends only on
 // logs, processes, links and the messages that were delivered.
 func (s *Server) allowedWait(o *Server) time.Duration {
 	w := s.w

@@ -23,7 +23,7 @@ import (
 	"parley/realnet/progress"
 )
 
-// exportCommand is one run of parleyd export. docs/reference/import.md describes the output.
+// exportCommand is one run of parleyd export. docs/admin/export.md describes the output.
 type exportCommand struct {
 	file, data, scratch string
 	private, asJSON     bool

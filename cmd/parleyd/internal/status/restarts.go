@@ -4,7 +4,7 @@ package status
 
 func restartWaitStep(awaited string) string {
 	return "wait, because the election normally follows within ten seconds, and check " + awaited +
-		". If the wait lasts over a minute, see \"Rolling back one server\" in docs/reference/recovery.md"
+		". If the wait lasts over a minute, see \"Rolling back one server\" in docs/reference/rollbacks.md"
 }
 
 func learnerAheadStep(learners string) string {

@@ -28,7 +28,7 @@ import (
 const backupDamage = "backup-damage"
 
 const (
-	// noticedWithin is the interval that docs/reference/backups.md states for recent objects, and time for the check.
+	// noticedWithin is the interval that docs/reference/backup-storage.md states for recent objects, and time for the check.
 	noticedWithin = time.Hour + 2*time.Minute
 	// repairedWithin allows for the longest pause between two attempts at a backup.
 	repairedWithin  = 15 * time.Minute

@@ -263,7 +263,7 @@ func sumOf(r io.Reader) [32]byte {
 	return [32]byte(hash.Sum(nil))
 }
 
-// exportedMessage has the fields of docs/reference/import.md that are compared.
+// exportedMessage has the fields of docs/admin/export.md that are compared.
 type exportedMessage struct {
 	Text   string
 	Parley struct{ Text string }

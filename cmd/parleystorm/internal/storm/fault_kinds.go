@@ -186,7 +186,7 @@ func (c *machines) slowDisk(r *round) (func() error, error) {
 	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{syncTime: syncTime}) })
 }
 
-// fillDisk leaves an amount on either side of each step of docs/reference/servers.md, or nothing.
+// fillDisk leaves an amount on either side of each step of docs/reference/failures.md, or nothing.
 func (c *machines) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
 	c.logStep("  %d KiB are left", free>>10)

@@ -1,5 +1,5 @@
 // Package hookformat converts the webhook payloads of GitHub, GitLab, Sentry and Grafana to short messages.
-// docs/reference/webhooks.md lists the events.
+// docs/programming/webhooks.md lists the events.
 //
 // Each service has one file, which declares only the fields that it uses. Every string in a payload may have been
 // written by a stranger, so it enters a message only through the functions in text.go.

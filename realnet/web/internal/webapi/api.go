@@ -1,5 +1,5 @@
 // Package webapi serves programs written for Slack. It implements the core of the Web API, Socket Mode and incoming
-// webhooks, as documented in docs/reference/http-api.md and docs/reference/webhooks.md. Package web contains the routes
+// webhooks, as documented in docs/reference/http-api.md and docs/programming/webhooks.md. Package web contains the routes
 // and the tests that need a running server.
 //
 // The token is the only credential, so cookies and origins are ignored. API calls have no device: queries are
