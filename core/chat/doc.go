@@ -61,7 +61,7 @@
 //	auth_method.go proof.go sign_in.go sign_in_grant.go session_expiry.go sign_in_advice.go provider.go
 //	provider_link.go provider_removal.go provider_token.go provider_refresh_failure.go import_address.go
 //	provider_move.go provider_leavers.go provider_address.go provider_group_loss.go factor.go factor_proof.go
-//	factor_rows.go
+//	factor_rows.go link_check.go
 //
 // Administration covers roles, invites, offboarding, the audit log and warnings. It may use accounts, rooms, bots
 // and reports.

@@ -8,7 +8,7 @@ import (
 
 // Login opens the calling device, or renews it. First contact when the device is new.
 type Login struct {
-	Name     string
+	Name     string // a client may send a confirmed email address, which the leader replaces with the name
 	Token    Token
 	Label    string
 	Takeover bool // end the device in use; under multi, at the limit of devices, the one that was idle longest

@@ -40,6 +40,30 @@ func (m Mail) Email(uid UID) Email {
 	return Email{}
 }
 
+// OwnerOf returns the name of the account that signs in with a confirmed address, or "" if there is none. An address
+// that several accounts share identifies one only if all the others are suspended.
+func (m Mail) OwnerOf(address string) string {
+	address = fold(address)
+	var active, suspended []string
+	for _, e := range m.s.mail.accounts {
+		if address == "" || len(e.Address) != len(address) || fold(e.Address) != address {
+			continue
+		}
+		if a := m.s.byUID(e.account); a.suspended {
+			suspended = append(suspended, a.name)
+		} else {
+			active = append(active, a.name)
+		}
+	}
+	switch {
+	case len(active) == 1:
+		return active[0]
+	case len(active) == 0 && len(suspended) == 1:
+		return suspended[0]
+	}
+	return ""
+}
+
 func compareEmailAccount(e *emailAccount, uid UID) int { return cmp.Compare(e.account, uid) }
 
 func (m Mail) findAccount(uid UID) *emailAccount {
