@@ -126,6 +126,9 @@ func (c SetRole) apply(s *State, x execution) {
 	if !wasAdmin {
 		s.repeatWarnings(x, a)
 	}
+	if c.Admin != wasAdmin || c.Guest != wasGuest {
+		s.signalRole(x.at, a, x.out)
+	}
 }
 
 func (c SetRole) audit(*Outcome) string {

@@ -67,7 +67,7 @@
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
-//	offboard.go invite_shared.go stored_text.go quote.go
+//	offboard.go invite_shared.go stored_text.go quote.go role_signals.go
 //
 // Revocation ends what an account created once its access has ended. It may use accounts, authentication,
 // administration, bots, email and scheduling, and the commands that end access call it.

@@ -258,6 +258,7 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 	s.checkActivitiesSent(f)
 	s.checkNotifyPushes(f)
 	s.checkItemPushes(f)
+	s.checkRolePushes(f)
 	s.checkErasurePushes(f)
 	s.checkGroupPushes(f)
 	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
