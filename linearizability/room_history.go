@@ -456,6 +456,7 @@ func (o *operation) roomDeed() string {
 		RoomEdit:    "changes message SEQ of ROOM to BODY", RoomUnsend: "takes back message SEQ of ROOM",
 		RoomMarkRead: "marks ROOM as read up to SEQ", RoomMarkUnread: "marks ROOM as unread after SEQ",
 		roomRaise:    "finds feature level 7 in force in ROOM",
+		roomRaiseAll: "finds feature level 13 in force in ROOM",
 		RoomMessages: "reads ROOM after AFTER", RoomSummary: "counts the unread of ROOM",
 		RoomRename: "renames ROOM to SPELT", RoomFreeName: "frees the name SPELT of ROOM",
 		RoomShare: "shares the history of ROOM", RoomHide: "hides the history of ROOM",

@@ -71,8 +71,9 @@ func (x *roomStep) execute() string {
 	case st.verb == RoomMembers && st.ok():
 		x.resolveMembers()
 	case st.reads():
-	case st.verb == roomRaise:
+	case st.is(roomRaise, roomRaiseAll):
 		x.room.announces = x.room.private
+		x.room.announcesAll = x.room.announcesAll || (x.room.private && st.verb == roomRaiseAll)
 	case x.room.isGroup() && x.room.isActive(x.s) && st.verb != RoomSend && !st.worksInDirect(),
 		st.verb == RoomInvite && x.isGuest():
 		return codeNotAllowed

@@ -15,6 +15,8 @@ type room struct {
 	// announces is true if the room posts notices about membership changes, which private rooms do from feature level 7
 	// on.
 	announces bool
+	// announcesAll is true if it does so even without a third member, as from feature level 13 on.
+	announcesAll bool
 	// creator is the account that created the room. It is nobody for an imported room, and unused for #general.
 	creator int32
 
@@ -229,7 +231,8 @@ func (r *room) hash() key {
 		uint64(bit(r.importBegin != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 |
 			bit(r.archived)),
 	).
-		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.maybeExpired).
+		with(uint64(bit(r.announcesAll)<<2 | bit(r.ownersOnly)<<1 | bit(r.autoJoin))).
+		with(r.retention).with(r.erased).with(r.maybeExpired).
 		withKey(r.detailsHash.xor(r.namesHash)).withKey(r.last.chain())
 }
 

@@ -47,8 +47,8 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	c.Level()
 	leader := c.Leader()
 	c.Abort(leader)
-	ada.must(chat.Edit{In: ops, Seq: 2, Body: "hello @bob"})
-	ada.must(chat.Unsend{In: ops, Seq: 3})
+	ada.must(chat.Edit{In: ops, Seq: 3, Body: "hello @bob"})
+	ada.must(chat.Unsend{In: ops, Seq: 4})
 	c.Restart(leader)
 	c.Level()
 	for i := range 3 {
@@ -63,7 +63,7 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 	if room.Topic != "on call" || !keptMarks || !keptMembers {
 		t.Errorf("listed: %+v", l)
 	}
-	if msg, author, err := bob.Quote(ctx, room.ID, 2); err != nil || msg.Body != "hello @bob" ||
+	if msg, author, err := bob.Quote(ctx, room.ID, 3); err != nil || msg.Body != "hello @bob" ||
 		msg.Edited == 0 || author != "ada" {
 		t.Errorf("quote: %+v by %q, %v", msg, author, err)
 	}
@@ -75,7 +75,8 @@ func TestRoomSurvivesCrashes(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	want := []string{"#ops 2 ada: hello @bob", "#ops 3 ada: ", "#ops 2 ada: hello @bob", "#ops 3 ada: "}
+	want := []string{"#ops 2 ada: added bob", "#ops 3 ada: hello @bob", "#ops 4 ada: ", "#ops 3 ada: hello @bob",
+		"#ops 4 ada: "}
 	for len(got) < len(want) {
 		p, err := feed.Next(ctx)
 		if err != nil {

@@ -88,7 +88,7 @@
 // messages and departing members to notifications.
 //
 //	room.go room_types.go room_rows.go room_names.go room_configure.go room_announce.go room_feed.go room_limits.go
-//	room_clean.go group_dm.go room_options.go
+//	room_added.go room_clean.go group_dm.go room_options.go
 //
 // Activities are the reactions, pins and reply threads of a message. They may use accounts, rooms and messages, remove
 // alerts, and check what has been erased.

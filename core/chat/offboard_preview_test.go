@@ -297,6 +297,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "scheduled_interval") // see TestIntervalIsStoredWithItsItem
 	delete(byName, "released_name")      // see TestReleasedNameIsTakenOnce
 	delete(byName, "restored_member")    // see TestRestoredMembersReadNoMore
+	delete(byName, "added_member")       // see TestRoomStaysNewForEveryAddedMember
 	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
 	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump
 	delete(byName, "interaction")        // see TestClickEndsWithAccess

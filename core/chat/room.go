@@ -52,6 +52,8 @@ type membership struct {
 	// recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
 	by UID
 	readMark
+	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member (room_added.go).
+	onlyNoticesRead bool
 }
 
 // rooms holds all rooms, including archived and deleted ones.
@@ -425,6 +427,7 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 		s.touchRow(restoredMemberTable, m.key())
 	}
 	s.touchMark(a, r.thread.id)
+	s.clearOnlyNoticesRead(m)
 	s.recordMemberLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)

@@ -18,9 +18,10 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
-	// Without a third member there is nobody to inform, and scripts that create a room for two rely on its sequence
-	// numbers.
-	if !slices.ContainsFunc(r.members, func(m *membership) bool { return m.account != caller && m.account != user }) {
+	// Below feature level 13, a notice needs a third member to inform. That left the first added member out of the
+	// room's history.
+	isThird := func(m *membership) bool { return m.account != caller && m.account != user }
+	if (at.Level < Level13 || !r.private) && !slices.ContainsFunc(r.members, isThird) {
 		return
 	}
 	text := "added " + user.name
@@ -33,9 +34,7 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 	}
 	for _, m := range r.members {
 		if m.unread(r.thread.last) == 0 { // the notice alone should not make the room unread
-			m.read = r.thread.last + 1
-			m.olderOwnCount = 0
-			s.touchMark(m.account, r.thread.id)
+			s.skipNotice(at, m)
 		}
 	}
 	result := out.Result

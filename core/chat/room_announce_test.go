@@ -64,3 +64,44 @@ func TestAnnouncementsCountAgainstTheDay(t *testing.T) {
 	w.send("eve", "bob", strings.Repeat("x", 500))
 	w.refused(dev("eve"), invite, NoSuchRoom)
 }
+
+// From level 13 on, the history of a private room names everyone who could read it.
+func TestPrivateRoomAnnouncesItsFirstMember(t *testing.T) {
+	w := withRooms(t)
+	w.internal(Raise{Level: Level13})
+	w.at.Level = Level13
+	w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: secret, Private: true})
+	w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: secret, User: "bob"})
+	equal(t, "notice", w.out.Message.Body, "added bob")
+	w.must(dev("ada"), ChangeRoom{Op: RemoveMember, Room: secret, User: "bob"})
+	equal(t, "notice", w.out.Message.Body, "removed bob")
+	equal(t, "unread", w.summary("ada", secret).Unread, 0)
+}
+
+// Notices about other members don't clear the "added" indicator. Reading, writing and leaving do.
+func TestRoomStaysNewForEveryAddedMember(t *testing.T) {
+	for name, clears := range map[string]Command{
+		"read":  MarkRead{In: secret, Seq: 3},
+		"write": Send{To: secret.Name, Body: "hi"},
+		"leave": ChangeRoom{Op: LeaveRoom, Room: secret},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := withRooms(t)
+			w.internal(Raise{Level: Level13})
+			w.at.Level = Level13
+			w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: secret, Private: true})
+			for _, user := range []string{"bob", "eve"} {
+				w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: secret, User: user})
+			}
+			for _, user := range []string{"bob", "eve"} {
+				equal(t, user+" was added", w.summary(user, secret).Added, true)
+				equal(t, user+"'s unread messages", w.summary(user, secret).Unread, 0)
+			}
+			equal(t, "rows", len(w.store.rows(addedMemberTable)), 1)
+			w.must(dev("bob"), clears)
+			equal(t, "rows", len(w.store.rows(addedMemberTable)), int(bit(name == "leave"))) // the notice moves eve's marker
+			equal(t, "bob was added", w.summary("bob", secret).Added, false)
+			equal(t, "eve was added", w.summary("eve", secret).Added, true)
+		})
+	}
+}

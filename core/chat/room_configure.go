@@ -74,7 +74,7 @@ func (c ConfigureRoom) apply(s *State, x execution) {
 	}
 	x.out.Result = Result{Conversation: r.thread.id, Seq: r.thread.last}
 	if notice != "" {
-		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: notice}, x.out)
+		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: s.noticeText(notice)}, x.out)
 	}
 	if changed := notice != "" || len(r.oldNames) != oldNames; changed && !r.ownedBy(caller) {
 		x.out.Name = name

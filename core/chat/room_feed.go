@@ -63,6 +63,7 @@ func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *O
 	if m := r.member(from); m != nil { // an administrator or webhook can post without being a member
 		m.recordOwn(s.sizes.KeptNumbers, t.last)
 		s.touchMark(from, t.id)
+		s.clearOnlyNoticesRead(m)
 	}
 	e := r.event(at, MessageEvent, t.last, t.last)
 	for _, m := range r.members {

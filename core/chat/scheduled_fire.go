@@ -358,10 +358,11 @@ func (c TellWriter) apply(s *State, x execution) {
 	if len(lines) == 0 {
 		return
 	}
+	text := s.scheduledNoticeText(strings.Join(lines, "\n"))
 	if p := s.program(c.Account); p != nil && p.isHook() {
-		s.postHookNotice(x, p, strings.Join(lines, "\n"))
+		s.postHookNotice(x, p, text)
 	} else {
-		l.writeToSelf(x.at, s.byUID(c.Account), strings.Join(lines, "\n"), x.out)
+		l.writeToSelf(x.at, s.byUID(c.Account), text, x.out)
 	}
 	x.out.Result = Result{}
 	for _, it := range untold {

@@ -83,7 +83,7 @@ func TestSkipReminder(t *testing.T) {
 	w.must(dev("ada"), ManageReminder{ID: id, Op: SkipReminder, Due: due + dayMs})
 	w.must(dev("bob"), ManageReminder{ID: id, Op: SkipReminder, Room: "#ops", Due: due + 2*dayMs})
 	equal(t, "next time", w.dueOf(id), due+2*dayMs)
-	equal(t, "news", w.news("ada"), "to #ops was skipped by bob. It comes again at its next time.")
+	equal(t, "news", w.news("ada"), "to #ops was skipped by bob. It will repeat as scheduled.")
 	once := w.schedule(Schedule{To: "bob", Body: "once"})
 	w.refused(dev("ada"), ManageReminder{ID: once, Op: SkipReminder, Due: due + dayMs}, BadSchedule)
 }

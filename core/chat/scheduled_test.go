@@ -280,7 +280,7 @@ func TestReminderAboutAMessage(t *testing.T) {
 	w := withSchedules(t)
 	about := Schedule{Kind: Reminder, About: ops, AboutSeq: w.send("bob", "#ops", "secret").Seq}
 	w.fire(w.schedule(about))
-	equal(t, "the message", w.written(), "system: Reminder about message 2 in #ops")
+	equal(t, "the message", w.written(), "system: Reminder about message 3 in #ops")
 	about.Body = "answer"
 	id := w.schedule(about)
 	w.must(dev("ada"), ChangeRoom{Op: LeaveRoom, Room: ops})
@@ -337,7 +337,7 @@ func TestRepeatingReminderOutlastsAPassingRefusal(t *testing.T) {
 		equal(t, "the list", w.items(), c.want)
 		notice := w.tellAda()
 		_, cause, _ := strings.Cut(c.want, "tea ")
-		equal(t, notice, strings.Contains(notice, "("+cause+"). It comes again at its next time."), true)
+		equal(t, notice, strings.Contains(notice, "("+cause+"). It will repeat as scheduled."), true)
 		w.fire(id)
 		equal(t, "the second time", w.items()+w.tellAda(), c.want)
 		w.operated(Set{c.setting, c.wide}, OK)
@@ -355,7 +355,7 @@ func TestRepeatingReminderStops(t *testing.T) {
 	w.fire(id)
 	equal(t, "the list", w.items(), "failed #ops tea E_NO_SUCH_ROOM")
 	notice := w.tellAda()
-	equal(t, notice, strings.Contains(notice, "It does not repeat until you give it a new time."), true)
+	equal(t, notice, strings.Contains(notice, "It will not repeat until you reschedule it."), true)
 }
 
 // Sending one's own reminder again and again is no way around the daily limit.

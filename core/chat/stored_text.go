@@ -16,6 +16,8 @@ var rewordings = []struct{ stored, current string }{
 	// Notices
 	{noticeOwnersOnly, "allowed only owners to post"},
 	{noticeAllWrite, "allowed all members to post"},
+	{noticeShared, "shared the room's history with all members"},
+	{noticeHidden, "limited members to the messages sent since they joined"},
 	{reportedNotice, "A message was reported. Review it in the web app under Administration, Reports, or with `parley reports`."},
 	{"%s has joined with company sign-in. %s", "%s has signed up with SSO. %s"},
 	{"The identity provider has signed %s under Administration in the page. %s",
@@ -24,6 +26,8 @@ var rewordings = []struct{ stored, current string }{
 	// The audit log
 	{"changed %s: " + noticeOwnersOnly, "changed %s: allowed only owners to post"},
 	{"changed %s: " + noticeAllWrite, "changed %s: allowed all members to post"},
+	{"changed %s: " + noticeShared, "changed %s: shared the room's history with all members"},
+	{"changed %s: " + noticeHidden, "changed %s: limited members to the messages sent since they joined"},
 	{"changed %s: newcomers join it", "changed %s: turned auto-join on"},
 	{"changed %s: newcomers no longer join it", "changed %s: turned auto-join off"},
 	{"made an invite: role %s, uses 1, good for %v", "created an invite (%s, 1 use, expires in %s)"},
@@ -46,6 +50,20 @@ var rewordings = []struct{ stored, current string }{
 	{"began to order a certificate for %s, on %s", "started ordering a certificate for %s on %s"},
 }
 
+// scheduledRewordings holds the phrases of the notices about scheduled messages and reminders, which Apply combines into
+// one message. Those notices contain names, but no other text from users.
+var scheduledRewordings = []struct{ stored, current string }{
+	{"What was not sent keeps its text. Find it under Later in the page,", "Unsent text is kept. Find it under Later in the web app,"},
+	{"It comes again at its next time.", "It will repeat as scheduled."},
+	{"It does not repeat until you give it a new time.", "It will not repeat until you reschedule it."},
+	{"a recipient is gone", "a recipient's account was deleted"},
+	{"you may not write there", "you are not allowed to post there"},
+	{"the message that it answers is gone", "the message that it replies to no longer exists"},
+	{"one of its files is lost", "one of its attachments is missing"},
+	{"too many messages wait for its recipient", "its recipient has too many undelivered messages"},
+	{"it was refused", "it was rejected"},
+}
+
 // CurrentWording returns today's wording of an audit log entry, a room's notice or a message from the servers. It returns
 // any other text unchanged. Don't pass a message that a user wrote.
 func CurrentWording(stored string) string {
@@ -63,6 +81,17 @@ func (s *State) noticeText(text string) string {
 		return text
 	}
 	return CurrentWording(text)
+}
+
+// scheduledNoticeText is like noticeText, for the notices about scheduled messages and reminders.
+func (s *State) scheduledNoticeText(text string) string {
+	if s.level < Level13 {
+		return text
+	}
+	for _, r := range scheduledRewordings {
+		text = strings.ReplaceAll(text, r.stored, r.current)
+	}
+	return text
 }
 
 // matchStored returns the values in text, if all of it matches the template.

@@ -29,9 +29,22 @@ func TestReworded(t *testing.T) {
 
 // Apply writes the same notices as release 0.8 until the feature level rises.
 func TestNoticesChangeWithTheLevel(t *testing.T) {
-	for _, text := range []string{noticeOwnersOnly, noticeAllWrite, reportedNotice, removalNotice(&account{name: "eve"}, reasonRemoved)} {
+	for _, text := range []string{noticeOwnersOnly, noticeAllWrite, noticeShared, noticeHidden, reportedNotice,
+		removalNotice(&account{name: "eve"}, reasonRemoved)} {
 		before := (&State{level: Level12}).noticeText(text)
 		after := (&State{level: Level13}).noticeText(text)
+		if before != text || after == text {
+			t.Errorf("%q is stored as %q at level 12, and as %q at level 13", text, before, after)
+		}
+	}
+}
+
+// The notices about scheduled messages change their wording with the level too.
+func TestScheduledNoticesChangeWithTheLevel(t *testing.T) {
+	for _, cause := range []Code{NoSuchUser, NotAllowed, NoSuchMessage, LostFile, QueueFull, BadText} {
+		text := "was not sent: " + causeInWords(cause)
+		before := (&State{level: Level12}).scheduledNoticeText(text)
+		after := (&State{level: Level13}).scheduledNoticeText(text)
 		if before != text || after == text {
 			t.Errorf("%q is stored as %q at level 12, and as %q at level 13", text, before, after)
 		}

@@ -50,6 +50,7 @@ var tables = []*table{
 	releasedNameState, reportTextState,
 	backupLocationState, offSiteBackupState,
 	blocksState, blocksKeys.state(), interactionTableState, slashCommandState, backlogState,
+	addedMemberState,
 }
 
 // Tables lists the row kinds of the chat.

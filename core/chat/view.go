@@ -121,8 +121,7 @@ func (s *State) summary(v view) Summary {
 		if v.member != nil {
 			sum.Owner = v.member.owner
 			sum.setUnreadCounts(t, s.mark(v))
-			// A private room also has a notice about the join (see postMembershipNotice).
-			sum.Added = !sum.Group && v.member.inviter() != 0 && sum.Read <= v.member.joined+bit(r.private)
+			sum.Added = v.member.isNewlyAdded()
 		}
 		return sum
 	}

@@ -273,13 +273,13 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 	bob := people[1]
 	invite := chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true}, invite,
-		toOps("root @bob"), replyTo("#ops", 2, "early"), chat.Pin{In: ops, Seq: 2},
+		toOps("root @bob"), replyTo("#ops", 3, "early"), chat.Pin{In: ops, Seq: 3},
 		chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, invite) // so he has old entries in his lists
 	a.watch(9, bob)
 	reads := func(thread, shown, pins, mentions, followed string) {
 		t.Helper()
-		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 2}).Thread.Messages, thread)
-		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 2, Latest: true}).Thread.Messages, thread)
+		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 3}).Thread.Messages, thread)
+		a.wantBodies(a.ask(bob, replica.History{With: "#ops", Root: 3, Latest: true}).Thread.Messages, thread)
 		a.wantBodies(slices.DeleteFunc(a.ask(bob,
 			replica.History{With: "#ops", WithoutReplies: true, Latest: true}).Thread.Messages,
 			func(m chat.Message) bool { return m.Notice }), shown)
@@ -288,17 +288,17 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 		a.wantBodies(a.list(bob, replica.ListMessages{Kind: replica.FollowedThreads}), followed)
 	}
 	reads("", "", "", "", "")
-	a.apply(ada, replyTo("#ops", 2, "late @bob"), chat.React{In: ops, Seq: 2, Emoji: "👍"})
+	a.apply(ada, replyTo("#ops", 3, "late @bob"), chat.React{In: ops, Seq: 3, Emoji: "👍"})
 	reads("late @bob", "", "", "late @bob", "")
 	want(t, "pushed activities", len(changes(a.pushes, 9)), 0)
-	for _, cmd := range []chat.Command{replyTo("#ops", 2, "me"), chat.Follow{In: ops, Seq: 2},
-		chat.MarkThread{In: ops, Root: 2},
-		chat.Pin{In: ops, Seq: 2, Remove: true}, chat.React{In: ops, Seq: 3, Emoji: "👍"}} {
+	for _, cmd := range []chat.Command{replyTo("#ops", 3, "me"), chat.Follow{In: ops, Seq: 3},
+		chat.MarkThread{In: ops, Root: 3},
+		chat.Pin{In: ops, Seq: 3, Remove: true}, chat.React{In: ops, Seq: 4, Emoji: "👍"}} {
 		a.want(a.do(bob, cmd), session.Rejected, string(chat.NoSuchMessage))
 	}
 
 	a.apply(ada, chat.ConfigureRoom{Op: chat.ShareHistory, Room: ops})
-	a.apply(bob, chat.Follow{In: ops, Seq: 2})
+	a.apply(bob, chat.Follow{In: ops, Seq: 3})
 	reads("root @bob|early|late @bob", "root @bob", "root @bob", "late @bob|root @bob", "root @bob")
 	a.apply(ada, chat.ConfigureRoom{Op: chat.HideHistory, Room: ops})
 	reads("late @bob", "", "", "late @bob", "")
@@ -306,7 +306,7 @@ func TestNewcomerReadsNoPastThroughThreadsOrPins(t *testing.T) {
 
 // Who is removed while a page or a list is read gets no reaction from after that.
 func TestNoActivityFromAfterRemoval(t *testing.T) {
-	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.History{With: "#ops", Root: 2},
+	for _, q := range []replica.Query{replica.History{With: "#ops"}, replica.History{With: "#ops", Root: 3},
 		replica.ListMessages{Kind: replica.Mentions}} {
 		a, people := inTeam(t, "ada", "bob")
 		a.apply(people[0], chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
@@ -317,7 +317,7 @@ func TestNoActivityFromAfterRemoval(t *testing.T) {
 		a.step(replica.Calls{List: []replica.Call{people[1].query(q)}})
 		a.held = nil
 		a.apply(people[0], chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"},
-			chat.React{In: ops, Seq: 2, Emoji: "👍"})
+			chat.React{In: ops, Seq: 3, Emoji: "👍"})
 		a.held = held
 		a.replies = nil
 		a.answerHeld()

@@ -48,7 +48,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		chat.ConfigureRoom{Op: chat.RenameRoom, Room: ops, Name: "#Ärger"}, reply, reply, chat.Pin{In: ops, Seq: 2},
 		chat.React{In: ops, Seq: 2, Emoji: "👍"}, chat.Send{To: "bob,gil", Body: "hi"},
 		chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Adá"})
-	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 5})
+	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 6})
 	if _, err := realnet.Operate(ctx, c.Dir(0), chat.SetRole{Name: "gil", Guest: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		shows string
 	}{
 		{replica.History{With: "#ops", WithoutReplies: true}, `"PinnedBy":"ada","Replies":2`},
-		{replica.History{With: "#ärger", Root: 2}, `"Following":true,"Read":5,"Unread":1`},
+		{replica.History{With: "#ärger", Root: 2}, `"Following":true,"Read":6,"Unread":1`},
 		{replica.ListMessages{Kind: replica.Pins, In: ops}, `"Emoji":"👍"`},
 		{replica.ListMessages{Kind: replica.Mentions}, `"Body":"@bob"`},
 		{replica.ListMessages{Kind: replica.FollowedThreads}, `"Body":"root"`},

@@ -77,10 +77,12 @@ func (c Preferences) Closed(s *chat.Summary) bool {
 }
 
 // wasOpened reports whether the user has opened a room since being added to it. The read marker may be one message
-// further than it was then, to allow for the notice that follows a join.
+// further than it was then, to allow for the notice that follows a join. In a private room, any number of notices can
+// follow, but the history starts at the join.
 func (c Preferences) wasOpened(s *chat.Summary) bool {
 	value := c.byConversation[preferenceKey{"opened", s.ID}]
-	return value != "" && s.Read <= parseNumber(value)+1
+	next := parseNumber(value) + 1
+	return value != "" && (s.Read <= next || (s.Private && s.First <= next))
 }
 
 // IsSaved reports whether a message is saved.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -111,19 +112,21 @@ func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 	word := "in" + room[1:]
 	h.parley(owner, "room", "create", room, "--private")
 	h.parley(owner, "room", "invite", room, guestName)
-	h.parley(owner, "send", room, "frist")
+	// From feature level 13 on, a notice about the guest precedes the first message.
+	seq, _ := strconv.Atoi(fmt.Sprint(objectsOf(t, h.parley(owner, "send", room, "frist", "--json"))[0]["seq"]))
 	h.parley(owner, "edit", room, "last", word, "@"+guestName)
 	h.parley(guest, "send", room, "a mistake")
 	h.parley(guest, "unsend", room, "last")
-	h.parley(guest, "send", room, "--reply", "2", "a reply")
+	h.parley(guest, "send", room, "--reply", strconv.Itoa(seq), "a reply")
 	h.parley(guest, "mark", "read", room)
 	h.parley(guest, "block", ownerName)
 	h.parley(guest, "unblock", ownerName)
 	for _, p := range []person{owner, guest} {
-		sameObjects(t, h.parley(p, "history", room, "--limit", "3", "--json"), fmt.Sprintf(`{"seq":2,"from":%q,"body":"%s @%s","edited":true}
-			{"seq":3,"body":"","unsent":true} {"seq":4,"body":"a reply","reply":2,"quote":{"from":%[1]q}}`, ownerName, word, guestName))
+		sameObjects(t, h.parley(p, "history", room, "--limit", "3", "--json"), fmt.Sprintf(`{"seq":%[4]d,"from":%[1]q,"body":"%[2]s @%[3]s","edited":true}
+			{"seq":%[5]d,"body":"","unsent":true} {"seq":%[6]d,"body":"a reply","reply":%[4]d,"quote":{"from":%[1]q}}`,
+			ownerName, word, guestName, seq, seq+1, seq+2))
 	}
-	sameObjects(t, guest.search(word), fmt.Sprintf(`{"conv":%q,"seq":2} {"hits":1}`, room))
+	sameObjects(t, guest.search(word), fmt.Sprintf(`{"conv":%q,"seq":%d} {"hits":1}`, room, seq))
 	useTeams(t, h, room, owner, guest)
 }
 

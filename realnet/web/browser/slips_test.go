@@ -130,7 +130,7 @@ func TestPrivateRoomShowsItsChanges(t *testing.T) {
 	ada.sees("#people .badge", "1")
 	ada.is("all('#rooms .badge').length === 0")
 	ada.openConversation("#secret")
-	ada.until("/^.bob added eve .*,.bob removed eve .*,.bob left the room [^,]*$/.test(texts('.notice').join())")
+	ada.until("/^.bob added ada and eve .*,.bob removed eve .*,.bob left the room [^,]*$/.test(texts('.notice').join())")
 }
 
 // Back closes a dialog, then the list. What was closed in another way costs no step, in either direction.

@@ -163,7 +163,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.Read = c.read
 		s.Unread = member.unread(pos)
 		s.Mentions = c.mentions
-		s.Added = !s.Group && member.inviter() != nil && c.read <= member.Joined+when(v.Private, uint64(1))
+		s.Added = member.isNew(pos)
 		if s.UnreadReplies = m.unreadReplies(member, pos); s.UnreadReplies > 0 {
 			m.observer.RecordMark(coverage.RepliesUnread)
 		}

@@ -68,6 +68,8 @@ type Membership struct {
 	// addedBy is the account that added the member, or the member's own account if they joined unaided. It is nil if
 	// that was not recorded, as before feature level Teams.
 	addedBy *Account
+	// keptNew is true while the room stays new for an added member although notices have moved the read mark.
+	keptNew versioned[bool]
 
 	// announced is true once the account's event feed has the event for joining, or if it needs none.
 	announced bool

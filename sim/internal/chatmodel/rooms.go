@@ -45,6 +45,13 @@ func (member *Membership) inviter() *Account {
 	return when(member.addedBy != member.Account, member.addedBy)
 }
 
+// isNew reports whether another user added the member, who has read nothing by a log position.
+func (member *Membership) isNew(pos uint64) bool {
+	v := member.In
+	isAtStart := member.counts.at(pos).read <= member.Joined+when(v.Private, uint64(1))
+	return !v.IsGroup() && member.inviter() != nil && (isAtStart || member.keptNew.at(pos))
+}
+
 // findRoom looks up a room at a log position, without an access check. Only active rooms can be found by name.
 func (m *Model) findRoom(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
@@ -125,6 +132,9 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 func (m *Model) postToRoom(v *Conversation, by *Account, msg chat.Message) chat.Result {
 	r := m.appendMessage(v, by, msg)
 	for _, member := range v.Members {
+		if member.Account == by {
+			member.keptNew.set(m.at.Index, false)
+		}
 		if member.announced && member.fedThrough == r.Seq-1 && m.hasFeedSpace(member.Account) {
 			member.fedThrough = r.Seq
 			m.addEvent(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
@@ -238,7 +248,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		}
 	}
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
-	othersMustKnow := v.Private && v.Active(Now) && third != nil
+	othersMustKnow := v.Private && v.Active(Now) && (third != nil || m.at.Level >= chat.Level13)
 	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsIntegration()
 	if botJoins && m.at.Level >= chat.Level13 && third != nil {
 		m.observer.RecordMark(coverage.BotJoinAnnounced)
@@ -259,9 +269,13 @@ func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) 
 	m.observer.RecordMark(coverage.MembersAnnounced)
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
+			wasNew := member.isNew(Now) && !member.hasWritten()
 			member.read = v.Last() + 1
 			member.olderOwn = 0
 			m.updateUnreadCounts(member)
+			if m.at.Level >= chat.Level13 && wasNew && !member.isNew(Now) {
+				member.keptNew.set(m.at.Index, true)
+			}
 		}
 	}
 	m.postNotice(v, by, text)

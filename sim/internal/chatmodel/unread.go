@@ -148,6 +148,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 			// The leader's count of the member's own messages doesn't reach back to the current read marker, so the
 			// marker stays.
 			if c.Back && seq > member.read {
+				member.keptNew.set(m.at.Index, false)
 				m.expectUnreadPush(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
@@ -161,6 +162,7 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 		member.read = seq
 		m.updateUnreadCounts(member)
 	}
+	member.keptNew.set(m.at.Index, false)
 	m.expectUnreadPush(by, v.ID)
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }

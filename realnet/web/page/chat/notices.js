@@ -15,6 +15,8 @@ const LEFT = 'left the room';
 const REWORDED = new Map([
   ['let only owners begin messages', 'allowed only owners to post'],
   ['let all members begin messages', 'allowed all members to post'],
+  ["let all members read the room's history", "shared the room's history with all members"],
+  ['let members read the room only from their joining on', 'limited members to the messages sent since they joined'],
 ]);
 const MAX_NAMES = 6; // a longer list ends with a button that shows the rest
 

@@ -142,8 +142,8 @@ function signOf(c, withNews, facts) {
   const showsReplies = !isRoom && !muted; // a room's replies are counted under Threads instead
   const unread = messages + (showsReplies ? replies : 0);
   // The "new" badge of a room that the user was added to is cleared once they have opened it. The + 1 allows for a
-  // system notice that follows the join, as the server's added flag does.
-  const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1;
+  // system notice that follows the join. In a private room, any number can follow, but the history starts at the join.
+  const wasOpened = (c.private ? Math.min(c.first, c.read) : c.read) <= parseInt(choiceOf(`opened:${c.id}`)) + 1;
   const added = Boolean(c.added) && !muted && !c.archived && !wasOpened;
   const waits = unread + mentions > 0 || added;
   const drafts = facts.drafts.filter((d) => d.conversation === c.id && (d.root || !open)).map((d) => d.root);

@@ -1,0 +1,71 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// A room is shown as new to a user who was added to it, until the user reads in it (Summary.Added). The read marker
+// usually shows whether that has happened, but membership notices move the marker too. From feature level 13 on, a
+// membership therefore records when only notices have moved it, so that adding five people shows the room to all five.
+
+// isNewlyAdded reports whether another user added the member, who has read nothing since.
+func (m *membership) isNewlyAdded() bool {
+	// A private room also has a notice about the join (see postMembershipNotice).
+	isAtStart := m.read <= m.joined+bit(m.room.private)
+	return !m.room.isGroup() && m.inviter() != 0 && (isAtStart || m.onlyNoticesRead)
+}
+
+// skipNotice moves a member's read marker past the membership notice that is about to be posted.
+func (s *State) skipNotice(at Stamp, m *membership) {
+	wasNew := m.isNewlyAdded() && !m.hasWritten()
+	m.read = m.room.thread.last + 1
+	m.olderOwnCount = 0
+	s.touchMark(m.account, m.room.thread.id)
+	if at.Level >= Level13 && wasNew && !m.isNewlyAdded() {
+		m.onlyNoticesRead = true
+		s.touchRow(addedMemberTable, m.key())
+	}
+}
+
+// clearOnlyNoticesRead is called when a member marks the room as read or unread, writes in it or leaves it.
+func (s *State) clearOnlyNoticesRead(m *membership) {
+	if m.onlyNoticesRead {
+		m.onlyNoticesRead = false
+		s.touchRow(addedMemberTable, m.key())
+	}
+}
+
+// addedMemberTable has a row for each membership whose onlyNoticesRead is set.
+var addedMemberTable = &row.Table{Name: "added_member", Key: 2, Hot: true, Later: true,
+	Columns: numberColumns("room", "account")}
+
+var addedMemberState = &table{
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: addedMemberTable, check: checkedElsewhere,
+	forget:  outlivesAccounts, // the rows are deleted with their memberships
+	loadRow: (*State).loadAddedMember, salvage: salvagedAt(Level13, (*State).loadAddedMember),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		m := s.membership(key)
+		return numberRow(addedMemberTable, key[:]...), m != nil && m.onlyNoticesRead
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, r := range s.rooms.all {
+			for _, m := range r.members {
+				if m.onlyNoticesRead {
+					each(numberRow(addedMemberTable, uint64(r.thread.id), uint64(m.account.uid)))
+				}
+			}
+		}
+	},
+}
+
+func (s *State) loadAddedMember(v []row.Value) error {
+	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
+	if m == nil || m.inviter() == 0 {
+		return fmt.Errorf("account %d was not added to room %d", v[1].Int, v[0].Int)
+	}
+	m.onlyNoticesRead = true
+	return nil
+}
