@@ -162,14 +162,6 @@ func Interpretations(text string, now time.Time) (readings []string) {
 	return readings
 }
 
-// OfStatusEnd rewrites the text of a status expiry time, in which "today" means the end of the day.
-func OfStatusEnd(text string) string {
-	if slices.Contains([]string{" today ", " end of today ", " end of day ", " end of the day "}, patternText(text)) {
-		return "midnight"
-	}
-	return text
-}
-
 func (p *parser) parse(text string) (Time, error) {
 	text = strings.TrimRight(text, ".:;!")
 	if lower := strings.ToLower(text); instantPattern.MatchString(lower) {

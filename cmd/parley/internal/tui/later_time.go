@@ -18,7 +18,7 @@ var (
 )
 
 // askForTime prompts for the time of a scheduled message or reminder, and previews the parsed result while the user
-// types. Only the Kind and Repeat fields of the item are used. The callback receives the chosen time in the form that
+// types. Only the Kind, Due and Repeat fields of the item are used. The callback receives the chosen time in the form that
 // slash commands accept.
 func (m *model) askForTime(title string, offers []string, of chat.Scheduled, then func(at string)) {
 	_, noZone := m.scheduling.zone()
@@ -77,5 +77,5 @@ func (m *model) readTime(text string, of chat.Scheduled) (_ when.Time, refusal s
 	if due.Repeats() && of.Kind != chat.Reminder {
 		return due, "This needs a single time. /remind sets reminders that repeat."
 	}
-	return due, ""
+	return due.KeepSkips(text, of, m.now), ""
 }

@@ -323,7 +323,7 @@ func moveScheduled(
 		return nil, "", badTime("this reminder is recurring, so it needs a recurring schedule",
 			fmt.Sprintf("use a recurring schedule, such as %q", when.FormatRecurrence(item.Repeat)))
 	}
-	setDue(item, due)
+	setDue(item, due.KeepSkips(at.text, item.Scheduled, time.Now()))
 	item.Repeat = due.Every
 	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat},
 		item.StateWord(), nil

@@ -41,7 +41,9 @@ const MAX_NAMED = 3;
 // STATUS_END matches the end of a status that may say when it expires. After "for", only a duration counts, so that
 // "Preparing for Monday" is an ordinary status.
 const STATUS_END =
-  /^(.*\S) (?:for (today|the (?:rest of the )?day|.{0,30}(?:\d ?[mhdw]|\dh ?\d\d?|(?:min|minute|hr|hour|day|week|month)s?))|(?:until|till) (.{1,40}))$/i;
+  /^(.*\S) (?:(for .{0,30}(?:\d ?[mhdw]|\dh ?\d\d?|(?:min|minute|hr|hour|day|week|month)s?|and a half))[.!]?|((?:until|['’]?till?) .{1,40}))$/i;
+// MENTIONS_TIME matches a status whose author may expect it to expire.
+const MENTIONS_TIME = /\d|\b(for|until|till?|through|thru|back|today|tonight|tomorrow|this|next)\b/i;
 
 /** @type {SlashCommand[]} */
 const COMMANDS = [
@@ -161,8 +163,7 @@ async function setStatus(words) {
   await people.setStatus(ending?.status ?? (/^(clear|off)$/i.test(words) ? '' : words), ending?.due);
   if (!ending)
     return (
-      / (for|until|till) /i.test(words) &&
-      toast(['Status set to “', renderPlain(words), '”. It will not clear automatically.'])
+      MENTIONS_TIME.test(words) && toast(['Status set to “', renderPlain(words), '”. It will not clear automatically.'])
     );
   return toast(['Status set to “', renderPlain(ending.status), `”. It expires ${ending.dueText}.`]);
 }
@@ -177,8 +178,7 @@ async function endOfStatus(words) {
   if (!start) return null;
   const { dueText, understand } = await scheduling();
   try {
-    const end = time ?? (/^t(oday|he )/i.test(duration) ? 'today' : `in ${duration.replace(/\dh ?\d\d?$/i, '$&m')}`);
-    const { due } = understand(end, { isEnd: true });
+    const { due } = understand(time ?? duration, { isEnd: true });
     return { status: time ? words : start, due, dueText: dueText(due) };
   } catch (error) {
     if (/** @type {Error} */ (error).cause === 'unknown') return null; // as in "Away until further notice"
@@ -213,7 +213,7 @@ async function pause(words) {
 async function endOfPause(words) {
   const { understand } = await scheduling();
   try {
-    return understand(words.replace(/^(for|until) /i, ''), { isEnd: true }).due;
+    return understand(words, { isEnd: true }).due;
   } catch (error) {
     throw withReadings(error);
   }

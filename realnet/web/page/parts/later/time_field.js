@@ -5,13 +5,13 @@ import { button, el, field, fill, reconcile, textFields } from '../../lib/dom.js
 import { explain } from '../../net/refusals.js';
 import { dateFormat } from '../../chat/text.js';
 import { MONTHS, WEEKDAYS } from './time_words.js';
-import { EVERY_DAY, WORK_DAYS, parseTime, readTime, readingsOf } from './times.js';
+import { EVERY_DAY, WORK_DAYS, ofEnd, parseTime, readTime, readingsOf } from './times.js';
 
 /** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
 
+const DAY_MS = 86400000;
 // How far ahead a message or reminder can be scheduled. It matches the server's limit in core/chat.
-const MAX_AHEAD_MS = 366 * 86400000;
-const HALF_DAY_MS = 12 * 3600000;
+const MAX_AHEAD_MS = 366 * DAY_MS;
 const TICK_MS = 1000;
 const EXAMPLES = [
   'in 1 hour',
@@ -132,7 +132,7 @@ function asTyped({ due, repeat }) {
  * @returns {When}
  */
 export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
-  const text = isEnd && /^(today|end of (today|day|the day))$/i.test(typed.trim()) ? 'midnight' : typed;
+  const text = isEnd ? ofEnd(typed) : typed;
   const here = hereAndNow();
   const was = initial?.repeat;
   const there = { ...here, was, zone: (was && findZone(was.zone)) ?? here.zone };
@@ -145,20 +145,24 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   const { due, repeat } = parseTime(text, context);
   if (repeat && !mayRepeat) throw new Error('This cannot repeat. Enter a single time, such as “mon 2pm”.');
   if (due > Date.now() + MAX_AHEAD_MS) throw new Error(explain('E_BAD_TIME', { result: { label: 'max-ahead=366d' } }));
-  return { due: (initial && repeat && afterSkipped(initial, repeat)) || due, repeat };
+  const keepsSkips = initial && repeat && !/\b(starting|beginning)\b/i.test(text);
+  return { due: Math.max(due, keepsSkips ? afterSkipped(initial, repeat) : 0), repeat };
 }
 
 /**
- * afterSkipped returns the first occurrence of a reminder whose time of day has changed, so that the days that were
- * skipped stay skipped. It returns 0 if none were, or if the reminder's days have changed too.
+ * afterSkipped returns the first occurrence of a changed reminder after the last day that was skipped. It returns 0 if
+ * none was, or if the reminder no longer occurs on that day. It mirrors KeepSkips in internal/text/when.
  * @param {When} before
  * @param {Received.Repeat} repeat
  */
 function afterSkipped({ due, repeat: was }, repeat) {
-  if (!was || !findZone(was.zone) || was.minute === repeat.minute || daysText(was) !== daysText(repeat)) return 0;
-  if (nextOccurrence({ due: 0, repeat: was }) >= due) return 0;
-  const sameDay = due + (repeat.minute - was.minute) * 60000;
-  return nextOccurrence({ due: sameDay - HALF_DAY_MS, repeat });
+  if (!was || !findZone(was.zone)) return 0;
+  let skipped = 0;
+  for (let at = nextOccurrence({ due: 0, repeat: was }); at < due; at = nextOccurrence({ due: at, repeat: was }))
+    skipped = at;
+  const dayStart = skipped - was.minute * 60000;
+  const firstFrom = (/** @type {number} */ date) => nextOccurrence({ due: date - 1, repeat });
+  return skipped && firstFrom(dayStart) < dayStart + DAY_MS ? firstFrom(dayStart + DAY_MS) : 0;
 }
 
 /**

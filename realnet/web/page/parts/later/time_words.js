@@ -108,6 +108,7 @@ const PHRASES = [
   rule(/ (?:at )?(\d\d?) o['’]? ?clock /, ' at $1 '),
   rule(/ (\d\d?)\.?(\d\d) ?([ap]m) /, ' $1:$2$3 '),
 
+  rule(/ in (\d+)h(\d\d) /, ' in $1h $2m '),
   rule(/ half an hour /, ' 30m '),
   rule(/ an hour and a half /, ' 1h 30m '),
   rule(/ (\d+)(?:\.5 ?HOURS| and a half HOURS| HOURS and a half) /, ' $1h 30m '),

@@ -496,3 +496,15 @@ export function readingsOf(typed, context) {
   );
   return readings.every((text) => (readTime(text, context).error?.cause ?? 'past') === 'past') ? readings : [];
 }
+
+/**
+ * ofEnd rewrites the end of a status or pause, such as "for 1h30" or "until 5", into a text that parseTime accepts. There,
+ * "today" means the end of the day.
+ * @param {string} typed
+ */
+export function ofEnd(typed) {
+  const [, lead = '', text = ''] = typed.trim().match(/^(?:(for|until|['’]?till?) +)?(.*)$/is) ?? [];
+  if (/^(eod|(the )?((end|rest) of (the )?)?(to)?day)$/i.test(text)) return 'midnight';
+  if (/^\d\d?$/.test(text) && lead && !/^for$/i.test(lead)) return `at ${text}`;
+  return /^for$/i.test(lead) || /^\dh ?\d\d$/i.test(text) ? `in ${text.replace(/(\dh) (\d\d)$/i, '$1$2')}` : text;
+}
