@@ -70,7 +70,8 @@ func (f *UnreadState) BadgeOf(c *chat.Summary, level chat.NotifyLevel, seen Repl
 		}
 	}
 	messages := 0
-	if countsEveryMessage(level) {
+	countsAll := countsEveryMessage(level) || f.Preferences.isMarkedUnread(c)
+	if countsAll {
 		messages, _ = f.countUnread(c, 0, conversationMark(c))
 	}
 	replies := 0 // unread replies not already included in messages
@@ -81,7 +82,7 @@ func (f *UnreadState) BadgeOf(c *chat.Summary, level chat.NotifyLevel, seen Repl
 		}
 		s.Threads++
 		replies += n
-		if countsEveryMessage(level) {
+		if countsAll {
 			replies -= inBoth
 		}
 		mentioned := slices.ContainsFunc(inThreads, func(m unreadMessage) bool { return m.root == t.root })

@@ -16,6 +16,7 @@ import (
 //	star:ID       the conversation is starred
 //	closed:ID     its last sequence number when it was closed; a newer message reopens it
 //	opened:ID     its read mark when the user first opened it after being added
+//	unread:ID     the read mark to which the user moved a muted conversation back, so that it shows as unread
 //	saved:ID:SEQ  a saved message
 //	only-unread   the sidebar hides conversations that are read
 
@@ -85,6 +86,11 @@ func (c Preferences) wasOpened(s *chat.Summary) bool {
 	return value != "" && (s.Read <= next || (s.Private && s.First <= next))
 }
 
+// isMarkedUnread reports whether the user has marked a muted conversation as unread, and has not read in it since.
+func (c Preferences) isMarkedUnread(s *chat.Summary) bool {
+	return c.byConversation[preferenceKey{"unread", s.ID}] == strconv.FormatUint(s.Read, 10)
+}
+
 // IsSaved reports whether a message is saved.
 func (c Preferences) IsSaved(m event.MessageID) bool { return slices.Contains(c.Saved, m) }
 
@@ -109,6 +115,15 @@ func Close(s *chat.Summary, on bool) chat.SetChoice {
 // room's "added" indicator.
 func Accept(s *chat.Summary) chat.SetChoice {
 	return setOrClear(preferenceKey{"opened", s.ID}.String(), true, s.Read)
+}
+
+// ShowAsUnread returns the commands that give a conversation an indicator after its read marker was moved back to read.
+// There are none if its notification level shows every unread message anyway.
+func ShowAsUnread(id chat.ConversationID, level chat.NotifyLevel, read uint64) []chat.SetChoice {
+	if countsEveryMessage(level) {
+		return nil
+	}
+	return []chat.SetChoice{setOrClear(preferenceKey{"unread", id}.String(), true, read)}
 }
 
 // AcceptAll returns an Accept command for each room that the user was added to and has not opened.
@@ -138,9 +153,10 @@ func (c Preferences) PruneCommands(joined []chat.Summary) (list []chat.SetChoice
 		useful[preferenceKey{"star", s.ID}] = true
 		useful[preferenceKey{"closed", s.ID}] = c.Closed(s)
 		useful[preferenceKey{"opened", s.ID}] = s.Added
+		useful[preferenceKey{"unread", s.ID}] = c.isMarkedUnread(s)
 	}
 	for key := range c.byConversation {
-		if slices.Contains([]string{"star", "closed", "opened"}, key.kind) && !useful[key] {
+		if slices.Contains([]string{"star", "closed", "opened", "unread"}, key.kind) && !useful[key] {
 			list = append(list, chat.SetChoice{Key: key.String()})
 		}
 	}

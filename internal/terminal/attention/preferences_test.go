@@ -28,3 +28,25 @@ func TestChoices(t *testing.T) {
 		t.Errorf("useless are %v, want %v", got, want)
 	}
 }
+
+// A muted room that was marked as unread has an indicator until its read marker moves.
+func TestMutedRoomMarkedAsUnread(t *testing.T) {
+	set := ShowAsUnread(1, chat.NotifyNothing, 4)[0]
+	f := UnreadState{Preferences: PreferencesOf([]chat.Choice{{Key: set.Key, Value: set.Value}})}
+	for read, want := range map[uint64]int{4: 2, 5: 0} {
+		room := chat.Summary{ID: 1, Name: "#ops", Member: true, First: 1, Last: 6, Read: read, Unread: 6 - read}
+		if got := f.BadgeOf(&room, chat.NotifyNothing, nil); got.Unread != want || got.Personal {
+			t.Errorf("read up to %d: got %+v, want %d unread", read, got, want)
+		}
+	}
+}
+
+// Notices about other members don't make a private room new again, but being added again does.
+func TestOpenedPrivateRoomStaysOpened(t *testing.T) {
+	c := PreferencesOf([]chat.Choice{{Key: "opened:1", Value: "2"}})
+	for first, want := range map[uint64]bool{2: true, 6: false} {
+		if got := c.wasOpened(&chat.Summary{ID: 1, Private: true, Added: true, First: first, Read: 6}); got != want {
+			t.Errorf("history from %d: opened is %v", first, got)
+		}
+	}
+}

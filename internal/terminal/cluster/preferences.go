@@ -69,6 +69,15 @@ func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
 	}
 }
 
+// ShowAsUnread gives a muted conversation an indicator, now that its read marker was moved back to read.
+func (s *Session) ShowAsUnread(ctx context.Context, id chat.ConversationID, read uint64) error {
+	rules, err := s.NotifyRules(ctx)
+	if err != nil {
+		return err
+	}
+	return s.setChoices(ctx, attention.ShowAsUnread(id, rules.Level(id), read))
+}
+
 // Message fetches one message. It returns the zero Event if the message is erased or the account may not read it.
 func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, error) {
 	reply, err := s.askOptional(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})

@@ -311,6 +311,10 @@ func markUnread(name string, seq uint64) cluster.Job {
 			return cluster.JobResult{}, err
 		}
 		r, err := moveMark(ctx, s, c, chat.MarkRead{Seq: seq - 1, Back: true})
+		if err == nil {
+			// The read marker has moved, so the command has succeeded even if a muted conversation gets no indicator.
+			_ = s.ShowAsUnread(ctx, c.ID, min(seq-1, c.Read))
+		}
 		r.UnreadFrom = event.MessageID{Conversation: c.ID, Seq: seq}
 		return r, err
 	}
