@@ -163,10 +163,8 @@ func TestListsOfNames(t *testing.T) {
 	ada.sees("#title", "Di Fox")
 	ada.sees("#title", "Bo Ek")
 
-	const paste = `((clipboardData) => (clipboardData.setData('text/plain', $[0]),
-		!all('[name=name]')[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData, cancelable: true}))))(new DataTransfer())`
 	ada.clickAmong("#add-person", "")
-	ada.until(paste, "Bo Ek, @di\nNo One")
+	ada.until(pasteInto, "[name=name]", "Bo Ek, @di\nNo One")
 	ada.hasTexts(".chips .person", "Bo Ek,Di Fox")
 	ada.sees(".error", "No One")
 	ada.click("Close")
@@ -174,7 +172,7 @@ func TestListsOfNames(t *testing.T) {
 	c.person(chat.Login{Name: "ada"}).createRoom("#ops")
 	ada.openConversation("#ops")
 	ada.clicks("Details", "Add people")
-	ada.until(paste, strings.Join(names, " "))
+	ada.until(pasteInto, "[name=name]", strings.Join(names, " "))
 	ada.until("all('.chips li').length === 12")
 	ada.look("pasted-names")
 	// No row of chosen names is cut in half.

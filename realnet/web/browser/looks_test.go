@@ -31,6 +31,7 @@ const flaws = `all('body *').flatMap((e) => {
 		[...e.childNodes].some((n) => n.data?.trim()) && Math.max(ratio, 1 / ratio) < 4.5 && 'contrast',
 		e.matches('a, button, input, textarea') && !/[\p{L}\p{N}]/u.test(e.ariaLabel ?? (e.labels?.[0] ?? e).textContent) && 'no name',
 		!e.closest('.quote *, .table *, .unseen') && e.getBoundingClientRect().right > innerWidth && 'too wide',
+		[...e.childNodes].some((n) => /\bE_[A-Z]{2}/.test(n.data ?? '')) && !e.closest('script') && 'error code',
 		e.matches('#dialog-title, dialog :is(button.primary, button.danger)') && ((box, frame) =>
 			box.top < frame.top || box.bottom > frame.bottom)(e.getBoundingClientRect(), e.closest('dialog').getBoundingClientRect()) && 'out of view',
 	].filter(Boolean).map((flaw) => flaw + ': ' + e.outerHTML.slice(0, 100));

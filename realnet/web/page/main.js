@@ -13,6 +13,7 @@ import { checkOpenGroup, loadConversations } from './chat/conversations.js';
 import { checkDrafts } from './chat/drafts.js';
 import { listenForKeys } from './chat/keys.js';
 import { restoreListWidth } from './chat/list_width.js';
+import './chat/long_paste.js';
 import {
   erasing,
   prefetch,

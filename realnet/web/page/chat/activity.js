@@ -5,6 +5,7 @@
 import { on, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { customKey } from './custom_emoji.js';
+import { offlineCommands, runOrQueue } from './offline_changes.js';
 
 /** @typedef {Received.Activity} Activity */
 /**
@@ -194,6 +195,19 @@ export async function react(m, emoji, remove) {
 
 /** @param {Target} m @param {boolean} remove */
 export const pin = (m, remove) => change(m, { pin: { in: { id: m.conversation }, seq: m.seq, remove } }, remove);
+
+/**
+ * isFollowing reports whether the user follows the thread of a message, including a change that was made offline.
+ * @param {Subject} root
+ */
+export function isFollowing(root) {
+  const change = offlineCommands().findLast(({ follow: f }) => f?.in?.id === root.conversation && f.seq === root.seq);
+  return change ? !change.follow?.stop : activityOf(root).following;
+}
+
+/** @param {Subject} root @param {boolean} stop @param {{index: number}} about */
+export const follow = ({ conversation, seq }, stop, about) =>
+  runOrQueue({ follow: { in: { id: conversation }, seq, stop } }, aboutMessage(about));
 
 on('activity', takeActivity);
 

@@ -62,7 +62,7 @@ export function textOf(m) {
  * write the same text for all clients and scripts. The terminal client does the same in render/plain_words.go.
  * @param {string} body
  */
-const inPlainWords = (body) =>
+export const inPlainWords = (body) =>
   body.startsWith('Reminder')
     ? body.replace(/^Reminder about message \d+ /, 'Reminder about a message ')
     : body

@@ -6,6 +6,7 @@
 import { directed } from '../lib/direction.js';
 import { el, fill } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
+import { inPlainWords } from './attachments.js';
 import { avatarOf, hasAccount, nameOf, showPerson } from './people.js';
 import { renderLine } from './text.js';
 
@@ -88,5 +89,6 @@ export function renderNotice({ body, name, author, people }) {
   const subject = [face, author ? renderPerson(name) : el('b', nameOf(name)), ' '];
   if (verb) return [subject, `${verb} `, renderPeople(people.length > 0 ? people : [person])];
   if (topic) return [subject, words, directed(el('bdi', renderLine(topic)))];
-  return [subject, el('bdi', withCommands(REWORDED.get(body) ?? body))];
+  // A webhook posts the notices about its scheduled messages in its room.
+  return [subject, el('bdi', withCommands(REWORDED.get(body) ?? inPlainWords(body)))];
 }

@@ -3,6 +3,7 @@
 import { emit, isRoom, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { refreshChoices, storedSections } from './choices.js';
+import { offlineCommands } from './offline_changes.js';
 
 /** @typedef {Received.Section} Section */
 
@@ -40,12 +41,21 @@ export const sectionListID = (id) => BUILT_IN[id]?.[0] ?? `section${id}`;
  */
 const localKey = (id) => `folded ${sectionListID(id)}`;
 
+/**
+ * wantsCollapsed returns the state of a section that the cluster hasn't confirmed yet, or undefined.
+ * @param {number} id
+ */
+function wantsCollapsed(id) {
+  const op = offlineCommands().findLast(({ changeSidebar: c }) => c?.section === id && /COLLAPSE|EXPAND/.test(`${c.op}`))?.changeSidebar?.op;
+  return toggling.get(id)?.collapsed ?? (op && op === 'SIDEBAR_OP_COLLAPSE');
+}
+
 /** @returns {Section[]} the sections from top to bottom */
 export const allSections = () =>
   (storedSections().length > 0 ? storedSections() : DEFAULTS).map((section) => ({
     ...section,
     name: BUILT_IN[section.id]?.[1] ?? section.name,
-    collapsed: toggling.get(section.id)?.collapsed ?? (section.collapsed || Boolean(stored(localKey(section.id)))),
+    collapsed: wantsCollapsed(section.id) ?? (section.collapsed || Boolean(stored(localKey(section.id)))),
   }));
 
 /** @param {{name: string}} c */

@@ -8,6 +8,7 @@ import { BROADCASTS, continuesWord, nameIn, placesOfAts } from './markup.js';
 /** @typedef {{start: number, typed: string, account: string, fits: Called[]}} TypedName */
 
 const MAX_TYPED = 160;
+const MAX_WORDS = 8; // in one name of a list
 const OTHER_SCRIPT = 1;
 const UNSPACED_SCRIPTS = [
   /[\u3040-\u309f]/,
@@ -53,25 +54,43 @@ export function directoryOf(people) {
 }
 
 /**
- * accountsInList resolves a typed or pasted list of people, such as "@bo @cy" or "Bo Ek, Cy". Only account names can be
- * separated by spaces alone. unknown lists the entries that match no one, or several people.
+ * accountsInList resolves a typed or pasted list of people, such as "@bo @cy", "Bo Ek, Cy" or "Bo Ek <bo@example.com>".
+ * A last name alone needs a separator other than a space, so that "Bo Fox" isn't taken for Bo Ek and Di Fox. unknown
+ * lists the entries that match no one, or several people.
  * @param {string} text
  * @param {Called[]} people
  */
 export function accountsInList(text, people) {
   const called = directoryOf(people);
-  const accountNamed = (/** @type {string} */ word) => called(word).find((p) => fold(p.name) === fold(word));
-  /** @type {Set<string>} */
-  const accounts = new Set();
-  const unknown = [];
-  for (const part of text.split(/[,;\n\t]|\sand\s|\s(?=@)/)) {
-    const entry = part.trim().replace(/^@/, '');
-    if (!entry) continue;
-    const fits = called(entry).length === 1 ? called(entry) : entry.split(/\s+/).map(accountNamed);
-    if (!fits.every(Boolean)) unknown.push(entry);
-    else for (const p of fits) accounts.add(p?.name ?? '');
+  /** @param {string} name @param {boolean} isWholeEntry */
+  function accountOf(name, isWholeEntry) {
+    const [key, all] = [fold(name), called(name)];
+    const fits = isWholeEntry ? all : all.filter((p) => `${fold(p.displayName)} `.startsWith(`${key} `));
+    return (all.find((p) => fold(p.name) === key) ?? (fits.length === 1 ? fits[0] : undefined))?.name;
   }
-  return { accounts: [...accounts], unknown };
+  /** @param {string[]} words @returns {string[]} the accounts, or none unless every word is part of a name */
+  function read(words) {
+    const found = [];
+    for (let start = 0, end; start < words.length; start = end) {
+      let account;
+      for (end = Math.min(start + MAX_WORDS, words.length); end > start; end--) {
+        account = accountOf(words.slice(start, end).join(' '), end - start === words.length);
+        if (account) break;
+      }
+      if (!account) return [];
+      found.push(account);
+    }
+    return found;
+  }
+  const entries = text
+    .split(/[,;、，\n\t]|\s(?:and|[&+])\s|\s(?=@)/)
+    .map((part) => part.replace(/<[^<>]*>|"|^\s*(?:[-*•]\s+)?@?/g, '').trim())
+    .filter(Boolean)
+    .map((entry) => ({ entry, accounts: read(entry.split(/\s+/)) }));
+  return {
+    accounts: [...new Set(entries.flatMap(({ accounts }) => accounts))],
+    unknown: entries.flatMap(({ entry, accounts }) => (accounts.length > 0 ? [] : entry)),
+  };
 }
 
 /** @param {string} rest @param {ReturnType<typeof directoryOf>} called */

@@ -11,6 +11,7 @@ import { choiceOf, choose } from './choices.js';
 import { alertsOf, joined, unreadIn } from './conversations.js';
 import { draftPlaces, isDraftKey } from './drafts.js';
 import { seen } from './hidden_mentions.js';
+import { withOfflineMarks, withOfflineThreadMarks } from './offline_changes.js';
 import { isNewMention, signsOf, sum } from './signs.js';
 import { Unread, streamKey } from './unread.js';
 
@@ -48,8 +49,8 @@ const lookedUp = new Set();
 /** @returns {Facts} */
 const facts = () => ({
   me: state.me.uid,
-  conversations: joined(),
-  threads,
+  conversations: joined().map(withOfflineMarks),
+  threads: new Map([...threads].map(([key, t]) => [key, withOfflineThreadMarks(t)])),
   unread,
   seen,
   alertsOf,

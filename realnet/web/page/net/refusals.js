@@ -81,23 +81,29 @@ const TEXTS = {
   E_BAD_GROUP: 'A group DM can have 3 to 9 people, including you. For more people, create a room.',
   E_BAD_CHOICE: 'This preference could not be saved. Reload the page and try again.',
   E_BAD_EMAIL: 'Enter an email address like ada@example.com, without accented or non-Latin letters.',
+  E_BAD_FILE: (reply) => reply.why || 'That file cannot be used here.',
   E_BAD_INVITE: 'An invite can have up to 10,000 uses and last up to 365 days.',
   E_BAD_NAME: 'That name is not valid. Check the requirements below the field.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'Incorrect account name or password.' : 'Incorrect password.'),
   E_BAD_REQUEST: (reply) => `The server rejected this request as invalid${reply.why ? `: ${reply.why}` : ''}.`,
+  E_BAD_RESET: 'A reset link cannot be created for this account with that expiry.',
   E_BAD_SCHEDULE: 'That action is not available for this message or reminder.',
   E_BAD_SEARCH: (reply) => reply.why || 'That search is not valid. Check its words and filters.',
+  E_BAD_SETTING: 'That value is not valid for this setting.',
   E_BAD_TEXT: limited('The text contains characters that cannot be stored.'),
   E_BAD_TIME: limited('That time is not valid.'),
   E_BLOCKED: 'You have blocked this person. Unblock them in Details.',
   E_BUSY: 'The server is busy.',
   E_CANCELLED: 'The request was cancelled.',
   E_DAILY_LIMIT: `You have reached your daily message limit. You can send again within 24 hours. ${setting('daily-bytes')}`,
+  E_DEVICE_IN_USE: 'This browser is already signed in. Reload the page.',
   E_EMPTY: 'Enter some text.',
   E_FENCED: 'Your account was signed in on another device.',
+  E_FILE_LOST: 'A file is lost, because no server has a copy.',
   E_GONE: 'This item has already been sent or deleted.',
   E_INVITE_NEEDED: 'You need an invite to sign up. Ask an administrator for one.',
   E_IS_REPLY: 'That message is part of a thread. Reply in the thread instead.',
+  E_LOGGED_IN_ELSEWHERE: 'This account is in use on another device.',
   E_MAIL_OFF: 'Email is turned off for this team.',
   E_NAME_TAKEN: (reply) =>
     reply.result?.label === 'deleted-name'
@@ -106,8 +112,10 @@ const TEXTS = {
   E_NO_SEARCH: (reply) => reply.why || 'Search is not available on this server.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
+  E_NO_SUCH_FILE: 'A file is no longer available. Attach it again.',
   E_NO_SUCH_INVITE: 'This invite has expired or has no uses left. Ask for a new one.',
   E_NO_SUCH_MESSAGE: 'Message not found.',
+  E_NO_SUCH_RESET: 'This link has expired or was already used. Ask for a new one.',
   E_NO_SUCH_ROOM: 'Room not found. It may be archived or private.',
   E_NO_SUCH_USER: 'No one has that account name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
@@ -118,6 +126,7 @@ const TEXTS = {
   E_OFFLINE: 'You are offline. Try again when you reconnect.',
   E_OLDER_SERVER: (reply) =>
     `This feature is not enabled yet. ${reply.why || 'It becomes available once all servers run the new version.'}`,
+  E_OTHER_HISTORY: 'The cluster was restored from a backup. Reload the page.',
   E_PAUSED: 'This bot is paused. An administrator can resume it or give it a new token under Accounts.',
   E_QUEUE_FULL: `This person has too many undelivered messages. Try again after they have been online. ${setting('max-queue')}`,
   E_RATE: (reply) =>
@@ -182,8 +191,7 @@ const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 
 export function explain(code, reply = {}) {
   const text =
     TEXTS[code] ??
-    (reply.why ||
-      `The server rejected this request. Reload the page and try again. If that fails, tell an operator about the error ${code}.`);
+    (reply.why || 'The server rejected this request. Reload the page and try again. If that fails, tell an operator.');
   return typeof text === 'function' ? text(reply) : text;
 }
 

@@ -147,6 +147,11 @@ async function pump() {
   // The server's disk is too full even for the no-op that cancels the command, so the waiting dialog gets no result.
   // Show the error as a toast instead.
   if (reply.code === 'E_NO_SPACE' && sent.call.void && box.lines.some((l) => l.dialog)) toast(explain(reply.code));
+  // No caller reports the rejection of a command that was queued before a reload.
+  const { react, pin, setChoice, follow, setNotifyLevel } = sent.call;
+  const isUsersChange = react ?? pin ?? setChoice ?? follow ?? setNotifyLevel;
+  if (isUsersChange && reply.class === 'CLASS_REJECTED' && !reply.replayed && !waiting.has(sent.id))
+    toast(`An earlier ${react ? 'reaction' : pin ? 'pin' : 'change'} was not saved. ${explain(reply.code, reply)}`);
   // If storing the result fails, the timer retries the command.
   await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {});
 }

@@ -96,6 +96,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     label: 'Name',
     recentFirst: isGroupDM,
     stateOf: (name) => chosen.has(name),
+    whenEmpty: (text) => isList(text) && 'Press Enter to select these people.',
     // Enter must not open the DM yet, or the next name that the user types would be sent to the first person.
     takesEnter(name) {
       if (!isGroupDM || !mayTick(name)) return false;
@@ -193,12 +194,13 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
   async function tickFirst() {
     const group = typedGroup();
     if (group) return tickAll(group.names);
+    if (hasTypedList()) return tickListed(list.input.value).catch(showError);
     const name = await list.first();
     if (name && mayTick(name) && !chosen.has(name)) toggle(name);
   }
 
-  /** @param {string} text a pasted list of people */
-  async function tickPasted(text) {
+  /** @param {string} text a typed or pasted list of people */
+  async function tickListed(text) {
     const isShown = thisDialog();
     await updateDirectory(askNow);
     if (!isShown()) return;
@@ -207,16 +209,28 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     if (isGroupDM && new Set([...chosen, ...names]).size > MAX_OTHERS) throw new Refusal('E_BAD_GROUP');
     clearErrors();
     tickAll(names);
-    if (unknown.length > 0)
-      throw new Error(`Not selected, because no single person has this name: ${unknown.join(', ')}.`);
+    const present = accounts.filter((name) => mayTick(name) && !names.includes(name)).map(labelOf);
+    const notes = [
+      unknown.length > 0 && `Not selected, because no single person has this name: ${unknown.join(', ')}.`,
+      present.length > 0 && `Already added: ${present.join(', ')}.`,
+    ].filter(Boolean);
+    if (notes.length > 0) throw new Error(notes.join(' '));
   }
+
+  /** @param {string} text */
+  function isList(text) {
+    const { accounts, unknown } = accountsInList(text, everybody());
+    return accounts.length + unknown.length > 1;
+  }
+
+  // The field contains a list if the names were separated by spaces, or an on-screen keyboard has pasted them.
+  const hasTypedList = () => list.isEmpty() && isList(list.input.value);
 
   list.input.addEventListener('paste', (event) => {
     const text = event.clipboardData?.getData('text/plain') ?? '';
-    const { accounts, unknown } = accountsInList(text, everybody());
-    if (accounts.length + unknown.length < 2) return;
+    if (!isList(text)) return;
     event.preventDefault();
-    tickPasted(text).catch(showError);
+    tickListed(text).catch(showError);
   });
   // Enter on a checkbox submits, as in a form, because the button comes after the whole list.
   list.element.addEventListener('keydown', (event) => {
@@ -237,7 +251,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
   list.field.addEventListener(
     'keydown',
     (event) => {
-      if (event.key === 'Enter' && !event.isComposing && typedGroup()) {
+      if (event.key === 'Enter' && !event.isComposing && (typedGroup() || hasTypedList())) {
         event.preventDefault();
         return void tickFirst();
       }

@@ -71,6 +71,7 @@ export function renderPerson(name) {
  * @property {(name: string) => boolean} [takesEnter] handles Enter for the best match instead, if it returns true
  * @property {(name: string) => unknown} [stateOf] returns any other state that a row's rendering depends on
  * @property {(name: string) => boolean} [leaveOut]
+ * @property {(typed: string) => string | false} [whenEmpty] may return the text to show if nobody matches
  * @property {boolean} [recentFirst] whether to list recent DM partners first
  */
 
@@ -145,6 +146,8 @@ export class PeopleList {
     this.#typed();
   }
 
+  isEmpty = () => this.#found().length === 0;
+
   #found() {
     const { typed } = this;
     const last = new Map(this.#source.recentFirst ? joined().map((c) => [c.name, c.lastIndex]) : []);
@@ -169,7 +172,8 @@ export class PeopleList {
       (name) => el('li', row(name)),
     );
     this.#more.hidden = found.length <= this.#wanted;
-    const none = this.typed ? 'No matching people.' : 'No one else is here yet.';
+    const none =
+      this.#source.whenEmpty?.(this.input.value) || (this.typed ? 'No matching people.' : 'No one else is here yet.');
     const text = found.length > 0 ? count(found.length, 'person', 'people') : this.#isAnswered && none;
     fill(
       this.#status,

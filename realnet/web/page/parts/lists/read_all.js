@@ -1,11 +1,12 @@
 // Marks one conversation or all conversations as read.
 
 /** @import { Sign } from '../../chat/signs.js' */
-import { confirm, speak, toast } from '../../lib/dom.js';
+import { confirm, showError, speak, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
-import { aboutMessage, runNow } from '../../net/sender.js';
+import { aboutMessage } from '../../net/sender.js';
 import { activityOf } from '../../chat/activity.js';
+import { runOrQueue } from '../../chat/offline_changes.js';
 import { hasUnread } from '../../chat/signs.js';
 import { acceptRoom, signs } from '../../chat/waiting.js';
 
@@ -23,7 +24,10 @@ function prepareMarks(sign) {
       markThread: { in: { id }, root, seq: activityOf({ conversation: id, seq: root }).lastReply },
     })),
   ];
-  return () => Promise.all([...marks.map((mark) => runNow(mark, null, about)), acceptRoom(sign)]);
+  return () => {
+    acceptRoom(sign).catch(showError); // not awaited, because it waits for a connection
+    return Promise.all(marks.map((mark) => runOrQueue(mark, about)));
+  };
 }
 
 /** @param {Sign} sign */

@@ -7,7 +7,7 @@ import { count } from '../../lib/numbers.js';
 import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { aboutMessage, run } from '../../net/sender.js';
-import { activityOf, onActivity, takeActivity } from '../../chat/activity.js';
+import { activityOf, follow, isFollowing, onActivity, takeActivity } from '../../chat/activity.js';
 import { renderBrief } from '../../chat/attachments.js';
 import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, threadMessages } from '../../chat/conversations.js';
@@ -111,11 +111,11 @@ class Card {
     const c = this.summary();
     this.element.hidden = !first;
     this.pending.show(c, this.seq, replies);
-    const { following, replies: total } = activityOf(this);
+    const following = isFollowing(this);
+    const total = activityOf(this).replies;
     const { length } = replies.filter((m) => m.seq > this.#read && m.body && !isMine(m));
     const fresh = length && `${length}${this.#more.firstChild ? '+' : ''} new`;
-    const follow = () =>
-      run({ follow: { in: { id: c.id }, seq: this.seq, stop: following } }, null, aboutMessage(state));
+    const toggleFollowing = () => follow(this, following, state);
     reconcile(
       this.#head,
       first ? [first] : [],
@@ -136,7 +136,9 @@ class Card {
             ),
             el('span.excerpt', renderBrief(m, '…')),
           ),
-          Object.assign(button(following ? 'Unfollow' : 'Follow', follow, '.quiet'), { id: `follow${m.index}` }),
+          Object.assign(button(following ? 'Unfollow' : 'Follow', toggleFollowing, '.quiet'), {
+            id: `follow${m.index}`,
+          }),
         ),
     );
     const rows = replies.map((m, i) =>

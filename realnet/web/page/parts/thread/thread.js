@@ -3,8 +3,7 @@
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { $, button, el, fill, reconcile, speak } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
-import { aboutMessage, run } from '../../net/sender.js';
-import { activityOf, onActivity } from '../../chat/activity.js';
+import { follow, isFollowing, onActivity } from '../../chat/activity.js';
 import { summaryOf, whyNoText } from '../../chat/attachments.js';
 import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
@@ -92,7 +91,7 @@ export class ThreadPane {
     return { opener: this.#opener, hadFocus };
   }
 
-  #isFollowing = () => activityOf({ conversation: this.#conversation.id, seq: this.#root }).following;
+  #isFollowing = () => isFollowing({ conversation: this.#conversation.id, seq: this.#root });
 
   #render() {
     const [c, root] = [this.#conversation, this.#root];
@@ -117,8 +116,8 @@ export class ThreadPane {
 
   async #toggleFollowing() {
     const stop = this.#isFollowing();
-    const about = aboutMessage(this.#timeline.held(this.#root) ?? state);
-    await run({ follow: { in: { id: this.#conversation.id }, seq: this.#root, stop } }, null, about);
+    const root = { conversation: this.#conversation.id, seq: this.#root };
+    await follow(root, stop, this.#timeline.held(this.#root) ?? state);
     speak(stop ? 'You unfollowed this thread.' : 'You are following this thread.');
   }
 }
