@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
@@ -76,7 +77,7 @@ func (s *Server) recallTenure(cfg *replica.Config, rec *replica.Recovered) {
 
 // readTenure returns the zero value if there is no file.
 func readTenure(d disk.Disk, dir string) (replica.Tenure, error) {
-	text, err := disk.ReadFile(d, filepath.Join(dir, tenureName))
+	text, err := disk.ReadFile(d, filepath.Join(dir, tenureName), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return replica.Tenure{}, nil
 	}

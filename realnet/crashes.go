@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 // startsName is the file that lists the server's start times since its last clean exit. Every start but the first
@@ -21,7 +23,7 @@ const (
 func (s *Server) noteStart() {
 	path := filepath.Join(s.cfg.Dir, startsName)
 	var dates []int64
-	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, &dates) != nil {
+	if text, err := bounded.ReadFile(path, bounded.Record); err != nil || json.Unmarshal(text, &dates) != nil {
 		dates = nil
 	}
 	dates = append(dates[max(0, len(dates)-maxRecordedStarts):], s.cfg.WallDate())

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/datadir"
@@ -31,7 +32,7 @@ func (s *Server) loadDNSCache() {
 // outage.
 func LoadDNSCache(ctx context.Context, dir string) error {
 	var byName map[string][]netip.Addr
-	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, dnsCacheName))
+	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, dnsCacheName), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -52,7 +53,7 @@ func IsDNSFailing(ctx context.Context, address string) bool {
 // saveDNSCache rewrites the file whenever an address changes, until ctx ends.
 func (s *Server) saveDNSCache(ctx context.Context) {
 	path := filepath.Join(s.cfg.Dir, dnsCacheName)
-	saved, _ := disk.ReadFile(s.cfg.disk(), path) // loadDNSCache has reported the error
+	saved, _ := disk.ReadFile(s.cfg.disk(), path, bounded.Record) // loadDNSCache has reported the error
 	for rest(ctx, lookEvery) {
 		addresses := []string{s.cfg.Listen}
 		for _, m := range s.roster.now().Servers {

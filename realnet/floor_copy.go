@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
@@ -130,7 +131,7 @@ func fillFloorCopy(dir, to string) error {
 }
 
 func copySmallFile(from, to string) error {
-	text, err := os.ReadFile(from)
+	text, err := bounded.ReadFile(from, bounded.Record)
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/pasted"
 )
@@ -297,7 +298,7 @@ func loadHome(d disk.Disk, dir string) (*Home, error) {
 		return nil, fmt.Errorf("%s contains a secret, but other users can access it (mode %o). Restrict it with chmod 600",
 			path, info.Mode().Perm())
 	}
-	text, err := disk.ReadFile(d, path)
+	text, err := disk.ReadFile(d, path, bounded.Record)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
@@ -80,7 +81,7 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 	k := &serverKeys{disk: d, dir: dir, home: h, roster: h.Configuration}
 	members := map[string]trust.Key{}
-	text, err := disk.ReadFile(d, filepath.Join(dir, keysName))
+	text, err := disk.ReadFile(d, filepath.Join(dir, keysName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &members)
 	}
@@ -97,7 +98,7 @@ func readPrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 			return nil, err
 		}
 	}
-	text, err := disk.ReadFile(d, path)
+	text, err := disk.ReadFile(d, path, bounded.Record)
 	if err != nil {
 		return nil, err
 	}

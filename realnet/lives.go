@@ -14,6 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
@@ -186,7 +187,7 @@ func mayServe(d disk.Disk, dir string) error {
 	if _, err := superseded(d, dir); err != nil {
 		return err
 	}
-	why, err := disk.ReadFile(d, filepath.Join(dir, restoredName))
+	why, err := disk.ReadFile(d, filepath.Join(dir, restoredName), bounded.Record)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
@@ -24,7 +25,7 @@ const absentName = "absent.json"
 // behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
 func (s *Server) recallAbsent(cfg *replica.Config, rec *replica.Recovered) {
 	cfg.StartDate = s.cfg.WallDate()
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName))
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}

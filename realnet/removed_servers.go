@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/datadir"
 )
 
@@ -49,7 +49,7 @@ func ConfirmDeleted(dir string, ids []raft.ID) error {
 }
 
 func readDeletedServers(dir string) (ids []raft.ID, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, deletedServersName))
+	text, err := bounded.ReadFile(filepath.Join(dir, deletedServersName), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"parley/internal/sys/adminsocket"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
@@ -114,7 +115,7 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	if !isMissing(next, datadir.FilesName) && !isMissing(dir, datadir.FilesName) {
 		return fmt.Errorf("%s would overwrite %s", datadir.FilesPath(next), datadir.FilesPath(dir))
 	}
-	key, err := os.ReadFile(filepath.Join(dir, keyName))
+	key, err := bounded.ReadFile(filepath.Join(dir, keyName), bounded.Record)
 	if err == nil {
 		err = datadir.ReplaceFile(filepath.Join(next, keyName), key)
 	}

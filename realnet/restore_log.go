@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/lastcontact"
 	"parley/realnet/sqlite"
@@ -68,7 +69,7 @@ func (b *Birth) restoredThrough() uint64 {
 // Birth.Chosen, and those that an operator has set on this server. A restored cluster inherits them.
 func (h *Home) ChosenSettings() []string {
 	var local []string
-	if text, err := disk.ReadFile(disk.System{}, filepath.Join(h.dir, choicesName)); err == nil && h.dir != "" {
+	if text, err := disk.ReadFile(disk.System{}, filepath.Join(h.dir, choicesName), bounded.Record); err == nil && h.dir != "" {
 		_ = json.Unmarshal(text, &local) // without them, the safe defaults apply
 	}
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.Chosen, local))))

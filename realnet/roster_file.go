@@ -11,6 +11,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/hostport"
@@ -66,7 +67,7 @@ func writeRoster(d disk.Disk, dir string, c *raft.Members, listen string) error 
 
 func readRoster(d disk.Disk, dir string) (c *raft.Members, listen string, err error) {
 	path := filepath.Join(dir, rosterName)
-	text, err := disk.ReadFile(d, path)
+	text, err := disk.ReadFile(d, path, bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, "", nil
 	} else if err != nil {

@@ -18,6 +18,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/server/exposure"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
@@ -48,7 +49,7 @@ type unsafeDefaults struct{ openRegistration, noBackups bool }
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (s *Server) loadChoices() {
 	var names []string
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName))
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &names)
 	}

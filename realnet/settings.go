@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"os"
 	"path/filepath"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/mailworker"
 )
 
@@ -96,7 +96,7 @@ func (s *Server) minPassword() int {
 // may have written the file.
 func (s *Server) logIgnored() {
 	path := filepath.Join(s.cfg.Dir, homeName)
-	if text, err := os.ReadFile(path); err == nil {
+	if text, err := bounded.ReadFile(path, bounded.Record); err == nil {
 		strict := json.NewDecoder(bytes.NewReader(text))
 		strict.DisallowUnknownFields()
 		if err := strict.Decode(new(homeFile)); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/mailworker"
 	"parley/realnet/internal/pushworker"
@@ -97,7 +97,7 @@ func (l *loop) status() *wire.StatusReply {
 
 // kernelBootID is shared by all processes and containers on a Linux machine. It is empty on other systems.
 var kernelBootID = sync.OnceValue(func() []byte {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, status compares the servers' addresses
+	id, _ := bounded.ReadFile("/proc/sys/kernel/random/boot_id", bounded.Record) // without it, status compares the servers' addresses
 	return id
 })
 

@@ -15,6 +15,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
@@ -52,7 +53,7 @@ const (
 func openWitness(d disk.Disk, dir string) (*witness, error) {
 	w := &witness{disk: d, path: filepath.Join(dir, witnessName), seen: map[raft.ID]replica.Seen{}}
 	files := map[string]seenFile{}
-	text, err := disk.ReadFile(d, w.path)
+	text, err := disk.ReadFile(d, w.path, bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return w, nil
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/cmd/parleybench/gauge"
+	"parley/internal/sys/bounded"
 )
 
 // figure is a table for a page, and the runs that make it. A curve is also plotted.
@@ -79,7 +80,7 @@ func figures(ctx context.Context, args []string, out io.Writer) error {
 
 // markedFigures lists the figures that a page has marks for.
 func markedFigures(page string) (marked []figure) {
-	text, _ := os.ReadFile(page) // gauge.Paste reports a missing page
+	text, _ := bounded.ReadFile(page, bounded.Record) // gauge.Paste reports a missing page
 	for _, f := range allFigures {
 		if strings.Contains(string(text), "<!-- "+f.name+" -->") {
 			marked = append(marked, f)

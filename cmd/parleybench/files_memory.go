@@ -22,6 +22,7 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/realnet/client"
 )
 
@@ -161,7 +162,7 @@ func (v *webClient) request(
 	}
 	defer response.Body.Close()
 	if response.StatusCode/100 != 2 {
-		why, _ := io.ReadAll(response.Body)
+		why, _ := bounded.ReadAll(response.Body, bounded.Journal)
 		return fmt.Errorf("%s %s: %s: %s", method, path, response.Status, why)
 	}
 	_, err = io.Copy(answer, response.Body)

@@ -31,6 +31,7 @@ import (
 	"syscall"
 
 	"parley/cmd/internal/suggest"
+	"parley/internal/sys/bounded"
 )
 
 func main() {
@@ -44,7 +45,7 @@ func main() {
 	case err == nil, errors.Is(err, flag.ErrHelp):
 		return
 	}
-	fmt.Fprintln(os.Stderr, "parleybench:", err)
+	fmt.Fprintln(os.Stderr, "parleybench:", bounded.Message(err.Error()))
 	if e := (usageError{}); errors.As(err, &e) { // the defaults are valid, so there is an argument
 		for _, name := range suggest.BySpelling(os.Args[1], []string{"aged", "figures", "people", "slack"}) {
 			if name != strings.TrimLeft(os.Args[1], "-") {

@@ -6,13 +6,13 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"parley/cmd/parleybench/internal/day"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -168,7 +168,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 		return nil, usageError{errors.New("--failover or --handover, not both")}
 	}
 	if t.passwordFile != "" {
-		text, err := os.ReadFile(t.passwordFile)
+		text, err := bounded.ReadFile(t.passwordFile, bounded.Config)
 		if err != nil {
 			return nil, err
 		}

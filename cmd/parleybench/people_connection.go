@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/testing/webfailover"
 )
 
@@ -132,7 +132,7 @@ func (p *browserTab) askSession(ctx context.Context, browser *http.Transport, or
 		return webfailover.NoResponse
 	}
 	defer answer.Body.Close()
-	switch text, err := io.ReadAll(answer.Body); {
+	switch text, err := bounded.ReadAll(answer.Body, bounded.Journal); {
 	case err != nil || !bytes.Contains(text, []byte(`"hello":`)):
 		return webfailover.NoResponse
 	case bytes.Contains(text, []byte(`"ready":true`)):

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json/v2"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/testing/webfailover"
 )
 
@@ -94,7 +94,7 @@ func (p *browserTab) post(ctx context.Context, origin, body string) (*http.Respo
 		return nil, nil, err
 	}
 	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	text, err := bounded.ReadAll(answer.Body, bounded.Journal)
 	return answer, text, err
 }
 

@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/cmd/parleybench/internal/delay"
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	sysprocess "parley/internal/sys/process"
 	"parley/realnet"
 	"parley/realnet/web"
@@ -123,7 +124,7 @@ func (p *process) start() error {
 		p.down = false
 	case <-child.Exited():
 		p.down = true
-		said, _ := os.ReadFile(p.dir + ".log")
+		said, _ := bounded.ReadFile(p.dir+".log", bounded.Journal)
 		return fmt.Errorf("start %s: %v\n%s", realnet.NodeName(p.id), child.State(), said)
 	}
 	if p.oneWay > 0 {
@@ -162,13 +163,13 @@ func (p *process) ended(err error) error {
 	if err == nil || !p.child.State().Exited() {
 		return nil
 	}
-	said, _ := os.ReadFile(p.dir + ".log")
+	said, _ := bounded.ReadFile(p.dir+".log", bounded.Journal)
 	return fmt.Errorf("%s ended: %w\n%s", realnet.NodeName(p.id), err, said[max(0, len(said)-2000):])
 }
 
 // tellPauses repeats the long pauses in its log: they explain a bad figure.
 func (p *process) tellPauses(out io.Writer) {
-	said, _ := os.ReadFile(p.dir + ".log") // then there is nothing to tell
+	said, _ := bounded.ReadFile(p.dir+".log", bounded.Journal) // then there is nothing to tell
 	for line := range strings.Lines(string(said)) {
 		if strings.Contains(line, "a long pause") {
 			_, _ = io.WriteString(out, line)

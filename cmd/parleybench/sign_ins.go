@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
+	"parley/internal/sys/bounded"
 	"parley/internal/testing/oidctest"
 	"parley/realnet"
 )
@@ -197,6 +198,6 @@ func (e *ssoUser) post(ctx context.Context, path, body string) (answer signInRes
 		return answer, err
 	}
 	defer response.Body.Close()
-	err = json.NewDecoder(response.Body).Decode(&answer)
+	err = json.NewDecoder(bounded.NewReader(response.Body, bounded.Record)).Decode(&answer)
 	return answer, err
 }

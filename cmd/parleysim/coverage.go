@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/internal/sys/bounded"
 	"parley/realnet/progress"
 )
 
@@ -109,7 +110,7 @@ func (c *coverageCommand) measure(ctx context.Context, module, root string) (str
 			return "", fmt.Errorf("%s: %w\n%s", step.name, cmp.Or(ctx.Err(), err), out)
 		}
 	}
-	text, err := os.ReadFile(profile)
+	text, err := bounded.ReadFile(profile, bounded.Journal)
 	return string(text), err
 }
 

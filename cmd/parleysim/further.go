@@ -2,12 +2,13 @@ package main
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 // Some bugs few worlds show. Whoever looks for those no longer than for others knows little of them; whoever
@@ -75,7 +76,7 @@ func (b *bag) join(more *bag) {
 
 // knownSeeds reads from the page of the suite which seed found each mutant.
 func knownSeeds(root string) (map[string]uint64, error) {
-	page, err := os.ReadFile(filepath.Join(root, "sim", "mutants", "results.md"))
+	page, err := bounded.ReadFile(filepath.Join(root, "sim", "mutants", "results.md"), bounded.Record)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // Building takes longer than looking. So mutants that change nothing but the insides of functions go into one
@@ -141,7 +143,7 @@ func packageOf(text string) string {
 func sources(tree string, files []string) ([][]byte, error) {
 	var all [][]byte
 	for _, name := range files {
-		text, err := os.ReadFile(filepath.Join(tree, name))
+		text, err := bounded.ReadFile(filepath.Join(tree, name), bounded.Record)
 		if err != nil {
 			return nil, err
 		}
@@ -164,7 +166,7 @@ func (l *lab) buildGraft(ctx context.Context, g *graft) (out []byte, err error) 
 		}
 	}()
 	for name, lines := range g.lines {
-		text, err := os.ReadFile(filepath.Join(g.tree, name))
+		text, err := bounded.ReadFile(filepath.Join(g.tree, name), bounded.Record)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // lab is where mutants are made: copies of the tree, one for each that is made at the same time, and
@@ -102,7 +104,7 @@ func (l *lab) copy(files []string, tree string) error {
 		if err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		data, err := os.ReadFile(from)
+		data, err := bounded.ReadFile(from, bounded.Journal)
 		if err != nil {
 			return err
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"parley/internal/sys/bounded"
 	"parley/sim"
 )
 
@@ -101,10 +102,10 @@ func report(err error, w io.Writer) int {
 		code, hint = exitUsage, "parleysim help shows all commands"
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintf(w, "parleysim: %s\n", text)
+		fmt.Fprintf(w, "parleysim: %s\n", bounded.Message(text))
 	}
 	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", hint)
+		fmt.Fprintf(w, "hint: %s\n", bounded.Message(hint))
 	}
 	return code
 }
@@ -195,7 +196,7 @@ func readPlan(io stdio, name string) (sim.Plan, error) {
 		defer f.Close()
 		in = f
 	}
-	p, err := sim.ReadPlan(in)
+	p, err := sim.ReadPlan(bounded.NewReader(in, bounded.Record))
 	if err != nil {
 		return p, &exitError{exitData, fmt.Errorf("%s: %w", name, err), "sim/plan/plan.go documents the format, and parleysim run --seed=1 --save=FILE writes an example"}
 	}

@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // mutant is one patch, with what its header says.
@@ -60,7 +61,7 @@ func loadMutants(dir string, parse func(file, text string) (mutant, error)) ([]m
 	}
 	var all []mutant
 	for _, f := range files {
-		text, err := os.ReadFile(f)
+		text, err := bounded.ReadFile(f, bounded.Record)
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/cmd/parleysim/internal/challenge"
+	"parley/internal/sys/bounded"
 )
 
 // playerPackage is the package of the program that runs the challenges, and all simulations in the static playground.
@@ -40,7 +41,7 @@ func findCheckout() (checkout, error) {
 // mutant reads a patch, given its path relative to sim/mutants.
 func (c checkout) mutant(patch string) (m mutant, text string, err error) {
 	file := filepath.Join(string(c), "sim", "mutants", patch)
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.Record)
 	if err != nil {
 		return m, "", fmt.Errorf("read a planted bug: %w", err)
 	}
@@ -136,7 +137,7 @@ func (c checkout) writeOverlay(ctx context.Context, scratch string) (string, err
 		}
 	}
 	for name, lines := range g.lines {
-		text, err := os.ReadFile(filepath.Join(g.tree, name))
+		text, err := bounded.ReadFile(filepath.Join(g.tree, name), bounded.Record)
 		if err != nil {
 			return "", err
 		}

@@ -14,6 +14,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // workerScript runs the player in a web worker. It is appended to Go's wasm_exec.js to form a single file.
@@ -112,7 +114,7 @@ func (c *playCommand) buildWebAssembly(ctx context.Context, source checkout) ([]
 	); err != nil {
 		return nil, err
 	}
-	return os.ReadFile(program)
+	return bounded.ReadFile(program, bounded.Journal)
 }
 
 // wasmRuntime returns wasm_exec.js, which must come from the same Go toolchain that compiled the program.
@@ -123,7 +125,7 @@ func (c checkout) wasmRuntime(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find Go's wasm_exec.js: %w", err)
 	}
-	return os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
+	return bounded.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"), bounded.Journal)
 }
 
 func gzipped(data []byte) []byte {

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // This file implements condition coverage. Go's own coverage counts blocks, so it can't show that one operand of a && b
@@ -56,7 +58,7 @@ import (
 func main() {
 	log.SetFlags(0)
 	debug.SetGCPercent(800)
-	p, err := sim.ReadPlan(os.Stdin)
+	p, err := sim.ReadPlan(bounded.NewReader(os.Stdin, bounded.Record))
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -92,7 +94,7 @@ func buildProbed(ctx context.Context, program, prefix string) (probes []conditio
 		if !strings.HasPrefix(name, prefix) || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		source, err := os.ReadFile(path)
+		source, err := bounded.ReadFile(path, bounded.Record)
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/internal/sys/bounded"
 	"parley/sim"
 )
 
@@ -18,7 +19,7 @@ import (
 
 func (c *mutantsCommand) writeTable(trials []trial) error {
 	name := filepath.Join(c.lab.root, "sim", "mutants", "results.md")
-	page, err := os.ReadFile(name)
+	page, err := bounded.ReadFile(name, bounded.Record)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"parley/cmd/parleystorm/internal/storm"
+	"parley/internal/sys/bounded"
 )
 
 const (
@@ -81,7 +82,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if o.keep || code == exitFailed {
 		fmt.Fprintf(stdout, "The history (%s), the logs and the servers' data are in %s\n", storm.HistoryName, dir)
 	} else if err := os.RemoveAll(dir); err != nil {
-		fmt.Fprintln(stderr, "parleystorm:", err)
+		fmt.Fprintln(stderr, "parleystorm:", bounded.Message(err.Error()))
 	}
 	return code
 }

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/row"
+	"parley/internal/sys/bounded"
 )
 
 // FileRows collects the attachment metadata from a sequence of rows. The zero value is ready to use.
@@ -116,7 +117,7 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	if err != nil || v != filesVersion || json.Unmarshal(text, &head) != nil || head.Files == nil {
 		return nil, nil
 	}
-	list, err := io.ReadAll(io.LimitReader(r, head.Files.size()))
+	list, err := bounded.Head(r, min(head.Files.size(), bounded.Journal))
 	if err != nil || hexSum(list) != head.Files.Sum {
 		return nil, err
 	}

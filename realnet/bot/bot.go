@@ -32,6 +32,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )
@@ -226,7 +227,7 @@ func (b *Bot) seekableContent(ctx context.Context, content io.Reader) (*io.Secti
 		return nil, err
 	}
 	// Read one byte too many, so that the server rejects an oversized file and reports its limit.
-	data, err := io.ReadAll(io.LimitReader(content, largest+1))
+	data, err := bounded.Head(content, largest+1)
 	return io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/realnet/client"
 	"parley/realnet/internal/datadir"
 )
@@ -104,7 +105,7 @@ func (d *stateDir) outbox(id session.DeviceID) string {
 
 // read decodes the JSON file name into value. It leaves value unchanged if the file doesn't exist.
 func (d *stateDir) read(name string, value any) error {
-	data, err := os.ReadFile(d.file(name))
+	data, err := bounded.ReadFile(d.file(name), bounded.Journal)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {

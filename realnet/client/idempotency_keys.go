@@ -7,12 +7,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 )
 
 // This file implements idempotency keys (Request.Key). A caller that submits a command again with the same key gets the
@@ -208,7 +208,7 @@ func (b *outboxState) lookUpKey(key string) (k keyed, open, ok bool) {
 // command that was still pending there may have been applied before the sign-out, so its key stays in use and its
 // outcome is reported as unknown.
 func (s *OutboxFile) InheritKeys(path string) error {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.Journal)
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 )
 
@@ -242,6 +243,9 @@ func (s *OutboxFile) refresh() (err error) {
 	}
 	if info.Size() == s.size {
 		return nil
+	}
+	if info.Size() > bounded.Journal {
+		return fmt.Errorf("read outbox %s: %w", s.path, &bounded.TooLargeError{Limit: bounded.Journal})
 	}
 	data := make([]byte, max(info.Size()-s.size, 0))
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, s.size, info.Size()), data); err != nil {

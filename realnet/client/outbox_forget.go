@@ -3,6 +3,8 @@ package client
 import (
 	"os"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 // The outbox is append-only, so a command's text stays in the file after its response arrives. The message may later be
@@ -51,7 +53,7 @@ func (s *OutboxFile) forgetSettled() {
 // RetireOutbox removes the outbox of a device that has been signed out. It saves only the idempotency keys, in a file
 // at keysPath that InheritKeys can read.
 func RetireOutbox(path, keysPath string) error {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.Journal)
 	if err != nil {
 		return err
 	}

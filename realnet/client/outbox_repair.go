@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 )
 
@@ -41,7 +42,7 @@ func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside s
 			return err
 		}
 		s.forget()
-		data, err := os.ReadFile(path)
+		data, err := bounded.ReadFile(path, bounded.Journal)
 		if err != nil {
 			return err
 		}

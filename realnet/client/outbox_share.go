@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 )
 
 // Processes that share an outbox send each other's pending commands (lines). One process may be paused indefinitely
@@ -60,7 +61,7 @@ func (s *OutboxFile) await(lines []session.Line) {
 // drain reads the rest of a file that was replaced. If that fails, some outcomes are reported as unknown.
 func (s *OutboxFile) drain() {
 	if s.file != nil && len(s.box.awaited) > 0 {
-		rest, _ := io.ReadAll(io.NewSectionReader(s.file, s.size, 1<<62))
+		rest, _ := bounded.ReadAll(io.NewSectionReader(s.file, s.size, 1<<62), bounded.Journal)
 		_, _ = s.box.read(rest)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 )
 
 // maxFrame is more than any input takes.
@@ -44,7 +45,7 @@ func (r *reader) next() (any, error) {
 	if size > maxFrame {
 		return nil, fmt.Errorf("a frame of %d bytes", size)
 	}
-	frame, err := io.ReadAll(io.LimitReader(r.r, int64(size)+4))
+	frame, err := bounded.Head(r.r, int64(size)+4)
 	switch {
 	case err != nil:
 		return nil, err

@@ -4,12 +4,12 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/pasted"
 	"parley/realnet/wire"
@@ -86,7 +86,7 @@ func fetchServers(ctx context.Context, page string) (Invitation, error) {
 	if answer.StatusCode != http.StatusOK {
 		return Invitation{}, fmt.Errorf("it returned HTTP status %d", answer.StatusCode)
 	}
-	text, err := io.ReadAll(io.LimitReader(answer.Body, 16<<10))
+	text, err := bounded.ReadAll(answer.Body, 16<<10)
 	if err != nil {
 		return Invitation{}, err
 	}

@@ -7,11 +7,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
@@ -33,8 +33,8 @@ type certificate struct {
 func (c *certificate) load() (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	certData, certErr := os.ReadFile(c.certFile)
-	keyData, keyErr := os.ReadFile(c.keyFile)
+	certData, certErr := bounded.ReadFile(c.certFile, bounded.Config)
+	keyData, keyErr := bounded.ReadFile(c.keyFile, bounded.Config)
 	if err := cmp.Or(certErr, keyErr); err != nil {
 		return c.lastGood, err
 	}

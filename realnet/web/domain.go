@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
@@ -60,7 +61,7 @@ func isPlainHTTPS(u *url.URL) bool { return u.Scheme == "https" && u.Hostname() 
 
 // readRoots returns the certificates in a file as PEM, dropping anything else, such as private keys.
 func readRoots(path string) (roots string, err error) {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.Config)
 	if err != nil {
 		return "", err
 	}

@@ -17,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/wire"
 )
@@ -185,7 +186,7 @@ func (h *handler) logOut(r *http.Request, d *device) {
 }
 
 func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
-	text, err := io.ReadAll(body)
+	text, err := bounded.ReadAll(body, bounded.Config)
 	if err != nil {
 		return nil, err
 	}

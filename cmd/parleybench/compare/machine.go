@@ -2,15 +2,16 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // machine says on what it was measured.
 func machine() string {
 	model := runtime.GOARCH
-	text, _ := os.ReadFile("/proc/cpuinfo")
+	text, _ := bounded.ReadFile("/proc/cpuinfo", bounded.Record)
 	if _, rest, ok := strings.Cut(string(text), "model name\t: "); ok {
 		model, _, _ = strings.Cut(rest, "\n")
 	}

@@ -18,6 +18,7 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/cmd/parleybench/internal/delay"
+	"parley/internal/sys/bounded"
 )
 
 // peers are those that Parley is measured beside, its own page among them. Each starts three nodes, except ejabberd.
@@ -143,7 +144,7 @@ func (c *cluster) choosePorts(o *options) (ports, error) {
 func (c *cluster) said() error {
 	var b strings.Builder
 	for _, name := range c.logs {
-		text, _ := os.ReadFile(name)
+		text, _ := bounded.ReadFile(name, bounded.Journal)
 		b.Write(text[max(0, len(text)-1000):])
 	}
 	return errors.New(b.String())

@@ -5,9 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // raftState is what one node reports about itself. Reading it involves no other node.
@@ -76,5 +77,5 @@ func (c *cluster) fetch(ctx context.Context, method, url string) ([]byte, error)
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: %s", url, response.Status)
 	}
-	return io.ReadAll(response.Body)
+	return bounded.ReadAll(response.Body, bounded.Journal)
 }

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // Paste puts text into a page, between the lines <!-- name --> and <!-- /name -->, in place of what was
 // there: figures that a command writes are never copied by hand.
 func Paste(path, name, text string) error {
-	page, err := os.ReadFile(path)
+	page, err := bounded.ReadFile(path, bounded.Record)
 	if err != nil {
 		return err
 	}

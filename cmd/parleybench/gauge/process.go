@@ -5,6 +5,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // ticksPerSecond is the unit of /proc/PID/stat on every Linux there is.
@@ -12,7 +14,7 @@ const ticksPerSecond = 100
 
 // CPU is the processor time that a process has used, in seconds; 0 where the system does not tell.
 func CPU(pid int) float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	text, err := bounded.ReadFile(fmt.Sprintf("/proc/%d/stat", pid), bounded.Record)
 	if err != nil {
 		return 0
 	}
@@ -38,7 +40,7 @@ func ResetPeak(pid int) error {
 }
 
 func statusMB(pid int, field string) float64 {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	text, err := bounded.ReadFile(fmt.Sprintf("/proc/%d/status", pid), bounded.Record)
 	if err != nil {
 		return 0
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -132,7 +133,7 @@ func ReadSecret(path string) (string, error) {
 
 // ParseSecret reads a client secret from a file in UTF-8 or UTF-16. Secrets are ASCII (RFC 6749, appendix A.2).
 func ParseSecret(r io.Reader) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(r, maxSecretFile+1))
+	data, err := bounded.Head(r, maxSecretFile+1)
 	if err != nil {
 		return "", cmp.Or(errors.Unwrap(err), err)
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 const (
@@ -44,7 +46,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes+1))
+	body, err := bounded.Head(answer.Body, maxResponseBytes+1)
 	hasSecret := r.Method == http.MethodPost || r.Header.Get("Authorization") != ""
 	redirects := answer.StatusCode/100 == 3
 	switch {

@@ -21,6 +21,7 @@ import (
 	"sync"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 )
 
@@ -126,7 +127,7 @@ func markOf(secret string) string {
 // read returns the entries, oldest first. Its errors contain no path.
 func (r *Record) read() ([]entry, error) {
 	var entries []entry
-	text, err := os.ReadFile(r.path)
+	text, err := bounded.ReadFile(r.path, bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &entries)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"filippo.io/age"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -33,7 +34,7 @@ type Identities []age.Identity
 
 // ReadIdentities parses a key file written by age-keygen, even if an editor has saved it as UTF-16.
 func ReadIdentities(r io.Reader) (keys Identities, err error) {
-	data, err := io.ReadAll(io.LimitReader(r, 64<<10))
+	data, err := bounded.ReadAll(r, bounded.Config)
 	if err != nil {
 		return nil, err
 	}

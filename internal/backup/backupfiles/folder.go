@@ -17,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore"
+	"parley/internal/sys/bounded"
 )
 
 // Scheduled backups store their attachments in one shared folder next to the backup files. An attachment is kept as
@@ -383,13 +384,25 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 
 type keySet map[chat.FileKey]bool
 
+// maxListBytes limits a note or a manifest. It is enough for twice as many attachments as a cluster can have.
+const maxListBytes = 256 << 20
+
 func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
 	r, err := d.Store.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	return io.ReadAll(r)
+	if f, isFile := r.(fs.File); isFile {
+		if info, err := f.Stat(); err == nil {
+			return bounded.ReadOpened(f, d.Store.Path(name), info, maxListBytes)
+		}
+	}
+	data, err := bounded.ReadAll(r, maxListBytes)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", d.Store.Path(name), err)
+	}
+	return data, nil
 }
 
 // writeNote writes a claim or a notice, with one key per line.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/internal/backup/objstore"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 )
 
@@ -133,7 +134,7 @@ func (rs *receipts) load(location objstore.Store, in Subfolder) (byName map[stri
 }
 
 func (rs *receipts) read(path string) (byName map[string]receipt, pruned uint64) {
-	text, _ := disk.ReadFile(rs.folder.disk, path)
+	text, _ := disk.ReadFile(rs.folder.disk, path, bounded.Journal)
 	byName = map[string]receipt{}
 	for line := range bytes.Lines(text) {
 		var r receipt

@@ -301,7 +301,7 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 	if err != nil {
 		return err
 	}
-	data, err := disk.ReadFile(s.segments.disk, s.segments.path(it))
+	data, err := disk.ReadFile(s.segments.disk, s.segments.path(it), maxSegmentBytes)
 	if err != nil {
 		return err
 	}

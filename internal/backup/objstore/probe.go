@@ -4,9 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // Probe checks that a Store lists and returns a new file immediately. A store that can't delete the file still works for
@@ -33,7 +34,7 @@ func readProbe(ctx context.Context, s Store, name string) error {
 		return err
 	}
 	defer r.Close()
-	got, err := io.ReadAll(io.LimitReader(r, int64(len(name))+1))
+	got, err := bounded.Head(r, int64(len(name))+1)
 	if err == nil && string(got) != name {
 		err = fmt.Errorf("%s was written, but reading it returns other bytes", s.Path(name))
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 	"parley/internal/text/textformat"
 	"parley/realnet"
@@ -160,7 +161,7 @@ func (s *scheduler) findMissingFiles(ctx context.Context, backups []*backupFile,
 const versionsFile = "backup-copies"
 
 func loadVersions(data string) *backupfiles.Versions {
-	text, _ := os.ReadFile(filepath.Join(data, versionsFile)) // without it, the next listing is trusted
+	text, _ := bounded.ReadFile(filepath.Join(data, versionsFile), bounded.Journal) // without it, the next listing is trusted
 	return backupfiles.DecodeVersions(text)
 }
 

@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 	"parley/realnet"
 )
@@ -47,7 +48,7 @@ func (c *ProblemReport) problem() string {
 
 // readComplaint returns the complaint about the current location, or nil.
 func (s *scheduler) readComplaint() *ProblemReport {
-	text, err := os.ReadFile(filepath.Join(s.data.Path, complaintFile))
+	text, err := bounded.ReadFile(filepath.Join(s.data.Path, complaintFile), bounded.Record)
 	c := new(ProblemReport)
 	if err != nil || json.Unmarshal(text, c) != nil || c.Dir != s.plan.Dir {
 		return nil

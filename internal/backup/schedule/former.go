@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +14,7 @@ import (
 
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 	"parley/internal/text/textformat"
 	"parley/realnet"
@@ -27,8 +26,8 @@ const FormerFoldersFile = "former-backup-folders"
 
 // FormerLocations returns the directories and buckets that a server used to write backups to.
 func FormerLocations(data string) []string {
-	file, _ := os.ReadFile(filepath.Join(data, FormerFoldersFile)) // most servers have no such file
-	text, _ := textfile.Decode(file)                               // a path with a NUL byte fails when it is opened
+	file, _ := bounded.ReadFile(filepath.Join(data, FormerFoldersFile), bounded.Record) // most servers have no such file
+	text, _ := textfile.Decode(file)                                                    // a path with a NUL byte fails when it is opened
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
 }
 
@@ -89,7 +88,7 @@ func (f *Folder) differsFrom(ctx context.Context, other *Folder, name string) bo
 		if err != nil {
 			return false
 		}
-		starts[i], err = io.ReadAll(io.LimitReader(r, 16<<10))
+		starts[i], err = bounded.Head(r, 16<<10)
 		if errors.Join(err, r.Close()) != nil {
 			return false
 		}

@@ -20,6 +20,7 @@ import (
 	"unicode/utf8"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -148,12 +149,9 @@ func ParseCA(r io.Reader) (string, error) {
 }
 
 func readText(r io.Reader, limit int) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	data, err := bounded.ReadAll(r, int64(limit))
 	if err != nil {
 		return "", cmp.Or(errors.Unwrap(err), err)
-	}
-	if len(data) > limit {
-		return "", fmt.Errorf("the file is larger than %d KiB", limit>>10)
 	}
 	return textfile.Decode(data)
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 )
 
@@ -40,7 +41,7 @@ func File(data string) string { return filepath.Join(data, "serve.json") }
 
 // Load reads the remembered settings from the data directory. It returns nil if the file does not exist.
 func Load(data string) (Settings, error) {
-	text, err := os.ReadFile(File(data))
+	text, err := bounded.ReadFile(File(data), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"math"
 	"os"
+
+	"parley/internal/sys/bounded"
 )
 
 // Disk provides the file operations for a server's store, attachments and small files.
@@ -46,17 +48,22 @@ type File interface {
 	Stat() (fs.FileInfo, error)
 }
 
-// ReadFile is os.ReadFile on d.
-func ReadFile(d Disk, path string) ([]byte, error) {
+// ReadFile is bounded.ReadFile on d.
+func ReadFile(d Disk, path string, limit int64) ([]byte, error) {
 	f, err := d.Open(path, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if r, ok := f.(io.Reader); ok { // ReadAt fails on a pipe
-		return io.ReadAll(r)
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
 	}
-	return io.ReadAll(io.NewSectionReader(f, 0, math.MaxInt64))
+	r, ok := f.(io.Reader) // ReadAt fails on a pipe
+	if !ok {
+		r = io.NewSectionReader(f, 0, math.MaxInt64)
+	}
+	return bounded.ReadOpened(r, path, info, limit)
 }
 
 // System is the operating system's Disk.

@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/profile"
 	"parley/realnet/trust"
@@ -23,7 +23,7 @@ func (a *App) keysPath() string {
 }
 
 func (a *App) readKeys() (k knownKeys, err error) {
-	data, err := os.ReadFile(a.keysPath())
+	data, err := bounded.ReadFile(a.keysPath(), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(data, &k)
 	}
@@ -38,7 +38,7 @@ func (a *App) readKeys() (k knownKeys, err error) {
 // StoredKeys returns the raw content of the profile's keys file, so that callers can detect changes. It returns nil if
 // the file cannot be read.
 func (a *App) StoredKeys() []byte {
-	data, _ := os.ReadFile(a.keysPath())
+	data, _ := bounded.ReadFile(a.keysPath(), bounded.Record)
 	return data
 }
 

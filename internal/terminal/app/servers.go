@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/profile"
 )
@@ -28,7 +28,7 @@ func (a *App) serversPath() string {
 }
 
 func (a *App) readServers() (k knownServers, err error) {
-	data, err := os.ReadFile(a.serversPath())
+	data, err := bounded.ReadFile(a.serversPath(), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(data, &k)
 	}

@@ -1,16 +1,17 @@
 package app
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/profile"
 	"parley/internal/terminal/textinput"
@@ -135,15 +136,14 @@ func (s *Settings) check(origins map[string]string) error {
 type configLine struct{ flag, value string }
 
 func readConfig(path string) ([]configLine, error) {
-	file, err := os.Open(path)
+	data, err := bounded.ReadFile(path, textinput.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, problem.BadConfig("", "cannot read the config file: %v", err)
 	}
-	defer file.Close()
-	all, err := textinput.NewReader(file).All()
+	all, err := textinput.NewReader(bytes.NewReader(data)).All()
 	if err != nil {
 		return nil, problem.BadConfig("", "cannot read the config file: %v", err)
 	}

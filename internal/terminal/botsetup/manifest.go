@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/safe"
 	"parley/internal/text/textfile"
 )
@@ -63,7 +63,7 @@ func ReadManifest(path string) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("read the manifest: %w", err)
 	}
 	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxManifestBytes+1))
+	data, err := bounded.Head(f, maxManifestBytes+1)
 	if err != nil {
 		return Manifest{}, fmt.Errorf("read the manifest: %w", err)
 	}

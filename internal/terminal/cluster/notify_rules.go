@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 	"time"
-	_ "time/tzdata" // the account's zone need not be one that this machine knows
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/tzdb"
 	"parley/internal/terminal/event"
 )
 
@@ -34,10 +34,10 @@ func NotifyRulesOf(state *replica.NotifyState) NotifyRules {
 // LoadZone loads a time zone by its IANA name. It requires an initial capital, because a machine's zone database may
 // contain other files, such as "localtime", that would mean something else on a server.
 func LoadZone(name string) (_ *time.Location, known bool) {
-	if name == "" || name[0] < 'A' || name[0] > 'Z' || name == "Local" {
+	if name == "" || name[0] < 'A' || name[0] > 'Z' {
 		return nil, false
 	}
-	zone, err := time.LoadLocation(name)
+	zone, err := tzdb.Load(name)
 	return zone, err == nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"parley/internal/sys/bounded"
 )
 
 // History is what was typed in line mode, in this life and earlier ones. Passwords are never
@@ -23,7 +25,7 @@ const historyLines = 500
 // OpenHistory reads the lines of earlier runs. If they are too many, replace writes a shorter file.
 func OpenHistory(path string, replace func(path string, data []byte) error) *History {
 	h := &History{path: path}
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.Journal)
 	if err != nil {
 		return h // none, or not readable: then there is none
 	}
@@ -65,7 +67,7 @@ func (h *History) At(idx int) string {
 
 // DropHistory takes lines out of the file. An editor that is open still recalls them.
 func DropHistory(path string, replace func(path string, data []byte) error, drop func(line string) bool) error {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, bounded.Journal)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -5,9 +5,12 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"parley/internal/sys/bounded"
+	"parley/internal/sys/tzdb"
 )
 
-var machineZone = zoneFile{path: "/etc/localtime"}
+var machineZone = zoneFile{path: tzdb.LocalFile}
 
 // Now returns the current time in the machine's current time zone. Package time reads the zone only once, but a
 // laptop's zone can change while parley is running.
@@ -34,9 +37,9 @@ func (f *zoneFile) localize(now time.Time) time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now.Sub(f.readAt) >= time.Second {
-		data, _ := os.ReadFile(f.path)
+		data, _ := bounded.ReadFile(f.path, bounded.Config)
 		if !f.readAt.IsZero() && !bytes.Equal(data, f.data) {
-			if zone, err := time.LoadLocationFromTZData("Local", data); err == nil {
+			if zone, err := tzdb.LoadFile(f.path); err == nil {
 				f.changedZone = zone
 			}
 		}

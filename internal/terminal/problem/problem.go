@@ -11,6 +11,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/safe"
 	"parley/realnet/client"
@@ -60,8 +61,19 @@ func BadConfig(hint, format string, args ...any) *Error {
 	return &Error{Exit: exit.Config, Text: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// From converts an error from any layer into an *Error with an exit code and a hint.
+// From converts an error from any layer into an *Error with an exit code and a hint. Neither repeats a long input.
 func From(err error) *Error {
+	p := convert(err)
+	short := *p
+	short.Text = bounded.Message(p.Text)
+	short.Hint = bounded.Message(p.Hint)
+	if short != *p {
+		return &short
+	}
+	return p
+}
+
+func convert(err error) *Error {
 	var p *Error
 	var unknown *client.UnknownError
 	var none *client.NotAppliedError

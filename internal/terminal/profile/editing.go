@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -48,7 +49,7 @@ func (e *ExternalDraft) Path() string { return filepath.Join(e.dir, draftTextFil
 // Read loads the text that the editor saved. If it fails, a later Drop keeps the file.
 func (e *ExternalDraft) Read(interrupted bool) error {
 	e.interrupted = interrupted
-	data, err := os.ReadFile(e.Path())
+	data, err := bounded.ReadFile(e.Path(), bounded.Record)
 	var text string
 	if err == nil {
 		text, err = textfile.Decode(data)
@@ -87,7 +88,7 @@ func (p *Profile) AbandonedDrafts() (list []ExternalDraft, rescued []string, err
 				rescued = append(rescued, filepath.Join(e.dir, f.Name()))
 			}
 		}
-		place, _ := os.ReadFile(filepath.Join(e.dir, draftPlaceFile))
+		place, _ := bounded.ReadFile(filepath.Join(e.dir, draftPlaceFile), bounded.Record)
 		_ = json.Unmarshal(place, &e.Place) // on failure, the draft goes to the first conversation
 		switch failed := e.Read(true); {
 		case failed == nil:

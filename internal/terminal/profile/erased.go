@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/editor"
 	"parley/internal/terminal/event"
 	"parley/realnet/client"
@@ -31,7 +32,7 @@ type ErasureCheckpoint struct {
 // ErasureCheckpoint returns the log positions up to which erasures have been applied to the account's local files. If none are
 // stored, it returns zero positions, so all erasures are applied again.
 func (p *Profile) ErasureCheckpoint(uid chat.UID) (m ErasureCheckpoint) {
-	data, _ := os.ReadFile(p.Path("erased"))
+	data, _ := bounded.ReadFile(p.Path("erased"), bounded.Record)
 	if json.Unmarshal(data, &m) != nil || m.UID != uid {
 		return ErasureCheckpoint{UID: uid}
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/problem"
@@ -144,7 +145,7 @@ func (f *inboxFile) openFile(size int64) (err error) {
 
 // readIndex loads the first line if it contains an index.
 func (in *Inbox) readIndex() error {
-	text, err := bufio.NewReader(in.file).ReadBytes('\n')
+	text, err := bufio.NewReader(bounded.NewReader(in.file, bounded.Journal)).ReadBytes('\n')
 	var l inboxLine
 	if err != nil || json.Unmarshal(text, &l) != nil || l.Base == nil || l.Index == nil {
 		return nil // any error recurs when the line is read as part of the tail
@@ -192,6 +193,9 @@ func (in *Inbox) sortUnindexed(lines []inboxLine) {
 }
 
 func (f *inboxFile) readBytes(offset, size int64) ([]byte, error) {
+	if size > bounded.Journal {
+		return nil, fmt.Errorf("read inbox: %w", &bounded.TooLargeError{Limit: bounded.Journal})
+	}
 	data := make([]byte, size)
 	if _, err := f.file.ReadAt(data, offset); err != nil {
 		return nil, fmt.Errorf("read inbox: %w", err)

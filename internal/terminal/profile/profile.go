@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/problem"
@@ -87,7 +88,7 @@ func Open(p Dirs, name string) (*Profile, error) {
 func (p *Profile) Path(file string) string { return p.dirs.File(p.name, file) }
 
 func (p *Profile) load() error {
-	data, err := os.ReadFile(p.Path("device"))
+	data, err := bounded.ReadFile(p.Path("device"), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		p.Device = nil
 		return nil

@@ -17,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/safe"
@@ -88,7 +89,7 @@ func (p *Profile) appendReceipts(lines []byte) error {
 
 // Receipts gives those of an account that are not closed, each once, oldest first. torn counts lines that cannot be read.
 func (p *Profile) Receipts(me chat.UID) (list []Receipt, torn int, err error) {
-	data, err := os.ReadFile(p.Path("receipts"))
+	data, err := bounded.ReadFile(p.Path("receipts"), bounded.Journal)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, err
 	}
@@ -134,7 +135,7 @@ const tornLine = "torn\n"
 // also leave the typed lines. Those come first, because only the receipts say which texts they are.
 func (p *Profile) rewriteReceipts(revisions []Receipt, erased func(Receipt) bool) error {
 	return p.locked("receipts", func() error {
-		before, err := os.ReadFile(p.Path("receipts"))
+		before, err := bounded.ReadFile(p.Path("receipts"), bounded.Journal)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -223,7 +224,7 @@ const AuditIsDue = math.MaxUint64
 
 // Audited is the epoch in which the receipts were compared last; 0: never.
 func (p *Profile) Audited() uint64 {
-	text, _ := os.ReadFile(p.Path("audited"))
+	text, _ := bounded.ReadFile(p.Path("audited"), bounded.Record)
 	epoch, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 	return epoch
 }

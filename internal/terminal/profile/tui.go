@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -27,7 +28,7 @@ func (p *Profile) placesPath() string { return p.Path(fmt.Sprintf("tui.of-%d", p
 
 // SavedPlaces returns the saved places of the signed-in account.
 func (p *Profile) SavedPlaces() (list []SavedPlace, _ error) {
-	data, err := os.ReadFile(p.placesPath())
+	data, err := bounded.ReadFile(p.placesPath(), bounded.Journal)
 	if err == nil {
 		err = json.Unmarshal(data, &list)
 	}
@@ -82,7 +83,7 @@ func (p *Profile) KeysFile() (path, text string, _ error) {
 	case err == nil && info.Size() > maxKeysFileBytes:
 		return path, "", fmt.Errorf("read the keys: %s has more than %d KiB", path, maxKeysFileBytes>>10)
 	}
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, maxKeysFileBytes)
 	if err != nil {
 		return path, "", fmt.Errorf("read the keys: %w", err)
 	}

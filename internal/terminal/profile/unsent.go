@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 )
 
 // UnsentMessage is a message that was unacknowledged when its device was signed out. It is kept until the account signs in
@@ -38,7 +38,7 @@ func (p *Profile) unsentPath(uid chat.UID) string { return p.Path(fmt.Sprintf("u
 
 // Unsent returns an account's unsent messages, oldest first.
 func (p *Profile) Unsent(uid chat.UID) (list []UnsentMessage, _ error) {
-	data, err := os.ReadFile(p.unsentPath(uid))
+	data, err := bounded.ReadFile(p.unsentPath(uid), bounded.Journal)
 	if err == nil {
 		err = json.Unmarshal(data, &list)
 	}

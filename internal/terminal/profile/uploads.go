@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 	"parley/internal/terminal/event"
 	"parley/realnet/client"
@@ -70,7 +71,7 @@ func (r *UploadRecord) load(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	data, err := os.ReadFile(r.path)
+	data, err := bounded.ReadFile(r.path, bounded.Record)
 	if json.Unmarshal(data, r) != nil || len(r.Keys) != len(r.Files) {
 		r.Files = nil
 		r.Keys = nil

@@ -11,6 +11,9 @@ import (
 // Reader reads messages, passwords and the configuration.
 type Reader = textio.Reader
 
+// MaxBytes limits a line, and a text that is read whole.
+const MaxBytes = textio.MaxBytes
+
 // NewReader returns a Reader for the text in source.
 func NewReader(source io.Reader) *Reader { return textio.NewReader(source) }
 

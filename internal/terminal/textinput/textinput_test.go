@@ -66,3 +66,31 @@ func TestTextRefused(t *testing.T) {
 		t.Errorf("behind a long line: %q, %v", got, err)
 	}
 }
+
+// endless repeats one byte.
+type endless byte
+
+func (e endless) Read(p []byte) (int, error) {
+	for i := range p {
+		p[i] = byte(e)
+	}
+	return len(p), nil
+}
+
+// No read waits for the end of an endless line, or of an endless run of empty lines.
+func TestEndlessInputIsRefused(t *testing.T) {
+	in := NewReader(endless('x'))
+	if line, err := in.Line(); err != nil || CheckBody(line) == nil {
+		t.Errorf("the start of an endless line has %d bytes and the error %v", len(line), err)
+	}
+	if _, err := in.Line(); err == nil || !strings.Contains(err.Error(), "limit of 16 MiB") {
+		t.Errorf("the rest of an endless line: %v", err)
+	}
+	_, noPassword := NewReader(endless('\n')).Password()
+	_, noToken := NewReader(endless('\n')).Token(io.Discard, "")
+	for _, err := range []error{noPassword, noToken} {
+		if err == nil || !strings.Contains(err.Error(), "lines are empty") {
+			t.Errorf("endless empty lines: %v", err)
+		}
+	}
+}

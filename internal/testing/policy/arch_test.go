@@ -2,7 +2,9 @@ package policy
 
 // This file has the table of packages, and imports_test.go checks the tree against it.
 
-import "strings"
+import (
+	"strings"
+)
 
 // room is one package and what may enter it. Names of our own are relative to the module.
 type room struct {
@@ -29,6 +31,9 @@ const (
 	testscript = `github.com/rogpeppe/go-internal`
 	mcpSDK     = `github.com/modelcontextprotocol/go-sdk`
 	websocket  = `github.com/coder/websocket`
+
+	// Every package that may do I/O may import sharedReader, except the checkers, which share no code with the server.
+	sharedReader = `internal/sys/bounded`
 )
 
 // layers gives the direction of imports between subtrees: a package belongs to the deepest subtree that contains it, and
@@ -69,7 +74,9 @@ var testsAgainstLayers = map[string]string{
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
+	{name: sharedReader, tests: rapid},
 	{name: "internal/sys/disk"},
+	{name: "internal/sys/tzdb"},
 	{name: "internal/testing/platter", ours: "internal/sys/disk", modules: "modernc.org/sqlite modernc.org/libc"},
 	{name: "internal/sys/host", ours: "internal/sys/disk"},
 	{name: "internal/sys/adminsocket", ours: "internal/sys/host"},
@@ -223,7 +230,7 @@ var rooms = []room{
 	{name: "realnet/trust", ours: "internal/sys/host " +
 		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "internal/sys/disk core/raft core/replica realnet/trust"},
-	{name: "realnet/internal/timezone", ours: "core/replica"},
+	{name: "realnet/internal/timezone", ours: "internal/sys/tzdb core/replica"},
 	// Workers reach the server only through their host interfaces.
 	{name: "realnet/internal/worker", ours: "core/chat core/raft core/replica realnet/wire"},
 	{name: "realnet/internal/pushworker", ours: inRealnet("logfilter timezone webpush worker") + "core/chat core/replica realnet/wire"},
@@ -324,9 +331,9 @@ var rooms = []room{
 	{name: "internal/terminal/exit"},
 	{name: "internal/terminal/safe"},
 	{name: "internal/terminal/geotag"},
-	{name: "internal/text/when", ours: "core/chat", tests: "internal/testing/whentest " + goja},
+	{name: "internal/text/when", ours: "internal/sys/tzdb core/chat", tests: "internal/testing/whentest " + goja},
 	{name: "internal/terminal/localfile", ours: "internal/text/safename", modules: "golang.org/x/sys"},
-	{name: "internal/terminal/format", ours: "core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
+	{name: "internal/terminal/format", ours: "internal/sys/tzdb core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
 	{name: "internal/terminal/problem", ours: inTerminal("exit format safe") + "internal/terminal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
 	{name: "internal/terminal/textinput", ours: inTerminal("problem") + "internal/text/textio", tests: inTerminal("exit")},
@@ -341,7 +348,7 @@ var rooms = []room{
 	{name: "internal/terminal/editor", ours: inTerminal("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "internal/terminal/app", ours: inTerminal("exit problem profile render safe textinput") + "internal/terminal/shell " +
 		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
-	{name: "internal/terminal/cluster", ours: inTerminal("app attention event exit format problem profile render safe") +
+	{name: "internal/terminal/cluster", ours: "internal/sys/tzdb " + inTerminal("app attention event exit format problem profile render safe") +
 		"internal/sys/onpanic internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inTerminal("app exit problem render") +
@@ -360,7 +367,7 @@ var rooms = []room{
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/mcp", ours: inTerminal("cluster event exit format problem render textinput") +
 		"core/chat core/replica realnet/client", modules: mcpSDK},
-	{name: "cmd/parley/internal/verbs", ours: inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
+	{name: "cmd/parley/internal/verbs", ours: "internal/sys/tzdb " + inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
 		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
 		"internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
@@ -416,7 +423,7 @@ var rooms = []room{
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
-	{name: "cmd/parleyd/internal/program", ours: inParleyd("cli status setup admin storage slack serve") +
+	{name: "cmd/parleyd/internal/program", ours: "internal/sys/tzdb " + inParleyd("cli status setup admin storage slack serve") +
 		"cmd/internal/suggest realnet realnet/progress",
 		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
 	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program serve") + "realnet"},
@@ -447,7 +454,7 @@ var rooms = []room{
 		"internal/sys/process realnet/recording realnet/web realnet/wire",
 		modules: websocket},
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
-	{name: "cmd/parleystorm/internal/storm", ours: "cmd/internal/exitcode internal/sys/host internal/sys/process " +
+	{name: "cmd/parleystorm/internal/storm", ours: "internal/sys/tzdb cmd/internal/exitcode internal/sys/host internal/sys/process " +
 		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
 		// Only the files for virtual time, which have build tags, import the rest.

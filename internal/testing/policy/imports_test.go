@@ -49,7 +49,8 @@ func (r room) refuses(module, imp string) string {
 		return "not in this house"
 	}
 	if own, ok := strings.CutPrefix(imp, module+"/"); ok {
-		if !slices.Contains(strings.Fields(r.ours), own) {
+		isShared := own == sharedReader && r.std == "" && !strings.HasPrefix(r.name, "linearizability")
+		if !isShared && !slices.Contains(strings.Fields(r.ours), own) {
 			return "it may import of ours: " + orNothing(r.ours)
 		}
 		return ""

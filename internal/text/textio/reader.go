@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/term"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -23,10 +24,20 @@ type Reader struct {
 	source io.Reader
 	in     *bufio.Reader // created on the first read, because looking for a byte-order mark blocks
 	unread []string      // pushed-back lines, returned before those of in
+
+	isInLongLine bool // Line has returned the start of a line, whose rest is still to be skipped
 }
 
 // MaxBytes limits how much of a line, or of a whole text, is kept. It exceeds the maximum message size.
 const MaxBytes = 256 << 10
+
+// maxSkippedBytes limits the rest of a line that is longer than MaxBytes.
+const maxSkippedBytes = 16 << 20
+
+var (
+	errEndlessLine = fmt.Errorf("a line is longer than the limit of %d MiB", maxSkippedBytes>>20)
+	errOnlyBlank   = fmt.Errorf("the first %d lines are empty", maxLines)
+)
 
 // NewReader returns a Reader. It doesn't read from source until text is requested.
 func NewReader(source io.Reader) *Reader { return &Reader{source: source} }
@@ -44,7 +55,7 @@ func (r *Reader) start() {
 }
 
 // Line reads a line and strips its terminator. A line longer than MaxBytes is truncated, but remains long enough to
-// fail the caller's length check.
+// fail the caller's length check. Line returns it without waiting for its end, which the next call skips to.
 func (r *Reader) Line() (string, error) {
 	if len(r.unread) > 0 {
 		line := r.unread[0]
@@ -52,15 +63,19 @@ func (r *Reader) Line() (string, error) {
 		return line, nil
 	}
 	r.start()
+	if err := r.skipLongLine(); err != nil {
+		return "", err
+	}
 	var line []byte
 	for {
 		part, err := r.in.ReadSlice('\n')
-		if len(line) < MaxBytes {
-			line = append(line, part...)
-		}
-		switch {
-		case errors.Is(err, bufio.ErrBufferFull):
+		line = append(line, part...)
+		switch isPartial := errors.Is(err, bufio.ErrBufferFull); {
+		case isPartial && len(line) < MaxBytes:
 			continue
+		case isPartial:
+			r.isInLongLine = true
+			return string(line), nil
 		case err == io.EOF && len(line) > 0:
 			err = nil
 		}
@@ -68,13 +83,30 @@ func (r *Reader) Line() (string, error) {
 	}
 }
 
-// Password reads the next non-empty line. It strips a byte-order mark, which can start any line of concatenated files.
-func (r *Reader) Password() (line string, err error) {
-	for line == "" && err == nil {
-		line, err = r.Line()
-		line = strings.TrimPrefix(line, "\ufeff")
+func (r *Reader) skipLongLine() error {
+	for skipped := 0; r.isInLongLine; {
+		if skipped > maxSkippedBytes {
+			return errEndlessLine
+		}
+		part, err := r.in.ReadSlice('\n')
+		skipped += len(part)
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			r.isInLongLine = false
+			return err
+		}
 	}
-	return line, err
+	return nil
+}
+
+// Password reads the next non-empty line. It strips a byte-order mark, which can start any line of concatenated files.
+func (r *Reader) Password() (string, error) {
+	for range maxLines {
+		line, err := r.Line()
+		if line = strings.TrimPrefix(line, "\ufeff"); line != "" || err != nil {
+			return line, err
+		}
+	}
+	return "", errOnlyBlank
 }
 
 // Unread pushes lines back, so that the next reads return them.
@@ -86,7 +118,10 @@ func (r *Reader) Unread(lines []string) {
 // length check.
 func (r *Reader) All() (string, error) {
 	r.start()
-	data, err := io.ReadAll(io.LimitReader(r.in, MaxBytes))
+	if err := r.skipLongLine(); err != nil {
+		return "", err
+	}
+	data, err := bounded.Head(r.in, MaxBytes)
 	text := strings.Join(append(r.unread, string(data)), "\n")
 	r.unread = nil
 	return UnixLines(text), err

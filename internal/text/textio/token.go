@@ -27,8 +27,12 @@ func (in *Reader) Token(out io.Writer, prompt string) (string, error) {
 	if in.IsTerminal() {
 		r.out = out
 	}
+	emptyLines := 0
 	for more := true; more; more = r.wantsMore() {
 		if r.token == "" {
+			if emptyLines++; emptyLines > maxLines {
+				return "", errOnlyBlank
+			}
 			fmt.Fprint(r.out, prompt)
 		}
 		line, err := in.Line()

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"parley/internal/sys/tzdb"
 )
 
 // zoneWords lists each zone's IANA name followed by its aliases. An alias that is valid only in summer or in winter
@@ -74,7 +76,7 @@ func zoneNamed(name string) (_ *time.Location, hours string) {
 		words := strings.Fields(line)
 		for _, word := range words[1:] {
 			if word, hours, _ := strings.Cut(word, "="); word == lower {
-				zone, _ := time.LoadLocation(words[0])
+				zone, _ := tzdb.Load(words[0])
 				return zone, hours
 			}
 		}
@@ -88,7 +90,7 @@ func zoneNamed(name string) (_ *time.Location, hours string) {
 		}
 	}
 	for _, candidate := range candidates {
-		if zone, err := time.LoadLocation(candidate); err == nil {
+		if zone, err := tzdb.Load(candidate); err == nil {
 			return zone, ""
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/worker"
 )
 
@@ -55,7 +56,7 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 		return err
 	}
 	defer r.Close()
-	got, err := io.ReadAll(io.LimitReader(r, int64(len(name))+1))
+	got, err := bounded.Head(r, int64(len(name))+1)
 	if err == nil && (string(got) != name || sizes[name] != int64(len(name))) {
 		err = fmt.Errorf("the bucket accepted the object %s, but doesn't list it or returns different contents", name)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/emojiname"
 	"parley/realnet/emoji"
 	"parley/realnet/internal/media"
@@ -31,7 +32,7 @@ func validateEmojiUpload(u *transfer.Upload) error {
 
 // validateEmojiImage checks the image of an upload that has passed validateEmojiUpload.
 func (s *Service) validateEmojiImage(draft io.ReaderAt, size int64) error {
-	picture, err := io.ReadAll(io.NewSectionReader(draft, 0, size))
+	picture, err := bounded.ReadAll(io.NewSectionReader(draft, 0, size), chat.MaxEmojiBytes)
 	if err != nil {
 		return s.diskError(err)
 	}

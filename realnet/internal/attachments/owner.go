@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/lastcontact"
@@ -64,7 +65,7 @@ func MayUseFiles(dir string) error {
 }
 
 func readOwnerRecord(d disk.Disk, record string) (owner ownerRecord, err error) {
-	text, err := disk.ReadFile(d, record)
+	text, err := disk.ReadFile(d, record, bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &owner)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
@@ -64,7 +65,7 @@ func machineID() string {
 	name, _ := os.Hostname() // any part may be unavailable
 	fmt.Fprintln(sum, name)
 	for _, path := range []string{"/etc/machine-id", "/sys/class/dmi/id/product_uuid"} {
-		text, _ := os.ReadFile(path)
+		text, _ := bounded.ReadFile(path, bounded.Record)
 		sum.Write(text)
 	}
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
@@ -78,7 +79,7 @@ func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, er
 	seen.date = s.host.WallDate()
 	path := filepath.Join(s.cfg.Dir, bucketUseName)
 	var before bucketUse
-	text, err := disk.ReadFile(s.cfg.Disk, path)
+	text, err := disk.ReadFile(s.cfg.Disk, path, bounded.Record)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return true, err
 	} else if err == nil && json.Unmarshal(text, &before) != nil {

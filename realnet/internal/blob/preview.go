@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 )
 
@@ -26,7 +27,7 @@ func (s *Store) previewPath(key chat.FileKey, kind string) string {
 // Preview returns the data that PutPreview stored. It returns fs.ErrNotExist if the preview is missing or corrupt.
 func (s *Store) Preview(key chat.FileKey, kind string) ([]byte, error) {
 	defer s.BeginRead()()
-	all, err := disk.ReadFile(s.disk, s.previewPath(key, kind))
+	all, err := disk.ReadFile(s.disk, s.previewPath(key, kind), bounded.Record)
 	if err != nil {
 		return nil, err
 	}

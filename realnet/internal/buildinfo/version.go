@@ -4,13 +4,14 @@ package buildinfo
 import (
 	"fmt"
 	"hash/crc32"
-	"io"
 	"os"
 	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
+
+	"parley/internal/sys/bounded"
 )
 
 // nextRelease is the upcoming release. Builds without a git tag are named after it.
@@ -66,7 +67,7 @@ func buildSuffix() string {
 		return ""
 	}
 	defer f.Close()
-	head, _ := io.ReadAll(io.LimitReader(f, 32<<10))
+	head, _ := bounded.Head(f, 32<<10)
 	id := regexp.MustCompile(`/[\w-]{20}/[\w-]{20}/[\w-]{20}`).Find(head)
 	if id == nil {
 		return ""

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 	"parley/realnet/internal/datadir"
 )
@@ -28,7 +29,7 @@ func SavePendingDomain(dir string, cmd chat.SetDomain) error {
 
 // PendingDomain returns the command that is pending in dir, or nil if there is none.
 func PendingDomain(dir string) (*chat.SetDomain, error) {
-	text, err := os.ReadFile(requestFile(dir))
+	text, err := bounded.ReadFile(requestFile(dir), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
@@ -29,7 +30,7 @@ type Record struct {
 func Read(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, Name)
-	text, err := disk.ReadFile(d, path)
+	text, err := disk.ReadFile(d, path, bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}

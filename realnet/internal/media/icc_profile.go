@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"parley/internal/sys/bounded"
 )
 
 // An ICC profile defines the colour space of an image's pixel values. Phones use Display P3, and such an image looks
@@ -37,7 +39,7 @@ func readProfile(file *io.SectionReader, kind string) []byte {
 	if r == nil {
 		return nil
 	}
-	p, err := io.ReadAll(io.LimitReader(r, int64(maxProfile)))
+	p, err := bounded.Head(r, int64(maxProfile))
 	if err != nil || len(p) < 128 || string(p[16:20]) != "RGB " || string(p[36:40]) != "acsp" {
 		return nil
 	}

@@ -21,6 +21,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
@@ -72,7 +73,7 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 		removed: func(uint64) bool { return false }}
 	v := &View{Notes: map[uint64]*wire.PageNote{}, self: self, outdated: make(chan struct{})}
 	d.view.Store(v)
-	text, err := disk.ReadFile(on, d.path)
+	text, err := disk.ReadFile(on, d.path, bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return d, nil
 	} else if err != nil {

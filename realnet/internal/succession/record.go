@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 )
@@ -25,7 +26,7 @@ type Record struct {
 func ReadRecord(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, RecordName)
-	text, err := disk.ReadFile(d, path)
+	text, err := disk.ReadFile(d, path, bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &r)
 	}

@@ -8,9 +8,9 @@ package timezone
 import (
 	"sync"
 	"time"
-	_ "time/tzdata" // a container image may have no zone database
 
 	"parley/core/replica"
+	"parley/internal/sys/tzdb"
 )
 
 // Cache loads time zones by name. It is safe for concurrent use, and the zero value is ready to use.
@@ -70,8 +70,7 @@ func (c *Cache) IsUnknown(name string) bool { return name != "" && c.load(name) 
 
 // load returns the zone with the given name, or nil if there is none.
 func (c *Cache) load(name string) *time.Location {
-	// These names would resolve to UTC or to the server's own zone.
-	if name == "" || name == "Local" || name == "localtime" {
+	if name == "localtime" { // the server's own zone
 		return nil
 	}
 	c.mu.Lock()
@@ -81,7 +80,7 @@ func (c *Cache) load(name string) *time.Location {
 		if c.byName == nil || len(c.byName) >= maxCachedZones {
 			c.byName = map[string]*time.Location{}
 		}
-		zone, _ = time.LoadLocation(name) // nil if the name is unknown
+		zone, _ = tzdb.Load(name) // nil if the name is unknown
 		c.byName[name] = zone
 	}
 	return zone

@@ -1,9 +1,9 @@
 package linemode
 
 import (
-	"os"
 	"strings"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/profile"
@@ -19,7 +19,7 @@ const alertSettingFile = "notify"
 
 // SavedAlertMethod returns a profile's saved alert method: one of app.NotifyChoices, or "".
 func SavedAlertMethod(p *profile.Profile) string {
-	data, _ := os.ReadFile(p.Path(alertSettingFile)) // a missing file means no choice
+	data, _ := bounded.ReadFile(p.Path(alertSettingFile), bounded.Record) // a missing file means no choice
 	return strings.TrimSpace(string(data))
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/event"
@@ -341,7 +341,7 @@ func (a *emojiAdder) read(ctx context.Context, path string, d problem.Details) (
 	if hadLocation {
 		a.session.Note("removed the location metadata from the upload of %q", d.File)
 	}
-	picture, err := io.ReadAll(without)
+	picture, err := bounded.ReadAll(without, chat.MaxEmojiBytes)
 	if err != nil {
 		return nil, f.readError(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/editor"
@@ -93,7 +94,7 @@ func (p *passwords) typed(ctx context.Context, in *os.File, prompt string) (stri
 
 func (p *passwords) fromFile() (string, error) {
 	if p.text == nil {
-		data, err := os.ReadFile(p.file)
+		data, err := bounded.ReadFile(p.file, bounded.Config)
 		if err != nil {
 			return "", problem.BadConfig("", "cannot read the password: %v", err)
 		}

@@ -3,7 +3,6 @@ package verbs
 import (
 	"cmp"
 	"context"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -14,6 +13,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
+	"parley/internal/sys/tzdb"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/format"
@@ -312,23 +313,13 @@ func minuteOfDay(hours, minutes string) (_ int, exists bool) {
 // package, it checks TZ and then the localtime symlink in the directory etc.
 func machineZone(tz, etc string) string {
 	name := cmp.Or(strings.TrimPrefix(tz, ":"), etc+"/localtime")
-	for range 8 { // follow a chain of symlinks
-		if _, below, found := strings.Cut(name, "/zoneinfo/"); found {
-			return strings.TrimPrefix(below, "posix/")
-		}
-		if !strings.HasPrefix(name, "/") {
-			return name
-		}
-		target, err := os.Readlink(name)
-		if err != nil {
-			break
-		}
-		name = target
+	if !strings.HasPrefix(name, "/") {
+		return name
 	}
-	if name != etc+"/localtime" {
-		return ""
+	if zone := tzdb.NameOfFile(name); zone != "" || name != etc+"/localtime" {
+		return zone
 	}
 	// If localtime is a copy instead of a symlink, Debian stores the name in this file.
-	data, _ := os.ReadFile(etc + "/timezone")
+	data, _ := bounded.ReadFile(etc+"/timezone", bounded.Config)
 	return strings.TrimSpace(string(data))
 }

@@ -17,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/event"
@@ -429,10 +430,13 @@ func setPhoto(
 	return reply, stored[0].Key(), err
 }
 
+// maxPhotoBytes limits the picture from which a profile photo is made.
+const maxPhotoBytes = 128 << 20
+
 // reencodePhoto re-encodes an image without its metadata or file name, because every user can download a profile photo.
 // The result doesn't need to be closed.
 func reencodePhoto(f outgoingFile) (outgoingFile, error) {
-	picture, err := io.ReadAll(f)
+	picture, err := bounded.ReadAll(f, maxPhotoBytes)
 	if err != nil {
 		return f, f.readError(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/process"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -149,7 +150,7 @@ func (s *server) signal(signal os.Signal) error {
 	s.process = nil
 	_ = p.Signal(signal) // it may have exited already
 	if err := p.Wait(); err != nil {
-		log, _ := os.ReadFile(s.dir + ".log")
+		log, _ := bounded.ReadFile(s.dir+".log", bounded.Journal)
 		return fmt.Errorf("server %s: %w\n%s", filepath.Base(s.dir), err, log[max(0, len(log)-2000):])
 	}
 	return nil

@@ -20,6 +20,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 // Never is the latency of a service that reads requests but never responds.
@@ -113,7 +115,7 @@ func (s *Service) Subscribe() *Device {
 }
 
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(r.Body)
+	body, err := bounded.ReadAll(r.Body, bounded.Journal)
 	device, unknown := strconv.Atoi(r.URL.Path[1:])
 	hasPushHeaders := r.Header.Get("TTL") != "" && r.Header.Get("Authorization") != ""
 	if err != nil || unknown != nil || r.ProtoMajor != 2 || !hasPushHeaders {

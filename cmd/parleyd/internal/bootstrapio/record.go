@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"parley/internal/server/bootstrap"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/durable"
 )
 
@@ -31,7 +32,7 @@ func (r *founderRecord) hasBegun() bool { return r.Promised != 0 || r.Cluster !=
 
 func readRecord(dir string) (r founderRecord, err error) {
 	path := filepath.Join(dir, recordFileName)
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.Record)
 	if err == nil && (json.Unmarshal(text, &r) != nil || r.Volume == 0) {
 		err = fmt.Errorf("%s is corrupt: delete it", path)
 	}

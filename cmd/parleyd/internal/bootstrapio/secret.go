@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -46,7 +47,7 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 	case err == nil && (!info.Mode().IsRegular() || info.Size() > maxSecretBytes):
 		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", file, maxSecretBytes)
 	}
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, maxSecretBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the founding secret: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/internal/exitcode"
+	"parley/internal/sys/bounded"
 )
 
 // These are parleyd's exit codes, which parleyd help exit-codes documents.
@@ -59,10 +60,10 @@ func Report(err error, w io.Writer) int {
 	}
 	exit := classify(err)
 	if text := exit.Error(); text != "" {
-		fmt.Fprintf(w, "parleyd: %s\n", text)
+		fmt.Fprintf(w, "parleyd: %s\n", bounded.Message(text))
 	}
 	if exit.Hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", exit.Hint)
+		fmt.Fprintf(w, "hint: %s\n", bounded.Message(exit.Hint))
 	}
 	return exit.Code
 }

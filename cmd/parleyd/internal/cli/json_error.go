@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 )
 
@@ -27,7 +28,8 @@ func ReportJSON(err error, w io.Writer) int {
 	exit := classify(err)
 	encoder := json.NewEncoder(w)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(jsonError{1, "err", errorCode(exit), exit.Error(), exit.Hint}) // the exit code remains
+	object := jsonError{1, "err", errorCode(exit), bounded.Message(exit.Error()), bounded.Message(exit.Hint)}
+	_ = encoder.Encode(object) // the exit code remains
 	return exit.Code
 }
 

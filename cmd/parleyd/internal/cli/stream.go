@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+
+	"parley/internal/sys/bounded"
 )
 
 // An operator who has only kubectl exec can't copy files into the pod, so every input of a command can also be read
@@ -55,7 +57,7 @@ func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte
 
 func split(in io.Reader, marks []string) (text []byte, rest io.Reader, err error) {
 	for len(text) < maxLeadingText {
-		chunk, err := io.ReadAll(io.LimitReader(in, 1<<20))
+		chunk, err := bounded.Head(in, 1<<20)
 		if err != nil {
 			return nil, nil, fmt.Errorf("read standard input: %w", err)
 		}

@@ -7,11 +7,13 @@ import (
 	"syscall"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/sys/tzdb"
 )
 
 // Main runs parleyd as the current process and exits. It is outside package main so that the end-to-end tests can run
 // their own binary as parleyd.
 func Main() {
+	tzdb.UpdateLocal()
 	os.Exit(RunWithSignals(os.Args[1:], cli.Stdio{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 }
 

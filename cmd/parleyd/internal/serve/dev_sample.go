@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/server/sample"
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 )
 
@@ -36,7 +37,7 @@ func (f *devFlags) checkSample(members []realnet.Member) error {
 func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (string, error) {
 	path := filepath.Join(f.data, sampleFile)
 	dir := f.dir(members[0])
-	if line, err := os.ReadFile(path); err == nil {
+	if line, err := bounded.ReadFile(path, bounded.Record); err == nil {
 		return string(line), nil
 	}
 	signIn, err := sample.Fill(ctx, dir)

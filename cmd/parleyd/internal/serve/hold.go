@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/bootstrapio"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -54,7 +55,7 @@ func (h holdFile) read() (string, error) {
 	if !info.Mode().IsRegular() || info.Size() > maxHoldFile {
 		return "", fmt.Errorf("%s is not a regular file of at most %d bytes", h, maxHoldFile)
 	}
-	data, err := os.ReadFile(string(h))
+	data, err := bounded.ReadFile(string(h), maxHoldFile)
 	if err != nil {
 		return "", err
 	}

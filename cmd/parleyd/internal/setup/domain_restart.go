@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/sys/bounded"
 )
 
 // A container or service passes the same --domain at every start, but the operator may have changed the domain since.
@@ -21,7 +21,7 @@ const domainFlagIgnored = "--domain is unchanged since the last start, so the cl
 
 // RequestIfChanged is like Request for a server that is starting. It ignores flags that have been applied before.
 func (f *DomainFlags) RequestIfChanged(dir string, log *slog.Logger) error {
-	previous, err := os.ReadFile(filepath.Join(dir, domainFlagsName))
+	previous, err := bounded.ReadFile(filepath.Join(dir, domainFlagsName), bounded.Record)
 	isUnknown := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case f.isRequested:

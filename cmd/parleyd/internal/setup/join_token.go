@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 )
 
@@ -46,7 +47,7 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 	ctx, stop := context.WithTimeout(ctx, tokenFileTimeout)
 	defer stop()
 	for first := true; ; first = false {
-		text, err := os.ReadFile(file)
+		text, err := bounded.ReadFile(file, bounded.Config)
 		_, noFolder := os.Stat(filepath.Dir(file))
 		switch {
 		case len(text) > 0:

@@ -11,6 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/internal/slack/archive"
+	"parley/internal/sys/bounded"
 )
 
 // The export and the --match list can each be a file or a stream. If both are on standard input, the match list comes
@@ -87,8 +88,8 @@ func streamReadError(ctx context.Context, path string, stream io.ReaderAt, size 
 	// A zip comment may follow the end record.
 	const endWithin = 65 << 10
 	// If these reads fail, the original error is reported.
-	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipMagic))))
-	end, _ := io.ReadAll(io.NewSectionReader(stream, max(0, size-endWithin), endWithin))
+	start, _ := bounded.Head(io.NewSectionReader(stream, 0, size), int64(len(zipMagic)))
+	end, _ := bounded.Head(io.NewSectionReader(stream, max(0, size-endWithin), size), endWithin)
 	what := "it is empty"
 	switch {
 	case size == 0:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	goio "io"
 	"io/fs"
 	"os"
 	"path"
@@ -18,6 +17,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/sys/bounded"
 	"parley/internal/terminal/shell"
 )
 
@@ -121,11 +121,9 @@ func (s *backupSetup) readCredentials(at bucket.Location) (none bucket.Credentia
 		defer f.Close()
 		from = f
 	}
-	text, err := goio.ReadAll(goio.LimitReader(from, maxCredentialsBytes+1))
+	text, err := bounded.ReadAll(from, maxCredentialsBytes)
 	if err != nil {
 		return none, err
-	} else if len(text) > maxCredentialsBytes {
-		return none, fmt.Errorf("it is larger than %v", cli.Size(maxCredentialsBytes))
 	}
 	return bucket.ReadCredentials(text, at)
 }

@@ -22,6 +22,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/backup/schedule"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -124,7 +125,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	if err != nil {
 		return cli.ExplainDataError(r.data, err)
 	}
-	report, err := os.ReadFile(filepath.Join(r.data, recoveryReportFile))
+	report, err := bounded.ReadFile(filepath.Join(r.data, recoveryReportFile), bounded.Record)
 	fmt.Fprintf(std.Out, "%sThe old data is kept in %s.\n", cli.ForPod(string(report)), kept)
 	if r.keptEverything && realnet.MarkExpirable(kept) == nil { // otherwise they stay, and status says so
 		fmt.Fprintln(std.Err, "The new cluster contains all of the old data, so the old data expires with the backups of its time.")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 
+	"parley/internal/sys/bounded"
 	"parley/sim"
 )
 
@@ -20,7 +21,7 @@ func serve() {
 }
 
 func handleRequest(in io.Reader, out io.Writer) error {
-	request, err := io.ReadAll(in)
+	request, err := bounded.ReadAll(in, bounded.Record)
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"parley/internal/sys/bounded"
 )
 
 const (
@@ -136,7 +137,7 @@ func (b *Bot) attempt(verb, address, contentType string, body []byte) (status in
 		return 0, nil, err
 	}
 	defer response.Body.Close()
-	text, err = io.ReadAll(response.Body)
+	text, err = bounded.ReadAll(response.Body, bounded.Journal)
 	return response.StatusCode, text, err
 }
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"io"
 	"io/fs"
 	"maps"
 	"net/http"
@@ -20,6 +19,8 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"parley/internal/sys/bounded"
 )
 
 // The backup locations of backup_damage.go, which the test changes behind the server's back.
@@ -51,7 +52,7 @@ func (d damageableDirectory) names() (names []string, err error) {
 func (d damageableDirectory) edit(name string, change func([]byte) []byte) error {
 	path := filepath.Join(d.path(), name)
 	info, statErr := os.Stat(path)
-	content, readErr := os.ReadFile(path)
+	content, readErr := bounded.ReadFile(path, bounded.Journal)
 	if err := errors.Join(statErr, readErr); err != nil {
 		return err
 	}
@@ -107,7 +108,7 @@ func (b *damageableBucket) edit(name string, change func([]byte) []byte) error {
 	if err != nil {
 		return err
 	}
-	content, err := io.ReadAll(object.Contents)
+	content, err := bounded.ReadAll(object.Contents, bounded.Journal)
 	if err == nil {
 		content = change(content)
 		_, err = b.s3.PutObject(backupsBucket, bucketPrefix+name, object.Metadata, bytes.NewReader(content),

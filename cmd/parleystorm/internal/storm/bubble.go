@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"parley/cmd/parleystorm/internal/virtual"
+	"parley/internal/sys/bounded"
 )
 
 // VirtualOptions configures runs in virtual time, which docs/internals/virtual-storm.md describes.
@@ -50,7 +51,7 @@ var firstDate = time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC)
 // RunVirtual runs a storm in a bubble, and then has its history judged.
 func RunVirtual(t *testing.T, seed uint64, p Plan, options VirtualOptions) *Outcome {
 	began := time.Now()
-	text, err := os.ReadFile(options.UnitFile)
+	text, err := bounded.ReadFile(options.UnitFile, bounded.Journal)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +170,7 @@ func (o *Outcome) watchClock() (stop func()) {
 
 // abandon reports a storm that nothing can end, and ends the process.
 func (o *Outcome) abandon(why error, stacks []byte) {
-	story, _ := os.ReadFile(filepath.Join(o.Dir, "storm.log")) // the report is useful without it
+	story, _ := bounded.ReadFile(filepath.Join(o.Dir, "storm.log"), bounded.Journal) // the report is useful without it
 	_ = os.WriteFile(filepath.Join(o.Dir, stacksName), stacks, 0o600)
 	fmt.Println(o.describeFailure(why, string(story)))
 	os.Exit(1) // like a failed test

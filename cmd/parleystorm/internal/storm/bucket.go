@@ -25,6 +25,7 @@ import (
 	"filippo.io/age"
 	"github.com/johannesboyne/gofakes3"
 
+	"parley/internal/sys/bounded"
 	"parley/realnet/backup"
 )
 
@@ -286,7 +287,7 @@ func (b *backupBucket) read(name string) ([]byte, error) {
 	if err != nil {
 		return nil, notRunError{err}
 	}
-	return io.ReadAll(object.Contents)
+	return bounded.ReadAll(object.Contents, bounded.Journal)
 }
 
 // copyTo writes to a directory what would remain if every server were lost at this instant.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleyd/parleydtest"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
 )
 
@@ -306,7 +306,7 @@ func readEncryptedBackup(encrypted []byte, identity age.Identity) (*snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	content, err := io.ReadAll(plain)
+	content, err := bounded.ReadAll(plain, bounded.Journal)
 	if err != nil {
 		return nil, err
 	}

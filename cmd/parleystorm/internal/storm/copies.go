@@ -27,6 +27,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/sys/bounded"
 	"parley/realnet/backup"
 )
 
@@ -189,7 +190,7 @@ func (job copyJob) run(ctx context.Context, args []string, path string, stdout, 
 	}
 	*file = path
 	code := parleydtest.Run(ctx, args, strings.NewReader(""), stdout, stderr)
-	content, err := os.ReadFile(path)
+	content, err := bounded.ReadFile(path, bounded.Journal)
 	return code, content, err
 }
 

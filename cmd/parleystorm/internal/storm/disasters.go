@@ -15,6 +15,7 @@ import (
 
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleystorm/internal/virtual"
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 	"parley/realnet/client"
 )
@@ -373,7 +374,7 @@ func replaceContents(to, from string) error {
 		if entry.IsDir() {
 			return os.MkdirAll(filepath.Join(to, name), 0o700)
 		}
-		content, err := os.ReadFile(filepath.Join(from, name))
+		content, err := bounded.ReadFile(filepath.Join(from, name), bounded.Journal)
 		return errors.Join(err, os.WriteFile(filepath.Join(to, name), content, 0o600))
 	})
 	if err != nil {

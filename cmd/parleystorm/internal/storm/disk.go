@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/testing/platter"
 	"parley/realnet"
 	"parley/realnet/sqlite"
@@ -258,7 +259,7 @@ func copyOffPlatter(from, to string) error {
 		case entry.IsDir():
 			return os.Mkdir(target, 0o700)
 		}
-		content, err := os.ReadFile(filepath.Join(from, name))
+		content, err := bounded.ReadFile(filepath.Join(from, name), bounded.Journal)
 		if err != nil {
 			return err
 		}

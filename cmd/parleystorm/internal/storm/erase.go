@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"regexp"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/realnet"
 	"parley/realnet/client"
 )
@@ -273,7 +273,7 @@ func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
 	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		var content []byte
 		if err == nil && entry.Type().IsRegular() {
-			content, err = os.ReadFile(path)
+			content, err = bounded.ReadFile(path, bounded.Journal)
 		}
 		size += len(content)
 		for _, word := range secretWord.FindAll(content, -1) {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+
+	"parley/internal/sys/bounded"
 )
 
 // This file covers the copies of attachments on the servers' disks: the fault that corrupts them, and the final
@@ -34,7 +36,7 @@ var errWrongCopy = errors.New("it has other bytes than were uploaded")
 
 // check returns nil if the copy exists and has the right content.
 func (c fileCopy) check() error {
-	got, err := os.ReadFile(c.path())
+	got, err := bounded.ReadFile(c.path(), bounded.Journal)
 	if err == nil && !bytes.Equal(got, contentOf(c.seed, c.Size)) {
 		err = errWrongCopy
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"parley/internal/sys/bounded"
 )
 
 // endpointID identifies one end of a connection: a server by its number, or clients.
@@ -196,7 +198,7 @@ func (n *network) identifyDialer(in net.Conn) endpointID {
 func socketName(local, remote int) string {
 	from, to := fmt.Sprintf(":%04X", local), fmt.Sprintf(":%04X", remote)
 	for range 3 { // the kernel may skip a line while the table changes
-		table, _ := os.ReadFile("/proc/net/tcp")
+		table, _ := bounded.ReadFile("/proc/net/tcp", bounded.Journal)
 		for line := range strings.Lines(string(table)) {
 			if !strings.Contains(line, from) {
 				continue

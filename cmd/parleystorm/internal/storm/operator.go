@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"parley/cmd/parleystorm/internal/virtual"
+	"parley/internal/sys/bounded"
 )
 
 // The rounds in which an operator works on a cluster that is in use, by the manual.
@@ -214,7 +215,7 @@ func (c *machines) rot(r *round) (func() error, error) {
 	before := r.victim.countInLog(foundDamage)
 	restart, err := c.whileStopped(r.victim, func() error {
 		path := filepath.Join(m.storeDir(), "node.db")
-		content, err := os.ReadFile(path)
+		content, err := bounded.ReadFile(path, bounded.Journal)
 		if err != nil {
 			return notRunError{err}
 		}
@@ -260,6 +261,6 @@ func (c *machines) replaceUnlessItStarts(v, member *server) error {
 const foundDamage = "stored data is corrupt"
 
 func (v *server) countInLog(text string) int {
-	log, _ := os.ReadFile(v.logPath()) // without it, the fault counts as one without effect
+	log, _ := bounded.ReadFile(v.logPath(), bounded.Journal) // without it, the fault counts as one without effect
 	return strings.Count(string(log), text)
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+
+	"parley/internal/sys/bounded"
 )
 
 // An S3 service on the virtual network, and the procedure that moves attachments there and back.
@@ -71,7 +73,7 @@ func (c *machines) serveS3(intercept func(s3 http.Handler) http.Handler) error {
 func sometimesBusy(s3 http.Handler) http.HandlerFunc {
 	var requests atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(r.Body)
+		body, err := bounded.ReadAll(r.Body, bounded.Journal)
 		if err != nil || requests.Add(1)%s3BusyEvery == 0 {
 			http.Error(w, "<Error><Code>SlowDown</Code></Error>", http.StatusServiceUnavailable)
 			return
@@ -135,7 +137,7 @@ func (c *machines) bucketLacks(files []*sharedFile) error {
 		var content []byte
 		object, err := c.s3.GetObject(filesBucket, keys[f.Key().String()], nil)
 		if err == nil {
-			content, err = io.ReadAll(object.Contents)
+			content, err = bounded.ReadAll(object.Contents, bounded.Journal)
 		}
 		if err == nil && !bytes.Equal(content, contentOf(f.seed, f.Size)) {
 			err = errWrongCopy

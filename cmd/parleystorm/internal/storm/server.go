@@ -17,6 +17,7 @@ import (
 
 	"parley/cmd/internal/exitcode"
 	"parley/core/raft"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/process"
 	"parley/realnet"
 )
@@ -107,7 +108,7 @@ var (
 
 // logExcerpt returns the start of the crash report in a log or, if there is none, the log's last lines.
 func logExcerpt(path string) string {
-	text, err := os.ReadFile(path)
+	text, err := bounded.ReadFile(path, bounded.Journal)
 	if err != nil {
 		return err.Error()
 	}
@@ -144,6 +145,6 @@ func (v *server) unreadLog() []byte {
 		return nil
 	}
 	defer file.Close()
-	text, _ := io.ReadAll(io.NewSectionReader(file, v.logOffset, 1<<40)) // the rest is read next time
+	text, _ := bounded.Head(io.NewSectionReader(file, v.logOffset, 1<<40), bounded.Journal) // the rest is read next time
 	return text
 }

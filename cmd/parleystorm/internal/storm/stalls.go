@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 
+	"parley/internal/sys/bounded"
 	"parley/realnet/wire"
 )
 
@@ -236,7 +237,7 @@ func (s *stalls) https(line, rest, status string) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		response, _ := io.ReadAll(conn) // it ends with a close or a reset
+		response, _ := bounded.ReadAll(conn, bounded.Journal) // it ends with a close or a reset
 		return wantStatus(response, status)
 	}
 }
@@ -256,7 +257,7 @@ func (s *stalls) leaveHTTPDownload(ctx context.Context) error {
 		return err
 	}
 	sleepIn(ctx, transferPause+2*stallSlack)
-	response, _ := io.ReadAll(conn) // it must be cut short
+	response, _ := bounded.ReadAll(conn, bounded.Journal) // it must be cut short
 	if int64(len(response)) > s.viaHTTP.Size {
 		return errStillServed
 	}

@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"maps"
 	"math/rand/v2"
@@ -18,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )
@@ -204,7 +204,7 @@ func (t *team) postToHook(ctx context.Context, url, text string) (status int, bo
 		return 0, "", err
 	}
 	defer resp.Body.Close()
-	read, err := io.ReadAll(resp.Body)
+	read, err := bounded.ReadAll(resp.Body, bounded.Journal)
 	return resp.StatusCode, string(read), err
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/tzdb"
 	lin "parley/linearizability"
 	"parley/realnet"
 	"parley/realnet/recording"
@@ -65,7 +66,7 @@ func WeeklyReminderPlan() Plan {
 func (c *machines) remindWeekly() error {
 	c.Patience = backWithin
 	c.poll = 250 * time.Millisecond
-	zone, err := time.LoadLocation(weeklyZone)
+	zone, err := tzdb.Load(weeklyZone)
 	if err != nil {
 		return notRunError{err}
 	}

@@ -9,6 +9,7 @@ import (
 	"net/url"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/realnet/client"
 	"parley/realnet/wire"
 )
@@ -16,7 +17,7 @@ import (
 // Upload is like client.Client.Upload, but makes only one attempt. Like parts/upload/transfer.js, it sends a preflight
 // check before any content.
 func (p *Page) Upload(ctx context.Context, u client.Upload) (chat.File, error) {
-	content, err := io.ReadAll(io.NewSectionReader(u.Content, 0, u.Size))
+	content, err := bounded.ReadAll(io.NewSectionReader(u.Content, 0, u.Size), bounded.Journal)
 	if err != nil {
 		return chat.File{}, err
 	}

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -19,6 +18,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/sys/bounded"
 	"parley/internal/testing/webfailover"
 	"parley/realnet/client"
 	"parley/realnet/wire"
@@ -67,7 +67,7 @@ func (p *Page) doRequest(ctx context.Context, address string, r Request, within 
 		return Answer{}, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
+	body, err := bounded.ReadAll(response.Body, bounded.Journal)
 	a := Answer{response.StatusCode, response.Header, body}
 	allowed := a.Header.Get("Access-Control-Allow-Origin") == p.cfg.URL &&
 		a.Header.Get("Access-Control-Allow-Credentials") == "true"

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"parley/internal/auth/secretscope"
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 )
 
@@ -134,12 +134,7 @@ func readText(file string) (string, error) {
 	} else if !info.Mode().IsRegular() { // opening a FIFO would block forever
 		return "", errors.New("it is not a regular file")
 	}
-	f, err := os.Open(file)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, 256<<10))
+	data, err := bounded.ReadFile(file, bounded.Config)
 	if err != nil {
 		return "", err
 	}

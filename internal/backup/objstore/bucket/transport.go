@@ -10,12 +10,13 @@ import (
 	"net/url"
 	"time"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
 )
 
 func (b *Bucket) newTransport() http.RoundTripper {
 	byPatience := completionTransport{b.newIdleTransport(&b.idleTimeout), b.newIdleTransport(&b.completionTimeout)}
-	return listingCheckTransport{deleteMarkerTransport{&b.versioning, byPatience}}
+	return listingCheckTransport{deleteMarkerTransport{&b.versioning, limitedTransport{byPatience}}}
 }
 
 // newIdleTransport returns an HTTP/1.1 transport. Each connection then carries one request at a time, so an idle timeout
@@ -45,6 +46,21 @@ func (t completionTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 		return t.patient.RoundTrip(r)
 	}
 	return t.usual.RoundTrip(r)
+}
+
+// limitedTransport limits every response except an object's contents, because the library decodes listings and errors
+// in memory. A page of 1,000 objects takes less than 2 MiB.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	if isObject := r.Method == http.MethodGet && r.URL.RawQuery == "" && response.StatusCode/100 == 2; !isObject {
+		response.Body = bounded.NewReadCloser(response.Body, bounded.Record)
+	}
+	return response, nil
 }
 
 // proxyFor returns the proxy from the environment, unless the request's context supplies its own network.

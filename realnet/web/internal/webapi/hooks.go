@@ -19,6 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 	"parley/realnet/slack"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/hookformat"
@@ -109,7 +110,7 @@ func readBoundedBody(r *http.Request, held *httpbase.HeldBytes) (body []byte, fi
 	if r.ContentLength > MaxPayload {
 		return nil, false, nil
 	}
-	body, err = io.ReadAll(io.TeeReader(io.LimitReader(r.Body, MaxPayload+1), held))
+	body, err = bounded.Head(io.TeeReader(r.Body, held), MaxPayload+1)
 	return body, len(body) <= MaxPayload, err
 }
 
