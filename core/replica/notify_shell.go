@@ -51,6 +51,7 @@ const (
 	Gone     = notify.Gone     // the subscription is no longer valid
 	TooLong  = notify.TooLong  // the payload is too large
 	Failed   = notify.Failed   // any other error. The service may still have accepted the notification
+	Dropped  = notify.Dropped  // the service has discarded the notification. It counts as failed, but is not retried
 )
 
 // WebPushStatus reports whether Web Push is Off, how many alerts are Waiting, and the state of the push Services.

@@ -169,6 +169,18 @@ func TestOutageEndsWithOneSummary(t *testing.T) {
 	c.sends(300*time.Second, "5 in 2")
 }
 
+// A notification that the service drops counts as failed. It is not retried, and the service is not reported as failing.
+func TestDroppedNotificationIsCounted(t *testing.T) {
+	c := newNotified(t, 2)
+	c.push.answer = always(replica.Dropped)
+	c.do(0, chat.Send{To: "u1", Body: "a"})
+	c.sends(60*time.Second, "u0: a")
+	if s := c.machines[c.leader].Status().WebPush.Services; len(s) != 1 || s[0].Accepted != 0 || s[0].Failed != 1 ||
+		s[0].Failure != "" {
+		t.Errorf("status: %+v", s)
+	}
+}
+
 // A text that is too long is sent again shorter. A subscription that the service no longer knows ends.
 func TestAnswersOfAService(t *testing.T) {
 	c := newNotified(t, 2)

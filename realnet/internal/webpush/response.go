@@ -1,12 +1,12 @@
 package webpush
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/internal/sys/bounded"
 )
 
 const (
@@ -28,10 +29,10 @@ const (
 // and in the status, and a service may quote the secret endpoint, so no free text from the response is included.
 func classifyResponse(host string, resp *http.Response, now time.Time) replica.NotificationDone {
 	// The status code is valid even if reading the body fails. Reading the body lets the connection be reused.
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBody))
+	body, _ := bounded.Head(resp.Body, maxResponseBody)
 	status := resp.StatusCode
 	if status/100 == 2 {
-		return replica.NotificationDone{Outcome: replica.Accepted}
+		return classifySuccess(host, resp.Header, now)
 	}
 	done := failedOutcome("%s answered %s%s", host, strings.TrimSpace(fmt.Sprint(status, " ", http.StatusText(status))),
 		errorCode(body))
@@ -49,6 +50,21 @@ func classifyResponse(host string, resp *http.Response, now time.Time) replica.N
 		done.Why += "; redirects are not followed"
 	}
 	return done
+}
+
+// classifySuccess classifies a 2xx response. Microsoft's service also sends one for a notification that it discards,
+// and says so in a header, which has two names.
+func classifySuccess(host string, header http.Header, now time.Time) replica.NotificationDone {
+	switch strings.ToLower(cmp.Or(header.Get("X-WNS-Status"), header.Get("X-WNS-NotificationStatus"))) {
+	case "channelthrottled":
+		done := failedOutcome("%s is throttling notifications to this device", host)
+		done.RetryAfter = retryAfter(cmp.Or(header.Get("X-WNS-Continue-After"), header.Get("Retry-After")), now)
+		return done
+	case "dropped":
+		return replica.NotificationDone{Outcome: replica.Dropped,
+			Why: host + " dropped the notification; check that the device is online and allows the browser's notifications"}
+	}
+	return replica.NotificationDone{Outcome: replica.Accepted}
 }
 
 // appleReasons lists the known error reasons in Apple's responses.

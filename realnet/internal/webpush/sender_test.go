@@ -144,6 +144,13 @@ func TestStatuses(t *testing.T) {
 	}{
 		{pushtest.Response{Status: 200}, replica.NotificationDone{Outcome: replica.Accepted}},
 		{pushtest.Response{Status: 202}, replica.NotificationDone{Outcome: replica.Accepted}},
+		{pushtest.Response{Header: http.Header{"X-Wns-Status": {"received"}}},
+			replica.NotificationDone{Outcome: replica.Accepted}},
+		{pushtest.Response{Header: http.Header{"X-Wns-Status": {"dropped"}}},
+			replica.NotificationDone{Outcome: replica.Dropped, Why: "dropped the notification"}},
+		{pushtest.Response{Header: http.Header{"X-Wns-Status": {"channelthrottled"}, "X-Wns-Continue-After": {"120"}}},
+			replica.NotificationDone{Outcome: replica.Failed, RetryAfter: 2 * time.Minute, Why: "throttling"}},
+		{pushtest.Response{Header: http.Header{"X-Wns-Notificationstatus": {"channelThrottled"}}}, failedOutcome("throttling")},
 		{pushtest.Response{Status: 400, Body: `{"reason":"no such ` + path + `"}`}, failedOutcome("400 Bad Request")},
 		{pushtest.Response{Status: 403, Body: `{"reason":"BadJwtToken"}`},
 			failedOutcome("403 Forbidden (BadJwtToken); check the server's clock")},

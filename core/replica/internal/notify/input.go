@@ -82,7 +82,8 @@ const (
 	Accepted NotificationOutcome = iota + 1
 	Gone                         // the subscription is no longer valid
 	TooLong
-	Failed // any other error; the service may still have accepted the request
+	Failed  // any other error; the service may still have accepted the request
+	Dropped // the service has discarded the notification, so it counts as failed but is not retried
 )
 
 // WebPushStatus describes the state of Web Push on one replica.

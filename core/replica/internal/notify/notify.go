@@ -285,7 +285,7 @@ func (n *Notifier) Done(h Host, in NotificationDone) []TestCaller {
 func (t *subscriptionState) recordResult(r *request, in *NotificationDone, now time.Duration) {
 	t.openRequestID = 0
 	switch in.Outcome {
-	case Accepted:
+	case Accepted, Dropped:
 		t.failures = 0
 		t.sendAt = now + minSendInterval
 		if r.conversation == 0 {

@@ -44,6 +44,8 @@ func (s *serviceStats) recordOutcome(account chat.UID, in *NotificationDone, now
 		s.lastFailure = ""
 	case Gone:
 		s.gone++
+	case Dropped: // a device may refuse notifications while the service works
+		s.failed++
 	case Failed:
 		if !s.isFailing(now) {
 			s.firstFailed = now
