@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -143,21 +144,36 @@ func (w *Worker) reportOutcome(ctx context.Context, job replica.Mail, failure *m
 	if failure != nil {
 		done.Outcome = failure.Outcome
 		done.Why = failure.Problem
-		// Repeated failures are recognised by their hint, because the problem's text may contain ports or queue IDs.
-		switch {
-		case ctx.Err() != nil: // the attempt was abandoned
-		case job.Letter.Kind == chat.InviteMail && failure.Outcome == replica.MailBounced:
-			w.host.Log().Warn("an invitation bounced", "for", inviteeOf(job.Letter), "reason", failure.Problem)
-		case w.logFilter.IsNews(failure.Hint, w.host.Now()):
-			w.host.Log().Warn("an email was not sent", "reason", failure.Problem)
+		if ctx.Err() == nil { // otherwise the attempt was abandoned
+			w.logFailure(w.host.Log(), job.Letter, failure, w.host.Now())
 		}
 	}
 	w.host.Post(done)
 }
 
-// inviteeOf identifies an invitation's recipient without the address, which logs never contain.
-func inviteeOf(letter chat.Letter) string {
-	return cmp.Or(letter.Name, "invite "+letter.Link.Hash.ID())
+// logFailure logs a failure unless it is a repeat. Repeats are recognised by their hint, because the problem's text may
+// contain ports or queue IDs. An invitation is identified without its address, which logs never contain.
+func (w *Worker) logFailure(log *slog.Logger, letter chat.Letter, failure *mail.Failure, now time.Duration) {
+	if letter.Kind != chat.InviteMail {
+		if w.logFilter.IsNews(failure.Hint, now) {
+			log.Warn("an email was not sent", "reason", failure.Problem)
+		}
+		return
+	}
+	invite := "invite " + letter.Link.Hash.ID()
+	if letter.Name != "" {
+		invite += " (" + letter.Name + ")"
+	}
+	topic := failure.Hint + invite
+	if failure.Outcome == replica.MailFailed || failure.Outcome == replica.MailThrottled { // every email would fail
+		topic = failure.Hint
+	}
+	switch {
+	case failure.Outcome == replica.MailBounced:
+		log.Warn("an invitation bounced", "for", invite, "reason", failure.Problem)
+	case w.logFilter.IsNews(topic, now):
+		log.Warn("an invitation was not sent", "for", invite, "reason", failure.Problem)
+	}
 }
 
 // withPassword adds the SMTP password to a relay that has a user name. It reads the password file each time, so that

@@ -2,11 +2,14 @@ package mailworker
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/internal/mail"
 	"parley/realnet/wire"
 )
 
@@ -44,6 +47,30 @@ func TestResetRequestsAreLimited(t *testing.T) {
 		}
 		if len(q.pending) != c.want {
 			t.Errorf("%+v: %d requests were accepted so far", c, len(q.pending))
+		}
+	}
+}
+
+// The log names each invitation that the relay refuses, but an outage is logged only once.
+func TestLogNamesRefusedInvitations(t *testing.T) {
+	for outcome, want := range map[replica.MailOutcome]int{
+		replica.MailRejected: 3, replica.MailUnrecognized: 3, replica.MailDeferred: 3, replica.MailUnconfirmed: 3,
+		replica.MailFailed: 1, replica.MailThrottled: 1,
+	} {
+		var w Worker
+		var log strings.Builder
+		var letters [3]chat.Letter
+		for attempt := range 2 * len(letters) {
+			letter := &letters[attempt%len(letters)]
+			letter.Kind = chat.InviteMail
+			letter.Link.Hash[0] = byte(attempt % len(letters))
+			failure := &mail.Failure{Outcome: outcome, Problem: "554 not verified", Hint: "check the relay"}
+			w.logFailure(slog.New(slog.NewTextHandler(&log, nil)), *letter, failure, time.Second)
+		}
+		for _, letter := range letters[:want] {
+			if !strings.Contains(log.String(), "invite "+letter.Link.Hash.ID()) || strings.Count(log.String(), "\n") != want {
+				t.Errorf("outcome %d: want %d lines, including invite %s:\n%s", outcome, want, letter.Link.Hash.ID(), &log)
+			}
 		}
 	}
 }
