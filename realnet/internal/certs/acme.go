@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"parley/core/chat"
+	"parley/internal/sys/bounded"
 	"parley/realnet/internal/buildinfo"
 )
 
@@ -62,8 +63,19 @@ func newClient(d *chat.Domain) (*acme.Client, error) {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots}}
 	return &acme.Client{
 		Key: key, DirectoryURL: d.Directory, UserAgent: "parley/" + buildinfo.Version(), RetryBackoff: retryBackoff,
-		HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout},
+		HTTPClient: &http.Client{Transport: limitedTransport{transport}, Timeout: requestTimeout},
 	}, nil
+}
+
+// limitedTransport limits the CA's responses, most of which the ACME client would read without a limit.
+type limitedTransport struct{ *http.Transport }
+
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.Transport.RoundTrip(r)
+	if err == nil {
+		response.Body = bounded.NewReadCloser(response.Body, bounded.Config)
+	}
+	return response, err
 }
 
 // retryBackoff returns the ACME client's delay before retrying a request after a stale nonce or a transient error, or 0
@@ -209,6 +221,11 @@ func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
 		u = failed(true,
 			"the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE",
 			err.Error())
+	case answered && isPaused(problem.Detail):
+		// The link comes last, so that no punctuation is copied with it.
+		u = failed(false,
+			"the CA has paused orders for %[2]s, and waiting will not help. Fix the DNS records or port 443, open the CA's link in a browser, and then run parleyd domain renew. The CA said: %[1]s",
+			problem.Detail)
 	case limited || (answered && problem.StatusCode == http.StatusTooManyRequests):
 		u = failed(false, "the CA's rate limit was reached (%[1]s). The servers will wait as long as the CA asks",
 			errorDetail(err))
@@ -239,12 +256,30 @@ func errorDetail(err error) string {
 	return problem.Detail
 }
 
-const maxErrorLength = 300
+const (
+	maxErrorLength = 300
+	// maxLinkLength leaves room for a link that unpauses an account, which contains a signed list of names.
+	maxLinkLength = 2000
+)
 
-// oneLine sanitises and truncates text from a CA, so that it is safe to print in terminals and logs.
+// isPaused reports whether the CA has paused orders until someone opens a link, as Let's Encrypt does after many failed
+// validations. It reports that as a rate limit, although waiting doesn't help.
+func isPaused(detail string) bool {
+	return strings.Contains(detail, "https://") && strings.Contains(strings.ToLower(detail), "unpause")
+}
+
+// oneLine sanitises and truncates text from a CA, so that it is safe to print in terminals and logs. It keeps the
+// first link whole.
 func oneLine(text string) string {
 	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r)
 	})
-	return fmt.Sprintf("%.*s", maxErrorLength, strings.Join(words, " "))
+	line := strings.Join(words, " ")
+	short := fmt.Sprintf("%.*s", maxErrorLength, line)
+	before, rest, hasLink := strings.Cut(line, "https://")
+	link, _, _ := strings.Cut("https://"+rest, " ")
+	if !hasLink || len(link) > maxLinkLength || strings.Contains(short, link) {
+		return short
+	}
+	return fmt.Sprintf("%.*s %s", maxErrorLength, strings.TrimSpace(before), link)
 }

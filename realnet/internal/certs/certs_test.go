@@ -26,6 +26,7 @@ func TestFailuresOfTheCA(t *testing.T) {
 	problem := func(kind, detail string) string {
 		return fmt.Sprintf(`{"type":"urn:ietf:params:acme:error:%s","detail":"%s"}`, kind, detail)
 	}
+	link := "https://ca.example.test/unpause?jwt=" + strings.Repeat("j", 300)
 	for _, c := range []struct {
 		status     int
 		body, want string
@@ -33,11 +34,14 @@ func TestFailuresOfTheCA(t *testing.T) {
 		hold       time.Duration
 	}{
 		{429, problem("rateLimited", "too many"), "the CA's rate limit was reached (too many)", false, time.Hour},
+		{429, problem("rateLimited", "Visit: "+link),
+			"open the CA's link in a browser, and then run parleyd domain renew. The CA said: Visit: " + link, false, time.Hour},
 		{403, problem("externalAccountRequired", `a\u001b[2J\nb`+strings.Repeat("x", 9000)),
 			"the CA rejected the request (a [2J bxx", false, 0},
 		{503, problem("serverInternal", "maintenance"), "(maintenance). Check that address", true, 0},
 		{404, "<html>", "(HTTP status 404). Check that address", true, 0},
 		{200, "<html>", "no CA is responding at https://127.0.0.1", true, 0},
+		{200, strings.Repeat(" ", 2<<20), "larger than the limit of 1 MiB", true, 0},
 		{0, "", "--acme-root FILE", true, 0},
 	} {
 		ca := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
