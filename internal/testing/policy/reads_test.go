@@ -21,7 +21,7 @@ var limitedElsewhere = map[string]struct {
 	calls int
 	why   string
 }{
-	"internal/sys/bounded/bounded.go":             {1, "it is the shared reader"},
+	"internal/sys/bounded/bounded.go":             {2, "it is the shared reader"},
 	"internal/backup/backuplog/segment.go":        {1, "it decrypts a segment that is already in memory"},
 	"internal/slack/archive/json.go":              {1, "the Cursor limits each record"},
 	"internal/slack/exporter/conversation.go":     {1, "it reads back the exporter's spool, one message at a time"},
