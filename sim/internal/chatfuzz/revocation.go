@@ -93,11 +93,9 @@ func (t *theft) createLoot() {
 	t.asThief(chat.Prove{})
 	t.asThief(t.newHook(), message, chat.CreateBot{Name: t.bot, Hash: t.botToken},
 		chat.CreateInvite{Hash: t.invite, Uses: 3, LifeNs: hour}, chat.CreateReset{Name: t.other, Hash: t.resetLink, LifeNs: hour},
-		chat.CreateSinglePassword{Hash: t.singlePassword}, chat.SetEmail{Address: "home@example.org", Link: confirmation},
+		chat.CreateSinglePassword{Hash: t.singlePassword}, chat.SetEmail{Address: thiefAddress, Link: confirmation},
 		chat.ConfirmEmail{Hash: confirmation.Hash})
-	if a := t.account(t.victim); a != nil {
-		t.emailedLink = t.requestReset(a)
-	}
+	t.requestLink()
 	message.Body = t.text()
 	t.post(t.botToken, message)
 	t.botDevice = t.newDeviceID()
@@ -110,6 +108,17 @@ func (t *theft) createLoot() {
 		t.createLootAsBot()
 	}
 	t.commit()
+}
+
+const thiefAddress = "home@example.org"
+
+// requestLink requests a reset link for the thief's address, even if the model says that it has been removed.
+func (t *theft) requestLink() {
+	if a := t.account(t.victim); a != nil {
+		link := MailLink(t.next())
+		t.commitAsOperator(chat.RequestReset{Account: a.UID, Address: thiefAddress, Link: link})
+		t.emailedLink = link.Hash
+	}
 }
 
 // createLootAsBot has the thief's bot create a webhook and another bot.
@@ -248,8 +257,8 @@ func (t *theft) tryLoot() {
 	t.signup(fmt.Sprint("n", t.next()), t.invite)
 	t.asThief(chat.Send{To: t.other, Body: t.text()})
 	t.cluster.AwaitDate(t.due)
-	if a := t.account(t.victim); a != nil && t.oneIn(2) {
-		t.emailedLink = t.requestReset(a)
+	if t.oneIn(2) {
+		t.requestLink()
 	}
 	id := t.newDeviceID()
 	t.order(Request{Device: id, Command: chat.Login{Name: t.victim, Token: TokenOf(id), Takeover: true},
