@@ -349,6 +349,8 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Evidence = ""
 			older = append(older, c)
 		case chat.SetNotify:
+			c.Settings.Keywords = ""
+			older = append(older, c)
 			c.Settings.QuietDays = 0
 			older = append(older, c)
 		case chat.Refreshed:
@@ -400,7 +402,15 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			v.Set(reflect.ValueOf(c))
 			v.FieldByName("Keep").SetZero()
 			older = append(older, v.Interface().(chat.Command))
+		case chat.SetProfile:
+			c.Zone = ""
+			older = append(older, c)
+		case chat.MailInvite:
+			c.Rooms = ""
+			older = append(older, c)
 		case chat.CreateInvite:
+			c.Rooms = ""
+			older = append(older, c)
 			c.Guest = false
 			older = append(older, c)
 		}

@@ -129,6 +129,7 @@ var wantedRefusals = map[string][]chat.Code{
 	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
 	"Follow":        {chat.NoSuchMessage, chat.IsReply},
 	"MarkThread":    {chat.NoSuchMessage, chat.IsReply},
+	"CreateInvite":  {chat.NoSuchRoom},
 	"SetProfile":    {chat.TooLarge, chat.BadText},
 	"EndDevices":    {chat.NotAdmin, chat.NoSuchUser},
 	"CreateReset":   {chat.NoPasswords, chat.BadReset},

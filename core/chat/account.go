@@ -154,10 +154,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
 	address := s.Mail().invitedAddress(ev.Invite)
-	if invited {
-		s.useInvite(at, ev.Invite, a)
-	}
-	s.joinAsNewcomer(a)
+	s.admitNewcomer(x, ev.Invite, a)
 	s.repeatWarnings(x, a)
 	s.entered(x, a)
 	s.Mail().offerAddress(at, a, address)

@@ -59,7 +59,7 @@ type SetRole struct {
 	Rooms string
 }
 
-// The bits that follow the fixed fields of an encoded SetRole.
+// The bits that follow the fixed fields of an encoded SetRole or CreateInvite.
 const (
 	roleIsGuest = 1 << iota
 	roleHasRooms

@@ -235,6 +235,14 @@ func (r *reader) later(most byte) byte {
 	return r.byte()
 }
 
+// laterText reads the output of appendLaterText.
+func (r *reader) laterText() string {
+	if len(r.rest) == 0 {
+		return ""
+	}
+	return r.nonEmptyText()
+}
+
 // nonEmptyText reads a text that is only encoded if it is not empty.
 func (r *reader) nonEmptyText() string {
 	text := r.text()

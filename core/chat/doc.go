@@ -53,7 +53,7 @@
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
 //	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go profile.go guest.go blocking.go
-//	preferences.go sidebar.go delete.go name_reuse.go
+//	preferences.go sidebar.go delete.go name_reuse.go profile_zone.go
 //
 // Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
 // warnings. Every command that signs a device in must pass the check in auth_method.go.
@@ -67,18 +67,18 @@
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
-//	offboard.go invite_shared.go stored_text.go quote.go role_signals.go
+//	offboard.go invite_shared.go invite_rooms.go invite_arrival.go stored_text.go quote.go role_signals.go
 //
 // Revocation ends what an account created once its access has ended. It may use accounts, authentication,
 // administration, bots, email and scheduling, and the commands that end access call it.
 //
 //	revoke.go program_pause.go credential_device.go
 //
-// Messages and feeds cover sending, editing, mentions and read positions. They may use accounts and rooms, and they
-// keep activities, files, notifications and erasure up to date.
+// Messages and feeds cover sending, editing, mentions, keywords and read positions. They may use accounts and rooms, and
+// they keep activities, files, notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go unread_own_count.go mention.go mention_list.go
-//	mention_shared.go mention_escape.go mention_recipients.go key_copy.go
+//	mention_shared.go mention_escape.go mention_recipients.go key_copy.go keyword.go keyword_text.go
 //
 // User groups are named sets of accounts that can be mentioned together. They may use accounts and rooms.
 //

@@ -215,5 +215,13 @@ func appendLater(b []byte, v byte) []byte {
 	return append(b, v)
 }
 
+// appendLaterText appends a command's last field if it is a text that was added later and is not empty.
+func appendLaterText(b []byte, text string) []byte {
+	if text == "" {
+		return b
+	}
+	return appendText(b, text)
+}
+
 func zigzag(v int64) uint64   { return uint64(v)<<1 ^ uint64(v>>63) }
 func unzigzag(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }

@@ -52,6 +52,7 @@ type ExportedAccount struct {
 	Title       string
 	Admin       bool
 	Suspended   bool
+	Zone        string
 }
 
 // ExportedConversation is a room, a group DM or a direct conversation.
@@ -77,7 +78,7 @@ func (s *State) Exportable() (e ExportCatalog) {
 	for _, a := range s.accounts {
 		p := a.profile()
 		e.Accounts = append(e.Accounts,
-			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended})
+			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, s.zoneOf(a)})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()

@@ -23,30 +23,61 @@ type CreateInvite struct {
 	LifeNs int64
 	Admin  bool
 	Guest  bool
+	// Rooms is a comma-separated list of the rooms that the users join. Each must be public, or have the caller as a
+	// member. It requires feature level 13.
+	Rooms string
 }
 
 func (c CreateInvite) info() Info {
-	return Info{Kind: 10, Name: "createinvite", Level: featureLevelForRole(c.Guest),
-		From: FromAdmins | FromOperators, Rate: Unlimited}
+	level := featureLevelForRole(c.Guest)
+	if c.Rooms != "" {
+		level = Level13
+	}
+	return Info{Kind: 10, Name: "createinvite", Level: level, From: FromAdmins | FromOperators, Rate: Unlimited,
+		Bytes: len(c.Rooms)}
 }
 
 func (c CreateInvite) appendTo(b []byte) []byte {
 	b = appendNumber(append(b, c.Hash[:]...), c.Uses)
-	return appendLater(appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin), byte(bit(c.Guest)))
+	b = appendFlag(appendNumber(b, zigzag(c.LifeNs)), c.Admin)
+	return appendLaterText(appendLater(b, byte(roleIsGuest*bit(c.Guest)|roleHasRooms*bit(c.Rooms != ""))), c.Rooms)
 }
 
 func (CreateInvite) decode(r *reader) Command {
-	return CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag(),
-		Guest: r.later(1) != 0}
+	c := CreateInvite{Hash: InviteHash(r.token()), Uses: r.number(), LifeNs: unzigzag(r.number()), Admin: r.flag()}
+	later := r.later(roleIsGuest | roleHasRooms)
+	c.Guest = later&roleIsGuest != 0
+	if later&roleHasRooms != 0 {
+		c.Rooms = r.nonEmptyText()
+	}
+	return c
 }
 
 func (c CreateInvite) apply(s *State, x execution) {
-	x.out.Result.Code = s.createInvite(x.at, x.by(), c)
+	x.out.Result.Code = s.refuseInvite(x.at, x.by(), c)
+	if x.out.Result.Code != OK || s.findInvite(c.Hash) >= 0 {
+		return
+	}
+	rooms, refusal := s.resolveInviteRooms(s.byUID(x.by()), c.Rooms)
+	if x.out.Result = refusal; refusal.Code != OK {
+		return
+	}
+	v := s.createInvite(x.at, x.by(), c)
+	s.putInviteRooms(&v, rooms)
+	x.out.Name = roomNames(s.openInviteRooms(&v), ", ")
 }
 
-func (c CreateInvite) audit(*Outcome) string {
-	return fmt.Sprintf("made an invite: role %s, uses %d, good for %v",
-		roleName(c.Admin, c.Guest), c.Uses, time.Duration(c.LifeNs))
+func (c CreateInvite) audit(out *Outcome) string {
+	return withInviteRooms(out, fmt.Sprintf("made an invite: role %s, uses %d, good for %v",
+		roleName(c.Admin, c.Guest), c.Uses, time.Duration(c.LifeNs)))
+}
+
+// withInviteRooms adds the rooms of a new invite, if it has any, to its audit log text.
+func withInviteRooms(out *Outcome, text string) string {
+	if out.Name == "" {
+		return text
+	}
+	return CurrentWording(text) + " for " + out.Name
 }
 
 // RevokeInvite revokes an invite, regardless of who created it. It is idempotent. It also revokes the invites that
@@ -111,7 +142,7 @@ func (s *State) addInvite(v invite) {
 	s.invites = slices.Insert(s.invites, i, v)
 }
 
-func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
+func (s *State) refuseInvite(at Stamp, by UID, c CreateInvite) Code {
 	i := s.findInvite(c.Hash)
 	switch {
 	case s.settings.ClosedRegistration:
@@ -127,6 +158,10 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	case len(s.invites) >= s.sizes.Invites:
 		return TooManyInvites
 	}
+	return OK
+}
+
+func (s *State) createInvite(at Stamp, by UID, c CreateInvite) invite {
 	v := invite{hash: c.Hash, by: by, expires: at.Time + c.LifeNs, uses: c.Uses, guests: c.Guest}
 	if c.Admin {
 		v.admins = c.Uses
@@ -134,9 +169,9 @@ func (s *State) createInvite(at Stamp, by UID, c CreateInvite) Code {
 	s.addInvite(v)
 	s.change(v.row())
 	if c.Uses == 1 && s.level >= Level13 {
-		s.singleInvites.put(s, v.asSingle())
+		s.singleInvites.put(s, v.ref())
 	}
-	return OK
+	return v
 }
 
 // reachedInviteLimit reports whether an account has reached max-invites. The limit does not apply to operators, or if
@@ -166,24 +201,31 @@ func (s *State) canSignInAsAdmin(a *account) bool {
 	return s.isActiveAdmin(a) && (s.isLinked(a) || s.hasLocalCredential(a))
 }
 
-// useInvite consumes one use of an invite for a new account, and gives the account its role. The founding invite's
-// administrator use is spent even if the account becomes an ordinary member, so that a widely shared invite cannot
-// create an administrator later.
-func (s *State) useInvite(at Stamp, hash InviteHash, a *account) {
+// admitNewcomer gives a new account its role and its first rooms. hash is that of the invite that it uses, or zero.
+// The founding invite's administrator use is spent even if the account becomes an ordinary member, so that a widely
+// shared invite cannot create an administrator later.
+func (s *State) admitNewcomer(x execution, hash InviteHash, a *account) {
 	i := s.findInvite(hash)
+	if i < 0 {
+		s.joinAsNewcomer(a)
+		return
+	}
 	v := &s.invites[i]
-	if s.adminUses(v, at.Level) > 0 {
+	if s.adminUses(v, x.at.Level) > 0 {
 		s.setAdmin(a, true)
 	}
 	if v.admins > 0 {
 		v.admins--
 	}
 	s.setGuest(a, v.guests)
-	s.decrementInviteUses(i)
+	s.joinAsNewcomer(a)
+	s.useInvite(x, i, a)
 }
 
-func (s *State) decrementInviteUses(i int) {
+// useInvite consumes one use of an invite, and adds the account to the invite's rooms.
+func (s *State) useInvite(x execution, i int, a *account) {
 	v := &s.invites[i]
+	s.welcome(x, v, a)
 	v.uses--
 	v.admins = min(v.admins, v.uses)
 	s.change(v.row())
@@ -194,7 +236,8 @@ func (s *State) decrementInviteUses(i int) {
 
 func (s *State) endInvite(i int) {
 	s.Mail().eraseInvitation(s.invites[i].hash, 0)
-	s.singleInvites.remove(s, s.invites[i].asSingle().key())
+	s.singleInvites.remove(s, s.invites[i].ref().key())
+	s.inviteRooms.remove(s, s.invites[i].ref().key())
 	s.change(settingRow(s.invites[i].name(), 0))
 	s.invites = slices.Delete(s.invites, i, i+1)
 }
@@ -229,6 +272,9 @@ type OpenInvite struct {
 	Address  string
 	Delivery Delivery
 	Account  string // the imported account that a personal invite claims
+
+	// Rooms is a comma-separated list of the invite's rooms, except those to which it can no longer add users.
+	Rooms string
 }
 
 // Invites returns the invites that are usable at cluster time now, in order of expiry.
@@ -239,6 +285,7 @@ func (s *State) Invites(now int64) (list []OpenInvite) {
 		}
 		open := OpenInvite{Hash: v.hash, Uses: v.uses, LeftNs: v.expires - now, Guests: v.guests}
 		open.Admins = s.adminUses(&v, s.Level())
+		open.Rooms = roomNames(s.openInviteRooms(&v), ",")
 		open.Address, open.Delivery = s.Mail().addressOfInvite(&v)
 		if v.by != 0 {
 			open.By = s.byUID(v.by).name

@@ -9,20 +9,22 @@ import (
 // uses, so from feature level 13 on, the invites for one person are listed here. Every other invite counts as
 // shared, unless it was emailed.
 
-// singleInvite identifies an open invite that was created for one person.
-type singleInvite struct {
+// inviteRef identifies an open invite in the tables that say more about it. Its own row is that of singleInviteTable.
+type inviteRef struct {
 	expires     int64
 	fingerprint uint64 // 63 bits that depend on the whole hash
 }
 
-func (v *invite) asSingle() singleInvite {
-	return singleInvite{v.expires, Fingerprint(v.hash[:]) >> 1}
+func (v *invite) ref() inviteRef {
+	return inviteRef{v.expires, Fingerprint(v.hash[:]) >> 1}
 }
+
+func (v inviteRef) isValid() bool { return v.expires > 0 && v.fingerprint <= maxKey }
 
 // mayKnow reports whether a user may know an invite that someone else created. Guests are not given the invites for
 // members.
 func (s *State) mayKnow(a *account, v *invite) bool {
-	_, isSingle := s.singleInvites.find(v.asSingle().key())
+	_, isSingle := s.singleInvites.find(v.ref().key())
 	address, _ := s.Mail().addressOfInvite(v)
 	isShared := !isSingle && address == ""
 	return isShared && !a.program && (v.guests || !a.isGuest())
@@ -56,19 +58,19 @@ func (s *State) sharedInvites(a *account, now int64) (list []OpenInvite) {
 	return list
 }
 
-func (v *singleInvite) columns(c *columnVisitor) {
+func (v *inviteRef) columns(c *columnVisitor) {
 	numberColumn(c, "expires", &v.expires)
 	numberColumn(c, "fingerprint", &v.fingerprint)
 }
 
-func (v singleInvite) key() rowKey  { return rowKey{uint64(v.expires), v.fingerprint} }
-func (v singleInvite) row() row.Row { return rowOf(singleInviteTable, &v) }
+func (v inviteRef) key() rowKey  { return rowKey{uint64(v.expires), v.fingerprint} }
+func (v inviteRef) row() row.Row { return rowOf(singleInviteTable, &v) }
 
 var singleInviteTable = &row.Table{
-	Name: "single_invite", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(singleInvite)),
+	Name: "single_invite", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(inviteRef)),
 }
 
 // A row without its invite is harmless, so it is accepted.
 var singleInviteState = unownedRowSetTable(singleInviteTable, Level13,
-	func(s *State) *rowSet[singleInvite] { return &s.singleInvites },
-	validatingDecoder(func(_ *State, v singleInvite) bool { return v.expires > 0 && v.fingerprint <= maxKey }))
+	func(s *State) *rowSet[inviteRef] { return &s.singleInvites },
+	validatingDecoder(func(_ *State, v inviteRef) bool { return v.isValid() }))

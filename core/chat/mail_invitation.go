@@ -154,7 +154,7 @@ func (m Mail) addressOfInvite(of *invite) (string, Delivery) {
 }
 
 // ResendInvite emails an open invitation again, with a new link that replaces the old one and has the same creator,
-// role and lifetime. The link must be new because a restored cluster can't derive the links in its backup.
+// role, rooms and lifetime. The link must be new because a restored cluster can't derive the links in its backup.
 type ResendInvite struct {
 	Hash InviteHash // of the old link
 	// Address must be the invitation's address. Servers derive Link from it before they propose the command.
@@ -208,11 +208,13 @@ func (m Mail) replaceLink(old invitation, hash InviteHash, expires int64) (by UI
 	}
 	i := s.findInvite(old.hash)
 	v := s.invites[i]
+	rooms := s.inviteRoomIDs(&v)
 	s.endInvite(i)
 	v.hash = hash
 	v.expires = expires
 	s.addInvite(v)
 	s.change(v.row())
+	s.putInviteRooms(&v, rooms)
 	return v.by
 }
 

@@ -139,19 +139,26 @@ type MailInvite struct {
 	KeepOpen     bool // do nothing if the imported account was already emailed a link that is still valid
 
 	Link MailLink
+
+	Rooms string // the rooms of a new user, as in CreateInvite
 }
 
-func (MailInvite) info() Info {
-	return Info{Kind: 157, Name: "mailinvite", Level: Level11, From: FromAdmins | FromOperators, Rate: Writing}
+func (c MailInvite) info() Info {
+	level := Level11
+	if c.Rooms != "" {
+		level = Level13
+	}
+	return Info{Kind: 157, Name: "mailinvite", Level: level, From: FromAdmins | FromOperators, Rate: Writing,
+		Bytes: len(c.Rooms)}
 }
 
 func (c MailInvite) appendTo(b []byte) []byte {
 	b = appendNumber(appendText(appendText(b, c.Address), c.Name), zigzag(c.LifeNs))
-	return c.Link.appendTo(appendFlag(appendFlag(appendFlag(b, c.Admin), c.Guest), c.KeepOpen))
+	return appendLaterText(c.Link.appendTo(appendFlag(appendFlag(appendFlag(b, c.Admin), c.Guest), c.KeepOpen)), c.Rooms)
 }
 
 func (MailInvite) decode(r *reader) Command {
-	return MailInvite{r.text(), r.text(), unzigzag(r.number()), r.flag(), r.flag(), r.flag(), r.mailLink()}
+	return MailInvite{r.text(), r.text(), unzigzag(r.number()), r.flag(), r.flag(), r.flag(), r.mailLink(), r.laterText()}
 }
 
 func (c MailInvite) apply(s *State, x execution) {
@@ -160,12 +167,12 @@ func (c MailInvite) apply(s *State, x execution) {
 	a := s.names[fold(c.Name)]
 	switch {
 	case result.Code != OK:
-	case a != nil && !s.isUnclaimed(a):
+	case a != nil && !s.isUnclaimed(a), c.Name != "" && c.Rooms != "":
 		result.Code = NotAllowed
 	case c.isRedundant(s, a, x.at.Time):
 		return
 	case c.Name == "":
-		CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest}.apply(s, x)
+		CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms}.apply(s, x)
 	default:
 		CreateReset{Name: c.Name, Hash: c.Link.Hash, LifeNs: c.LifeNs}.apply(s, x)
 	}
@@ -207,5 +214,5 @@ func (c MailInvite) audit(out *Outcome) string {
 	case c.Name != "":
 		return "emailed an invitation for " + c.Name
 	}
-	return "emailed the invite " + c.Link.Hash.ID() + ": role " + roleName(c.Admin, c.Guest)
+	return withInviteRooms(out, "emailed the invite "+c.Link.Hash.ID()+": role "+roleName(c.Admin, c.Guest))
 }

@@ -39,10 +39,11 @@ func reachOf(body string, level uint8) (reach MentionScope) {
 	return reach
 }
 
-// mentionedMembers returns the room members, except the sender, whom a message body mentions by name, by user group or
-// with @here or @channel. They are sorted by UID. groups are the user groups in the body.
+// mentionedMembers returns the room members, except the sender, whom a message body mentions by name, by user group, by
+// keyword or with @here or @channel. They are sorted by UID. groups are the user groups in the body.
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addTo(s.namedMembers(at, r, from, body), r)
+	named = s.keywords.addTo(named, at, r, from, body)
 	reach := reachOf(body, at.Level)
 	if reach == ScopeNamed {
 		return named

@@ -26,8 +26,8 @@ const (
 	Mentioned
 )
 
-// MayMention reports whether a message contains an @name or quotes another message. No other message can mention
-// anyone.
+// MayMention reports whether a message contains an @name or quotes another message. Any other message can mention
+// someone only through a keyword.
 func (m *Message) MayMention() bool {
 	if m.Notice || m.Unsent() {
 		return false
@@ -78,8 +78,12 @@ func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
 	if t == nil || t.written != max(msg.Index, msg.Edited) {
 		return MentionUntold, ""
 	}
-	if !t.has(reader) {
+	switch {
+	case t.has(reader):
+	case msg.MayMention():
 		return NotMentioned, ""
+	default: // the row exists for someone else's keyword, which is private
+		return MentionUntold, ""
 	}
 	var names []string
 	for _, g := range t.groups {
@@ -125,16 +129,16 @@ func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMention
 // saveRoomMentions writes the row that lists whom a room message mentions, unless the message cannot mention anyone.
 // changes must be sorted by UID.
 func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups groupMentions, out *Outcome) {
-	if at.Level < Level10 || !msg.MayMention() {
-		return
-	}
 	var accounts []uint64
 	for _, c := range changes {
 		if c.mentioned {
 			accounts = append(accounts, uint64(c.account.uid))
 		}
 	}
-	saveMentions(at, msg, accounts, groups, out)
+	isByKeyword := at.Level >= Level13 && len(accounts) > 0
+	if at.Level >= Level10 && (isByKeyword || msg.MayMention()) {
+		saveMentions(at, msg, accounts, groups, out)
+	}
 }
 
 // mentionPartner records whether a message that the viewer writes in a direct conversation mentions the other user.

@@ -18,7 +18,7 @@ import (
 
 // notifying is an account's notification state.
 type notifying struct {
-	settings      NotifySettings
+	settings      NotifySettings      // without Keywords, which are in State.keywords
 	levels        []ConversationLevel // sorted by conversation; NotifyDefault is never stored
 	subscriptions []Subscription      // sorted by ID
 	alerts        []Alert             // sorted by the message's log index
@@ -53,6 +53,10 @@ type NotifySettings struct {
 	HideText bool // notifications show the author and conversation, but not the text
 
 	QuietDays uint8 // bit 0: all of Sunday in Zone is quiet; bit 1: Monday; and so on
+
+	// Keywords is a comma-separated list of words or phrases that count as mentions in rooms (see CheckKeywords). It
+	// requires feature level 13.
+	Keywords string
 }
 
 // PausedForEver is the PausedUntil of an indefinite pause. It is the largest integer that is safe in JavaScript.
@@ -80,16 +84,14 @@ func (n NotifySettings) Silent(dateMs int64, offsetMin int) bool {
 }
 
 func (n NotifySettings) wellFormed() bool {
-	inZone := func(r rune) bool { return r < 0x80 && (alphanumeric(byte(r)) || oneOf(byte(r), "/_+-")) }
 	validPause := 0 <= n.PausedUntil && n.PausedUntil <= PausedForEver
 	validQuietTimes := 0 <= min(n.QuietFrom, n.QuietTo) && max(n.QuietFrom, n.QuietTo) < dayMin &&
 		n.QuietDays <= allDays
 	validOffset := -maxOffsetMin <= n.OffsetMin && n.OffsetMin <= maxOffsetMin
-	validZone := len(n.Zone) <= maxZone && strings.TrimFunc(n.Zone, inZone) == ""
-	return validPause && validQuietTimes && validOffset && validZone
+	return validPause && validQuietTimes && validOffset && validZoneName(n.Zone)
 }
 
-// BadNotifySetting means that a notification setting has an invalid time, time zone or level.
+// BadNotifySetting means that a notification setting has an invalid time, time zone, level or keyword.
 // Rejected: correct the value. `parley notifications` shows the current settings.
 const BadNotifySetting Code = "E_BAD_NOTIFY_SETTING"
 
@@ -109,13 +111,18 @@ const (
 	// NotifyQuiet selects QuietFrom, QuietTo, QuietDays, Zone and OffsetMin. Setting hours without days keeps the
 	// current days (see NoQuietDays).
 	NotifyQuiet
-	NotifyText // selects HideText
+	NotifyText     // selects HideText
+	NotifyKeywords // selects Keywords
 )
 
 func (c SetNotify) info() Info {
-	info := Info{Kind: 53, Name: "setnotify", Level: Teams, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
+	info := Info{Kind: 53, Name: "setnotify", Level: Teams, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true,
+		Bytes: len(c.Settings.Keywords)}
 	if c.Settings.QuietDays != 0 {
 		info.Level = Upkeep
+	}
+	if c.Settings.Keywords != "" {
+		info.Level = Level13
 	}
 	return info
 }
@@ -126,16 +133,25 @@ func (c SetNotify) appendTo(b []byte) []byte {
 	for _, v := range [...]int64{n.PausedUntil, int64(n.QuietFrom), int64(n.QuietTo), int64(n.OffsetMin)} {
 		b = appendNumber(b, zigzag(v))
 	}
-	return appendLater(appendFlag(appendText(b, n.Zone), n.HideText), n.QuietDays)
+	b = appendFlag(appendText(b, n.Zone), n.HideText)
+	if n.Keywords != "" { // a zero marks them, because it is never the encoding of QuietDays
+		b = appendText(append(b, 0), n.Keywords)
+	}
+	return appendLater(b, n.QuietDays)
 }
 
 func (SetNotify) decode(r *reader) Command {
 	signed := func() int64 { return unzigzag(r.number()) }
-	return SetNotify{NotifyParts(r.byte()), NotifySettings{
+	c := SetNotify{NotifyParts(r.byte()), NotifySettings{
 		PausedUntil: signed(), QuietFrom: int(signed()), QuietTo: int(signed()), OffsetMin: int(signed()),
 		Zone: r.text(), HideText: r.flag(),
-		QuietDays: r.later(255),
 	}}
+	if len(r.rest) > 1 && r.rest[0] == 0 {
+		r.byte()
+		c.Settings.Keywords = r.nonEmptyText()
+	}
+	c.Settings.QuietDays = r.later(255)
+	return c
 }
 
 func (c SetNotify) apply(s *State, x execution) {
@@ -155,13 +171,29 @@ func (c SetNotify) apply(s *State, x execution) {
 	if c.Parts&NotifyText != 0 {
 		next.HideText = given.HideText
 	}
-	switch {
-	case c.Parts > NotifyPause|NotifyQuiet|NotifyText || !next.wellFormed():
-		x.out.Result.Code = BadNotifySetting
-	case next != a.notifying().settings:
+	if x.out.Result = c.refusal(x, next); x.out.Result.Code != OK {
+		return
+	}
+	hasNewKeywords := c.Parts&NotifyKeywords != 0 && s.keywords.set(s, a.uid, given.Keywords)
+	if hasNewKeywords || next != a.notifying().settings {
 		s.putNotifySettings(a, next)
 		x.out.notifyChanged(a)
 	}
+}
+
+// refusal validates the command. next holds the settings that it would result in.
+func (c SetNotify) refusal(x execution, next NotifySettings) Result {
+	known := NotifyPause | NotifyQuiet | NotifyText
+	if x.at.Level >= Level13 && !x.caller().program { // a bot would take a keyword for a mention of its name
+		known |= NotifyKeywords
+	}
+	switch {
+	case c.Parts > known || !next.wellFormed():
+		return Result{Code: BadNotifySetting}
+	case c.Parts&NotifyKeywords != 0 && CheckKeywords(c.Settings.Keywords) != nil:
+		return Result{Code: BadNotifySetting, Label: KeywordsLabel}
+	}
+	return Result{}
 }
 
 func (s *State) putNotifySettings(a *account, n NotifySettings) {
@@ -274,7 +306,11 @@ func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel)
 }
 
 // NotifySettings returns the settings of an account.
-func (s *State) NotifySettings(uid UID) NotifySettings { return s.byUID(uid).notifying().settings }
+func (s *State) NotifySettings(uid UID) NotifySettings {
+	n := s.byUID(uid).notifying().settings
+	n.Keywords = s.keywords.of(uid)
+	return n
+}
 
 // NotifyLevels returns an account's non-default notification levels, sorted by conversation ID.
 func (s *State) NotifyLevels(uid UID) []ConversationLevel {

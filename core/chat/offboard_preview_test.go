@@ -70,6 +70,10 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 		w.addEmail("lea", "lea@example.org")
 		w.internal(NoteMailFailures{Failures: []FailedItem{{w.s.Mail().Queued()[0], "550 No", true}}})
 	}
+	if level >= Level13 {
+		w.must(dev("lea"), keywordsAre("merger"))
+		w.must(dev("lea"), SetProfile{Parts: ProfileZone, Zone: "UTC"})
+	}
 	w.upload("lea", "unsent.png", 1)
 	w.must(dev("bob"), ReportMessage{In: w.board, Seq: hers})
 	w.must(dev("bob"), Send{To: "#board", Body: "@lea why?", ReplyTo: hers, Placement: InThread})
@@ -196,6 +200,8 @@ var fates = []struct {
 	{"++++ +++ ---- --", "notify_setting", "account", nil},
 	{"+-++ +++ ---- --", "notify_level", "account", nil},
 	{"++++ +++ ---- --", "quiet_days", "account", nil},
+	{"++++ +++ ---- --", "keywords", "account", nil},
+	{"++++ +++ ---- --", "profile_zone", "account", nil},
 	{"++++ +++ ---- --", "choice", "account", nil},
 	{"++++ +++ ---- --", "sidebar_section", "account", nil},
 	{"++++ +++ ---- --", "sidebar_conversation", "account", nil},
@@ -234,7 +240,7 @@ var impersonalTables = strings.Fields(`
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
 	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog
-	single_invite chosen_setting report_text backup_location backup_off_site message_blocks message_blocks_key`)
+	invite_rooms single_invite chosen_setting report_text backup_location backup_off_site message_blocks message_blocks_key`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })
@@ -303,6 +309,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "interaction")        // see TestClickEndsWithAccess
 	delete(byName, "slash_command")      // see TestBlocksAreErased, as for the next
 	delete(byName, "bot_backlog")
+	delete(byName, "guest_inviter") // see TestInviteArrivalEndsWithAccount, as for the next
+	delete(byName, "arrival")
 	delete(byName, "mail_invitation") // see TestEndedInvitationIsErased
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {

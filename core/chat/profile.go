@@ -50,6 +50,7 @@ type SetProfile struct {
 	DisplayName string
 	Title       string
 	Status      string
+	Zone        string // an IANA name, such as Asia/Tokyo. It requires feature level 13
 }
 
 // ProfileParts is a bit mask that selects profile fields.
@@ -60,6 +61,7 @@ const (
 	ProfileName ProfileParts = 1 << iota
 	ProfileTitle
 	ProfileStatus
+	ProfileZone
 )
 
 // The maximum lengths of the profile fields, in characters.
@@ -70,16 +72,22 @@ const (
 )
 
 // SetProfile sets no Info.Bytes, because it adds no rows and the wire protocol bounds its strings like names.
-func (SetProfile) info() Info {
-	return Info{Kind: 27, Name: "setprofile", Level: Teams, From: FromAccounts, Rate: Writing}
+func (c SetProfile) info() Info {
+	level := Teams
+	if c.Zone != "" {
+		level = Level13
+	}
+	return Info{Kind: 27, Name: "setprofile", Level: level, From: FromAccounts, Rate: Writing}
 }
 
 func (c SetProfile) appendTo(b []byte) []byte {
-	return appendText(appendText(appendText(append(b, byte(c.Parts)), c.DisplayName), c.Title), c.Status)
+	b = appendText(appendText(appendText(append(b, byte(c.Parts)), c.DisplayName), c.Title), c.Status)
+	return appendLaterText(b, c.Zone)
 }
 
 func (SetProfile) decode(r *reader) Command {
-	return SetProfile{Parts: ProfileParts(r.byte()), DisplayName: r.text(), Title: r.text(), Status: r.text()}
+	return SetProfile{Parts: ProfileParts(r.byte()), DisplayName: r.text(), Title: r.text(), Status: r.text(),
+		Zone: r.laterText()}
 }
 
 func (c SetProfile) apply(s *State, x execution) {
@@ -93,8 +101,16 @@ func (c SetProfile) apply(s *State, x execution) {
 	if c.Parts&ProfileStatus != 0 {
 		p.status = strings.Clone(c.Status)
 	}
+	setsZone := c.Parts&ProfileZone != 0 && x.at.Level >= Level13
+	if setsZone && (!validZoneName(c.Zone) || x.evidence.UnknownZone) {
+		x.out.Result = Result{Code: BadText, Label: ZoneLabel}
+		return
+	}
 	if x.out.Result = p.refusal(); x.out.Result.Code == OK {
 		s.putProfile(x.caller(), p)
+	}
+	if x.out.Result.Code == OK && setsZone {
+		s.putZone(x.caller(), c.Zone)
 	}
 	if x.out.Result.Code == OK && c.Parts&ProfileStatus != 0 {
 		s.Schedules().dropStatusEnd(x.caller(), x.out)
@@ -116,10 +132,10 @@ func (p profile) refusal() Result {
 		refuse("status", p.status, MaxStatus))
 }
 
-// sees reports whether an account may know that the other account exists. A guest sees only accounts that share a room
-// or a direct conversation with the guest.
+// sees reports whether an account may know that the other account exists. A guest sees only their inviter and the
+// accounts that share a room or a direct conversation with the guest.
 func (s *State) sees(a, other *account) bool {
-	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil {
+	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil || s.hasInvited(other, a) {
 		return true
 	}
 	// Scan the shorter list, so that checking all accounts visits each membership at most once.
@@ -174,13 +190,14 @@ type Person struct {
 	Photo       FileKey // zero if there is no photo
 	Bot         bool
 	Suspended   bool
-	Unclaimed   bool // an imported account whose owner has not signed in yet
+	Unclaimed   bool   // an imported account whose owner has not signed in yet
+	Zone        string // the user's time zone, as an IANA name; may be empty
 }
 
 func (s *State) directoryEntry(a *account) Person {
 	p := a.profile()
 	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a),
-		a.program, a.suspended, s.isUnclaimed(a)}
+		a.program, a.suspended, s.isUnclaimed(a), s.zoneOf(a)}
 }
 
 // People returns a page of the accounts that the viewer may see, sorted by name.

@@ -148,14 +148,16 @@ func (r *reader) withInterval(repeat Repeat) Repeat {
 	return repeat
 }
 
-// ZoneOf returns the time zone of a command's recurrence, or "". The leader checks that the zone exists before it
-// proposes the command (see Evidence.UnknownZone).
+// ZoneOf returns the time zone of a command's recurrence or profile, or "". The leader checks that the zone exists
+// before it proposes the command (see Evidence.UnknownZone).
 func ZoneOf(cmd Command) string {
 	switch c := cmd.(type) {
 	case Schedule:
 		return c.Repeat.Zone
 	case ChangeScheduled:
 		return c.Repeat.Zone
+	case SetProfile:
+		return c.Zone
 	}
 	return ""
 }

@@ -96,6 +96,24 @@ func rowSetTableSince[T keyedRow](
 	return owned
 }
 
+// withIndex makes a table from rowSetTableSince call update after it has loaded or deleted rows of an account, so that
+// state that is derived from the rows stays current.
+func (t *table) withIndex(level uint8, update func(*State, UID)) *table {
+	load := t.loadRow
+	forget := t.forget
+	t.loadRow = func(s *State, values []row.Value) error {
+		err := load(s, values)
+		update(s, UID(values[0].Int))
+		return err
+	}
+	t.salvage = salvagedAt(level, t.loadRow)
+	t.forget = func(s *State, d deletion) {
+		forget(s, d)
+		update(s, d.account.uid)
+	}
+	return t
+}
+
 // unownedRowSetTable describes a table whose rows are unaffected by account deletion. level is the feature level that
 // introduced the table. read decodes a row and reports whether it is valid.
 func unownedRowSetTable[T keyedRow](

@@ -339,7 +339,7 @@ func (it *scheduledItem) markUnreported(writer *account, news ScheduledState) {
 
 // TellWriter is the leader command that sends an account one message about all its failed, held and late scheduled
 // messages, and its oldest queued notices. It needs its own log entry, because an entry writes at most one message.
-// The notices of a webhook go to its room.
+// The notices of a webhook go to its room, and so does the notice that a new user has joined it.
 type TellWriter struct{ Account UID }
 
 // maxNoticeItems is the maximum number of scheduled messages, and of queued notices, that one TellWriter reports.
@@ -352,6 +352,9 @@ func (c TellWriter) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.
 func (TellWriter) decode(r *reader) Command   { return TellWriter{UID(r.number())} }
 
 func (c TellWriter) apply(s *State, x execution) {
+	if s.announceArrival(x, c.Account) {
+		return
+	}
 	l := s.Schedules()
 	untold := slices.Clone(l.agenda(c.Account).unreported)
 	lines := append(l.noticeLines(untold), l.takeNotices(c.Account, maxNoticeItems)...)

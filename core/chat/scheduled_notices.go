@@ -53,7 +53,8 @@ func (l Schedules) dropNotices(a *account) { l.takeNotices(a.uid, len(l.s.agenda
 // left.
 func (l Schedules) updateAccountsToNotify(uid UID) {
 	all := &l.s.agendas
-	waits := len(l.agenda(uid).unreported)+len(all.queuedNotices.withPrefix(uint64(uid))) > 0
+	waits := len(l.agenda(uid).unreported)+len(all.queuedNotices.withPrefix(uint64(uid))) > 0 ||
+		len(l.s.arrivals.withPrefix(uint64(uid))) > 0
 	switch _, isListed := slices.BinarySearch(all.accountsToNotify, uid); {
 	case waits && !isListed:
 		all.accountsToNotify = insert(all.accountsToNotify, uid, uid, cmp.Compare[UID])

@@ -179,17 +179,14 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 		x.out.Name = "claimed the account with company sign-in"
 		if who.invited {
-			s.decrementInviteUses(s.findInvite(x.evidence.Invite))
+			s.useInvite(x, s.findInvite(x.evidence.Invite), a)
 		}
 	} else {
 		a = s.newAccount(x.at, s.pickAccountName(x.at.Level, c.Name, claims), noPassword)
 		if p := (profile{displayName: strings.Clone(claims.DisplayName)}); p.refusal().Code == OK {
 			s.putProfile(a, p)
 		}
-		if who.invited {
-			s.useInvite(x.at, x.evidence.Invite, a)
-		}
-		s.joinAsNewcomer(a)
+		s.admitNewcomer(x, x.evidence.Invite, a)
 		s.repeatWarnings(x, a)
 	}
 	s.linkIdentity(x.at, a, claims.Subject)

@@ -93,8 +93,14 @@ type State struct {
 
 	pauses            rowSet[pausedProgram]
 	credentialDevices rowSet[credentialDevice]
-	singleInvites     rowSet[singleInvite]
+	singleInvites     rowSet[inviteRef]
 	chosen            rowSet[chosenSetting]
+
+	inviteRooms   rowSet[inviteRooms]
+	guestInviters rowSet[guestInviter]
+	arrivals      rowSet[arrival]
+	zones         rowSet[profileZone]
+	keywords      keywords
 
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
@@ -126,6 +132,7 @@ func (s *State) empty() {
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
 		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{}, passkeyOwners: map[string]*account{},
+		keywords: keywords{index: map[string]*keywordEntry{}, indexed: map[UID]string{}},
 	}
 }
 

@@ -51,6 +51,7 @@ var tables = []*table{
 	backupLocationState, offSiteBackupState,
 	blocksState, blocksKeys.state(), interactionTableState, slashCommandState, backlogState,
 	addedMemberState,
+	inviteRoomsState, guestInviterState, arrivalState, keywordState, profileZoneState,
 }
 
 // Tables lists the row kinds of the chat.

@@ -145,7 +145,7 @@ func (w *world) notifyCommand(kind, x, y byte) Command {
 	set := []Set{{"push", "off"}, {"push", "on"}, {"push-hosts", string([]byte{y})}, {"push-delay", fmt.Sprint(y, "m")}}[x%4]
 	return []Command{
 		SetPushKey{testPushKey, uint64(x)}, AskPushKey{}, subscription(string([]byte{'a' + y})), Unsubscribe{}, Notified{[]NotifiedItem{item}},
-		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0, 0}},
+		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0, 0, ""}},
 		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{Seq: w.s.OperatorSeq() + 1, Command: set},
 	}[kind%8]
 }
@@ -176,7 +176,7 @@ func command(kind, x, y byte) Command {
 	name := []string{"ada", "BOB", "a", "system", "é", ""}[x%6]
 	if kind >= 192 {
 		cmd := []Command{
-			SetRole{Name: name, Admin: y%2 == 0, Guest: y%8 == 7}, CreateInvite{InviteHash{x % 4}, uint64(y % 4), int64(y) * second, x > 127, y%8 == 7},
+			SetRole{Name: name, Admin: y%2 == 0, Guest: y%8 == 7}, CreateInvite{InviteHash{x % 4}, uint64(y % 4), int64(y) * second, x > 127, y%8 == 7, ""},
 			Suspend{name}, Resume{name}, ResetPassword{Name: name}, Block{name}, Unblock{name}, SetRole{Name: name, Admin: true},
 		}[kind%8]
 		if kind&8 != 0 {
@@ -200,7 +200,7 @@ func command(kind, x, y byte) Command {
 		return []Command{
 			Send{To: in.Name, Body: "@here"}, Send{To: in.Name, Body: "@" + name, ReplyTo: seq, Placement: Placement(y >> 2 % 3)},
 			React{in, seq, []string{"👍", "❤", "❤\ufe0f", "\xff"}[y>>6], y&4 != 0}, Pin{in, seq, y&4 != 0}, Follow{in, seq, y&4 != 0},
-			MarkThread{in, seq, uint64(y >> 2), y&2 != 0}, SetProfile{ProfileParts(y), name, name, string([]byte{y})},
+			MarkThread{in, seq, uint64(y >> 2), y&2 != 0}, SetProfile{ProfileParts(y), name, name, string([]byte{y}), ""},
 			ConfigureRoom{ConfigureOp(1 + x%5), Where{in.Name, ConversationID(max(x, 224) - 224)}, "#" + name},
 		}[kind%8]
 	}

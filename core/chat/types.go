@@ -140,8 +140,8 @@ const (
 	// NoSuchInvite means that the invite is unknown, has expired, is used up or was revoked.
 	// Rejected: ask an administrator for a new one.
 	NoSuchInvite Code = "E_NO_SUCH_INVITE"
-	// BadInvite means that the number of uses, the lifetime or the code of a new invite is not valid.
-	// Rejected: ask for 1 to 10,000 uses, and at most 365 days.
+	// BadInvite means that the number of uses or rooms, the lifetime or the code of a new invite is not valid.
+	// Rejected: ask for 1 to 10,000 uses, at most 20 rooms, and at most 365 days.
 	BadInvite Code = "E_BAD_INVITE"
 	// TooManyInvites means that the cluster has 1,000 open invites.
 	// Rejected: end one with `parley invite revoke ID`; `parley invite list` shows them.

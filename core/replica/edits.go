@@ -42,7 +42,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 		ranges = append(ranges, activities...)
 		f.withActivities = len(activities) > 0
 	}
-	ranges = append(ranges, f.mentionRanges(m.chat)...)
+	ranges = append(ranges, f.mentionRanges(m.chat, f.reader(m))...)
 	ranges = append(ranges, f.blocksRanges(m.chat)...)
 	if f.editing = len(ranges) > 0; f.editing {
 		m.fetch(f, ranges, out)
@@ -71,7 +71,7 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read edits: %v; verify the store", err)
 		return
 	}
-	if f.missesMentions(m.chat) || f.missesBlocks(m.chat) {
+	if f.missesMentions(m.chat, f.reader(m)) || f.missesBlocks(m.chat) {
 		m.fetchEdits(f, out)
 		return
 	}

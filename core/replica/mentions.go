@@ -47,14 +47,25 @@ func (l mentions) annotate(uid chat.UID, msg chat.Message) chat.Message {
 	return msg
 }
 
+// reader returns the account that receives the fetched messages, or 0 if there is none any more.
+func (f *fetch) reader(m *Machine) (uid chat.UID) {
+	switch {
+	case f.load != nil:
+		uid = chat.UID(f.load.load.Account)
+	case f.call != nil:
+		uid, _ = m.access(f.call)
+	}
+	return uid
+}
+
 // mentionRanges returns the ranges that contain the mention rows of the fetched messages that may have one. Nearby
 // messages share a range, because each range costs the store a statement.
-func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
+func (f *fetch) mentionRanges(s *chat.State, reader chat.UID) (ranges []row.Range) {
 	const nearby = 16
 	for _, stored := range f.got {
 		// A decoding error is reported later, when the row is decoded again.
 		msg, _ := chat.MessageOf(stored)
-		if !msg.MayMention() && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
+		if !s.MayMentionReader(reader, &msg) && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
 			continue
 		}
 		next := chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -71,13 +82,13 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 // missesMentions reports whether a fetch must read the edits and mentions again, because a message was edited after it
 // was read. The edit may have added a mention row that wasn't requested, or replaced a requested row with the mentions
 // of a revision that wasn't requested.
-func (f *fetch) missesMentions(s *chat.State) bool {
+func (f *fetch) missesMentions(s *chat.State, reader chat.UID) bool {
 	for _, stored := range f.got {
 		msg, _ := chat.MessageOf(stored)
 		if rev := f.edits.revisionOf(msg.Index); rev != nil {
 			msg.Body = rev.Body
 		}
-		if !msg.MayMention() {
+		if !s.MayMentionReader(reader, &msg) {
 			continue
 		}
 		missesEdit := s.HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))

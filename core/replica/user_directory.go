@@ -54,7 +54,8 @@ func (m *Machine) costOfVisibilityCheck(uid chat.UID) time.Duration {
 
 func (p *People) size() (n int) {
 	for i := range p.List {
-		n += directoryEntryBytes + len(p.List[i].DisplayName) + len(p.List[i].Title) + len(p.List[i].Status)
+		n += directoryEntryBytes + len(p.List[i].DisplayName) + len(p.List[i].Title) + len(p.List[i].Status) +
+			len(p.List[i].Zone)
 	}
 	return n
 }

@@ -955,6 +955,7 @@ func appendOpenInviteJSON(b []byte, m *wire.OpenInvite) []byte {
 	b = append(appendText(append(b, `"address":`...), m.GetAddress()), ',')
 	b = append(strconv.AppendUint(append(b, `"delivery":`...), uint64(m.GetDelivery()), 10), ',')
 	b = append(appendText(append(b, `"account":`...), m.GetAccount()), ',')
+	b = append(appendText(append(b, `"rooms":`...), m.GetRooms()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1081,6 +1082,7 @@ func appendPersonJSON(b []byte, m *wire.Person) []byte {
 	b = append(strconv.AppendBool(append(b, `"bot":`...), m.GetBot()), ',')
 	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
 	b = append(strconv.AppendBool(append(b, `"unclaimed":`...), m.GetUnclaimed()), ',')
+	b = append(appendText(append(b, `"zone":`...), m.GetZone()), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1093,6 +1095,7 @@ func appendNotifySettingsJSON(b []byte, m *wire.NotifySettings) []byte {
 	b = append(strconv.AppendInt(append(b, `"offsetMin":`...), m.GetOffsetMin(), 10), ',')
 	b = append(strconv.AppendBool(append(b, `"hideText":`...), m.GetHideText()), ',')
 	b = append(strconv.AppendUint(append(b, `"quietDays":`...), uint64(m.GetQuietDays()), 10), ',')
+	b = append(appendText(append(b, `"keywords":`...), m.GetKeywords()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -227,6 +227,7 @@ declare namespace Sent {
     lifeNs?: number | `${bigint}`;
     admin?: boolean;
     guest?: boolean;
+    rooms?: string;
   };
 
   type SetRole = {
@@ -471,6 +472,7 @@ declare namespace Sent {
     displayName?: string;
     title?: string;
     status?: string;
+    zone?: string;
   };
 
   type ConfigureRoom = {
@@ -585,6 +587,7 @@ declare namespace Sent {
     offsetMin?: number | `${bigint}`;
     hideText?: boolean;
     quietDays?: number;
+    keywords?: string;
   };
 
   type SetNotifyLevel = {
@@ -871,6 +874,7 @@ declare namespace Sent {
     admin?: boolean;
     guest?: boolean;
     keepOpen?: boolean;
+    rooms?: string;
   };
 
   type ShowEmail = Record<string, never>;
@@ -1376,6 +1380,7 @@ declare namespace Received {
     address: string;
     delivery: number;
     account: string;
+    rooms: string;
   };
 
   type DeviceList = {
@@ -1523,6 +1528,7 @@ declare namespace Received {
     bot: boolean;
     suspended: boolean;
     unclaimed: boolean;
+    zone: string;
   };
 
   type NotifyState = {
@@ -1543,6 +1549,7 @@ declare namespace Received {
     offsetMin: number;
     hideText: boolean;
     quietDays: number;
+    keywords: string;
   };
 
   type ConversationLevel = {

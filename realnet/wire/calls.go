@@ -359,16 +359,18 @@ var callCodecs = slices.Concat([]*callCodec{
 	call(
 		func(c chat.CreateInvite) *Call_CreateInvite {
 			return &Call_CreateInvite{
-				&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest},
+				&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest,
+					Rooms: c.Rooms},
 			}
 		},
 		func(w *Call) (chat.CreateInvite, error) {
 			m := w.GetCreateInvite()
-			c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin(), Guest: m.GetGuest()}
+			c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin(), Guest: m.GetGuest(),
+				Rooms: normalRoomList(m.GetRooms())}
 			err := fillAll("invite hash", c.Hash[:], m.GetHash())
 			return c, err
 		},
-		noTextToCheck[chat.CreateInvite],
+		func(c chat.CreateInvite) error { return inviteRoomsText(c.Rooms) },
 	),
 	call(
 		func(c chat.RevokeInvite) *Call_RevokeInvite {

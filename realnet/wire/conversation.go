@@ -58,16 +58,17 @@ var conversationCodecs = []*callCodec{
 	call(
 		func(c chat.SetProfile) *Call_SetProfile {
 			return &Call_SetProfile{
-				&SetProfile{Parts: uint32(c.Parts), DisplayName: c.DisplayName, Title: c.Title, Status: c.Status},
+				&SetProfile{Parts: uint32(c.Parts), DisplayName: c.DisplayName, Title: c.Title, Status: c.Status, Zone: c.Zone},
 			}
 		},
 		func(w *Call) (chat.SetProfile, error) {
 			m := w.GetSetProfile()
 			return chat.SetProfile{Parts: chat.ProfileParts(m.GetParts()), DisplayName: m.GetDisplayName(),
-				Title: m.GetTitle(), Status: m.GetStatus()}, nil
+				Title: m.GetTitle(), Status: m.GetStatus(), Zone: m.GetZone()}, nil
 		},
 		func(c chat.SetProfile) error {
-			return errors.Join(text("display name", c.DisplayName), text("title", c.Title), text("status", c.Status))
+			return errors.Join(text("display name", c.DisplayName), text("title", c.Title), text("status", c.Status),
+				text("time zone", c.Zone))
 		},
 	),
 	call(
@@ -178,7 +179,7 @@ func encodePeople(p *replica.People) *People {
 		w.List = append(w.List, &Person{
 			Uid: uint64(one.UID), Name: one.Name, DisplayName: one.DisplayName, Title: one.Title, Status: one.Status,
 			Online: one.Online, Admin: one.Admin, Guest: one.Guest, Photo: encodeFileKey(one.Photo), Bot: one.Bot,
-			Suspended: one.Suspended, Unclaimed: one.Unclaimed,
+			Suspended: one.Suspended, Unclaimed: one.Unclaimed, Zone: one.Zone,
 		})
 	}
 	return w
@@ -191,8 +192,8 @@ func decodePeople(w *People) (*replica.People, error) {
 			UID: chat.UID(p.GetUid()), Name: p.GetName(), DisplayName: p.GetDisplayName(), Title: p.GetTitle(),
 			Status: p.GetStatus(),
 			Online: p.GetOnline(), Admin: p.GetAdmin(), Guest: p.GetGuest(), Photo: photo, Bot: p.GetBot(),
-			Suspended: p.GetSuspended(), Unclaimed: p.GetUnclaimed(),
-		}, texts("profile", []string{p.GetName(), p.GetDisplayName(), p.GetTitle(), p.GetStatus()})
+			Suspended: p.GetSuspended(), Unclaimed: p.GetUnclaimed(), Zone: p.GetZone(),
+		}, texts("profile", []string{p.GetName(), p.GetDisplayName(), p.GetTitle(), p.GetStatus(), p.GetZone()})
 	})
 	return &replica.People{List: list, More: w.GetMore()}, err
 }

@@ -45,16 +45,19 @@ var emailCodecs = []*callCodec{
 		func(c chat.MailInvite) *Call_MailInvite {
 			return &Call_MailInvite{&MailInvite{
 				Address: c.Address, Name: c.Name, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest, KeepOpen: c.KeepOpen,
+				Rooms: c.Rooms,
 			}}
 		},
 		func(w *Call) (chat.MailInvite, error) {
 			m := w.GetMailInvite()
 			return chat.MailInvite{
 				Address: m.GetAddress(), Name: m.GetName(), LifeNs: m.GetLifeNs(),
-				Admin: m.GetAdmin(), Guest: m.GetGuest(), KeepOpen: m.GetKeepOpen(),
+				Admin: m.GetAdmin(), Guest: m.GetGuest(), KeepOpen: m.GetKeepOpen(), Rooms: normalRoomList(m.GetRooms()),
 			}, nil
 		},
-		func(c chat.MailInvite) error { return errors.Join(text("address", c.Address), text("name", c.Name)) },
+		func(c chat.MailInvite) error {
+			return errors.Join(text("address", c.Address), text("name", c.Name), inviteRoomsText(c.Rooms))
+		},
 	),
 	call(
 		func(c chat.ResendInvite) *Call_ResendInvite {

@@ -12,7 +12,8 @@ func EncodeInvites(list []chat.OpenInvite) *InviteList {
 	w := &InviteList{}
 	for _, v := range list {
 		w.Open = append(w.Open, &OpenInvite{Hash: clone(v.Hash[:]), By: v.By, Uses: v.Uses, Admins: v.Admins,
-			LeftNs: v.LeftNs, Guests: v.Guests, Address: v.Address, Delivery: uint32(v.Delivery), Account: v.Account})
+			LeftNs: v.LeftNs, Guests: v.Guests, Address: v.Address, Delivery: uint32(v.Delivery), Account: v.Account,
+			Rooms: v.Rooms})
 	}
 	return w
 }
@@ -25,15 +26,18 @@ func DecodeInvites(w *InviteList) (list []chat.OpenInvite, err error) {
 	for _, m := range w.GetOpen() {
 		v := chat.OpenInvite{By: m.GetBy(), Uses: m.GetUses(), Admins: m.GetAdmins(), LeftNs: m.GetLeftNs(),
 			Guests: m.GetGuests(), Address: m.GetAddress(), Delivery: chat.Delivery(m.GetDelivery()),
-			Account: m.GetAccount()}
+			Account: m.GetAccount(), Rooms: m.GetRooms()}
 		if err := errors.Join(fillAll("invite hash", v.Hash[:], m.GetHash()), text("name", v.By),
-			text("address", v.Address), text("name", v.Account)); err != nil {
+			text("address", v.Address), text("name", v.Account), inviteRoomsText(v.Rooms)); err != nil {
 			return nil, err
 		}
 		list = append(list, v)
 	}
 	return list, nil
 }
+
+// inviteRoomsText checks the list of an invite's rooms. The limit fits the longest valid list.
+func inviteRoomsText(list string) error { return textUpTo("rooms", list, 8*MaxText) }
 
 // EncodeInviteList converts the open and personal invites to their wire form.
 func EncodeInviteList(list replica.InviteList) *InviteList {

@@ -21,7 +21,7 @@ var notifyCodecs = []*callCodec{
 			return chat.SetNotify{Parts: chat.NotifyParts(enumByte(m.GetParts())),
 				Settings: decodeNotifySettings(m.GetSettings())}, nil
 		},
-		func(c chat.SetNotify) error { return text("time zone", c.Settings.Zone) },
+		func(c chat.SetNotify) error { return checkNotifySettings(c.Settings) },
 	),
 	call(
 		func(c chat.SetNotifyLevel) *Call_SetNotifyLevel {
@@ -79,6 +79,7 @@ func encodeNotifySettings(s chat.NotifySettings) *NotifySettings {
 	return &NotifySettings{
 		PausedUntil: s.PausedUntil, QuietFrom: uint32(clampMinutes(s.QuietFrom)), QuietTo: uint32(clampMinutes(s.QuietTo)),
 		Zone: s.Zone, OffsetMin: int64(s.OffsetMin), HideText: s.HideText, QuietDays: uint32(s.QuietDays),
+		Keywords: s.Keywords,
 	}
 }
 
@@ -86,8 +87,13 @@ func decodeNotifySettings(w *NotifySettings) chat.NotifySettings {
 	return chat.NotifySettings{
 		PausedUntil: w.GetPausedUntil(), QuietFrom: clampMinutes(w.GetQuietFrom()), QuietTo: clampMinutes(w.GetQuietTo()),
 		Zone: w.GetZone(), OffsetMin: clampMinutes(w.GetOffsetMin()), HideText: w.GetHideText(),
-		QuietDays: enumByte(w.GetQuietDays()),
+		QuietDays: enumByte(w.GetQuietDays()), Keywords: w.GetKeywords(),
 	}
+}
+
+// checkNotifySettings checks the texts of the settings. The limit for keywords fits the longest valid list.
+func checkNotifySettings(s chat.NotifySettings) error {
+	return errors.Join(text("time zone", s.Zone), textUpTo("keywords", s.Keywords, 4*MaxText))
 }
 
 // clampMinutes clamps a number of minutes to 32 bits. An invalid value stays invalid, so that Apply rejects it.
@@ -120,7 +126,7 @@ func decodeNotifyState(w *NotifyState) (*replica.NotifyState, error) {
 		s.Levels = append(s.Levels, chat.ConversationLevel{Conversation: chat.ConversationID(l.GetConversation()),
 			Level: chat.NotifyLevel(enumByte(l.GetLevel()))})
 	}
-	return s, errors.Join(text("time zone", s.Settings.Zone), text("server key", s.ServerKey),
+	return s, errors.Join(checkNotifySettings(s.Settings), text("server key", s.ServerKey),
 		longText("endpoint", s.Endpoint))
 }
 

@@ -8372,6 +8372,7 @@ type CreateInvite struct {
 	LifeNs        int64                  `protobuf:"varint,3,opt,name=life_ns,json=lifeNs,proto3" json:"life_ns,omitempty"` // cluster time
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`                 // who uses it becomes an administrator
 	Guest         bool                   `protobuf:"varint,210,opt,name=guest,proto3" json:"guest,omitempty"`               // or a guest
+	Rooms         string                 `protobuf:"bytes,211,opt,name=rooms,proto3" json:"rooms,omitempty"`                // that its users join, with commas between them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8439,6 +8440,13 @@ func (x *CreateInvite) GetGuest() bool {
 		return x.Guest
 	}
 	return false
+}
+
+func (x *CreateInvite) GetRooms() string {
+	if x != nil {
+		return x.Rooms
+	}
+	return ""
 }
 
 type SetRole struct {
@@ -8897,6 +8905,7 @@ type OpenInvite struct {
 	Address       string                 `protobuf:"bytes,211,opt,name=address,proto3" json:"address,omitempty"`            // empty unless it was emailed at feature level 12 or later
 	Delivery      uint32                 `protobuf:"varint,212,opt,name=delivery,proto3" json:"delivery,omitempty"`         // of that email. 1: queued; 2: the relay accepted it; 3: it failed permanently
 	Account       string                 `protobuf:"bytes,213,opt,name=account,proto3" json:"account,omitempty"`            // the imported account that a personal invite claims
+	Rooms         string                 `protobuf:"bytes,214,opt,name=rooms,proto3" json:"rooms,omitempty"`                // to which it can still add users, with commas between them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8990,6 +8999,13 @@ func (x *OpenInvite) GetDelivery() uint32 {
 func (x *OpenInvite) GetAccount() string {
 	if x != nil {
 		return x.Account
+	}
+	return ""
+}
+
+func (x *OpenInvite) GetRooms() string {
+	if x != nil {
+		return x.Rooms
 	}
 	return ""
 }
@@ -10696,10 +10712,11 @@ func (x *MarkThread) GetBack() bool {
 
 type SetProfile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Parts         uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: display_name, 2: title, 4: status
+	Parts         uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: display_name, 2: title, 4: status, 8: zone
 	DisplayName   string                 `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
 	Status        string                 `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
+	Zone          string                 `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"` // an IANA name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10758,6 +10775,13 @@ func (x *SetProfile) GetTitle() string {
 func (x *SetProfile) GetStatus() string {
 	if x != nil {
 		return x.Status
+	}
+	return ""
+}
+
+func (x *SetProfile) GetZone() string {
+	if x != nil {
+		return x.Zone
 	}
 	return ""
 }
@@ -11796,6 +11820,7 @@ type Person struct {
 	Bot           bool                   `protobuf:"varint,290,opt,name=bot,proto3" json:"bot,omitempty"`
 	Suspended     bool                   `protobuf:"varint,100,opt,name=suspended,proto3" json:"suspended,omitempty"`
 	Unclaimed     bool                   `protobuf:"varint,525,opt,name=unclaimed,proto3" json:"unclaimed,omitempty"` // it was imported, and its owner has not signed in yet
+	Zone          string                 `protobuf:"bytes,526,opt,name=zone,proto3" json:"zone,omitempty"`            // an IANA name; empty: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11912,6 +11937,13 @@ func (x *Person) GetUnclaimed() bool {
 		return x.Unclaimed
 	}
 	return false
+}
+
+func (x *Person) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
 }
 
 type Typing struct {
@@ -20212,6 +20244,7 @@ type NotifySettings struct {
 	OffsetMin     int64                  `protobuf:"varint,5,opt,name=offset_min,json=offsetMin,proto3" json:"offset_min,omitempty"` // east of UTC, for a server that does not know the zone
 	HideText      bool                   `protobuf:"varint,6,opt,name=hide_text,json=hideText,proto3" json:"hide_text,omitempty"`
 	QuietDays     uint32                 `protobuf:"varint,140,opt,name=quiet_days,json=quietDays,proto3" json:"quiet_days,omitempty"` // bit 0: all of Sunday is quiet; bit 1: Monday; and so on
+	Keywords      string                 `protobuf:"bytes,141,opt,name=keywords,proto3" json:"keywords,omitempty"`                     // with commas between them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -20295,10 +20328,18 @@ func (x *NotifySettings) GetQuietDays() uint32 {
 	return 0
 }
 
+func (x *NotifySettings) GetKeywords() string {
+	if x != nil {
+		return x.Keywords
+	}
+	return ""
+}
+
 type SetNotify struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Parts         uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: paused_until, 2: the quiet hours with quiet_days, zone and offset_min, 4: hide_text
-	Settings      *NotifySettings        `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Parts uint32                 `protobuf:"varint,1,opt,name=parts,proto3" json:"parts,omitempty"` // to change. 1: paused_until, 2: the quiet hours with quiet_days, zone and offset_min, 4: hide_text,
+	// 8: keywords
+	Settings      *NotifySettings `protobuf:"bytes,2,opt,name=settings,proto3" json:"settings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -24409,6 +24450,7 @@ type MailInvite struct {
 	Admin         bool                   `protobuf:"varint,4,opt,name=admin,proto3" json:"admin,omitempty"`
 	Guest         bool                   `protobuf:"varint,5,opt,name=guest,proto3" json:"guest,omitempty"`
 	KeepOpen      bool                   `protobuf:"varint,6,opt,name=keep_open,json=keepOpen,proto3" json:"keep_open,omitempty"` // do nothing if the imported account already has an open link
+	Rooms         string                 `protobuf:"bytes,7,opt,name=rooms,proto3" json:"rooms,omitempty"`                        // as in CreateInvite
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -24483,6 +24525,13 @@ func (x *MailInvite) GetKeepOpen() bool {
 		return x.KeepOpen
 	}
 	return false
+}
+
+func (x *MailInvite) GetRooms() string {
+	if x != nil {
+		return x.Rooms
+	}
+	return ""
 }
 
 // ResendInvite emails an open invitation again, with a new link that replaces the old one. Only administrators may call
@@ -26186,13 +26235,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x1d\n" +
 	"\aUnblock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\r\n" +
-	"\vListBlocked\"|\n" +
+	"\vListBlocked\"\x93\x01\n" +
 	"\fCreateInvite\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x12\n" +
 	"\x04uses\x18\x02 \x01(\x04R\x04uses\x12\x17\n" +
 	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\x12\x14\n" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x15\n" +
-	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\"`\n" +
+	"\x05guest\x18\xd2\x01 \x01(\bR\x05guest\x12\x15\n" +
+	"\x05rooms\x18\xd3\x01 \x01(\tR\x05rooms\"`\n" +
 	"\aSetRole\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05admin\x18\x02 \x01(\bR\x05admin\x12\x15\n" +
@@ -26220,7 +26270,7 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"InviteList\x12)\n" +
 	"\x04open\x18\x01 \x03(\v2\x15.parley.v1.OpenInviteR\x04open\x121\n" +
-	"\bpersonal\x18\x02 \x03(\v2\x15.parley.v1.OpenInviteR\bpersonal\"\xe1\x01\n" +
+	"\bpersonal\x18\x02 \x03(\v2\x15.parley.v1.OpenInviteR\bpersonal\"\xf8\x01\n" +
 	"\n" +
 	"OpenInvite\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x0e\n" +
@@ -26231,7 +26281,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x06guests\x18\xd2\x01 \x01(\bR\x06guests\x12\x19\n" +
 	"\aaddress\x18\xd3\x01 \x01(\tR\aaddress\x12\x1b\n" +
 	"\bdelivery\x18\xd4\x01 \x01(\rR\bdelivery\x12\x19\n" +
-	"\aaccount\x18\xd5\x01 \x01(\tR\aaccount\"!\n" +
+	"\aaccount\x18\xd5\x01 \x01(\tR\aaccount\x12\x15\n" +
+	"\x05rooms\x18\xd6\x01 \x01(\tR\x05rooms\"!\n" +
 	"\vListDevices\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"M\n" +
 	"\n" +
@@ -26367,13 +26418,14 @@ const file_parley_proto_rawDesc = "" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x12\n" +
-	"\x04back\x18\x04 \x01(\bR\x04back\"s\n" +
+	"\x04back\x18\x04 \x01(\bR\x04back\"\x87\x01\n" +
 	"\n" +
 	"SetProfile\x12\x14\n" +
 	"\x05parts\x18\x01 \x01(\rR\x05parts\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05title\x18\x03 \x01(\tR\x05title\x12\x16\n" +
-	"\x06status\x18\x04 \x01(\tR\x06status\"q\n" +
+	"\x06status\x18\x04 \x01(\tR\x06status\x12\x12\n" +
+	"\x04zone\x18\x05 \x01(\tR\x04zone\"q\n" +
 	"\rConfigureRoom\x12&\n" +
 	"\x02op\x18\x01 \x01(\x0e2\x16.parley.v1.ConfigureOpR\x02op\x12$\n" +
 	"\x04room\x18\x02 \x01(\v2\x10.parley.v1.WhereR\x04room\x12\x12\n" +
@@ -26448,7 +26500,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\"C\n" +
 	"\x06People\x12%\n" +
 	"\x04list\x18\x01 \x03(\v2\x11.parley.v1.PersonR\x04list\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xa9\x02\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xbe\x02\n" +
 	"\x06Person\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -26461,7 +26513,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05photo\x18\t \x01(\tR\x05photo\x12\x11\n" +
 	"\x03bot\x18\xa2\x02 \x01(\bR\x03bot\x12\x1c\n" +
 	"\tsuspended\x18d \x01(\bR\tsuspended\x12\x1d\n" +
-	"\tunclaimed\x18\x8d\x04 \x01(\bR\tunclaimed\">\n" +
+	"\tunclaimed\x18\x8d\x04 \x01(\bR\tunclaimed\x12\x13\n" +
+	"\x04zone\x18\x8e\x04 \x01(\tR\x04zone\">\n" +
 	"\x06Typing\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\"f\n" +
@@ -27237,7 +27290,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x03new\x18\x06 \x01(\bR\x03new\x12\x1f\n" +
 	"\vold_session\x18\x14 \x01(\bR\n" +
 	"oldSession\x12$\n" +
-	"\x0etoken_life_sec\x18\x15 \x01(\x04R\ftokenLifeSec\"\xdd\x01\n" +
+	"\x0etoken_life_sec\x18\x15 \x01(\x04R\ftokenLifeSec\"\xfa\x01\n" +
 	"\x0eNotifySettings\x12!\n" +
 	"\fpaused_until\x18\x01 \x01(\x03R\vpausedUntil\x12\x1d\n" +
 	"\n" +
@@ -27248,7 +27301,8 @@ const file_parley_proto_rawDesc = "" +
 	"offset_min\x18\x05 \x01(\x03R\toffsetMin\x12\x1b\n" +
 	"\thide_text\x18\x06 \x01(\bR\bhideText\x12\x1e\n" +
 	"\n" +
-	"quiet_days\x18\x8c\x01 \x01(\rR\tquietDays\"X\n" +
+	"quiet_days\x18\x8c\x01 \x01(\rR\tquietDays\x12\x1b\n" +
+	"\bkeywords\x18\x8d\x01 \x01(\tR\bkeywords\"X\n" +
 	"\tSetNotify\x12\x14\n" +
 	"\x05parts\x18\x01 \x01(\rR\x05parts\x125\n" +
 	"\bsettings\x18\x02 \x01(\v2\x19.parley.v1.NotifySettingsR\bsettings\"`\n" +
@@ -27565,7 +27619,7 @@ const file_parley_proto_rawDesc = "" +
 	"\vRemoveEmail\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\" \n" +
 	"\x0eSetEmailNotify\x12\x0e\n" +
-	"\x02on\x18\x01 \x01(\bR\x02on\"\x9c\x01\n" +
+	"\x02on\x18\x01 \x01(\bR\x02on\"\xb2\x01\n" +
 	"\n" +
 	"MailInvite\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
@@ -27573,7 +27627,8 @@ const file_parley_proto_rawDesc = "" +
 	"\alife_ns\x18\x03 \x01(\x03R\x06lifeNs\x12\x14\n" +
 	"\x05admin\x18\x04 \x01(\bR\x05admin\x12\x14\n" +
 	"\x05guest\x18\x05 \x01(\bR\x05guest\x12\x1b\n" +
-	"\tkeep_open\x18\x06 \x01(\bR\bkeepOpen\"<\n" +
+	"\tkeep_open\x18\x06 \x01(\bR\bkeepOpen\x12\x14\n" +
+	"\x05rooms\x18\a \x01(\tR\x05rooms\"<\n" +
 	"\fResendInvite\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"*\n" +

@@ -29,6 +29,9 @@ func (c *fuzzer) emailInvitation(name string) {
 		invite.Guest = c.oneIn(3)
 		invite.Admin = !invite.Guest && c.oneIn(2)
 	}
+	if c.oneIn(2) {
+		invite.Rooms = c.inviteRooms()
+	}
 	c.administer(name, invite)
 	c.commit()
 }

@@ -80,7 +80,7 @@ func (c *signInFuzzer) join(name string) {
 	if c.oneIn(2) {
 		o.Invite = chatmodel.HashOf(c.next())
 		c.commitAsOperator(chat.CreateInvite{Hash: o.Invite, Uses: 1,
-			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
+			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4), Rooms: c.inviteRooms()})
 	}
 	c.run(o)
 	if c.model.Setting("registration") == "closed" {

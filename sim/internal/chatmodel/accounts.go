@@ -21,6 +21,7 @@ type Account struct {
 	admin       versioned[bool]
 	guest       versioned[bool]
 	online      versioned[bool]
+	inviter     versioned[*Account] // of a guest
 	profile     versioned[profile]
 	notify      versioned[chat.NotifySettings]
 	preferences versioned[*[]chat.Choice]
@@ -178,6 +179,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 		}
 	}
 	m.joinAsNewcomer(a)
+	m.welcome(v, a)
 	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
 }
 
@@ -350,6 +352,7 @@ type invite struct {
 	by      *Account // the creator; nil for an operator
 	admin   bool
 	guest   bool
+	rooms   []*Conversation   // oldest first
 	expires int64             // cluster time
 	uses    versioned[uint64] // remaining uses; 0 once revoked
 	// personal is set if the invite is known to be meant for one person, so that nobody else has its code.
@@ -425,8 +428,12 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
 		return refusal(chat.TooManyInvites)
 	default:
+		rooms, refused := m.resolveInviteRooms(by, c.Rooms)
+		if refused.Code != chat.OK {
+			return refused
+		}
 		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs,
-			personal: m.revokes() && c.Uses == 1}
+			personal: m.revokes() && c.Uses == 1, rooms: rooms}
 		v.uses.set(m.at.Index, c.Uses)
 		m.invites = append(m.invites, v)
 	}

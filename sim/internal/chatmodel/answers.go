@@ -364,7 +364,7 @@ func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) 
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
 		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos),
-			LeftNs: v.expires - time, Guests: v.guest}
+			LeftNs: v.expires - time, Guests: v.guest, Rooms: v.roomNamesAt(pos)}
 		if v.by != nil {
 			open.By = v.by.Name
 		}

@@ -260,11 +260,13 @@ func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
 	switch code := m.validateEmailRequest(c.Address, c.Link); {
 	case code != chat.OK:
 		return refusal(code)
+	case c.Name != "" && c.Rooms != "":
+		return refusal(chat.NotAllowed)
 	case a == nil && m.openInvite(c.Link.Hash) != nil:
 		return r
 	case c.Name == "":
 		r = m.createInvite(by,
-			chat.CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest})
+			chat.CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms})
 	case a == nil:
 		return refusal(chat.NoSuchUser)
 	case !m.Unclaimed(a, Now):

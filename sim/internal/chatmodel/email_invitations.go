@@ -85,7 +85,8 @@ func (m *Model) resendInvite(c chat.ResendInvite) chat.Result {
 	case v.Account == nil:
 		old := m.openInvite(c.Hash)
 		old.uses.set(m.at.Index, 0)
-		renewed := &invite{hash: c.Link.Hash, by: v.by, admin: old.admin, guest: old.guest, expires: m.at.Time + v.life}
+		renewed := &invite{hash: c.Link.Hash, by: v.by, admin: old.admin, guest: old.guest, expires: m.at.Time + v.life,
+			rooms: old.rooms}
 		renewed.uses.set(m.at.Index, 1)
 		m.invites = append(m.invites, renewed)
 	case !m.Unclaimed(v.Account, Now):

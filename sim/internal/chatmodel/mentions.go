@@ -21,6 +21,8 @@ type mentionedText struct {
 	groups   []groupMention
 	// stored is core's encoding of the groups. It identifies which version the leader read.
 	stored string
+	// onlyKeywords is set if the text can mention users only through their keywords. Other readers are told nothing.
+	onlyKeywords bool
 }
 
 // groupMention is a user group's name in a text, with the accounts that it reached.
@@ -114,10 +116,11 @@ func (m *Model) withUnreached(r chat.Result) chat.Result {
 func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
 	body := msg.At(Now).Body
 	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
-	if !quotes && len(m.mentionNamesIn(body)) == 0 {
+	isPlain := !quotes && len(m.mentionNamesIn(body)) == 0
+	if isPlain && len(accounts) == 0 {
 		return
 	}
-	t := &mentionedText{written: m.at.Index, accounts: accounts}
+	t := &mentionedText{written: m.at.Index, accounts: accounts, onlyKeywords: isPlain}
 	for _, g := range groups {
 		t.groups = append(t.groups,
 			groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
@@ -159,6 +162,8 @@ func (t *mentionedText) forReader(a *Account) (chat.Mention, string) {
 		return chat.MentionUntold, ""
 	case slices.Contains(t.accounts, a):
 		return chat.Mentioned, strings.Join(names, ",")
+	case t.onlyKeywords:
+		return chat.MentionUntold, ""
 	}
 	return chat.NotMentioned, ""
 }

@@ -14,7 +14,7 @@ import (
 
 // This file models profiles, guests and group DMs, as specified in docs/internals/rules/conversations.md.
 
-type profile struct{ displayName, title, status string }
+type profile struct{ displayName, title, status, zone string }
 
 // The model knows only the special characters that workloads use: a direction override, a no-break space and two
 // zero-width characters.
@@ -44,6 +44,12 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	if c.Parts&chat.ProfileStatus != 0 {
 		p.status = c.Status
 	}
+	if c.Parts&chat.ProfileZone != 0 && m.at.Level >= chat.Level13 {
+		if c.Zone != "" && ZoneSpans(c.Zone, 0, 0) == nil {
+			return chat.Result{Code: chat.BadText, Label: "zone"}
+		}
+		p.zone = c.Zone
+	}
 	r := cmp.Or(validateTextLine("display-name", p.displayName, 80), validateTextLine("title", p.title, 80),
 		validateTextLine("status", p.status, 140))
 	if r.Code == chat.OK {
@@ -60,7 +66,8 @@ func (a *Account) Guest() bool { return a.guest.now() }
 
 // canSee reports whether account a may know that other exists at a log position.
 func (m *Model) canSee(a, other *Account, pos uint64) bool {
-	if !a.guest.at(pos) || a == other || findDirectConversation(a, other, pos) != nil ||
+	isKnown := a == other || a.inviter.at(pos) == other
+	if !a.guest.at(pos) || isKnown || findDirectConversation(a, other, pos) != nil ||
 		first(m.rooms, func(v *Conversation) bool {
 			return v.Member(a, pos) != nil && v.Member(other, pos) != nil
 		}) != nil {
@@ -90,7 +97,7 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 				chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
 					Online: o.online.at(pos), Admin: o.admin.at(pos), Guest: o.guest.at(pos), Photo: m.photoOf(o, pos),
 					Bot: o.IsIntegration(), Suspended: o.suspended.at(pos),
-					Unclaimed: m.Unclaimed(o, pos)})
+					Unclaimed: m.Unclaimed(o, pos), Zone: p.zone})
 			if p != (profile{}) {
 				m.observer.RecordMark(coverage.ProfileShown)
 			}

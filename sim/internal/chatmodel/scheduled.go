@@ -169,7 +169,11 @@ func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *ch
 	case chat.Fire:
 		return m.applyDueItem(e, c, got)
 	case chat.TellWriter:
-		m.notifyAuthor(m.Account(c.Account), got)
+		a := m.Account(c.Account)
+		if d := first(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a && d.arrivedIn != nil }); d != nil {
+			return m.announceArrival(d)
+		}
+		m.notifyAuthor(a, got)
 	}
 	return chat.Result{}
 }

@@ -25,6 +25,8 @@ type dueNotice struct {
 	about   *ScheduledItem
 	phrases []string // what the line must contain
 	entry   uint64   // the entry that made the notice due
+	// arrivedIn, if set, is a room whose members must be told that the account has joined. The account itself is not told.
+	arrivedIn *Conversation
 }
 
 func (d *dueNotice) matches(line string) bool {
@@ -39,7 +41,7 @@ type missNotice struct {
 
 func (m *Model) expectNotice(to []*Account, about *ScheduledItem, says ...string) {
 	for _, a := range to {
-		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says, m.at.Index})
+		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{to: a, about: about, phrases: says, entry: m.at.Index})
 		m.scheduler.hadNotices = true
 	}
 }

@@ -276,6 +276,10 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = hookNotice + c.Name
 	case chat.ReportMessage:
 		text = c.Reason
+	case chat.SetNotify:
+		text = c.Settings.Keywords
+	case chat.MailInvite:
+		text = c.Rooms
 	case chat.ChangeUserGroup:
 		text = c.Description + c.People
 	case chat.React:

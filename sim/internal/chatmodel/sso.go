@@ -204,6 +204,7 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 		m.endAllDevices(a, byProvider)
 		m.want.action = "claimed the account"
 	}
+	m.welcome(v, a)
 	m.linkAccount(a, claims.Subject)
 	m.announceAdmission(a, claims, v != nil)
 	r = m.admitDevice(e, nil, a, chat.Login(c))

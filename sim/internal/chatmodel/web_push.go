@@ -147,8 +147,15 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	}
 	badHours := min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay
 	badQuietTime := badHours || n.QuietDays > 127 || strings.Contains(n.Zone, " ")
-	if c.Parts > 7 || n.PausedUntil < 0 || badQuietTime {
+	mayHaveKeywords := m.at.Level >= chat.Level13 && !by.IsIntegration()
+	if c.Parts > 7+when(mayHaveKeywords, chat.NotifyKeywords) || n.PausedUntil < 0 || badQuietTime {
 		return refusal(chat.BadNotifySetting)
+	}
+	if c.Parts&chat.NotifyKeywords != 0 {
+		if refused := refuseKeywords(given.Keywords); refused.Code != chat.OK {
+			return refused
+		}
+		n.Keywords = given.Keywords
 	}
 	by.notify.set(m.at.Index, n)
 	return chat.Result{}

@@ -92,6 +92,8 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 		return false
 	case l.leavesReportOpen(e):
 		return true
+	case namesInviteRooms(e.Command):
+		return true
 	case e.Result.Code != chat.OK:
 		return e.Result.Label == chat.DeletedNameLabel && e.DSeq != 0
 	}
@@ -106,6 +108,10 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 	case chat.TellWriter:
 		// The checker accepts no notices in rooms, and none for users in a history without scheduled items.
 		return l.outcome.Message != nil && (l.outcome.Message.Notice || len(m.AllItems()) == 0)
+	case chat.Signup, chat.SignIn:
+		return m.Account(e.Result.UID).HasInviter()
+	case chat.SetNotify:
+		return c.Settings.Keywords != ""
 	case chat.DismissReport:
 		return e.DSeq == 0
 	case chat.ChangeRoom:
@@ -126,6 +132,12 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 		})
 	}
 	return false
+}
+
+func namesInviteRooms(cmd chat.Command) bool {
+	created, _ := cmd.(chat.CreateInvite)
+	emailed, _ := cmd.(chat.MailInvite)
+	return created.Rooms+emailed.Rooms != ""
 }
 
 // leavesReportOpen reports whether a command may have closed a report below feature level 13, but has not.

@@ -17,6 +17,9 @@ const (
 	EditOfUnsent          plan.Mark = "edit refused: the message was taken back"
 	MentionCounted        plan.Mark = "unread mention counted"
 	ReadMarkForcedForward plan.Mark = "read mark moved by the 33rd own message"
+	JoinedByInvite        plan.Mark = "room joined through an invite"
+	InviteRoomMissed      plan.Mark = "invite used that could not add its user to a room"
+	KeywordMentioned      plan.Mark = "member mentioned only by a keyword"
 )
 
 // Coverage marks for withheld edits and unread counts.
@@ -41,4 +44,5 @@ var roomMarks = []plan.Mark{
 	RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, ReadMarkForcedForward,
 	BlockedEditHidden, DeletedEditHidden, EditHiddenAfterLeaving, EditHiddenAfterRejoining, OlderOwnCounted,
 	RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone,
+	JoinedByInvite, InviteRoomMissed, KeywordMentioned,
 }

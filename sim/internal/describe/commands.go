@@ -69,7 +69,7 @@ func Command(c chat.Command) string {
 		return scheduledCommand(c)
 	case chat.SetProfile:
 		return fmt.Sprintf("set %s of the profile, from %.30q",
-			Value(c.Parts), []string{c.DisplayName, c.Title, c.Status})
+			Value(c.Parts), []string{c.DisplayName, c.Title, c.Status, c.Zone})
 	case chat.ChangeRoom, chat.Edit, chat.Unsend, chat.MarkRead, chat.CleanRooms, chat.LeaveRooms:
 		return roomCommand(c)
 	case chat.Void:
@@ -81,7 +81,8 @@ func Command(c chat.Command) string {
 	case chat.CloseIdle:
 		return "close " + Count(len(c.Devices), "idle device")
 	case chat.CreateInvite:
-		return fmt.Sprintf("make invite %s for %d%s", Hash(c.Hash[:]), c.Uses, ifElse(c.Guest, " as guests", ""))
+		return fmt.Sprintf("make invite %s for %d%s%s", Hash(c.Hash[:]), c.Uses, ifElse(c.Guest, " as guests", ""),
+			ifElse(c.Rooms != "", " in "+c.Rooms, ""))
 	case chat.RevokeInvite:
 		return fmt.Sprintf("revoke invite %s", Hash(c.Hash[:]))
 	case chat.SetRole:

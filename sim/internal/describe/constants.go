@@ -118,9 +118,9 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[replica.Why]():
 		return CloseReasons[:]
 	case reflect.TypeFor[chat.ProfileParts]():
-		return combinations("name", "title", "status")
+		return combinations("name", "title", "status", "time zone")
 	case reflect.TypeFor[chat.NotifyParts]():
-		return combinations("pause", "quiet hours", "text")
+		return combinations("pause", "quiet hours", "text", "keywords")
 	}
 	return nil
 }

@@ -23,9 +23,9 @@ const LEVELS = {
   mentions: 'NOTIFY_LEVEL_MENTIONS',
   mute: 'NOTIFY_LEVEL_NOTHING',
 };
-const PARTS = { pause: 1, quiet: 2, text: 4 };
+const PARTS = { pause: 1, quiet: 2, text: 4, keywords: 8 };
 /** @type {Received.NotifySettings} */
-const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false };
+const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false, keywords: '' };
 const TICK_MS = 15000;
 
 /**
@@ -156,7 +156,8 @@ export async function setAlerts(id, alerts) {
 
 /** @param {keyof typeof PARTS} part @param {Sent.NotifySettings} values */
 export async function changeSettings(part, values) {
-  await runNow({ setNotify: { parts: PARTS[part], settings: values } });
+  const keywords = part === 'keywords' ? values.keywords : ''; // they count towards the daily limit
+  await runNow({ setNotify: { parts: PARTS[part], settings: { ...values, keywords } } });
   await refresh();
 }
 

@@ -1,0 +1,138 @@
+package chat
+
+import (
+	"fmt"
+
+	"parley/core/row"
+)
+
+// This file decides who is told, from feature level 13 on, when someone signs up with an invite. An entry writes at most
+// one message, so the sign-up only queues the notices, and the leader delivers them with TellWriter commands.
+
+// welcome adds an account to the rooms of the invite that it is using. It also introduces a guest to the inviter,
+// because a guest who shares no room with anyone could otherwise write to nobody.
+func (s *State) welcome(x execution, v *invite, a *account) {
+	if x.at.Level < Level13 {
+		return
+	}
+	rooms := s.joinInviteRooms(x, v, a)
+	missed := len(s.inviteRoomIDs(v)) - len(rooms)
+	inviter := s.byUID(v.by)
+	isAlone := a.isGuest() && len(a.rooms) == 0
+	if a.isGuest() && inviter != nil {
+		s.guestInviters.put(s, guestInviter{a.uid, inviter.uid})
+	}
+	if isAlone {
+		s.Schedules().queueNotice([]*account{a}, greetingFrom(inviter))
+	}
+	if isAlone || missed > 0 || (a.isGuest() && inviter != nil) {
+		s.Schedules().queueNotice(s.successorOrAdmins(inviter), signUpNotice(a, inviter, rooms, missed))
+	}
+}
+
+// greetingFrom returns the notice for a guest who is in no room. inviter is nil for an operator.
+func greetingFrom(inviter *account) string {
+	if inviter == nil {
+		return "Welcome! You are not in any room yet. The administrators have been asked to add you to one."
+	}
+	return "Welcome! You are not in any room yet, but you can send a direct message to @" + inviter.name +
+		", who invited you."
+}
+
+// signUpNotice returns the notice for the inviter, or for the administrators if inviter is nil. It only counts the
+// missed rooms, because the reader may no longer have access to them.
+func signUpNotice(a, inviter *account, rooms []*room, missed int) string {
+	text := "@" + a.name + " has signed up"
+	if a.isGuest() {
+		text += " as a guest"
+	}
+	if inviter == nil {
+		text += " with an operator's invite"
+	} else {
+		text += " with your invite"
+	}
+	if len(rooms) > 0 {
+		text += " and joined " + roomNames(rooms, ", ")
+	}
+	text += "."
+	if missed > 0 {
+		text += fmt.Sprintf(" They could not be added to %s that the invite named.", countOf(int64(missed), "room"))
+	}
+	if len(a.rooms) == 0 {
+		text += " They are not in any room yet, so add them to one."
+	}
+	return text
+}
+
+// guestInviter records who invited a guest. The guest can see that account even without a shared room.
+type guestInviter struct{ guest, inviter UID }
+
+func (s *State) hasInvited(inviter, guest *account) bool {
+	v, _ := s.guestInviters.find(rowKey{uint64(guest.uid)})
+	return v.inviter == inviter.uid
+}
+
+func (v *guestInviter) columns(c *columnVisitor) {
+	numberColumn(c, "account", &v.guest)
+	numberColumn(c, "inviter", &v.inviter)
+}
+
+func (v guestInviter) key() rowKey  { return rowKey{uint64(v.guest)} }
+func (v guestInviter) row() row.Row { return rowOf(guestInviterTable, &v) }
+
+var guestInviterTable = &row.Table{
+	Name: "guest_inviter", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(guestInviter)),
+}
+
+var guestInviterState = rowSetTableSince(guestInviterTable, Level13,
+	func(s *State) *rowSet[guestInviter] { return &s.guestInviters },
+	validatingDecoder(func(s *State, v guestInviter) bool { return s.byUID(v.inviter) != nil }))
+
+// arrival is a room that an account has joined through an invite, and whose members have yet to be told, because the
+// room is private or the account is a guest.
+type arrival struct {
+	account UID
+	room    ConversationID
+}
+
+func (s *State) queueArrival(m *membership) {
+	s.arrivals.put(s, arrival{m.account.uid, m.room.thread.id})
+	s.Schedules().updateAccountsToNotify(m.account.uid)
+}
+
+// announceArrival tells a room's members about an account's next arrival, as if it had just been added. It reports
+// whether an arrival was pending.
+func (s *State) announceArrival(x execution, uid UID) bool {
+	pending := s.arrivals.withPrefix(uint64(uid))
+	if len(pending) == 0 {
+		return false
+	}
+	next := pending[0]
+	s.arrivals.remove(s, next.key())
+	s.Schedules().updateAccountsToNotify(uid)
+	m := s.membership(rowKey{uint64(next.room), uint64(uid)})
+	if m == nil {
+		return true
+	}
+	if inviter := s.byUID(m.inviter()); inviter.isLiving() {
+		s.postMembershipNotice(x.at, m.room, inviter, m.account, false, x.out)
+	}
+	x.out.Result = Result{Conversation: next.room}
+	m.room.publishGuestCount(x.at, m.room.guests-int(bit(m.account.isGuest())), x.out)
+	return true
+}
+
+func (v *arrival) columns(c *columnVisitor) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "room", &v.room)
+}
+
+func (v arrival) key() rowKey  { return rowKey{uint64(v.account), uint64(v.room)} }
+func (v arrival) row() row.Row { return rowOf(arrivalTable, &v) }
+
+var arrivalTable = &row.Table{Name: "arrival", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(arrival))}
+
+var arrivalState = rowSetTableSince(arrivalTable, Level13,
+	func(s *State) *rowSet[arrival] { return &s.arrivals },
+	validatingDecoder(func(s *State, v arrival) bool { return s.roomByID(v.room) != nil }),
+).withIndex(Level13, func(s *State, uid UID) { s.Schedules().updateAccountsToNotify(uid) })

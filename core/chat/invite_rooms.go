@@ -1,0 +1,120 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// From feature level 13 on, an invite can name the rooms that its users join. The rooms are stored by ID, so the invite
+// follows a rename and never leads to a newer room with the same name. The creator's right to add members is checked
+// again at each use, because an invite may be open for a year.
+
+// MaxInviteRooms is the maximum number of rooms that an invite can name.
+const MaxInviteRooms = 20
+
+// inviteRooms lists the rooms that an open invite names.
+type inviteRooms struct {
+	invite inviteRef
+	rooms  string // a numberSet of conversation IDs; never empty
+}
+
+// mayInviteTo reports whether an invite's creator may add users to a room: to any public room, and to a private room
+// only as a member. The creator is nil for an operator, and the room may be nil.
+func mayInviteTo(creator *account, r *room) bool {
+	if r == nil || r.archived || r.key == WarningRoom {
+		return false
+	}
+	return !r.private || (creator != nil && r.member(creator) != nil)
+}
+
+// resolveInviteRooms returns the ascending IDs of the rooms in a comma-separated list, or an error result.
+func (s *State) resolveInviteRooms(creator *account, list string) (ids []uint64, refusal Result) {
+	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		r := s.room(Where{Name: name})
+		if !mayInviteTo(creator, r) {
+			return nil, Result{Code: NoSuchRoom, Label: cleanLabel(name)}
+		}
+		ids = append(ids, uint64(r.thread.id))
+	}
+	if ids = sortedSet(ids); len(ids) > MaxInviteRooms {
+		return nil, Result{Code: BadInvite, Label: InviteRoomsLabel}
+	}
+	return ids, Result{}
+}
+
+// InviteRoomsLabel is the Result.Label of an invite that names more than MaxInviteRooms rooms.
+const InviteRoomsLabel = "rooms"
+
+func (s *State) putInviteRooms(v *invite, ids []uint64) {
+	if len(ids) > 0 {
+		s.inviteRooms.put(s, inviteRooms{v.ref(), string(encodeNumberSet(ids, len(ids)))})
+	}
+}
+
+// inviteRoomIDs returns the IDs of all rooms that an invite names.
+func (s *State) inviteRoomIDs(v *invite) []uint64 {
+	named, _ := s.inviteRooms.find(v.ref().key())
+	return numberSet(named.rooms).appendTo(nil)
+}
+
+// openInviteRooms returns the rooms to which an invite can still add users, oldest first.
+func (s *State) openInviteRooms(v *invite) (list []*room) {
+	for _, id := range s.inviteRoomIDs(v) {
+		if r := s.room(Where{ID: ConversationID(id)}); mayInviteTo(s.byUID(v.by), r) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// joinInviteRooms adds an account to the rooms of the invite that it is using, within the usual limits, and returns the
+// rooms that it is then in.
+func (s *State) joinInviteRooms(x execution, v *invite, a *account) []*room {
+	rooms := s.openInviteRooms(v)
+	by := s.byUID(v.by)
+	if by == nil { // an operator has no limits of their own, so this counts as a self-join
+		by = a
+	}
+	for _, r := range rooms {
+		if r.member(a) != nil || s.checkJoinLimits(x.at, r, by, a).Code != OK {
+			continue
+		}
+		m := s.join(r, a)
+		s.recordAddedBy(x.at, m, by)
+		s.emitJoined(x.at, m, x.out)
+		if r.private || a.isGuest() {
+			s.queueArrival(m)
+		}
+	}
+	return slices.DeleteFunc(rooms, func(r *room) bool { return r.member(a) == nil })
+}
+
+func roomNames(rooms []*room, separator string) string {
+	names := make([]string, len(rooms))
+	for i, r := range rooms {
+		names[i] = r.name
+	}
+	return strings.Join(names, separator)
+}
+
+func (v *inviteRooms) columns(c *columnVisitor) {
+	v.invite.columns(c)
+	c.blob("rooms", &v.rooms)
+}
+
+func (v inviteRooms) key() rowKey  { return v.invite.key() }
+func (v inviteRooms) row() row.Row { return rowOf(inviteRoomsTable, &v) }
+
+var inviteRoomsTable = &row.Table{
+	Name: "invite_rooms", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(inviteRooms)),
+}
+
+// A row without its invite, or with a room that no longer exists, is harmless, so it is accepted.
+var inviteRoomsState = unownedRowSetTable(inviteRoomsTable, Level13,
+	func(s *State) *rowSet[inviteRooms] { return &s.inviteRooms },
+	validatingDecoder(func(_ *State, v inviteRooms) bool {
+		ids := numberSet(v.rooms).appendTo(nil)
+		return v.invite.isValid() && len(ids) > 0 && len(ids) <= MaxInviteRooms && ids[0] > 0
+	}))

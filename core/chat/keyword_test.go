@@ -1,0 +1,173 @@
+package chat
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"unicode"
+
+	"parley/core/row"
+)
+
+func keywordsAre(list string) SetNotify {
+	return SetNotify{Parts: NotifyKeywords, Settings: NotifySettings{Keywords: list}}
+}
+
+// A keyword matches whole words in any case, but not inside a URL.
+func TestKeywordMatching(t *testing.T) {
+	for _, c := range []struct{ keywords, matches, misses string }{
+		{"deploy", "Deploy|we DEPLOY!|_deploy_|`deploy`|[deploy](https://a.example)", "redeploy|deploys|https://a.example/deploy"},
+		{"on call,on", "on|who is On Call?|on caller", "one call|upon"},
+		{"release train", "release release train", "release|release trains|train"},
+		{"c++,v2.1", "C++|is it v2.1?", "c+|abc++|v2.10"},
+		{"über,Сбой,ΛΑΘΟΣ", "ÜBER|(сбой)|λαθος", "überall|uber|сбойка"},
+		{"障害,🔥", "大障害です|a🔥b", "障 害"},
+	} {
+		w := withNewestLevel(t)
+		w.must(dev("bob"), keywordsAre(c.keywords))
+		w.s = w.reload()
+		for text := range strings.SplitSeq(c.matches, "|") {
+			w.send("ada", General, text)
+			equal(t, text, w.told(), "bob")
+		}
+		for text := range strings.SplitSeq(c.misses, "|") {
+			w.send("ada", General, text)
+			equal(t, text, w.told(), "untold")
+		}
+	}
+}
+
+// The fixed case table agrees with Unicode wherever it changes a letter.
+func TestFoldKeyword(t *testing.T) {
+	for r := range rune(0x2000) {
+		if folded := foldKeyword(string(r)); folded != string(r) {
+			equal(t, string(r), folded, string(unicode.ToLower(unicode.ToUpper(r))))
+		}
+	}
+}
+
+// A keyword mentions only a member of the room who is not the author and has not blocked the author.
+func TestKeywordNeedsAReader(t *testing.T) {
+	w := withNewestLevel(t)
+	w.inRoom("ada", "#ops", CreateRoom)
+	for _, name := range []string{"ada", "bob", "eve"} {
+		w.must(dev(name), keywordsAre("deploy"))
+	}
+	w.must(dev("eve"), Block{"ada"})
+	for to, want := range map[string]string{General: "bob", "#ops": "untold", "bob": "untold"} {
+		w.send("ada", to, "deploy")
+		equal(t, to, w.told(), want)
+	}
+}
+
+// A keyword counts as a mention for push and the badge until an edit removes it. Nobody else learns of the match.
+func TestKeywordNotifies(t *testing.T) {
+	w := withWebPush(t)
+	w.internal(Raise{Level: NewestLevel})
+	w.at.Level = NewestLevel
+	w.must(dev("bob"), keywordsAre("deploy"))
+	before := w.s.Badge(w.uid("bob"))
+	seq := w.send("ada", General, "deploy at noon").Seq
+	forAuthor, _ := w.out.Mentions.For(w.uid("ada"), w.out.Message)
+	equal(t, "for the author", forAuthor, MentionUntold)
+	equal(t, "alerts", w.alerts(), fmt.Sprint([]uint64{seq}))
+	equal(t, "badge", w.s.Badge(w.uid("bob")), before+1)
+
+	w.must(dev("ada"), Edit{In: Where{Name: General}, Seq: seq, Body: "lunch at noon"})
+	equal(t, "after the edit", w.told(), "untold")
+	equal(t, "badge after the edit", w.s.Badge(w.uid("bob")), before)
+}
+
+// An invalid list changes nothing. Removing the keywords empties the index, but earlier mentions can still be read.
+func TestSetKeywords(t *testing.T) {
+	w := withNewestLevel(t)
+	most := strings.Repeat("on call,", MaxKeywords-1) + strings.Repeat("é", MaxKeywordLength)
+	w.must(dev("bob"), keywordsAre(most))
+	for _, list := range []string{most + ",a", most + "é", "a,,b", "a, b", "a ", "a\nb", "\xff"} {
+		equal(t, list, w.refused(dev("bob"), keywordsAre(list), BadNotifySetting).Label, KeywordsLabel)
+	}
+	w.must(dev("bob"), SetNotify{Parts: NotifyText})
+	equal(t, "kept", w.reload().NotifySettings(w.uid("bob")).Keywords, most)
+
+	w.send("ada", General, "on call")
+	msg := *w.out.Message
+	w.must(dev("bob"), keywordsAre(""))
+	equal(t, "index", len(w.s.keywords.index), 0)
+	equal(t, "read for bob", w.reload().MayMentionReader(w.uid("bob"), &msg), true)
+	equal(t, "read for eve", w.s.MayMentionReader(w.uid("eve"), &msg), false)
+}
+
+// Keywords survive the recovery of a corrupt store, and leave the index with their account.
+func TestKeywordsFollowTheirAccount(t *testing.T) {
+	w := withNewestLevel(t)
+	w.must(dev("bob"), keywordsAre("deploy"))
+	salvaged, _ := w.salvage(keywordTable, func(row.Row) bool { return false })
+	equal(t, "salvaged", len(salvaged.keywords.accountsIn("deploy")), 1)
+	w.must(dev("bob"), DeleteAccount{})
+	equal(t, "index", len(w.s.keywords.index)+len(w.s.keywords.indexed), 0)
+}
+
+// Any valid keyword is found between spaces, and removing it leaves nothing behind.
+func FuzzKeywords(f *testing.F) {
+	f.Add("on call,On,障害", "who is on call?")
+	f.Add("c++,İ", "https://a.example/\xff")
+	f.Fuzz(func(t *testing.T, list, body string) {
+		if CheckKeywords(list) != nil {
+			return
+		}
+		s := New(Settings{})
+		s.keywords.set(s, 1, list)
+		for _, word := range SplitKeywords(list) {
+			if !strings.Contains(foldKeyword(word), "://") {
+				equal(t, word, len(s.keywords.accountsIn(body+" "+word+" ")), 1)
+			}
+		}
+		s.keywords.set(s, 1, "")
+		equal(t, "index", len(s.keywords.index), 0)
+	})
+}
+
+// BenchmarkKeywords sends a message of 40 words to a room of 1,000 members, who have no keywords or 20 each.
+func BenchmarkKeywords(b *testing.B) {
+	text := strings.Repeat("The build is green again, so we ship it today. ", 4)
+	for _, c := range []struct {
+		name, word string
+		keywords   int
+	}{{"none", "", 0}, {"no-match", "", MaxKeywords}, {"one-match", "w7x3", MaxKeywords},
+		{"all-match", "everybody", MaxKeywords}, {"at-channel", "@channel", 0}} {
+		b.Run(c.name, func(b *testing.B) {
+			s, ids, at := town(MaxMembers, MaxMembers)
+			var out Outcome
+			do := func(who int, cmd Command) {
+				at.Index++
+				out.Reset()
+				s.Apply(at, ids[who], cmd, Evidence{}, &out)
+				if out.Result.Code != OK {
+					b.Fatal(out.Result.Code)
+				}
+			}
+			at.Index++
+			at.Level = NewestLevel
+			s.ApplyInternal(at, Raise{Level: NewestLevel}, &out)
+			s.settings.SendPerSec = 0 // no daily limit
+			for i := range ids {
+				list := "everybody"
+				for n := 1; n < c.keywords; n++ {
+					list += fmt.Sprintf(",w%dx%d", i, n)
+				}
+				if c.keywords > 0 {
+					do(i, keywordsAre(list))
+				}
+			}
+			var effects []row.Effect
+			b.ReportAllocs()
+			for b.Loop() {
+				do(0, Send{To: General, Body: text + c.word})
+				effects = s.Flush(effects[:0])
+				for _, a := range s.accounts { // every member keeps up, and so gets an event for each message
+					a.cursor = a.length
+				}
+			}
+		})
+	}
+}

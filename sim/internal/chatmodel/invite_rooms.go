@@ -1,0 +1,108 @@
+package chatmodel
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"parley/core/chat"
+	"parley/sim/internal/coverage"
+)
+
+// This file models the rooms that an invite names, and who is told about a sign-up, as specified in
+// docs/internals/rules/conversations.md.
+
+// admitsBy reports whether an invite from this creator, who is nil for an operator, can add users to the room at a log
+// position. v may be nil.
+func (v *Conversation) admitsBy(creator *Account, pos uint64) bool {
+	if v == nil || !v.Active(pos) || v.key.at(pos) == chat.WarningRoom {
+		return false
+	}
+	return !v.privateAt(pos) || (creator != nil && v.Member(creator, pos) != nil)
+}
+
+// resolveInviteRooms returns the rooms in a comma-separated list, oldest first.
+func (m *Model) resolveInviteRooms(creator *Account, list string) (rooms []*Conversation, refused chat.Result) {
+	for _, name := range when(list != "", strings.Split(list, ",")) {
+		v := m.findRoom(chat.Where{Name: name}, Now)
+		if !v.admitsBy(creator, Now) {
+			return nil, chat.Result{Code: chat.NoSuchRoom, Label: name}
+		}
+		rooms = append(rooms, v)
+	}
+	slices.SortFunc(rooms, func(x, y *Conversation) int { return cmp.Compare(x.ID, y.ID) })
+	rooms = slices.Compact(rooms)
+	return rooms, when(len(rooms) > 20, chat.Result{Code: chat.BadInvite, Label: "rooms"})
+}
+
+// roomsAt returns the rooms to which the invite can add users at a log position.
+func (v *invite) roomsAt(pos uint64) []*Conversation {
+	return filter(v.rooms, func(room *Conversation) bool { return room.admitsBy(v.by, pos) })
+}
+
+func (v *invite) roomNamesAt(pos uint64) string {
+	var names []string
+	for _, room := range v.roomsAt(pos) {
+		names = append(names, room.name.at(pos))
+	}
+	return strings.Join(names, ",")
+}
+
+// welcome adds an account to the rooms of the invite that it has used, which may be nil, and requires the notices about
+// that.
+func (m *Model) welcome(v *invite, a *Account) {
+	if v == nil || m.at.Level < chat.Level13 {
+		return
+	}
+	by := cmp.Or(v.by, a)
+	for _, room := range v.roomsAt(Now) {
+		if room.Member(a, Now) != nil || m.checkRoomLimits(by, a, room).Code != chat.OK {
+			continue
+		}
+		m.observer.RecordMark(coverage.JoinedByInvite)
+		m.addMember(room, a, by)
+		if room.Private || a.Guest() {
+			m.expectNoticeAbout([]*Account{a}, a)
+			m.scheduler.notices[len(m.scheduler.notices)-1].arrivedIn = room
+		}
+	}
+	joined := count(v.roomsAt(Now), func(room *Conversation) bool { return room.Member(a, Now) != nil })
+	m.markIf(joined < len(v.rooms), coverage.InviteRoomMissed)
+	isAlone := a.Guest() && len(a.rooms) == 0
+	hasHost := a.Guest() && v.by != nil
+	if hasHost {
+		a.inviter.set(m.at.Index, v.by)
+	}
+	if isAlone {
+		m.expectNoticeAbout([]*Account{a}, a, "not in any room", cmp.Or(v.by, &Account{Name: "administrators"}).Name)
+	}
+	if isAlone || hasHost || joined < len(v.rooms) {
+		to := []*Account{v.by}
+		if v.by == nil {
+			to = m.administrators(Now)
+		}
+		m.expectNoticeAbout(to, a, "@"+a.Name+" has signed up",
+			when(joined < len(v.rooms), "could not be added"))
+	}
+}
+
+// HasInviter reports whether the account signed up as the guest of a user, whom it can therefore see.
+func (a *Account) HasInviter() bool { return a.inviter.now() != nil }
+
+// announceArrival tells the members of a room that an account has joined it through an invite.
+func (m *Model) announceArrival(d *dueNotice) chat.Result {
+	m.scheduler.notices = filter(m.scheduler.notices, func(other *dueNotice) bool { return other != d })
+	v := d.arrivedIn
+	member := v.Member(d.to, Now)
+	if member == nil {
+		return chat.Result{}
+	}
+	by := member.addedBy
+	wasInvited := by != nil && by != d.to && by.Exists()
+	if wasInvited && v.Private && v.Active(Now) {
+		m.postMembershipNotice(v, by, "added "+d.to.Name)
+	} else {
+		m.pushGuestCount(v, d.to)
+	}
+	return chat.Result{Conversation: v.ID}
+}
