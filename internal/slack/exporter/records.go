@@ -16,6 +16,7 @@ type userRecord struct {
 	IsAdmin      bool          `json:"is_admin"`
 	IsRestricted bool          `json:"is_restricted"`
 	IsBot        bool          `json:"is_bot"`
+	Zone         string        `json:"tz,omitempty"`
 	Profile      profileRecord `json:"profile"`
 	Extra        UserExtra     `json:"parley"`
 }
@@ -32,7 +33,7 @@ func newUserRecord(id, team, name string, a Account) userRecord {
 	shown := cmp.Or(a.DisplayName, a.Name)
 	u := userRecord{ID: id, Team: team, Name: name, RealName: shown, Deleted: a.Kind == Deleted ||
 		a.Suspended, IsAdmin: a.Admin,
-		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isBotOrWebhook() || a.Kind == System,
+		IsRestricted: a.Kind == Guest, IsBot: a.Kind.isBotOrWebhook() || a.Kind == System, Zone: a.Zone,
 		Profile: profileRecord{RealName: shown, DisplayName: a.DisplayName, Title: a.Title, Email: a.Email},
 		Extra:   UserExtra{Name: a.Name, Kind: a.Kind, Suspended: a.Suspended}}
 	if u.IsBot {

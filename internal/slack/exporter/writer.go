@@ -46,6 +46,7 @@ type Account struct {
 	DisplayName, Title string
 	Email              string // private: set only for the Owner, or at the operator's request
 	Admin, Suspended   bool
+	Zone               string // an IANA name; may be empty
 }
 
 // Conversation is a room, a group DM or a DM.

@@ -118,7 +118,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from exporter.So
 	spans := map[chat.ConversationID][2]uint64{}
 	for _, a := range all.Accounts {
 		accounts[a.UID] = exporter.Account{Name: a.Name, Kind: exportedKinds[a.Role], DisplayName: a.DisplayName,
-			Title: a.Title, Admin: a.Admin, Suspended: a.Suspended}
+			Title: a.Title, Admin: a.Admin, Suspended: a.Suspended, Zone: a.Zone}
 		if a.Role.IsRealAccount() {
 			from.ExistingAccounts = append(from.ExistingAccounts, a.UID)
 		}
