@@ -67,6 +67,7 @@ func TestGuests(t *testing.T) {
 	p.says("gil", 0, "whoami", "gil (guest)")
 	p.says("gil", 0, "room list", "As a guest")
 	p.says("gil", 0, "people", "As a guest")
+	p.as("gil", 0, "send ada hello")
 	p.says("gil", exit.NoSuch, "room join ops", "a guest cannot join rooms")
 	p.says("gil", exit.Refused, "room create mine", "a guest cannot create rooms")
 	p.as("ada", 0, "room invite ops gil")
@@ -78,6 +79,46 @@ func TestGuests(t *testing.T) {
 		strings.Count(out, "guest") != 1 {
 		t.Errorf("the accounts are\n%s", out)
 	}
+}
+
+// An invite adds its user to the rooms that it names, and rejects a room that its creator cannot add anyone to.
+func TestInviteRooms(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.as("bob", 0, "room create secret --private")
+	p.says("ada", exit.NoSuch, "invite --rooms ops,secret", "an invite cannot add people to #secret")
+	invite, _ := p.as("ada", 0, "invite --guest --rooms ops")
+	p.says("ada", 0, "invite list", "rooms #ops")
+	p.says("ada", 0, "invite list --json", `"rooms":["#ops"]`)
+	p.as("gil", 0, "join --name gil "+invite)
+	p.as("gil", 0, "send #ops hello")
+}
+
+// Keywords can be added and removed, and a message that contains one is listed as a mention.
+func TestKeywords(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.says("bob", 0, "keywords add on call, outage", "Your keywords: on call, outage")
+	p.typesLines("bob", 0, "\\keywords add deploy OUTAGE\n", "Your keywords: on call, outage, deploy")
+	p.says("bob", exit.Usage, "keywords remove lunch", "not one of your keywords")
+	p.says("bob", exit.Usage, "keywords add a b c d e f g h i j k l m n o p q r", "at most 20 keywords, not 21")
+	p.says("bob", 0, "notifications --json", `"keywords":["on call","outage","deploy"]`)
+	p.as("ada", 0, "send #ops the Outage is over")
+	p.says("bob", 0, "keywords off", "You have no keywords.")
+	p.says("bob", 0, "mentions", "the Outage is over")
+	p.says("bob", 0, "read --json", `"mention":true`)
+}
+
+// A time zone is stored in the profile, and colleagues see the local time.
+func TestProfileZone(t *testing.T) {
+	tier.Slow(t)
+	p := newTeam(t)
+	p.says("bob", exit.Usage, "me --zone Tokyo --title CTO", "unknown time zone")
+	p.says("bob", 0, "me --zone Asia/Tokyo", "zone:    Asia/Tokyo")
+	p.says("ada", 0, "people bob", "local time: ")
+	p.typesLines("bob", 0, "\\me zone Europe/Berlin\n", "zone:    Europe/Berlin")
+	p.says("ada", 0, "people bob --json", `"title":"","status":"","role":"member"`)
+	p.says("ada", 0, "people bob --json", `"zone":"Europe/Berlin"`)
 }
 
 // An old name leads to its room until it is freed. Lists stay aligned with wide characters.

@@ -29,6 +29,8 @@ type InviteJSON struct {
 	Email    string `json:"email,omitempty"`    // the address to which the invite was emailed
 	Delivery string `json:"delivery,omitempty"` // queued, sent or failed
 	Account  string `json:"account,omitempty"`  // the imported account that a personal invite claims
+
+	Rooms []string `json:"rooms,omitempty"` // the rooms that its users will join
 }
 
 var deliveryNames = map[chat.Delivery]string{
@@ -38,7 +40,7 @@ var deliveryNames = map[chat.Delivery]string{
 // Describe converts an open invite to its printable form.
 func Describe(v chat.OpenInvite) InviteJSON {
 	return InviteJSON{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds(), v.Guests,
-		v.Address, deliveryNames[v.Delivery], v.Account}
+		v.Address, deliveryNames[v.Delivery], v.Account, strings.FieldsFunc(v.Rooms, func(r rune) bool { return r == ',' })}
 }
 
 func (v InviteJSON) role() string {
@@ -59,8 +61,12 @@ func (v InviteJSON) String() string {
 	if left > 2*day {
 		left = left.Round(day)
 	}
-	return fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s",
+	line := fmt.Sprintf("%s  uses left %-5d  ends in %-9v  %-12s  by %s",
 		v.ID, v.Uses, trust.Lifetime(left), v.role(), cmp.Or(v.By, "an operator"))
+	if len(v.Rooms) > 0 {
+		line += "  rooms " + strings.Join(v.Rooms, ",")
+	}
+	return line
 }
 
 // Find returns the open invites that name refers to. name is an ID, an email address, or the invite itself as a string

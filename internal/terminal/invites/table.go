@@ -15,6 +15,9 @@ import (
 // EmailedUsage is the help text of the flag that makes a list show only Emailed invites.
 const EmailedUsage = "list only emailed invites, with their addresses and delivery status"
 
+// RoomsUsage is the help text of the flag that names an invite's rooms.
+const RoomsUsage = "add the invited users to these `ROOMS`, separated by commas"
+
 // All returns the open invites, followed by the emailed personal invites.
 func All(list replica.InviteList) []chat.OpenInvite { return slices.Concat(list.Open, list.Personal) }
 
@@ -31,6 +34,10 @@ func Table(open []chat.OpenInvite) []string {
 	var text strings.Builder
 	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprint(t, "ID\tROLE\tUSES LEFT\tEXPIRES IN\tCREATED BY")
+	hasRooms := slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.Rooms != "" })
+	if hasRooms {
+		fmt.Fprint(t, "\tROOMS")
+	}
 	if slices.ContainsFunc(open, func(v chat.OpenInvite) bool { return v.Address != "" }) {
 		fmt.Fprint(t, "\tDELIVERY\tEMAIL")
 	}
@@ -40,8 +47,12 @@ func Table(open []chat.OpenInvite) []string {
 		if v.Account != "" {
 			role = "claims " + v.Account
 		}
-		fmt.Fprintf(t, "\n%s\t%s\t%d\t%s\t%s\t%s\t%s", v.ID, role, v.Uses, roughly(time.Duration(invite.LeftNs)),
-			cmp.Or(v.By, "an operator"), v.Delivery, v.Email)
+		fmt.Fprintf(t, "\n%s\t%s\t%d\t%s\t%s", v.ID, role, v.Uses, roughly(time.Duration(invite.LeftNs)),
+			cmp.Or(v.By, "an operator"))
+		if hasRooms {
+			fmt.Fprint(t, "\t", invite.Rooms)
+		}
+		fmt.Fprintf(t, "\t%s\t%s", v.Delivery, v.Email)
 	}
 	_ = t.Flush() // writing to a strings.Builder can't fail
 	lines := strings.Split(text.String(), "\n")

@@ -33,6 +33,7 @@ type Details struct {
 	Setting      string // the cluster setting being changed
 	Notify       bool   // the request changes the notification level for Name
 	Removes      bool   // the request removes a message
+	Invite       bool   // the request creates an invite, so Label is a room that it cannot name
 	Bot          bool   // Name refers to an existing or new bot
 	isExplained  bool   // the response contains a reason
 	root         uint64 // E_IS_REPLY: the root of the message's thread
@@ -124,8 +125,8 @@ var sentences = map[string]errorTemplate{
 		"ask an administrator for one, then run parley join"},
 	"E_NO_SUCH_INVITE": {exit.Refused, "this invite has expired, been used up or been revoked",
 		"ask an administrator for a new one"},
-	"E_BAD_INVITE": {exit.Data, "the invite's number of uses or expiry time is out of range",
-		"an invite can have 1 to 10000 uses and last up to 365 days"},
+	"E_BAD_INVITE": {exit.Data, "the invite's number of uses, number of rooms or expiry time is out of range",
+		"an invite can have 1 to 10000 uses, name up to 20 rooms and last up to 365 days"},
 	"E_TOO_MANY_INVITES": {exit.Refused, "the cluster has too many open invites",
 		"run parley invite list to see them, and parley invite revoke ID to revoke one"},
 	"E_NOT_ADMIN": {exit.Refused, "only administrators can do this",
@@ -491,6 +492,15 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if code == "E_NO_SUCH_ROOM" && chat.ParseWhere(d.Room).ID != 0 {
 		s.hint = "archived rooms are read-only; run parley room list --mine to see your rooms"
+	}
+	if code == "E_NO_SUCH_ROOM" && d.Invite {
+		d.Room = d.Label
+		s.text = "an invite cannot add people to {room}"
+		s.hint = "name public rooms, or private rooms that you are in; parley room list shows them"
+	}
+	if code == "E_BAD_TEXT" && d.Label == chat.ZoneLabel {
+		s.text = "the servers do not know this time zone"
+		s.hint = "use a name such as Europe/Berlin, America/New_York or UTC"
 	}
 	if d.Seq != 0 {
 		s = cmp.Or(messageSentences[code], s)

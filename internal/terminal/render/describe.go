@@ -191,6 +191,9 @@ func describeNotify(c chat.SetNotify) string {
 	if c.Parts&chat.NotifyText != 0 {
 		verbs = append(verbs, "previews "+ifElse(n.HideText, "off", "on"))
 	}
+	if c.Parts&chat.NotifyKeywords != 0 {
+		verbs = append(verbs, "keywords")
+	}
 	return cmp.Or(strings.Join(verbs, ", "), "notifications")
 }
 

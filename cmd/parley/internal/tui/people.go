@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/format"
 )
 
@@ -27,6 +28,7 @@ type person struct {
 	key         string // displayName's key in peopleCache.accountByName
 	online      bool
 	fetchedAt   time.Time
+	zone        string // may be empty
 }
 
 // personCacheTTL is how long a user's entry is used before it is refetched.
@@ -60,7 +62,7 @@ func (m *model) refreshPeople() {
 			p.known[name] = unlisted
 		}
 		for _, one := range list {
-			p.known[one.Name] = person{oneLine(one.DisplayName), searchable(one.DisplayName), one.Online, m.now}
+			p.known[one.Name] = person{oneLine(one.DisplayName), searchable(one.DisplayName), one.Online, m.now, one.Zone}
 		}
 	})
 }
@@ -104,6 +106,14 @@ func (p *peopleCache) shownName(name string) string {
 		return name
 	}
 	return known.displayName
+}
+
+// localTimeOf returns the local time of a DM's other user, or "" if it is unknown.
+func (m *model) localTimeOf(c *conversation) string {
+	if c.Partner == 0 || c.Name == m.paint.Me {
+		return ""
+	}
+	return cluster.LocalTime(m.peopleCache.known[c.Name].zone, m.now)
 }
 
 const onlineSign = "●"

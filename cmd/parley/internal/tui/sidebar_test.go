@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -156,6 +157,14 @@ func TestPeopleInTheList(t *testing.T) {
 	w.persons[0].Online = false
 	w.tell(tick(w.m.now.Add(personCacheTTL)))
 	w.lists("Bob Ström")
+}
+
+// A DM's title shows the other user's local time.
+func TestLocalTimeInTitle(t *testing.T) {
+	w := newTeam(t)
+	w.persons = []chat.Person{{Name: "bob", Zone: "Asia/Kathmandu"}}
+	w.restart("bob")
+	w.sees(w.m.now.In(time.FixedZone("", 345*60)).Format("15:04")+" local time", 1)
 }
 
 // BenchmarkKeyWithManyConversations types into a screen whose account has 5,000 conversations, each with

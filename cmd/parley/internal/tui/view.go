@@ -209,6 +209,9 @@ func (m *model) title(p *pane) string {
 	if c.Guests > 0 {
 		facts = append(facts, format.Count(c.Guests, "guest"))
 	}
+	if localTime := m.localTimeOf(c); localTime != "" {
+		facts = append(facts, localTime+" local time")
+	}
 	if c.indicator.Starred {
 		facts = append(facts, "starred")
 	}

@@ -39,7 +39,7 @@ func emailInvites(invite chat.MailInvite, list ...string) cluster.Job {
 		}
 		for _, address := range addresses {
 			invite.Address = address
-			reply, err := administer(ctx, s, invite, problem.Details{Name: invite.Name})
+			reply, err := administer(ctx, s, invite, problem.Details{Name: invite.Name, Invite: true})
 			if err != nil {
 				r.Failed = explainInviteRefusal(err, invite.Name)
 				break

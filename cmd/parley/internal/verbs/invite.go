@@ -13,6 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
+	"parley/internal/terminal/departure"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/invites"
 	"parley/internal/terminal/overview"
@@ -26,14 +27,18 @@ import (
 func inviteCommand(a *app.App) *cobra.Command {
 	var uses int
 	var admin, guest, noCode bool
-	var addresses []string
+	var addresses, rooms []string
 	life := trust.Lifetime(7 * 24 * time.Hour)
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Create an invite for use with parley join. An invite contains the server
 addresses, their keys and a secret sign-up code. Only administrators can create
 one. With --guest, the new user sees only the rooms they are added to and the
-people in those rooms.
+people in those rooms, but can always write to you. You are told when a guest
+signs up.
+
+With --rooms, the new user joins up to 20 rooms. You must be a member of the
+private ones, and still be one when the invite is used.
 
 With --email, each address is sent its own single-use invite, and no invite is
 printed.
@@ -45,11 +50,12 @@ for setting up another device, or when sign-up is open to everyone.`,
 				return &problem.Error{Exit: exit.Usage, Text: "--guest cannot be combined with --admin or --no-code",
 					Hint: helpHint(cmd)}
 			}
+			roomList := strings.Join(departure.RoomList(rooms), ",")
 			if cmd.Flags().Changed("email") {
 				if noCode || cmd.Flags().Changed("uses") {
 					return problem.Usage("--email cannot be combined with --uses or --no-code")
 				}
-				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest}
+				invite := chat.MailInvite{LifeNs: int64(life), Admin: admin, Guest: guest, Rooms: roomList}
 				list := invites.SplitAddresses(addresses...)
 				if len(list) == 0 {
 					return problem.Usage("--email requires at least one address")
@@ -70,13 +76,14 @@ for setting up another device, or when sign-up is open to everyone.`,
 			}
 			code, create := trust.NewInvite(uses, time.Duration(life), admin)
 			create.Guest = guest
-			if _, err := administer(cmd.Context(), s, create, problem.Details{}); err != nil {
+			create.Rooms = roomList
+			if _, err := administer(cmd.Context(), s, create, problem.Details{Invite: true}); err != nil {
 				return err
 			}
 			in.Code = code
 			s.Note("%s", overview.InviteNote(uses, life))
-			if guest {
-				s.Note("Guests start with no rooms. Once they have signed up, add them with parley room invite ROOM NAME.")
+			if guest && roomList == "" {
+				s.Note("Guests start with no rooms unless you pass --rooms. Add them later with parley room invite ROOM NAME.")
 			}
 			made := render.InviteJSON{V: 1, T: "invite", Invite: in.Text(page), Uses: uses,
 				ExpiresMs: time.Duration(life).Milliseconds(), Admin: admin}
@@ -87,9 +94,10 @@ for setting up another device, or when sign-up is open to everyone.`,
 	cmd.Flags().Var(&life, "expires", "how long the invite is valid, such as 12h or 30d")
 	cmd.Flags().BoolVar(&admin, "admin", false, "make the invited users administrators")
 	cmd.Flags().BoolVar(&guest, "guest", false, "make the invited users guests")
+	cmd.Flags().StringSliceVar(&rooms, "rooms", nil, invites.RoomsUsage)
 	cmd.Flags().BoolVar(&noCode, "no-code", false, "print only server addresses and keys, with no sign-up code")
 	cmd.Flags().StringArrayVar(&addresses, "email", nil, "email invites to these `ADDRESSES`, separated by commas, semicolons or lines")
-	for _, flag := range []string{"uses", "expires", "admin"} {
+	for _, flag := range []string{"uses", "expires", "admin", "rooms"} {
 		cmd.MarkFlagsMutuallyExclusive("no-code", flag)
 	}
 	return cmd

@@ -20,6 +20,7 @@ import (
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/render"
+	"parley/internal/terminal/safe"
 )
 
 // This file shows an account's notification settings, which apply to all its devices, and changes the per-conversation
@@ -54,6 +55,10 @@ var notifyVerbs = []verb{
 	notifySettingVerb(parsePreviews, "", verb{
 		use: "previews [on|off]", short: "Show or hide message text in notifications", words: []string{"on", "off"},
 		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
+	notifySettingVerb(parseKeywords, keywordsHelp, verb{
+		use: "keywords [add|remove WORD…|off]", short: "Be notified about words in your rooms",
+		words: []string{"add", "remove", "off"},
+		line:  `\keywords [add WORD…]`, help: "show, add or remove words that count as mentions"}),
 }
 
 // notifyLevelJSON is the JSON output for one conversation's notification level.
@@ -274,13 +279,17 @@ func listNotifications(ctx context.Context, s *cluster.Session) (r cluster.JobRe
 	slices.SortFunc(chosen, func(a, b chat.Summary) int { return strings.Compare(a.Name, b.Name) })
 
 	object := settingsObject(s, state, now)
-	r.Add(object, strings.Join(overview.Table([][]string{
+	settings := [][]string{
 		{"paused:", cmp.Or(describePause(state.Settings, now), "no")},
 		{"quiet hours:", cmp.Or(describeQuietHours(state.Settings), "off")},
 		{"previews:", onOff(object.Previews)},
 		{"line mode:", object.LineMode + ` (for this device; change it with \notify in line mode)`},
 		{"default:", "all messages in DMs and group DMs, and mentions in rooms"},
-	}), "\n"))
+	}
+	if len(object.Keywords) > 0 {
+		settings = append(settings, []string{"keywords:", safe.Text(strings.Join(object.Keywords, ", "))})
+	}
+	r.Add(object, strings.Join(overview.Table(settings), "\n"))
 	var rows [][]string
 	for _, c := range chosen {
 		rows = append(rows, []string{s.Painter().Address(c.FullName()), render.NotifyLevel(rules.Level(c.ID))})

@@ -52,6 +52,7 @@ type notifySettingsJSON struct {
 	Zone        string   `json:"zone,omitempty"`
 	Silent      bool     `json:"silent"` // a pause or quiet hours are in effect now
 	Previews    bool     `json:"previews"`
+	Keywords    []string `json:"keywords,omitempty"`
 	LineMode    string   `json:"line_mode"` // this device's line-mode alert setting
 	Push        string   `json:"push"`      // whether the cluster sends push notifications
 	Pos         uint64   `json:"pos,omitempty"`
@@ -61,7 +62,8 @@ func settingsObject(s *cluster.Session, state *replica.NotifyState, now time.Tim
 	n := state.Settings
 	o := notifySettingsJSON{V: 1, T: "notifications", Paused: n.PausedUntil > now.UnixMilli(),
 		Silent:   cluster.NotifyRulesOf(state).SilentAt(now),
-		Previews: !n.HideText, LineMode: cmp.Or(linemode.SavedAlertMethod(s.Profile), "off"), Push: onOff(!state.Off)}
+		Previews: !n.HideText, LineMode: cmp.Or(linemode.SavedAlertMethod(s.Profile), "off"), Push: onOff(!state.Off),
+		Keywords: chat.SplitKeywords(n.Keywords)}
 	if o.Paused && n.PausedUntil != chat.PausedForEver {
 		o.PausedUntil = render.TimeJSON(n.PausedUntil)
 	}
@@ -150,7 +152,11 @@ func (c settingChange) job(ctx context.Context, s *cluster.Session) (r cluster.J
 		if err := c.set(&state.Settings, now, s.Getenv); err != nil {
 			return r, err
 		}
-		reply, err := s.SubmitAndWait(ctx, chat.SetNotify{Parts: c.part, Settings: state.Settings}, problem.Details{})
+		set := chat.SetNotify{Parts: c.part, Settings: state.Settings}
+		if c.part != chat.NotifyKeywords { // they would count towards the daily limit
+			set.Settings.Keywords = ""
+		}
+		reply, err := s.SubmitAndWait(ctx, set, problem.Details{})
 		if err != nil {
 			return r, err
 		}
@@ -172,6 +178,8 @@ func settingSentence(part chat.NotifyParts, n chat.NotifySettings, o notifySetti
 		return "Notifications are not paused."
 	case part == chat.NotifyQuiet:
 		return "Quiet hours are " + cmp.Or(describeQuietHours(n), "off") + "."
+	case part == chat.NotifyKeywords:
+		return keywordsSentence(o.Keywords)
 	case o.Previews:
 		return "Notifications show the text of messages."
 	}

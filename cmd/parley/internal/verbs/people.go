@@ -15,6 +15,7 @@ import (
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/exit"
+	"parley/internal/terminal/format"
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/safe"
@@ -23,9 +24,9 @@ import (
 
 // peopleVerbs are the command table's entries for user profiles, the directory and room configuration.
 var peopleVerbs = []verb{
-	{use: "me", short: "Show or change your display name, title, status and photo", group: groupAccount,
+	{use: "me", short: "Show or change your display name, title, status, time zone and photo", group: groupAccount,
 		command: meCommand,
-		line:    `\me [PART TEXT]`, help: "show your profile, or set name, title, status or photo",
+		line:    `\me [PART TEXT]`, help: "show your profile, or set name, title, status, zone or photo",
 		section: linemode.ForAccount, typed: handleMeLine},
 	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages,
 		arguments: []argument{argPerson}, command: peopleCommand,
@@ -77,6 +78,7 @@ type personJSON struct {
 	Photo       string   `json:"photo,omitempty"` // key of the photo file
 	Bot         bool     `json:"bot,omitempty"`
 	Suspended   bool     `json:"suspended,omitempty"`
+	Zone        string   `json:"zone,omitempty"` // IANA name of the user's time zone
 }
 
 // unclaimedLabel marks an imported user who hasn't signed in yet, as in the web app. It is printed only at a terminal,
@@ -87,7 +89,7 @@ func personObject(p chat.Person) personJSON {
 	return personJSON{V: 1, T: "person", Name: p.Name, UID: p.UID, DisplayName: p.DisplayName,
 		Title: p.Title, Status: p.Status,
 		Role: overview.Role(chat.Account{Admin: p.Admin, Guest: p.Guest}), Online: p.Online, Photo: photoKey(p.Photo),
-		Bot: p.Bot, Suspended: p.Suspended}
+		Bot: p.Bot, Suspended: p.Suspended, Zone: p.Zone}
 }
 
 // roleText returns the role for human-readable output, which also shows whether the account is a bot.
@@ -131,6 +133,9 @@ var statusField = profileField{"status", "status", chat.MaxStatus, chat.ProfileS
 // photoWord is the flag name and line-mode keyword for the profile photo. Its value is a path.
 const photoWord = "photo"
 
+// zoneWord is the flag name and line-mode keyword for the time zone.
+const zoneWord = "zone"
+
 // check rejects text that is invalid or too long. The servers apply further checks.
 func (part profileField) check(text string) error {
 	d := problem.Details{Label: fmt.Sprintf("%s=%d", part.limitName, part.maxRunes)}
@@ -155,8 +160,10 @@ not change.
 Your photo appears in the web app. It is cropped to a centred square, and all
 metadata, including location, is removed.
 
+Set your time zone with --zone, so that colleagues can see your local time.
+
 Use --until TIME to clear your status automatically. Here, "today" means the end
-of the day.
+of the day. With --until, --zone is only the time zone of TIME.
 
 ` + timeHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -176,11 +183,14 @@ of the day.
 				}
 				return runSingle(cmd.Context(), a, profileUntil(until, texts))
 			}
+			if cmd.Flags().Changed(zoneWord) {
+				texts[zoneWord] = until.zone
+			}
 			return runSingle(cmd.Context(), a, ownProfileJob(texts))
 		},
 	}
 	cmd.Flags().StringVar(&until.text, "until", "", "clear the status at `TIME`")
-	until.zoneFlag(cmd)
+	cmd.Flags().StringVar(&until.zone, zoneWord, "", "your time `ZONE`, such as Europe/Berlin")
 	cmd.Flags().String(photoWord, "", "your photo: a PNG, JPEG, GIF or WebP `FILE`")
 	for _, part := range profileFields {
 		cmd.Flags().String(part.word, "", fmt.Sprintf("your %s: `TEXT` of up to %d characters",
@@ -193,16 +203,17 @@ func handleMeLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	word, text := linemode.CutWord(strings.TrimSpace(c.Rest))
 	word = strings.TrimPrefix(word, "--")
 	text = strings.TrimSpace(text)
+	isField := slices.ContainsFunc(profileFields, func(part profileField) bool { return part.word == word })
 	switch {
 	case word == "":
 		return d.Run(ownProfileJob(nil))
 	case word == photoWord && text != "":
 		return handlePhotoLine(d, c, text)
-	case text == "" || !slices.ContainsFunc(profileFields, func(part profileField) bool { return part.word == word }):
-		hint := `usage: \me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE; '' removes one`
+	case text == "" || (!isField && word != zoneWord):
+		hint := `usage: \me name TEXT, \me title TEXT, \me status TEXT, \me zone ZONE or \me photo FILE; '' removes one`
 		if d.FullScreen() {
 			hint = `\me sends no action; write _waves_ for italics. It changes your profile:` + "\n" +
-				`\me name TEXT, \me title TEXT, \me status TEXT or \me photo FILE`
+				`\me name TEXT, \me title TEXT, \me status TEXT, \me zone ZONE or \me photo FILE`
 		}
 		return d.Invalid(c.Line, hint)
 	case text == "''":
@@ -262,6 +273,15 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 		*part.valueIn(me) = text
 		parts |= part.bit
 	}
+	set := chat.SetProfile{DisplayName: me.DisplayName, Title: me.Title, Status: me.Status}
+	if zone, given := texts[zoneWord]; given {
+		set.Zone = strings.TrimSpace(zone)
+		if _, known := cluster.LoadZone(set.Zone); !known && set.Zone != "" {
+			return verbUsageError("me", "unknown time zone %.60q: use a name such as Europe/Berlin, America/New_York or UTC", zone)
+		}
+		me.Zone = set.Zone
+		parts |= chat.ProfileZone
+	}
 	if path, given := texts[photoWord]; given {
 		reply, key, err := setPhoto(ctx, s, path)
 		if err != nil {
@@ -273,7 +293,7 @@ func changeProfile(ctx context.Context, s *cluster.Session, me *personJSON, text
 	if parts == 0 {
 		return nil
 	}
-	set := chat.SetProfile{Parts: parts, DisplayName: me.DisplayName, Title: me.Title, Status: me.Status}
+	set.Parts = parts
 	reply, err := s.SubmitAndWait(ctx, set, problem.Details{})
 	if err != nil {
 		return err
@@ -289,6 +309,9 @@ func (p personJSON) profileText() string {
 		lines = append(lines,
 			strings.TrimSpace(fmt.Sprintf("%-8s %s", part.word+":", safe.Line(*part.valueIn(&p), part.maxRunes))))
 	}
+	if p.Zone != "" {
+		lines = append(lines, "zone:    "+safe.Text(p.Zone))
+	}
 	if p.Photo != "" {
 		lines = append(lines, "photo:   yes")
 	}
@@ -298,9 +321,9 @@ func (p personJSON) profileText() string {
 func peopleCommand(a *app.App) *cobra.Command {
 	var online bool
 	cmd := &cobra.Command{
-		Long: `List everyone's username, role, presence, display name, title and status. Pass
-WORDS to show only people whose names, role, title or status contain all of
-those words. Matching ignores case and accents.`,
+		Long: `List everyone's username, role, presence, display name, title, status and local
+time. Pass WORDS to show only people whose names, role, title or status contain
+all of those words. Matching ignores case and accents.`,
 		RunE: func(cmd *cobra.Command, words []string) error {
 			return runSingle(cmd.Context(), a, listPeople(strings.Join(words, " "), online))
 		},
@@ -351,7 +374,8 @@ func listPeople(words string, onlyOnline bool) cluster.Job {
 		if len(found) == 0 {
 			r.Notes = []string{"No matching people."}
 		}
-		if len(all) == 1 && all[0].Guest {
+		isGuestMe := func(p chat.Person) bool { return p.Guest && strings.EqualFold(p.Name, s.Profile.Device.Account) }
+		if len(all) <= 2 && slices.ContainsFunc(all, isGuestMe) { // the other one may be the inviter
 			r.Notes = append(r.Notes, guestAccessNote)
 		}
 		return r, err
@@ -381,6 +405,10 @@ func (p personJSON) cells(state string) []string {
 	if status != "" {
 		status = "status: " + status
 	}
+	localTime := cluster.LocalTime(p.Zone, format.Now())
+	if localTime != "" {
+		localTime = "local time: " + localTime
+	}
 	return []string{safe.Text(p.Name), p.roleText(), state,
-		safe.Line(p.DisplayName, chat.MaxDisplayName), safe.Line(p.Title, chat.MaxTitle), status}
+		safe.Line(p.DisplayName, chat.MaxDisplayName), safe.Line(p.Title, chat.MaxTitle), status, localTime}
 }

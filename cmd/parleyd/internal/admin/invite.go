@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/terminal/departure"
 	"parley/internal/terminal/invites"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
@@ -22,7 +23,7 @@ import (
 
 type inviteFlags struct {
 	data, record         string
-	emails               []string
+	emails, rooms        []string
 	uses                 int
 	lifetime             trust.Lifetime
 	admin, guest, noCode bool
@@ -39,7 +40,7 @@ Any invite also works with parley join. It contains a secret sign-up code, so sh
 The server in DIR must be running. Administrators can do the same with parley invite.`,
 		Example: `  parleyd invite
   parleyd invite --uses 20 --expires 30d
-  parleyd invite --guest
+  parleyd invite --guest --rooms=ops,launch
   parleyd invite --email ada@example.com`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -54,7 +55,8 @@ The server in DIR must be running. Administrators can do the same with parley in
 	fl.IntVar(&f.uses, "uses", 1, "allow `N` people to sign up with this invite")
 	fl.Var(&f.lifetime, "expires", "how long the invite is valid, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
-	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that members add them to")
+	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that they are added to")
+	fl.StringSliceVar(&f.rooms, "rooms", nil, invites.RoomsUsage+" (public rooms only)")
 	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
 	fl.StringArrayVar(&f.emails, "email", nil,
 		"email a single-use invite to each of these `ADDRESSES`, separated by commas, semicolons or lines")
@@ -73,6 +75,9 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if f.guest && (f.admin || f.noCode) {
 		return cli.Usage("--guest cannot be combined with --admin or --no-code")
 	}
+	if len(f.rooms) > 0 && f.noCode {
+		return cli.Usage("--rooms cannot be combined with --no-code")
+	}
 	keys, err := realnet.ReadKeys(f.data)
 	if err != nil {
 		return cli.ExplainDataError(f.data, err)
@@ -86,15 +91,31 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if !f.noCode {
 		code, create := trust.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
 		create.Guest = f.guest
+		create.Rooms = f.roomList()
 		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
 			return err
 		}
-		if err := cli.SubmitOperatorCommand(ctx, f.data, create); err != nil {
+		if err := f.submit(ctx, create); err != nil {
 			return err
 		}
 		in.Code = code
 	}
 	_, err = fmt.Fprintln(io.Out, inviteText(ctx, keys, in))
+	return err
+}
+
+func (f *inviteFlags) roomList() string { return strings.Join(departure.RoomList(f.rooms), ",") }
+
+// submit creates an invite, and explains what is wrong with its rooms.
+func (f *inviteFlags) submit(ctx context.Context, invite chat.Command) error {
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, invite)
+	switch {
+	case did.Code == chat.NoSuchRoom:
+		return cli.Fail(cli.ExitNo, fmt.Errorf("no public room named %.40q exists; no invite was created", did.Label),
+			"an administrator can invite people to their own private rooms with parley invite --rooms=ROOMS")
+	case did.Label == chat.InviteRoomsLabel:
+		return cli.Usage("an invite can name at most %d rooms", chat.MaxInviteRooms)
+	}
 	return err
 }
 
@@ -118,8 +139,9 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	for i, address := range addresses {
-		invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest}
-		if err := cli.SubmitOperatorCommand(ctx, f.data, invite); err != nil {
+		invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest,
+			Rooms: f.roomList()}
+		if err := f.submit(ctx, invite); err != nil {
 			if i > 0 {
 				fmt.Fprintln(io.Err, "Not yet invited:", strings.Join(addresses[i:], ", "))
 			}
