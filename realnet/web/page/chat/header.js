@@ -1,4 +1,4 @@
-// Renders the header above the messages: the conversation's title, member count and topic.
+// Renders the header above the messages: the conversation's title, member count or local time, and topic.
 
 /** @import { Conversation } from './conversations.js' */
 import { directed } from '../lib/direction.js';
@@ -6,6 +6,7 @@ import { $, fill, icon } from '../lib/dom.js';
 import { count } from '../lib/numbers.js';
 import { isRoom, on, state } from '../lib/state.js';
 import { refreshConversation } from './conversations.js';
+import { localTimeOf } from './local_time.js';
 import { groupOf, headingOf, personOf } from './people.js';
 import { LOCK } from './room_name.js';
 import { renderLine } from './text.js';
@@ -14,6 +15,7 @@ import { renderLine } from './text.js';
 const RECOUNT_MS = 1000;
 
 let timer = 0;
+let nextMinute = 0;
 const lock = icon(LOCK);
 lock.removeAttribute('aria-hidden');
 lock.setAttribute('aria-label', 'Private');
@@ -23,9 +25,20 @@ lock.setAttribute('role', 'img');
 export function renderHeader(c) {
   const partner = c.partner ? personOf(c.name) : undefined;
   fill($('title'), headingOf(c), c.name === state.me.name && ' (you)', isRoom(c) && c.private && lock);
-  fill($('member-count'), isRoom(c) && c.members && count(c.members, 'member'));
+  renderDetail(c);
   directed(fill($('topic'), c.group ? groupOf(c) : renderLine(c.topic || partner?.status || partner?.title)));
   $('details').hidden = c.gone;
+}
+
+/**
+ * renderDetail shows a room's member count, or the local time of a DM's other user.
+ * @param {Conversation} c
+ */
+function renderDetail(c) {
+  const localTime = c.partner && c.partner !== state.me.uid ? localTimeOf(personOf(c.name)) : '';
+  fill($('member-count'), isRoom(c) ? c.members && count(c.members, 'member') : localTime);
+  clearTimeout(nextMinute);
+  if (localTime) nextMinute = setTimeout(() => renderDetail(c), 60000 - (Date.now() % 60000));
 }
 
 /**
@@ -34,6 +47,7 @@ export function renderHeader(c) {
  */
 export function renderPlainHeader(title) {
   fill($('title'), title);
+  clearTimeout(nextMinute);
   fill($('member-count'));
   fill($('topic'));
   $('details').hidden = true;

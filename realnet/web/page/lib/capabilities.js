@@ -32,6 +32,9 @@ const CAPABILITIES = {
   slashCommands: inForce(13),
   reactionEvents: inForce(13), // bots can subscribe to reactions
   reservedNames: inForce(13), // a deleted account's name is reserved unless anyone can sign up
+  inviteRooms: inForce(13),
+  keywords: inForce(13),
+  profileZones: inForce(13),
 };
 
 /** @type {(capability: Capability) => boolean} */

@@ -54,7 +54,7 @@ export function showEmailInvite(options) {
   );
   const fields = [el('label.field', 'Email addresses', list, hint), options];
   let warning = '';
-  formDialog('Invite by email', fields, 'Send invites', async ({ days, role }) => {
+  formDialog('Invite by email', fields, 'Send invites', async ({ days, role, rooms }) => {
     const addresses = addressesIn(list.value);
     const warned = warning;
     warning = await describeKnown(addresses);
@@ -62,7 +62,7 @@ export function showEmailInvite(options) {
       throw new Error(`No invites were sent. ${warning} Edit the list, or send again to invite everyone on it.`);
     const invite = { lifeNs: nanoseconds(Number(days) * 24), admin: role === 'admin', guest: role === 'guest' };
     for (const [done, address] of addresses.entries()) {
-      await runNow({ mailInvite: { address, ...invite } }).catch((error) => {
+      await runNow({ mailInvite: { address, rooms, ...invite } }).catch((error) => {
         // Keep only the addresses that weren't invited in the field, so that a retry invites no one twice.
         list.value = addresses.slice(done).join('\n');
         const progress = done ? ` Already sent and removed from the list: ${count(done, 'invite')}.` : '';

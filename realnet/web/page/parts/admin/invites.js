@@ -8,6 +8,7 @@ import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { drawCode, duration, nanoseconds, setText, showLink, showRows, tag } from './elements.js';
 import { showEmailInvite } from './email.js';
+import { roomsField } from './invite_rooms.js';
 
 /**
  * idOf returns the short ID by which the command-line tools identify an invite.
@@ -20,10 +21,12 @@ const DELIVERY = ['', 'Sending', 'Sent', 'Not delivered'];
 const FAILED = 3;
 
 /** @param {Received.OpenInvite} invite */
-function describe({ hash, by, uses, admins, guests, leftNs, address, delivery, account }) {
+function describe({ hash, by, uses, admins, guests, leftNs, address, delivery, account, rooms }) {
   const [id, people] = [idOf(hash ?? ''), count(uses - admins, guests ? 'guest' : 'member')];
   const roles = [admins && count(admins, 'administrator'), uses > admins && people].filter(Boolean).join(', then ');
-  const whom = account ? `For the imported account ${account}` : `For ${roles}`;
+  const whom = account
+    ? `For the imported account ${account}`
+    : `For ${roles}${rooms ? ` in ${rooms.replaceAll(',', ', ')}` : ''}`;
   return {
     hash: hash ?? '',
     id,
@@ -91,13 +94,14 @@ export function showInvite() {
       checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
       el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
     ),
+    roomsField(),
   ];
   dialog(
     'Invite people',
-    form([people, options], 'Create a link', async ({ uses, days, role }) => {
+    form([people, options], 'Create a link', async ({ uses, days, role, rooms }) => {
       const isShown = thisDialog();
       const { code, hash } = await drawCode();
-      const rights = { guest: role === 'guest', admin: role === 'admin' };
+      const rights = { guest: role === 'guest', admin: role === 'admin', rooms };
       await runNow({
         createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights },
       }).catch((error) => {
@@ -111,7 +115,7 @@ export function showInvite() {
         'Invite people',
         `${state.url}/join#${code}`,
         `Share this link privately. It will not be shown again. It works in a browser or with parley join, and is listed under Invites as ${idOf(hash)}.` +
-          (role === 'guest' ? ' Once a guest has signed up, add them to rooms.' : ''),
+          (role === 'guest' && !rooms ? ' Once a guest has signed up, add them to rooms.' : ''),
       );
     }),
     state.hello.policy.mail && button('Invite by email', () => showEmailInvite(options)),

@@ -1,5 +1,6 @@
 // A user's profile card, and the form for editing one's own profile.
 
+import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import {
   button,
@@ -16,11 +17,13 @@ import {
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
+import { localTimeOf } from '../../chat/local_time.js';
 import { scheduling } from '../../chat/on_demand.js';
 import { absenceOf, askAbout, avatarOf, botMark, isOnline, oneLine, onPeople, personOf } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
+import { zoneField } from './zone_field.js';
 
 /** The profile fields, in the bit order of SetProfile.parts. */
 const PARTS = /** @type {const} */ ([
@@ -34,6 +37,7 @@ const PARTS = /** @type {const} */ ([
   { name: 'status', label: 'Status', most: 140, hint: 'For example: 🌴 Away until Monday' },
 ]);
 export const STATUS_PART = 4;
+const ZONE_PART = 8;
 
 let redraw = () => {};
 onPeople(() => redraw());
@@ -105,6 +109,7 @@ function renderCard(name, isMissing) {
       el('h3', el('bdi', p?.displayName || p?.name || name), p?.bot && botMark()),
       p?.title && el('p', el('bdi', p.title)),
       el('p.hint', p ? [el('bdi', { dir: 'ltr' }, `@${p.name}`), ` · ${facts}`] : isMissing && 'Account not found.'),
+      localTimeOf(p) && el('p.hint', localTimeOf(p)),
     ),
     p?.status && el('p.status', directed(el('bdi', renderLine(p.status)))),
   ];
@@ -139,6 +144,7 @@ export async function editProfile() {
       photoField(),
       fields,
       end.element,
+      supports('profileZones') && zoneField(before?.zone ?? ''),
       el('p.hint', `Your account name is still ${state.me.name}. It is used for signing in and for @mentions.`),
     ],
     'Save',
@@ -148,7 +154,9 @@ export async function editProfile() {
       // Setting the status through setProfile clears its expiry, so a status with an expiry is saved separately.
       if (parts & STATUS_PART || end.isChanged())
         parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
-      if (parts) await runNow({ setProfile: { parts, displayName, title, status } });
+      const { zone = '' } = values;
+      if (zone !== (before?.zone ?? '')) parts |= ZONE_PART;
+      if (parts) await runNow({ setProfile: { parts, displayName, title, status, zone } });
       toast('Profile saved.');
       askAbout([state.me.name]).catch(() => {}); // on failure, the next refresh updates the profile
     },

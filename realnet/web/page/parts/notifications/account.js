@@ -25,7 +25,16 @@ const LEVELS = {
 };
 const PARTS = { pause: 1, quiet: 2, text: 4, keywords: 8 };
 /** @type {Received.NotifySettings} */
-const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false, keywords: '' };
+const DEFAULTS = {
+  pausedUntil: 0,
+  quietFrom: 0,
+  quietTo: 0,
+  quietDays: 0,
+  zone: '',
+  offsetMin: 0,
+  hideText: false,
+  keywords: '',
+};
 const TICK_MS = 15000;
 
 /**

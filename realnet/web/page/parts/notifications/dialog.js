@@ -2,6 +2,7 @@
 // indicator.
 
 /** @import { Child } from '../../lib/dom.js' */
+import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -46,6 +47,7 @@ import {
   replaceSubscription,
   turnOn,
 } from './device.js';
+import { describeKeywords, renderKeywords } from './keywords.js';
 import { show } from './shown.js';
 import { isSoundOn, setSound } from './sound.js';
 
@@ -125,6 +127,14 @@ export function showNotifications() {
         ),
     ),
     email && section('email', 'By email', email),
+    supports('keywords') &&
+      !state.me.bot &&
+      section(
+        'keywords',
+        'Keywords',
+        part(el('div'), () => settings().keywords, renderKeywords),
+        part(el('p.hint', { role: 'status' }), () => settings().keywords, describeKeywords),
+      ),
     section('pause', 'Pause notifications on all devices', part(el('div.notify'), describePause, renderPause)),
     section(
       'quiet',
@@ -139,7 +149,7 @@ export function showNotifications() {
       part(el('div'), () => settings().hideText, renderHideText),
     ),
   );
-  // Focus the title. The dialog would otherwise focus its first text field, which is far below in Quiet hours.
+  // Focus the title. The dialog would otherwise focus its first text field, which is far below.
   $('dialog-title').focus();
   if (email) load(email, async () => (await signingIn()).renderEmailNotifications());
   prepare();

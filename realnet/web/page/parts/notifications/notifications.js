@@ -7,7 +7,8 @@
 //   sound.js      the notification sound and the ringtone
 //   ring.js       incoming calls
 //   dialog.js     the dialog, the offer to turn on notifications, and the pause indicator
-//   travel.js     the offer to move quiet hours to this device's time zone
+//   keywords.js   the form for keywords
+//   travel.js     the offer to move quiet hours and the profile to this device's time zone
 //   refusals.js   error messages
 
 import './refusals.js';

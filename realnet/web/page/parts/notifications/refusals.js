@@ -14,7 +14,10 @@ const SUBSCRIPTION = {
 };
 
 addRefusals({
-  E_BAD_NOTIFY_SETTING: 'That time or time zone is not valid. Check this device’s clock and time zone.',
+  E_BAD_NOTIFY_SETTING: (reply) =>
+    reply.result?.label === 'keywords'
+      ? 'A keyword contains invisible characters. Type it instead of pasting it.'
+      : 'That time or time zone is not valid. Check this device’s clock and time zone.',
   E_BAD_SUBSCRIPTION: (reply) =>
     `The servers cannot use this browser’s subscription: its ${SUBSCRIPTION[reply.result?.label ?? ''] ?? 'format is not valid'}.`,
   E_NOT_SUBSCRIBED: 'This device’s push subscription had expired and has been renewed. Send the test again.',

@@ -1,13 +1,13 @@
-// Offers to move quiet hours to the device's time zone. They keep the zone in which they were set, so after travel they
-// could silence part of the working day.
+// Offers to move quiet hours and the profile to the device's time zone. Both keep the zone in which they were set, so
+// after travel they could silence part of the working day, or show colleagues the wrong local time.
 
 import { $, button, el, fill } from '../../lib/dom.js';
-import { on, store, stored } from '../../lib/state.js';
+import { on, state, store, stored } from '../../lib/state.js';
+import { runNow } from '../../net/sender.js';
+import { askAbout, onPeople, personOf } from '../../chat/people.js';
 import { changeSettings, onSettings, settings } from './account.js';
 
-const place = el('div', { role: 'status' });
-$('notice').before(place);
-let shown = '';
+const ZONE_PART = 8; // chat.ProfileZone
 
 /** @param {string} timeZone */
 function hasOtherTime(timeZone) {
@@ -19,29 +19,67 @@ function hasOtherTime(timeZone) {
   }
 }
 
-function render() {
-  const { quietFrom, quietTo, quietDays, zone } = settings();
-  const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const zones = `${zone} ${here}`;
-  const wanted =
-    (quietFrom !== quietTo || quietDays) && stored('kept zone') !== zones && hasOtherTime(zone) ? zones : '';
-  if (wanted === shown) return;
-  shown = wanted;
-  const move = () => changeSettings('quiet', { ...settings(), zone: here, offsetMin: -new Date().getTimezoneOffset() });
-  const keep = () => {
-    store('kept zone', zones);
-    render();
+/**
+ * addOffer adds a place for one offer, and returns the function that updates it.
+ * @param {object} offer
+ * @param {string} offer.key the storage key that remembers that the user has declined
+ * @param {string} offer.subject the start of the offer's sentence
+ * @param {() => string | undefined} offer.zoneInUse
+ * @param {(here: string) => Promise<unknown>} offer.move
+ */
+function addOffer({ key, subject, zoneInUse, move }) {
+  const place = el('div', { role: 'status' });
+  $('notice').before(place);
+  let shown = '';
+  return function render() {
+    const zone = zoneInUse();
+    const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
+    const zones = `${zone} ${here}`;
+    const wanted = zone && stored(key) !== zones && hasOtherTime(zone) ? zones : '';
+    if (wanted === shown) return;
+    shown = wanted;
+    const keep = () => {
+      store(key, zones);
+      render();
+    };
+    fill(
+      place,
+      wanted &&
+        el(
+          'div.offer',
+          el('p', `${subject} the ${zone} time zone, but this device is in ${here}.`),
+          el(
+            'div.buttons',
+            button('Use local time', () => move(here)),
+            button('Keep time zone', keep, '.quiet'),
+          ),
+        ),
+    );
   };
-  fill(
-    place,
-    wanted &&
-      el(
-        'div.offer',
-        el('p', `Your quiet hours use the ${zone} time zone, but this device is in ${here}.`),
-        el('div.buttons', button('Use local time', move), button('Keep time zone', keep, '.quiet')),
-      ),
-  );
 }
 
-onSettings(render);
-on('zoneChanged', render);
+const renderForQuietHours = addOffer({
+  key: 'kept zone',
+  subject: 'Your quiet hours use',
+  zoneInUse() {
+    const { quietFrom, quietTo, quietDays, zone } = settings();
+    return quietFrom !== quietTo || quietDays ? zone : '';
+  },
+  move: (zone) => changeSettings('quiet', { ...settings(), zone, offsetMin: -new Date().getTimezoneOffset() }),
+});
+
+const renderForProfile = addOffer({
+  key: 'kept profile zone',
+  subject: 'Your profile shows',
+  zoneInUse: () => personOf(state.me.name)?.zone,
+  async move(zone) {
+    await runNow({ setProfile: { parts: ZONE_PART, zone } });
+    await askAbout([state.me.name]);
+  },
+});
+
+onSettings(renderForQuietHours);
+onPeople(renderForProfile);
+onSettings(renderForProfile); // it is also called periodically, which covers a change to daylight saving time
+on('zoneChanged', renderForQuietHours);
+on('zoneChanged', renderForProfile);

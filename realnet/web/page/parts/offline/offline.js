@@ -100,7 +100,7 @@ export function restoreVisit() {
   restoreChoices(visit.choices, visit.sections ?? []);
   takeUserGroups(visit.userGroups ?? []);
   restorePeople(
-    visit.people.map((p) => ({ ...p, title: '', status: '', photo: '', online: false })),
+    visit.people.map((p) => ({ ...p, title: '', status: '', photo: '', zone: '', online: false })),
     visit.hasEverybody,
   );
   for (const c of visit.conversations) emit('summary', { ...NO_CONVERSATION, ...c }, index);

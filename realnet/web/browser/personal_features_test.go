@@ -1,0 +1,110 @@
+//go:build nightly
+
+package browser
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+
+	"parley/core/chat"
+	"parley/internal/testing/tier"
+)
+
+// A guest lands in the rooms that the invite names. A guest without rooms is led to the inviter, who is told.
+func TestInviteWithRooms(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	c.named("bob", "Bob Ström").createRoom("#launch", "ada")
+	ada.sees("nav", "launch")
+	ada.clicks("Invite people", "Guests", "#launch")
+	ada.look("invite-rooms")
+	ada.click("Create a link")
+	link := ada.shownLink()
+	ada.clicks("Administration", "Invites")
+	ada.sees(".entries", "For 1 guest in #launch")
+	ada.look("invite-list")
+	gus := open(t, link)
+	gus.submit("name", "gus", "password", password)
+	gus.sees("#title", "#launch")
+
+	ada.clicks("New invite", "Guests", "Create a link")
+	hal := open(t, ada.shownLink())
+	hal.submit("name", "hal", "password", password)
+	hal.sees(".body", "you can send a direct message to")
+	hal.look("guest-welcome")
+	hal.clickAmong(".body *", "@ada")
+	hal.click("Message")
+	hal.sees("#title", "ada")
+	hal.say("I have signed up")
+	ada.visit("#/to/hal")
+	ada.sees(".body", "I have signed up")
+	ada.visit("#/to/ada")
+	ada.sees(".body", "has signed up as a guest with your invite and joined #launch")
+	ada.look("inviter-told")
+}
+
+// A message with a keyword is a mention, also after a reload. An invalid list is rejected and stays in its field.
+func TestKeywords(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	bob := c.named("bob", "Bob Ström")
+	bob.createRoom("#ops", "ada")
+	ada.clicks("Settings", "Notifications")
+	tooMany := strings.Join(strings.Split("abcdefghijklmnopqrstu", ""), ",")
+	ada.submit("keywords", tooMany)
+	ada.sees(".error", "This list has 21")
+	ada.hasValue("keywords", tooMany)
+	ada.submit("keywords", " outage,, On  call, OUTAGE")
+	ada.sees("#notify-keywords", "2 keywords saved")
+	ada.hasValue("keywords", "outage, On call")
+	ada.look("keywords")
+	ada.click("Close")
+
+	bob.say("#ops", "No outages this week")
+	bob.say("#ops", "Who is on call?")
+	ada.sees(".badge.mention", "1")
+	ada.reloadAnew()
+	ada.click("Mentions")
+	ada.sees("main", "Who is on call?")
+	ada.until("!texts('main')[0].includes('No outages')")
+	ada.look("keyword-mentions")
+}
+
+// A colleague's local time is shown in a DM and on their card. After travel, the app offers to update the profile.
+func TestLocalTime(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	bob := c.named("bob", "Bob Ström")
+	bob.do(chat.SetProfile{Parts: chat.ProfileZone | chat.ProfileTitle, Zone: "Asia/Kathmandu", Title: "Support"})
+	bob.say("ada", "Good morning")
+	devtools(ada, emulation.SetTimezoneOverride, `{"timezoneId":"Europe/Berlin"}`)
+	ada.reloadAnew()
+	ada.visit("#/to/bob")
+	const isKathmanduTime = `texts($[0])[0].includes(
+		new Date().toLocaleTimeString([], { timeZone: 'Asia/Kathmandu', timeStyle: 'short' }) + ' local time')`
+	ada.until(isKathmanduTime, "#member-count")
+	ada.look("local-time-header")
+	ada.clicks("Details", "View profile")
+	ada.until(isKathmanduTime, ".profile")
+	ada.look("local-time-card")
+
+	ada.clicks("Close", "Settings", "Edit profile")
+	ada.until("all('[name=zone]')[0].focus(), true")
+	ada.keys("Europe/Berlin")
+	ada.hasValue("zone", "Europe/Berlin")
+	ada.look("profile-zone")
+	ada.click("Save")
+	ada.sees("#toast", "Profile saved")
+	devtools(ada, emulation.SetTimezoneOverride, `{"timezoneId":"America/New_York"}`)
+	ada.reloadAnew()
+	ada.sees(".offer", "Your profile shows the Europe/Berlin time zone, but this device is in America/New_York")
+	ada.look("zone-offer")
+	ada.click("Use local time")
+	ada.until("(await importFile('chat/people.js')).personOf('ada').zone === 'America/New_York'")
+	ada.until("!texts('.offer').some((text) => text.includes('time zone'))")
+}
