@@ -116,7 +116,7 @@ var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFile
 var wantedRefusals = map[string][]chat.Code{
 	"Send": {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage,
 		chat.IsReply, chat.QueueFull},
-	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent},
+	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent, chat.PollHasVotes},
 	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
 	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},

@@ -93,7 +93,7 @@
 // Activities are the reactions, pins and reply threads of a message. They may use accounts, rooms and messages, remove
 // alerts, and check what has been erased.
 //
-//	activity.go reaction.go pin.go replies.go reply_runs.go lists.go thread_index.go
+//	activity.go reaction.go poll.go pin.go replies.go reply_runs.go lists.go thread_index.go
 //
 // Reads determine what an account, the search index or an export may see. They may read every feature but change
 // nothing. Commands use view.go to find their conversation.

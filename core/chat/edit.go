@@ -24,7 +24,7 @@ type Edit struct {
 func (c Edit) info() Info {
 	info := Info{
 		Kind: 16, Name: "edit", Level: Rooms, From: FromAccounts, Rate: Writing,
-		Bytes: len(c.Body) + len(c.Blocks), In: c.In, Seq: c.Seq, NeedsMessage: true,
+		Bytes: len(c.Body) + len(c.Blocks), In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true,
 	}
 	if c.Blocks != "" {
 		info.Level = Level13
@@ -92,6 +92,9 @@ func (s *State) applyRevision(x execution, c Edit, unsend bool) {
 	}
 	if code == OK {
 		code = s.refuseRevision(x, v, c.Seq, unsend)
+	}
+	if code == OK && !unsend {
+		code = s.refuseChangedVotes(x, v, c.Body)
 	}
 	x.out.Result.Code = code
 	if code == OK {

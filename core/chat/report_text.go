@@ -28,10 +28,29 @@ func (r *reader) evidenceText() string {
 	return text
 }
 
-// NeedsText reports whether the leader must pass the current text of a command's message as Evidence.Text.
+// NeedsText reports whether the leader must read the current text of a command's message for TextEvidence.
 func (s *State) NeedsText(cmd Command) bool {
-	_, reports := cmd.(ReportMessage)
-	return reports && s.level >= Level13
+	switch cmd.(type) {
+	case ReportMessage:
+		return s.level >= Level13
+	case Edit: // at any level, because the level may rise while the leader reads
+		return true
+	}
+	return false
+}
+
+// TextEvidence returns the Evidence.Text for a command, given its message with the current text.
+func (s *State) TextEvidence(cmd Command, msg *Message) string {
+	_, isEdit := cmd.(Edit)
+	switch {
+	case s.level < Level13 || !s.NeedsText(cmd):
+		return ""
+	case isEdit:
+		return string(ballotOf(msg.Body))
+	case msg.Body == ReplacedBody || s.IsErased(msg.Author):
+		return ""
+	}
+	return msg.Body
 }
 
 // reportText is the text of a message at the time of a report.

@@ -52,8 +52,8 @@ type Evidence struct {
 	UnknownZone bool
 	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string
-	// Text is the current text of Message, for a command for which State.NeedsText holds. For a click, it is the
-	// clicked button instead: see FetchedBlocks.ClickEvidence.
+	// Text is derived from the current text of Message: see State.TextEvidence. For a click, it is the clicked button
+	// instead: see FetchedBlocks.ClickEvidence.
 	Text string
 }
 

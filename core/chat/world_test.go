@@ -118,12 +118,15 @@ func (w *world) lookUp(dev DeviceID, cmd Command, info Info) (ev Evidence) {
 	if r, ok := w.store[storeKey(numberRow(activityTable, uint64(msg.Conversation), msg.Seq))]; ok && info.NeedsActivity && w.s.Level() >= Teams {
 		ev.Activity = r.Values[3].Str
 	}
+	current := *msg
+	if r, ok := w.store[storeKey(numberRow(editTable, uint64(msg.Conversation), msg.Seq))]; ok && msg.Body == ReplacedBody {
+		current.Body = r.Values[4].Str
+	}
 	if send, ok := cmd.(Send); ok && send.Placement != InConversation {
-		body := msg.Body
-		if body == ReplacedBody {
-			body = w.store[storeKey(numberRow(editTable, uint64(msg.Conversation), msg.Seq))].Values[4].Str
-		}
-		ev.Named = w.s.NamedIn(body)
+		ev.Named = w.s.NamedIn(current.Body)
+	}
+	if _, edits := cmd.(Edit); edits {
+		ev.Text = w.s.TextEvidence(cmd, &current)
 	}
 	if _, edits := cmd.(Edit); edits || ev.Named != "" {
 		ev.UserGroups = w.mentionsOf(msg.Conversation, msg.Seq).UserGroups()

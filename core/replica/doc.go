@@ -29,6 +29,7 @@
 //   - auth_proof.go, two_factor.go: 2FA and authentication methods other than passwords.
 //   - evidence.go, own_message_count.go: the data that the leader reads from the store before proposing a command.
 //   - interactions.go: the evidence for a click, the list of slash commands, and the duty that expires interactions.
+//   - polls.go: keeps the evidence for an edit current, so that a vote keeps its meaning.
 //   - operator.go: operator commands.
 //
 // # Queries

@@ -47,7 +47,7 @@ type waiting struct {
 	evidence chat.Evidence
 	guesses  []guesser // whom it costs a guess if its password is wrong
 	lookup   lookup    // what is still to be read for the evidence
-	// reservesBlocks is set once the command is known to read or replace a message's buttons: see interactions.go.
+	// reservesBlocks is set once the command is known to read a message's buttons: see interactions.go.
 	reservesBlocks bool
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go

@@ -317,7 +317,9 @@ func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 	if l.awaitingText != nil {
 		msg := *l.awaitingText
 		revisions, err := chat.RevisionsOf(rows)
-		msg.Body = append(revisions, chat.Revision{})[0].Body
+		if len(revisions) > 0 { // otherwise the author has typed chat.ReplacedBody
+			msg.Body = revisions[0].Body
+		}
 		w.handleMessageText(msg, s)
 		return err
 	}
@@ -346,15 +348,12 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
 	}
-	if s.NeedsText(w.call.Command) && msg.Body != chat.ReplacedBody && !s.IsErased(msg.Author) {
-		w.evidence.Text = msg.Body
-	}
+	w.evidence.Text = s.TextEvidence(w.call.Command, &msg)
 	w.evidence.Unsent = msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg
 	w.reservesBlocks = w.usesBlocks(&msg, s)
-	_, isClick := w.call.Command.(chat.Interact)
-	w.lookup.awaitsButton = isClick && w.reservesBlocks
+	w.lookup.awaitsButton = w.reservesBlocks
 	if !w.lookup.needsActivity && !w.lookup.awaitsButton {
 		w.lookup = lookup{}
 	}

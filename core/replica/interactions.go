@@ -27,13 +27,10 @@ func (ListSlashCommands) answer(m *Machine, a asking) {
 	m.respondWithList(a, Reply{SlashCommands: &SlashCommandList{m.chat.SlashCommands().For(a.uid)}})
 }
 
-// usesBlocks reports whether a command reads or replaces the buttons of a message.
+// usesBlocks reports whether a command reads the buttons of a message. An edit reserves its message in any case.
 func (w *waiting) usesBlocks(msg *chat.Message, s *chat.State) bool {
-	switch w.call.Command.(type) {
-	case chat.Interact, chat.Edit:
-		return s.MayHaveBlocks(msg)
-	}
-	return false
+	_, isClick := w.call.Command.(chat.Interact)
+	return isClick && s.MayHaveBlocks(msg)
 }
 
 // handleBlocksRows completes the evidence for a click.

@@ -257,6 +257,12 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 			a.apply(ada, chat.Set{Name: "max-reactions", Value: "1"}, chat.Send{To: "bob", Body: "hi"}, chat.React{In: in, Seq: 1, Emoji: "👍"})
 			return a.do(ada, chat.React{In: in, Seq: 1, Emoji: "🎉"})
 		}},
+		{"E_POLL_HAS_VOTES", true, nil, func(a *alone) replica.Reply {
+			ada := newest(a)
+			in := chat.Where{Name: "bob"}
+			a.apply(ada, chat.Send{To: "bob", Body: "Poll: Lunch?\n1. Pizza\n2. Sushi"}, chat.React{In: in, Seq: 1, Emoji: "2️⃣"})
+			return a.do(ada, chat.Edit{In: in, Seq: 1, Body: "Poll: Lunch?\n1. Pizza\n2. Tacos"})
+		}},
 		{"E_IS_REPLY", true, nil, func(a *alone) replica.Reply {
 			ada := newest(a)
 			a.apply(ada, chat.Send{To: "bob", Body: "root"}, chat.Send{To: "bob", Body: "reply", ReplyTo: 1, Placement: chat.InThread})

@@ -213,6 +213,8 @@ var sentences = map[string]errorTemplate{
 		"pass the emoji itself or its name, such as :tada:"},
 	"E_TOO_MANY_REACTIONS": {exit.Refused, "the message has too many reactions",
 		"use one of its existing reactions; the max-reactions setting controls the limit"},
+	"E_POLL_HAS_VOTES": {exit.Refused, "this edit would change what people have voted for",
+		"keep the question and every option whose number has a reaction, or post a new poll"},
 	"E_IS_REPLY": {exit.Data, "you cannot start a thread from a reply",
 		"use the number of the thread's first message"},
 	"E_BAD_GROUP": {exit.Data, fmt.Sprintf("a group DM needs %d to %d people, including you",

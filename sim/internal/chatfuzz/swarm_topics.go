@@ -57,7 +57,7 @@ func (s *swarm) conversationTopics() []topic {
 			name:    "messages",
 			moves:   s.messageMoves(),
 			prepare: func() { s.populate(OneMessage) },
-			stories: append(anyUser(s.basicStories()...), s.editLate),
+			stories: append(anyUser(append(s.basicStories(), s.editPoll)...), s.editLate),
 			reads:   conversation,
 		},
 		{

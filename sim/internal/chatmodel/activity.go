@@ -15,8 +15,8 @@ import (
 // docs/internals/rules/conversations.md. The model computes each activity from the commands alone, so it detects a leader
 // that attaches an outdated activity to an entry as evidence.
 
-// Emoji returns the emoji that workloads use. The model accepts no other Unicode emoji. The first two are different
-// spellings of the same reaction.
+// Emoji returns the emoji that workloads use. The model accepts no other Unicode emoji, except Votes. The first two are
+// different spellings of the same reaction.
 func Emoji() []string {
 	return []string{"\u2764\ufe0f", "\u2764", "👍", "👍🏽", "🎉", "1\ufe0f\u20e3", "🇳🇿", "👩\u200d💻"}
 }
@@ -203,7 +203,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
 	m.markIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
-	case !used && !slices.Contains(Emoji(), c.Emoji) && !m.isCustomReaction(c.Emoji):
+	case !used && !slices.Contains(append(Emoji(), Votes()...), c.Emoji) && !m.isCustomReaction(c.Emoji):
 		return refusal(chat.BadEmoji)
 	case c.Remove:
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })

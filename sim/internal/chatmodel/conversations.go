@@ -445,6 +445,11 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 		m.observer.RecordMark(coverage.EditOfUnsent)
 		return refusal(chat.Unsent)
 	}
+	if !unsend {
+		if code := m.refuseChangedVotes(e, msg, c.Body); code != chat.OK {
+			return refusal(code)
+		}
+	}
 	m.markIf(m.at.Time-msg.Time >= day, coverage.MessageDeletedLate)
 	return m.replaceText(e, msg, Edit{Body: c.Body, blocks: c.Blocks})
 }

@@ -199,8 +199,15 @@ func (m *model) drawOriginal(o *linkedMessage, isForward bool, width, depth int)
 	}
 	at := m.timeOf(o.Date)
 	origin := fmt.Sprintf(" %s · %s, %s", describeLocation(&o.Event), m.day(at), at.Format("15:04"))
+	shown := o.Event
+	vote := ""
+	// A reaction to the linking message would not count, so a pointer to the poll replaces its line on how to vote.
+	if poll, isPoll := chat.ParsePoll(o.Body); isPoll {
+		shown.Body = withoutLine(o.Body, strings.TrimSpace(poll.Instructions))
+		vote = "\n" + faint(fmt.Sprintf("Vote in the original poll: message %d %s.", o.Seq, describeLocation(&o.Event)))
+	}
 	return lead + withAttribute(boldOn, m.paint.Author(&o.Event)) + faint(origin) + "\n" +
-		m.bodyWithOriginals(&o.Event, width, depth-1)
+		m.bodyWithOriginals(&shown, width, depth-1) + vote
 }
 
 func describeLocation(e *event.Event) string {

@@ -78,6 +78,16 @@ func TestForwardOfAForward(t *testing.T) {
 	w.sees("loop", 3)
 }
 
+// A forwarded poll says where to vote, because a reaction to the forward would not count.
+func TestForwardedPollLeadsToItsOriginal(t *testing.T) {
+	w := withForward(t, forwardOfPlan)
+	w.edit(ops, 1, "Poll: Lunch?\n1. Pizza\n2. Sushi\nTo vote, react with one number, such as 1️⃣. Votes are public.")
+	w.tell()
+	w.sees("Sushi", 1)
+	w.sees("Vote in the original poll: message 1 in #ops.", 1)
+	w.sees("react with", 0)
+}
+
 // The original follows an edit, and goes with its text, with the reader's rights, and with an erasure.
 func TestForwardFollowsItsOriginal(t *testing.T) {
 	w := withForward(t, forwardOfPlan)

@@ -59,6 +59,7 @@ var slackErrorCodes = map[chat.Code]string{
 	chat.Empty:            "no_text",
 	chat.TooLarge:         "msg_too_long",
 	chat.TooLate:          "edit_window_closed",
+	chat.PollHasVotes:     "cant_update_message",
 	chat.BadEmoji:         "invalid_name",
 	chat.TooManyReactions: "too_many_emoji",
 	chat.RoomFull:         "too_many_members",

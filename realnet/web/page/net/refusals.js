@@ -150,6 +150,7 @@ const TEXTS = {
   E_TOO_MANY_EMAILS: 'Too many emails were requested. Try again in an hour.',
   E_TOO_MANY_GUESSES: (reply) => `Too many failed sign-in attempts. ${again(reply)}`,
   E_TOO_MANY_NAMES: limited('This room has too many previous names. Release one first.'),
+  E_POLL_HAS_VOTES: 'This edit would change what people have voted for. Post a new poll instead.',
   E_TOO_MANY_REACTIONS: limited('This message has too many reactions.'),
   E_TOO_MANY_REPORTS: limited('There are too many open reports.'),
   E_TOO_MANY_ROOMS: limited('There are too many rooms. Leave or archive one.'),
