@@ -3,6 +3,7 @@
 package browser
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
@@ -69,13 +70,20 @@ func TestPolls(t *testing.T) {
 	ada.hasVotes("0 1 0")
 
 	own := c.person(chat.Login{Name: "ada"})
-	own.do(chat.Edit{In: general, Seq: poll.Seq, Body: "Poll: Dinner?\n1. a\n2. b\n3. c\n4. d"})
-	ada.hasVotes("0 1 0 1")
-	ada.sees(".poll .total", "Edited")
+	ada.is("all('#text')[0].focus(), true")
+	ada.keys(kb.ArrowUp)
+	ada.click("Add an option")
+	ada.submit("option4", "Curry")
+	ada.sees(".error", "would count as a vote")
+	ada.click("Cancel")
+	bob.do(chat.React{In: general, Seq: poll.Seq, Emoji: "4️⃣", Remove: true})
+	own.do(chat.Edit{In: general, Seq: poll.Seq, Body: "Poll: Lunch, @bob?\n1. a\n2. *Pizza* at https://a.example/menu\n3. c\n4. d"})
+	ada.hasVotes("0 1 0 0")
 	ada.seesNo(".reactions")
+	bob.do(chat.React{In: general, Seq: poll.Seq, Emoji: "2️⃣", Remove: true})
 	own.do(chat.Edit{In: general, Seq: poll.Seq, Body: "Poll: closed\n1. a\n3. b"})
+	ada.sees(".body", "closed")
 	ada.seesNo(".poll")
-	ada.until("all('.reactions .emoji').length === 2")
 	own.do(chat.Unsend{In: general, Seq: poll.Seq})
 	ada.seesNo(".body, .reactions")
 }
@@ -136,4 +144,50 @@ func TestPollVotesKeepTheirMeaning(t *testing.T) {
 	ada.look("poll-forwarded")
 	ada.click("Vote in the original poll")
 	ada.hasVotes("0 1*")
+}
+
+// /poll takes its options from quotations or lines. If there are too many, the text and "Also send to" stay as they are.
+func TestPollCommandKeepsItsInput(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	long := strings.Repeat("very ", 50) + "long"
+	for typed, want := range map[string]string{
+		`Lunch? "Pizza" "Sushi"`:   "Lunch?,Pizza,Sushi",
+		"Lunch?\n- Pizza\n\nSushi": "Lunch?,Pizza,Sushi",
+		`Do you like "Dune"`:       `Do you like "Dune",,`,
+	} {
+		ada.say("/poll " + typed)
+		ada.until("all('.field input').map((e) => e.value).join() === $[0]", want)
+		ada.write("[name=option1]", long)
+		ada.hasValue("option1", long)
+		ada.click("Cancel")
+	}
+
+	ada.say("the plan")
+	ada.act("the plan", "Reply in thread")
+	ada.click("Also send to")
+	tooMany := "/poll Which?" + strings.Repeat(` "x"`, 11)
+	ada.write("#thread textarea", tooMany)
+	ada.keys("\r")
+	ada.sees("#toast", "at most 10 options")
+	ada.until("all('#thread textarea')[0].value === $[0] && all('#thread .check :checked').length", tooMany)
+}
+
+// A vote that reaches the servers after an edit of its option is removed, and the voter is told.
+func TestVoteThatAnEditOvertakes(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
+	c, ada := startTeam(t, 1)
+	bob := c.person(chat.Signup{Name: "bob"})
+	general := chat.Where{Name: chat.General}
+	seq := bob.do(chat.Send{To: chat.General, Body: "Poll: Lunch?\n1. Pizza\n2. Sushi"}).Seq
+	ada.hasVotes("0 0")
+	// The handlers stand for clicks that were made before the edit arrived.
+	ada.is("window.earlyClicks = all('.vote').map((e) => e.onclick)")
+	bob.do(chat.Edit{In: general, Seq: seq, Body: "Poll: Lunch?\n1. Pizza\n2. Tacos"})
+	ada.sees(".poll", "Tacos")
+	ada.is("await Promise.all(earlyClicks.map((click) => click()))")
+	ada.sees("#toast", "Your vote was removed")
+	ada.hasVotes("1* 0")
 }

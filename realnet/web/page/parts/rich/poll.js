@@ -1,11 +1,14 @@
 // A poll is an ordinary message with a question and a numbered list, and a vote is a number reaction. Every client can
-// therefore show a poll and vote in it. This file turns the rendered list into a card with bars.
+// therefore show a poll and vote in it. This file turns the rendered list into a card with bars. The servers parse the
+// same format in core/chat/poll.go, and reject an edit that would change the meaning of a vote.
 
 /** @import { Row } from '../../chat/row.js' */
-import { el, fill, showError } from '../../lib/dom.js';
+import { el, fill, showError, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
+import { ask } from '../../net/connection.js';
 import { activityOf, emojiKey, setReaction } from '../../chat/activity.js';
 import { textOf } from '../../chat/attachments.js';
+import { threadMessages } from '../../chat/conversations.js';
 import { asControl } from './roving.js';
 
 // NUMBERS has the reaction for each option.
@@ -19,6 +22,17 @@ const VOTE_FOR_ONE = `To vote, react with one number, such as ${NUMBERS[0]}. Vot
 
 /** @typedef {{question: string, options: string[], isSingle: boolean}} Poll */
 
+/**
+ * squeezed collapses the spaces that the servers ignore when they compare options.
+ * @param {string} text
+ */
+export const squeezed = (text) =>
+  text.trim() &&
+  text
+    .split(/[ \t\r\n]+/)
+    .filter(Boolean)
+    .join(' ');
+
 /** @param {Poll} poll */
 export const pollText = ({ question, options, isSingle }) =>
   [LEAD + question, ...options.map((option, i) => `${i + 1}. ${option}`), isSingle ? VOTE_FOR_ONE : VOTE_FOR_ANY].join(
@@ -30,7 +44,7 @@ export const pollText = ({ question, options, isSingle }) =>
  * @param {string} text
  */
 export function parsePoll(text) {
-  const [first, ...lines] = text.trimEnd().split('\n');
+  const [first, ...lines] = text.trimEnd().split(/\r?\n/);
   const instructions = [VOTE_FOR_ANY, VOTE_FOR_ONE].includes(lines.at(-1) ?? '') && lines.pop();
   const isNumbered = lines.every((line, i) => line.startsWith(`${i + 1}. `));
   const fits = lines.length >= 2 && lines.length <= NUMBERS.length;
@@ -52,21 +66,42 @@ export function parsePoll(text) {
 export const votesFor = (reactions, n) =>
   NUMBERS.slice(0, n).map((number) => reactions.find(({ emoji }) => emojiKey(emoji) === emojiKey(number)));
 
+/**
+ * withdrawIfChanged removes a vote that arrived after an edit of its option, for example because it was cast offline.
+ * The servers can't prevent that edit, because the option had no votes yet.
+ * @param {Row} row
+ * @param {Poll} seen the poll that the user voted in
+ * @param {number} option
+ */
+async function withdrawIfChanged(row, seen, option) {
+  const { thread } = await ask({ history: { conversation: row.conversation, after: row.seq - 1, limit: 1 } });
+  const [now] = threadMessages(thread);
+  if (now?.seq !== row.seq || !now.body) return;
+  const meaningIn = (/** @type {Poll | undefined} */ poll) =>
+    [poll?.question, poll?.options[option]].map((text) => squeezed(text ?? '')).join('\n');
+  if (meaningIn(parsePoll(textOf(now))) === meaningIn(seen)) return;
+  await setReaction(row, NUMBERS[option], true);
+  toast('Your vote was removed, because the poll was edited before the vote arrived. Vote again.');
+}
+
 /** @param {Row} row @param {Poll} poll @param {number} option */
-async function vote(row, { options, isSingle }, option) {
+async function vote(row, poll, option) {
   // Don't rely on row, which may not yet include a click that was made a moment ago.
-  const votes = votesFor(activityOf(row).reactions, options.length);
-  const replaced = isSingle ? NUMBERS.filter((_, i) => i !== option && votes[i]?.mine) : [];
+  const votes = votesFor(activityOf(row).reactions, poll.options.length);
   const hasVoted = Boolean(votes[option]?.mine);
-  await Promise.all([
-    ...(hasVoted ? [] : replaced).map((emoji) => setReaction(row, emoji, true)),
-    setReaction(row, NUMBERS[option], hasVoted),
-  ]).catch((error) => {
-    const isFull = error.code === 'E_TOO_MANY_REACTIONS';
+  const replaced = poll.isSingle && !hasVoted ? NUMBERS.filter((_, i) => votes[i]?.mine) : [];
+  try {
+    await Promise.all([
+      ...replaced.map((emoji) => setReaction(row, emoji, true)),
+      setReaction(row, NUMBERS[option], hasVoted),
+    ]);
+    if (!hasVoted) await withdrawIfChanged(row, poll, option);
+  } catch (error) {
+    const isFull = /** @type {{code?: string}} */ (error).code === 'E_TOO_MANY_REACTIONS';
     const reason =
       'Your vote was not counted. Votes are reactions, and this message has reached its limit of reactions.';
-    showError(isFull ? new Error(reason) : error);
-  });
+    showError(isFull ? new Error(reason) : /** @type {Error} */ (error));
+  }
 }
 
 /**
@@ -114,12 +149,8 @@ export function drawPoll(body, row) {
     fill(tally, `${n}`, el('span.unseen', n === 1 ? ' vote' : ' votes'), who && el('span.who', ` ${who}`));
     item.style.setProperty('--share', `${total && (100 * n) / total}%`);
   });
-  // Votes belong to the numbers, so they remain if the author changes the options in another client.
-  const caveat =
-    row.edited && total > 0
-      ? 'Edited, so votes may be for earlier options'
-      : mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
-  const notes = [count(total, 'vote'), caveat, 'Votes are public'].filter(Boolean);
+  const choice = mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
+  const notes = [count(total, 'vote'), choice, 'Votes are public'].filter(Boolean);
   body.querySelector('.total')?.replaceChildren(notes.join(' · '));
   hideVotes(message, row, votes);
 }

@@ -20,15 +20,12 @@ import { aboutMessage, runNow } from '../../net/sender.js';
 import { activityOf } from '../../chat/activity.js';
 import { filesOf, textOf, withFiles } from '../../chat/attachments.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
-import { NUMBERS, parsePoll, pollText, votesFor } from './poll.js';
+import { NUMBERS, parsePoll, pollText, squeezed, votesFor } from './poll.js';
 
-const PROSE = /** @type {const} */ ({ autocapitalize: 'sentences', spellcheck: true, required: false, maxLength: 200 });
+const PROSE = /** @type {const} */ ({ autocapitalize: 'sentences', spellcheck: true, required: false });
 
 /** @param {string} name @param {string} message */
 const invalid = (name, message) => Object.assign(new Error(message), { field: name });
-
-/** @param {string} text */
-const squeezed = (text) => text.replace(/\s+/g, ' ').trim();
 
 /**
  * pollFrom validates the form's values.
@@ -99,26 +96,48 @@ function showForm(poll, c, { title, label, hint, earlier, check, send }) {
 }
 
 /**
+ * splitWords splits the text after /poll into a question and options. Each is on its own line, or the options are in
+ * quotation marks.
+ * @param {string} words
+ */
+function splitWords(words) {
+  const [first, ...lines] = words.split('\n').filter((line) => line.trim());
+  const [, question, quoted] = words.match(/^([^"“”]*)((?:["“][^"“”]+["”]\s*)+)$/) ?? [];
+  const texts = quoted?.split(/["“”]/).filter((_, i) => i % 2) ?? [];
+  // In the question Do you like "Dune", the quotation is no option.
+  if (texts.length > (question ? 1 : 0)) return question ? [question, ...texts] : texts;
+  return [first ?? '', ...lines.map((line) => line.replace(/^ *(?:[-*•]|\d{1,2}\.) /, ''))];
+}
+
+/**
  * askForPoll shows the form for a new poll.
- * @param {string} words the text after /poll: a question, or a quoted question followed by quoted options
+ * @param {string} words the text after /poll
  * @param {Conversation} c
  * @param {(text: string) => Promise<unknown>} send
  */
 export function askForPoll(words, c, send) {
-  const quoted = /^(?:["“][^"“”]+["”]\s*)+$/.test(words) ? words.split(/["“”]/).filter((_, i) => i % 2) : [];
-  const [question = words, ...options] = quoted.length <= NUMBERS.length + 1 ? quoted : [];
+  const [question, ...options] = splitWords(words);
+  if (options.length > NUMBERS.length) throw new Error(`A poll can have at most ${NUMBERS.length} options.`);
   const purpose = { title: 'New poll', label: 'Post poll', hint: 'Votes are public.', send };
   showForm({ question, options, isSingle: true }, c, purpose);
 }
 
 /**
- * checkVotes throws if an edit would change what someone has voted for. A vote belongs to an option's number.
+ * checkVotes throws if an edit would change what someone has voted for. The servers check that too, but their error
+ * doesn't name the option.
  * @param {Message} m
  * @param {Poll} before
  * @param {Poll} after
  */
 function checkVotes(m, before, after) {
-  const votes = votesFor(activityOf(m).reactions, before.options.length);
+  const numbers = votesFor(activityOf(m).reactions, NUMBERS.length);
+  const votes = numbers.slice(0, before.options.length);
+  const stray = numbers.findIndex((reaction, i) => reaction && i >= votes.length && i < after.options.length);
+  if (stray >= 0)
+    throw invalid(
+      `option${stray + 1}`,
+      `Someone has already reacted with ${NUMBERS[stray]}, which would count as a vote for this option. Ask them to remove that reaction.`,
+    );
   if (!votes.some(Boolean)) return;
   if (after.question !== squeezed(before.question))
     throw invalid('question', 'People have voted, so the question cannot change. Post a new poll instead.');
