@@ -8,7 +8,7 @@ import { utf8 } from '../lib/bytes.js';
 import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
 import { emit, isGroup, isRoom, on, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
-import { aboutMessage, correct, textsIn } from '../net/sender.js';
+import { correct, textsIn } from '../net/sender.js';
 import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
 import { postDraft, recoverDrafts } from './draft_backup.js';
@@ -23,21 +23,25 @@ import {
   saveDraft,
   targetOf,
 } from './drafts.js';
+import { LazySuggestions } from './lazy_suggestions.js';
 import { leadingEmoji } from './lone_emoji.js';
-import { endsInBlock, withBlockClosed } from './markup.js';
+import { endsInBlock } from './markup.js';
 import { showGuests } from './guests.js';
-import { MentionHint, mentionsIn } from './mention_hint.js';
+import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
-import { commanding, finding, picking, richViews, showHelp } from './on_demand.js';
+import { commanding, picking, richViews, showHelp } from './on_demand.js';
+import { finished, outboxEntry } from './outgoing.js';
 import { deletePending } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { SLASH_COMMAND, mayPost, offerChoice, withAccountNames } from './questions.js';
-import { changeRoom } from './rooms.js';
+import { showReadOnly, whyReadOnly } from './read_only.js';
 import { takeBack } from './row_actions.js';
 
 // IME is the keyCode of a key that an input method has handled. Safari sends it after the composition has ended.
 const IME = 229;
+const CHANGED_MEANWHILE =
+  'The command did not run, because the draft changed before it had loaded. Your text was kept.';
 
 /**
  * tool creates a toolbar button with a circled icon.
@@ -107,11 +111,11 @@ export class Composer {
   #shown = 0;
   /** @type {Draft} */
   #draft = { text: '' };
-  // The field's text when Tab last triggered autocompletion. A second Tab on the same text moves the focus out of the
-  // field.
-  #completed = '';
-  /** @type {import('../parts/find/find.js').Suggestions | null} */
-  #suggestions = null;
+  #suggestions = new LazySuggestions(
+    this.#input,
+    () => this.#conversation,
+    () => !this.#draft.edit,
+  );
   // The value of #shown while a command that opens another conversation is running, and otherwise 0.
   #leaving = 0;
 
@@ -161,7 +165,7 @@ export class Composer {
     this.#root = root;
     this.#draft = loadDraft(c, root);
     this.#also.checked = false;
-    this.#suggestions?.close();
+    this.#suggestions.close();
     this.#changed(c);
     showNamesake(this.#namesake, c);
     showSuspended(this.#suspended, c);
@@ -245,7 +249,7 @@ export class Composer {
     const text = this.#input.value;
     this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
     if (!edit && text) emit('typed', this.#conversation, this.#root);
-    this.#loadSuggestions().catch(() => {}); // retried at the next keystroke
+    this.#suggestions.load().catch(() => {}); // retried at the next keystroke
   }
 
   // render updates the composer from its draft. It pins the composer's height while measuring the field, because the
@@ -265,7 +269,7 @@ export class Composer {
     this.later?.show(this.#conversation, this.#root, this.#draft);
     if (input.value !== written) {
       input.value = written;
-      this.#suggestions?.close();
+      this.#suggestions.close();
     }
     directed(input, written);
     if (input.clientWidth) this.#fitField();
@@ -283,10 +287,7 @@ export class Composer {
   /** @param {boolean} hasDraft */
   #renderRights(hasDraft) {
     const c = this.#conversation;
-    const lines =
-      c.repliesOnly && isWritable(c) && !this.#root && !this.#draft.edit
-        ? ['Only owners can post in this room. You can reply in threads.']
-        : whyReadOnly(c, this.#root);
+    const lines = whyReadOnly(c, this.#root, Boolean(this.#draft.edit));
     this.#form.hidden = lines.length > 0;
     this.#input.placeholder = this.#root ? 'Reply…' : placeholderFor(c);
     this.#input.ariaLabel = this.#root ? 'Reply in thread' : 'Message';
@@ -297,10 +298,12 @@ export class Composer {
         isRoom(c) ? `Also send to ${titleOf(c)}` : `Also send ${c.group ? 'to the group DM' : 'as a direct message'}`,
       );
     if (lines.length > 0 && hasDraft) lines.push('Your draft');
-    reconcile(this.#readOnly, lines, String, (text) => {
-      if (text === 'Join') return button(text, () => changeRoom('JOIN', this.#conversation), '.primary');
-      return text === 'Your draft' ? button(text, () => this.#showDraft()) : el('p', text);
-    });
+    showReadOnly(
+      this.#readOnly,
+      lines,
+      () => this.#conversation,
+      () => this.#showDraft(),
+    );
   }
 
   // showDraft shows the draft of a read-only conversation in a dialog and offers to discard it.
@@ -363,7 +366,7 @@ export class Composer {
     const { value, selectionStart, selectionEnd } = this.#input;
     // :name: isn't recognised as an emoji inside a word, so it may need a leading space. A lone + starts a reaction.
     const before = value.slice(0, selectionStart);
-    const gap = before !== '+' && /\S$/.test(before) ? ' ' : '';
+    const gap = before !== '+' && /[^\s*_~]$/.test(before) ? ' ' : '';
     showPicker(
       this.#emoji.getBoundingClientRect(),
       (emoji) => typeInto(this.#input, emoji[0] === ':' ? `${gap}${emoji} ` : emoji, selectionStart, selectionEnd),
@@ -382,7 +385,7 @@ export class Composer {
   async submit(due = 0) {
     const { edit } = this.#draft;
     const target = targetOf(this.#draft);
-    const typed = withBlockClosed(this.#input.value.trimEnd());
+    const typed = finished(this.#input.value);
     const isEmpty = !withFiles(typed, this.#names());
     if ((isEmpty && !edit) || this.#lacksRecipient() || this.tray?.blocksSending()) return;
     if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target, due);
@@ -399,7 +402,7 @@ export class Composer {
     const isCommand = mayBeCommand && (SLASH_COMMAND.test(typed) || /^\/[\d_-]+(\s|$)/.test(typed));
     const command =
       isCommand && (await (await commanding()).commandIn(typed, this.#conversation, this.#root, this.#placement()));
-    if (command) return isSame() ? this.#runSlashCommand(command) : undefined;
+    if (command) return isSame() ? this.#runSlashCommand(command) : toast(CHANGED_MEANWHILE);
     const body = await withAccountNames(typed, edit?.message.body);
     if (body === null || !isSame()) return;
     const bytes = utf8(withFiles(body, this.#names())).length;
@@ -426,9 +429,11 @@ export class Composer {
   /** @param {{run: () => Promise<unknown>, opensConversation?: boolean, posts?: boolean}} command */
   async #runSlashCommand({ run, opensConversation, posts }) {
     const shown = this.#shown;
-    if (posts) this.#also.checked = false;
     if (opensConversation) this.#leaving = shown;
-    await this.#runCommand(run);
+    await this.#runCommand(async () => {
+      await run();
+      if (posts && this.#shown === shown) this.#also.checked = false;
+    });
     if (opensConversation && this.#leaving === shown) this.#leaving = 0;
   }
 
@@ -503,41 +508,22 @@ export class Composer {
   async #post(body, due = 0) {
     const [c, root] = [this.#conversation, this.#root];
     const { text, files, replyTo, edit } = this.#draft;
-    const whole = withFiles(body, this.#names());
-    /** @type {Sent.Send} */
-    const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
-    /** @type {Sent.Send} */
-    const place = root ? { replyTo: root, placement: this.#placement() } : { replyTo: replyTo?.seq };
-    // A message with attachments waits in the outbox for its uploads, which replace the placeholder ID 0.
-    /** @type {(fields: Sent.Send) => Command} */
-    const commandOf = (fields) =>
-      due ? { schedule: { ...fields, kind: 'SCHEDULED_KIND_MESSAGE', due, files: files && [0] } } : { send: fields };
-    /** @type {Command} */
-    const command = edit
-      ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } }
-      : commandOf({ ...send, ...place });
-    // Find the message that this command refers to. If it is a thread root that isn't loaded, state.index serves as an
-    // upper bound for its log index.
-    const named = targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined);
+    const draft = { text: body, files, replyTo, edit };
+    const entry = outboxEntry(c, root, draft, {
+      whole: withFiles(body, this.#names()),
+      due,
+      placement: this.#placement(),
+      // For a thread root that isn't loaded, state.index serves as an upper bound for its log index.
+      target: targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined),
+    });
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
       this.#also.checked = false;
       // Don't scroll for a scheduled message, because that would mark unseen messages as read.
       if (!due) this.#timeline.showLatest();
     }
-    const draft = { text: body, files, replyTo, edit };
     try {
-      await postDraft(c, root, draft, {
-        command,
-        text: whole,
-        ...(!edit && files && { files, words: body }),
-        ...(edit && body && whole !== body && { words: body }),
-        untold: edit && mentionsIn(body) ? mentionsIn(edit.message.body) : '',
-        to: c.name,
-        conversation: c.id,
-        root,
-        about: named && aboutMessage(named, commandOf(send)),
-      });
+      await postDraft(c, root, draft, entry);
     } catch (error) {
       this.load();
       throw error;
@@ -555,32 +541,6 @@ export class Composer {
     toast('Not sent, because the original message cannot be loaded while you are offline. Your draft was kept.');
   }
 
-  // loadSuggestions loads the autocomplete module once the text contains a trigger character.
-  async #loadSuggestions() {
-    if (this.#suggestions || !/^\/|[@#:＠＃：]/.test(this.#input.value)) return;
-    const { Suggestions } = await finding();
-    this.#suggestions ??= new Suggestions(
-      this.#input,
-      () => this.#conversation,
-      () => !this.#draft.edit,
-    );
-  }
-
-  // tabEarly handles a Tab press while the autocomplete module is still loading, and reports whether it consumed the
-  // key.
-  #tabEarly() {
-    const { value, selectionEnd } = this.#input;
-    if (
-      this.#suggestions ||
-      value === this.#completed ||
-      !/(?<!\w)[@#:＠＃：]\S{0,80}$/.test(value.slice(0, selectionEnd))
-    )
-      return false;
-    this.#completed = value;
-    this.#loadSuggestions().then(() => this.#input.value === value && this.#suggestions?.tab(), showError);
-    return true;
-  }
-
   /** @param {Conversation} c */
   #changed(c) {
     this.#conversation = c;
@@ -595,8 +555,7 @@ export class Composer {
     const command = event.ctrlKey || event.metaKey;
     const inField = event.target === this.#input;
     const plain = inField && !shiftKey && !altKey && !command;
-    if (inField && (this.#suggestions?.takes(event) || (plain && key === 'Tab' && this.#tabEarly())))
-      return event.preventDefault();
+    if (inField && this.#suggestions.takes(event, plain)) return event.preventDefault();
     const goesBack = inField && key === 'Tab' && shiftKey && !altKey && !command;
     if (goesBack && this.#timeline.selectLastInSight()) return event.preventDefault();
     const editable =
@@ -613,23 +572,3 @@ export class Composer {
 /** @param {Conversation} c */
 const placeholderFor = (c) =>
   c.awaited && c.name === '#' ? 'Message' : `Message ${isGroup(c) ? 'the group: ' : ''}${titleOf(c)}`;
-
-/** @param {Conversation} c @param {number} root */
-function whyReadOnly(c, root) {
-  if (c.awaited) return [];
-  if (isWritable(c))
-    return root && root < c.first
-      ? [
-          `You cannot reply in a thread ${root > c.erased ? 'that started before you joined' : 'whose first message was erased'}.`,
-        ]
-      : [];
-  if (c.group)
-    return [
-      c.gone ? 'You are no longer in this group DM.' : 'This group DM is closed because one of its members has left.',
-    ];
-  if (!isRoom(c))
-    return [c.name.endsWith('(bot)') ? 'This bot does not accept messages.' : 'This account was deleted.'];
-  if (c.gone) return [c.deleted ? 'This room was deleted.' : 'You are no longer in this room.'];
-  if (c.archived) return ['This room is archived.'];
-  return [`You are previewing ${titleOf(c)}.`, ...(state.me.guest ? [] : ['Join'])];
-}

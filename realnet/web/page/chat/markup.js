@@ -82,12 +82,6 @@ export const placesOfAts = (text) =>
 export const endsInBlock = (text) => text.split(/`{3,}/).length % 2 === 0;
 
 /**
- * withBlockClosed closes a code block that the text leaves open, unless the block is empty.
- * @param {string} text
- */
-export const withBlockClosed = (text) => (endsInBlock(text) && !text.endsWith('```') ? `${text}\n\`\`\`` : text);
-
-/**
  * endsInCode reports whether text ends inside an unclosed code block or inline code.
  * @param {string} text
  */
