@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/coder/websocket"
 	"github.com/coder/websocket/wsjson"
 
@@ -201,7 +202,8 @@ func (w firefoxWindow) navigate(url string) error {
 }
 
 // webDriverKeys are the codes of the keys that type no character.
-var webDriverKeys = map[rune]rune{'\r': '\uE006', '\t': '\uE004', '\b': '\uE003', '\x1b': '\uE00C'}
+var webDriverKeys = map[rune]rune{'\r': '\uE006', '\t': '\uE004', '\b': '\uE003', '\x1b': '\uE00C',
+	[]rune(kb.End)[0]: '\uE010', []rune(kb.ArrowUp)[0]: '\uE013'}
 
 func keyActions(key rune) []object {
 	code := string(cmp.Or(webDriverKeys[key], key))

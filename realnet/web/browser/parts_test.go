@@ -92,6 +92,7 @@ func TestPasteKeepsLayout(t *testing.T) {
 // A style that is ended after a space still holds. A selection that ends where a line begins leaves that line alone.
 func TestFormattingKeysAtEdges(t *testing.T) {
 	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
 	ada.write("#text", "so ")
 	ada.withCtrl("b", "KeyB", false)

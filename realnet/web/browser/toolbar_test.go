@@ -3,8 +3,11 @@
 package browser
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -23,7 +26,7 @@ func TestFormattingToolbar(t *testing.T) {
 	} {
 		ada.write("#text", "word")
 		ada.until("all('#text')[0].select(), true")
-		ada.clickAmong(".toolbar button", label)
+		ada.format(label)
 		ada.hasDraft(want)
 		ada.hasFocusOn("#text")
 	}
@@ -79,10 +82,111 @@ func TestStyleButtonsInAnyOrder(t *testing.T) {
 	}
 }
 
-// breakLine does what Shift+Enter does.
+// pressEnterWith presses Enter while it holds "Shift" or "Control".
+func (p *tab) pressEnterWith(modifier string) {
+	p.t.Helper()
+	if w, isFirefox := p.window.(firefoxWindow); isFirefox {
+		held := map[string]string{"Shift": "\uE008", "Control": "\uE009"}[modifier]
+		actions := keyActions('\r')
+		actions[0]["actions"] = slices.Concat([]object{{"type": "keyDown", "value": held}},
+			actions[0]["actions"].([]object), []object{{"type": "keyUp", "value": held}})
+		check(p.t, w.call("input.performActions", object{"context": w.id, "actions": actions}, nil))
+		return
+	}
+	devtools(p, input.DispatchKeyEvent,
+		`{"type":"keyDown","key":"Enter","text":"\r","windowsVirtualKeyCode":13,"modifiers":%d}`,
+		map[string]int{"Shift": 8, "Control": 2}[modifier])
+}
+
 func (p *tab) breakLine() {
 	p.t.Helper()
-	p.is(`!all('#text')[0].dispatchEvent(new InputEvent('beforeinput', {inputType: 'insertLineBreak', bubbles: true, cancelable: true}))`)
+	p.pressEnterWith("Shift")
+}
+
+// format presses a button of the toolbar.
+func (p *tab) format(label string) {
+	p.t.Helper()
+	p.clickAmong(".toolbar button", label)
+}
+
+// setDraft replaces the draft. In the text, ‹ and › mark the selection, or ‸ the caret.
+func (p *tab) setDraft(marked string) {
+	p.t.Helper()
+	p.is(`((input, text) => {
+		input.focus();
+		input.value = text.replace(/[‹›]/g, '');
+		input.dispatchEvent(new Event('input'));
+		return input.setSelectionRange(text.indexOf('‹'), text.indexOf('›') - 1), true;
+	})(all('#text')[0], $[0].replace('‸', '‹›'))`, marked)
+}
+
+// markedDraft returns the draft in the notation of setDraft.
+func (p *tab) markedDraft() string {
+	p.t.Helper()
+	return value[string](p, `(({ value, selectionStart: start, selectionEnd: end }) =>
+		(value.slice(0, start) + '‹' + value.slice(start, end) + '›' + value.slice(end)).replace('‹›', '‸'))(all('#text')[0])`)
+}
+
+// Each command leaves valid markup and a useful selection, wherever the caret is. A step is a button of the toolbar,
+// "⏎" for a new line, or else text to type.
+func TestFormattingCommandsInContext(t *testing.T) {
+	tier.Nightly(t, "page")
+	tier.Again(t, "firefox")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	ada.click("Formatting toolbar")
+	buttons := value[[]string](ada, "all('.toolbar button').map((e) => e.ariaLabel)")
+	for _, c := range []struct{ before, steps, want string }{
+		{"hello‸", "Bold, you", "*hello you‸*"},
+		{"hello ‸", "Bold, you", "hello  *you‸*"},
+		{"hi,‸", "Bold,x", "hi, *x‸*"},
+		{"‸", "Bold,a ,Italic,b,Bold, c", "*a _b* c‸_"},
+		{"a ‸", "Bold,Italic,Bold,Italic", "a ‸"},
+		{"*a ‹b› c*", "Bold", "*a* ‹b› *c*"},
+		{"*a ‹b* c›", "Bold", "*a ‹b c›*"},
+		{"an e-‹mail›", "Bold", "an *‹e-mail›*"},
+		{"[the ‹plan›](https://a.example)", "Bold", "*‹[the plan](https://a.example)›*"},
+		{"‹# a\n- b\n> c›", "Italic", "# _‹a_\n- _b_\n> _c›_"},
+		{"*a‸ b*", "⏎", "*a*\n‸ *b*"},
+		{"‸", "Code,x ,⏎,y", "`x` \ny‸"},
+		{"f(‹*args*›)", "Code", "f(`‹*args*›`)"},
+		{"`a ‹b› c`", "Code", "`a` ‹b› `c`"},
+		{"see ‸", "Code block,x,Code block,y", "see \n```\nx\n```\ny‸"},
+		{"‹a\nb›", "Code block,Code block", "‹a\nb›"},
+		{"- ‸", "Code block", "```\n‸\n```"},
+		{"```\n‹a›\n```", "Bold,Link,Bulleted list", "```\n‹a›\n```"},
+		{"1. a\nb‸c\n1. d", "Numbered list", "1. a\n2. b‸c\n3. d"},
+		{"1. a\n2. ‸b\n3. c", "Numbered list", "1. a\n‸b\n1. c"},
+		{"‹a\n\nb›", "Numbered list", "1. ‹a\n\n2. b›"},
+		{"- a\n  - b‸", "Numbered list", "- a\n  1. b‸"},
+		{"1. ‸a\n2. b", "⏎", "1. \n2. ‸a\n3. b"},
+		{"1. a‸\n2. b", "⏎,⏎,x", "1. a\nx‸\n1. b"},
+		{"- a‸", "Block quote,Block quote", "a‸"},
+	} {
+		ada.setDraft(c.before)
+		for step := range strings.SplitSeq(c.steps, ",") {
+			switch {
+			case slices.Contains(buttons, step):
+				ada.format(step)
+			case step == "⏎":
+				ada.breakLine()
+			default:
+				ada.keys(step)
+			}
+		}
+		if got := ada.markedDraft(); got != c.want {
+			t.Errorf("%q after %s is %q, want %q", c.before, c.steps, got, c.want)
+		}
+	}
+
+	ada.setDraft("```\n‸")
+	ada.format("Italic")
+	ada.sees("#toast", "does not apply in a code block")
+	ada.setDraft("*[the pl‸an](https://a.example)* now")
+	ada.format("Link")
+	ada.hasValue("text", "the plan")
+	ada.lookInChromium("link-edit")
+	ada.submit("url", "b.example")
+	ada.hasDraft("*[the plan](https://b.example)* now")
 }
 
 // What is typed key by key, with the toolbar's help, reaches the reader as it was meant.
@@ -110,13 +214,13 @@ func TestTypedFormattingReachesTheReader(t *testing.T) {
 	ada.hasDraft("1. a\n2. b\n3. c\n   1. x\n4. d\n\n3. other")
 
 	ada.write("#text", "hello ")
-	ada.clickAmong(".toolbar button", "Bold")
+	ada.format("Bold")
 	ada.keys("big world \r")
 	bob.hasTexts(".body b", "big world")
 
 	ada.keys("See the plan")
 	ada.is("all('#text')[0].setSelectionRange(8, 12), true")
-	ada.clickAmong(".toolbar button", "Link")
+	ada.format("Link")
 	ada.keys("not a link\r")
 	ada.sees(".error", "Enter a web address")
 	ada.lookInChromium("link")
@@ -127,7 +231,7 @@ func TestTypedFormattingReachesTheReader(t *testing.T) {
 	bob.sees(`.body a[href="https://a.example/plan_%282%29"]`, "plan")
 
 	ada.write("#text", "```\n@bob takes *args* only")
-	ada.withCtrl("Enter", "Enter", false)
+	ada.pressEnterWith("Control")
 	bob.sees(".body pre", "@bob takes *args* only")
 	bob.seesNo(".mentioned")
 }

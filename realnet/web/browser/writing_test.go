@@ -25,10 +25,14 @@ func (p *tab) withCtrl(key, code string, shift bool) {
 		key, code, shift)
 }
 
+// pasteEvent dispatches a paste of $[0] as text and $[1] as HTML, and is true if the web app inserts it itself. Firefox
+// ignores clipboardData in the constructor of a ClipboardEvent.
+const pasteEvent = `!all('#text')[0].dispatchEvent(Object.assign(new Event('paste', {bubbles: true, cancelable: true}),
+	{clipboardData: ((data) => (data.setData('text/plain', $[0]), data.setData('text/html', $[1]), data))(new DataTransfer())}))`
+
 func (p *tab) pasteText(plain, html string) {
 	p.t.Helper()
-	p.until(`((clipboardData) => (clipboardData.setData('text/plain', $[0]), clipboardData.setData('text/html', $[1]),
-		!all('#text')[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData, bubbles: true, cancelable: true}))))(new DataTransfer())`, plain, html)
+	p.until(pasteEvent, plain, html)
 }
 
 // lookInChromium is look for a test that also runs in other browsers.
@@ -44,16 +48,24 @@ func (p *tab) lookInChromium(scene string) {
 func TestWriting(t *testing.T) {
 	tier.Nightly(t, "page")
 	tier.Again(t, "webkit")
+	tier.Again(t, "firefox")
 	ada := open(t, startCluster(t, 1).url).signUp("ada")
 	ada.write("#text", "one two")
 	ada.withCtrl("b", "KeyB", false)
 	ada.hasDraft("one *two*")
 	ada.withCtrl("и", "KeyB", false)
 	ada.hasDraft("one two")
+	ada.setDraft("one ‹two›")
 	ada.pasteText("https://a.example", "")
 	ada.withCtrl("*", "Digit8", true)
 	ada.pasteText("see this", `see <a href="https://b.example">this</a>`)
 	ada.hasDraft("- one [two](https://a.example)see [this](https://b.example)")
+	ada.setDraft("a ‹*b* ›c")
+	ada.pasteText("https://a.example", "")
+	ada.hasDraft("a *[b](https://a.example)* c")
+	ada.setDraft("run `‸`")
+	value[bool](ada, pasteEvent, "two\nlines", "")
+	ada.hasDraft("run \n```\n\n```") // the browser inserts the text only for a real paste
 	ada.withCtrl("/", "Slash", false)
 	ada.sees(".help", "Code block")
 	ada.lookInChromium("help")

@@ -1,8 +1,10 @@
-// The dialog that inserts a labelled link into a composer.
+// The dialog that adds or edits a link in a composer.
 
-import { closeDialog, field, formDialog, offerCancel, textFields, typeInto } from '../../lib/dom.js';
+import { closeDialog, field, formDialog, offerCancel, textFields } from '../../lib/dom.js';
 import { isLink } from '../../chat/links.js';
-import { labelled } from './clipboard.js';
+import { setState, stateOf } from './field.js';
+import { noteCaret } from './open_style.js';
+import { linkIn, setLink } from './styles.js';
 
 /**
  * urlFrom completes a typed web or email address, or throws if it isn't one.
@@ -17,28 +19,26 @@ function urlFrom(typed) {
 }
 
 /**
- * askForLink replaces the selection with a link, and leaves the caret after it.
+ * askForLink turns the selection into a link, or edits the link at the caret. It reports whether a link is possible
+ * there.
  * @param {HTMLTextAreaElement} input
  */
 export function askForLink(input) {
-  const { value, selectionStart, selectionEnd } = input;
-  const [, lead, selected, trail] = value.slice(selectionStart, selectionEnd).match(/^(\s*)([^]*?)(\s*)$/) ?? [];
-  const isAddress = /^(https?:\/\/|www\.)\S+$/i.test(selected);
-  const text = field('Text (optional)', 'text', {
-    value: isAddress ? '' : selected.replace(/\s+/g, ' '),
-    required: false,
-    spellcheck: true,
-  });
-  const address = field('Link', 'url', { value: isAddress ? selected : '', inputMode: 'url' });
-  formDialog('Add a link', [text, address], 'Add link', (values) => {
-    const [label, url] = [values.text.trim(), urlFrom(values.url.trim())];
-    const isBare = !label && /^https?:\S+$/i.test(url);
-    closeDialog(); // the composer is inert until then
+  const state = stateOf(input);
+  const old = linkIn(state);
+  if (!old) return false;
+  const text = field('Text (optional)', 'text', { value: old.label, required: false, spellcheck: true });
+  const address = field('Link', 'url', { value: old.url, inputMode: 'url' });
+  formDialog(old.url ? 'Edit link' : 'Add a link', [text, address], old.url ? 'Save' : 'Add link', (values) => {
     // Another tab may have changed the draft meanwhile.
-    const [start, end] =
-      input.value === value ? [selectionStart, selectionEnd] : [input.value.length, input.value.length];
-    typeInto(input, lead + (isBare ? url : labelled(label || values.url.trim(), url)) + trail, start, end);
+    const place = input.value === state.value ? state : stateOf(input);
+    const next = setLink(place, values.text.trim(), urlFrom(values.url.trim()));
+    if (!next) throw new Error('A link cannot be added at this position. Cancel, and move the cursor.');
+    closeDialog(); // the composer is inert until then
+    setState(input, next);
+    noteCaret(input);
   });
   offerCancel();
-  textFields(selected && !isAddress ? address : text)[0].focus();
+  textFields(old.label ? address : text)[0].focus();
+  return true;
 }

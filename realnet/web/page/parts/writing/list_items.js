@@ -1,88 +1,92 @@
-// Lists in plain text: a new line continues a list, and a copied list keeps its markers.
+// Lists and quotes in plain text: the commands that add or remove their markers, and the continuation of a list on a
+// new line. Each returns the field's next state.
 
-import { el, typeInto } from '../../lib/dom.js';
-import { endsInBlock } from '../../chat/markup.js';
+/** @import { FieldState } from './field.js' */
+import { blockIn } from './code_block.js';
+import { lineAround, withCaret } from './field.js';
 
-const ITEM = /^( *)(?:([-*•])|(\d{1,2})\.) (.*)$/;
+const LINE = /^( *)((?:[-*•>]|\d{1,2}\.) |)([^]*)$/;
+
+/** @param {string} line */
+function partsOf(line) {
+  const [, indent, marker, text] = LINE.exec(line) ?? [];
+  return { indent, marker, text, kind: marker.replace(/\d+/, '1').replace(/[*•]/, '-') };
+}
+
+/** @param {string} value @param {number} at */
+const lineNumberAt = (value, at) => value.slice(0, at).split('\n').length - 1;
 
 /**
- * renumbered returns the text after a new numbered item, up to the end of its list, with the numbers that follow n.
- * @param {string} after
- * @param {string} indent
- * @param {number} n
+ * renumber numbers the items in lines[first..last], and those that follow them in the same list. Each continues from
+ * the item above it, or starts at 1.
+ * @param {string[]} lines changed in place
+ * @param {number} first
+ * @param {number} last
  */
-function renumbered(after, indent, n) {
-  const [rest] = after.match(new RegExp(`^.*(?:\\n${indent}(?:\\d{1,2}\\. | ).*)*`)) ?? [''];
-  return { length: rest.length, text: rest.replace(new RegExp(`(?<=\\n${indent})\\d+`, 'g'), () => `${++n}`) };
-}
-
-/** @param {HTMLTextAreaElement} input @param {string} indent @param {number} n the new item's number */
-function insertNumbered(input, indent, n) {
-  const { value, selectionStart, selectionEnd } = input;
-  const marker = `\n${indent}${n}. `;
-  const rest = renumbered(value.slice(selectionEnd), indent, n);
-  typeInto(input, marker + rest.text, selectionStart, selectionEnd + rest.length);
-  input.setSelectionRange(selectionStart + marker.length, selectionStart + marker.length);
-}
-
-/**
- * continueList starts the next item, or ends the list if the current item is empty. It reports whether it did either.
- * @param {HTMLTextAreaElement} input
- */
-export function continueList(input) {
-  const { value, selectionStart, selectionEnd } = input;
-  const before = value.slice(0, selectionStart);
-  const start = before.lastIndexOf('\n') + 1;
-  const [line, indent, bullet, number, text] = ITEM.exec(before.slice(start)) ?? [];
-  if (!line || endsInBlock(before)) return false;
-  if (text.trim() && bullet) typeInto(input, `\n${indent}${bullet} `);
-  else if (text.trim()) insertNumbered(input, indent, Number(number) + 1);
-  else if (/^(\n|$)/.test(value.slice(selectionEnd))) typeInto(input, '', start, selectionEnd);
-  else return false;
-  return true;
-}
-
-/** @param {HTMLLIElement} item */
-const markerOf = (item) =>
-  '    '.repeat(Number(item.className.match(/\bin(\d)/)?.[1] ?? 0)) +
-  (item.matches('ol > li') ? `${item.value}. ` : '- ');
-
-/** @param {Range} range @param {Element} node */
-function selectedIn(range, node) {
-  const part = range.cloneRange();
-  if (!node.contains(range.startContainer)) part.setStart(node, 0);
-  if (!node.contains(range.endContainer)) part.setEnd(node, node.childNodes.length);
-  return part.toString();
+function renumber(lines, first, last) {
+  const depth = partsOf(lines[first]).indent.length;
+  const isNested = (/** @type {string} */ line) => partsOf(line).indent.length > depth;
+  const isItem = (/** @type {string} */ line) => partsOf(line).kind === '1. ' && partsOf(line).indent.length === depth;
+  const above = lines.slice(0, first).findLast((line) => !isNested(line)) ?? '';
+  let n = isItem(above) ? parseInt(above, 10) : 0;
+  for (let i = first; i < lines.length; i++) {
+    if (isItem(lines[i])) lines[i] = lines[i].replace(/\d+/, `${++n}`);
+    else if (isNested(lines[i])) continue;
+    else if (i > last) return;
+    else if (lines[i].trim() || i === last) n = 0;
+  }
 }
 
 /**
- * htmlOf returns the selection as HTML. It keeps the list element around selected items, and omits the controls between
- * messages.
- * @param {Range} range
+ * offsetIn returns the offset that is some characters before the end of a line, but not in its marker.
+ * @param {string[]} lines
+ * @param {number} i
+ * @param {number} fromEnd
  */
-function htmlOf(range) {
-  const copy = range.cloneContents();
-  const parent = /** @type {Element} */ (range.commonAncestorContainer);
-  for (const control of copy.querySelectorAll('.actions, .unseen, .avatar, .own-status, svg, [hidden]'))
-    control.remove();
-  return el('div', parent.matches('ol, ul') ? el(parent.matches('ol') ? 'ol' : 'ul', copy) : copy).innerHTML;
+const offsetIn = (lines, i, fromEnd) =>
+  lines.slice(0, i + 1).join('\n').length - Math.min(fromEnd, partsOf(lines[i]).text.length);
+
+/**
+ * toggleMarker gives the selected lines a marker, or removes it if they all have it. Blank lines between them stay
+ * blank. It returns undefined in a code block.
+ * @param {FieldState} state
+ * @param {'1. ' | '- ' | '> '} kind
+ */
+export function toggleMarker({ value, start, end }, kind) {
+  const stop = start < end && value[end - 1] === '\n' ? end - 1 : end;
+  const [[from, firstEnd], [, to]] = [lineAround(value, start), lineAround(value, stop)];
+  if (blockIn({ value, start: from, end: to })) return undefined;
+  const [first, last] = [lineNumberAt(value, start), lineNumberAt(value, stop)];
+  const old = value.split('\n');
+  const isChosen = (/** @type {string} */ line, /** @type {number} */ i) =>
+    i >= first && i <= last && (first === last || line.trim() !== '');
+  const isOn = !old.filter(isChosen).every((line) => partsOf(line).kind === kind);
+  const lines = old.map((line, i) => {
+    const { indent, text } = partsOf(line);
+    return isChosen(line, i) ? (kind === '> ' ? '' : indent) + (isOn ? kind : '') + text : line;
+  });
+  if (kind === '1. ' || old.filter(isChosen).some((line) => partsOf(line).kind === '1. ')) renumber(lines, first, last);
+  return {
+    value: lines.join('\n'),
+    start: offsetIn(lines, first, firstEnd - start),
+    end: offsetIn(lines, last, to - stop),
+  };
 }
 
-// Add list markers to copied text, because browsers draw them outside the text and don't copy them.
-addEventListener('copy', (event) => {
-  const selection = getSelection();
-  if (!selection?.rangeCount || !event.clipboardData || document.activeElement?.matches('input, textarea')) return;
-  const range = selection.getRangeAt(0);
-  const items = [.../** @type {NodeListOf<HTMLLIElement>} */ (document.querySelectorAll('.body li'))].filter(
-    (item) => range.intersectsNode(item) && selectedIn(range, item),
-  );
-  const isWithinOne = items.length === 1 && selectedIn(range, items[0]) === range.toString();
-  if (items.length === 0 || isWithinOne) return;
-  event.clipboardData.setData('text/html', htmlOf(range));
-  // A marker inserted in the first item would fall outside the selection, so it is prepended separately.
-  const first = items[0].contains(range.startContainer) && items.shift();
-  const markers = items.map((item) => item.insertBefore(new Text(markerOf(item)), item.firstChild));
-  event.clipboardData.setData('text/plain', (first ? markerOf(first) : '') + selection.toString());
-  for (const marker of markers) marker.remove();
-  event.preventDefault();
-});
+/**
+ * continueList starts the next item, or ends the list if the current item is empty. It returns undefined outside a list.
+ * @param {FieldState} state
+ */
+export function continueList(state) {
+  const { value, start, end } = state;
+  const [[from], [, to]] = [lineAround(value, start), lineAround(value, end)];
+  const { indent, marker, text, kind } = partsOf(value.slice(from, start));
+  if (!marker || kind === '> ' || blockIn(state)) return undefined;
+  const rest = value.slice(end, to).trimStart();
+  const endsList = !text.trim() && !rest;
+  const head = endsList ? value.slice(0, from) : `${value.slice(0, start)}\n${indent}${marker}`;
+  const lines = (head + rest + value.slice(to)).split('\n');
+  const i = lineNumberAt(head, head.length);
+  if (kind === '1. ') renumber(lines, i, i);
+  return withCaret(lines.join('\n'), offsetIn(lines, i, rest.length));
+}

@@ -1,59 +1,97 @@
-// A formatting shortcut inserts a pair of delimiters, and the user then types between them. The markup doesn't allow a
-// space or a line break before the closing delimiter, so the style must be closed properly when the user stops typing
-// there, as in "*world *" followed by Enter.
+// A formatting command inserts a pair of delimiters, and the user then types between them. The markup allows no space
+// directly inside a delimiter and no line break between the two. This file keeps the style valid when the user types
+// those, or stops typing there, as in "*world *" followed by Enter.
 
 import { typeInto } from '../../lib/dom.js';
-import { endsInCode } from '../../chat/markup.js';
+import { toggleBlock } from './code_block.js';
+import { composerField, setState, stateOf } from './field.js';
+import { CODE } from './styled_line.js';
+import { leaveStyles, spaceBeforeStyles, stylesAtCaret } from './styles.js';
 
 // The keyCode of a key that an input method has handled.
 const IME = 229;
 
 /**
- * The composer in which the user last typed directly before closing delimiters, and its state afterwards.
- * @type {{input: HTMLTextAreaElement, value: string, caret: number, closers: string} | null}
+ * The field in which the user last typed or formatted directly before a delimiter, and its state afterwards. A caret
+ * that only passes a delimiter changes nothing.
+ * @type {{input: HTMLTextAreaElement, state: string} | null}
  */
 let last = null;
 
-addEventListener('input', (event) => {
-  last = null;
-  const input = event.target;
-  if (!(input instanceof HTMLTextAreaElement) || !input.closest('.composer')) return;
-  const { value, selectionEnd: caret } = input;
-  const [closers = ''] = value.slice(caret, caret + 6).match(/^[*_~]+/) ?? [];
-  const before = value.slice(0, caret);
-  const [, ...after] = before.slice(before.lastIndexOf('\n') + 1).split([...closers].reverse().join(''));
-  const isOpen = closers && after.length % 2 === 1 && /^\S/.test(after.at(-1) ?? '');
-  if (isOpen && !endsInCode(before)) last = { input, value, caret, closers };
-});
+/** noteCaret records that the user has just typed or formatted at the caret. @param {HTMLTextAreaElement} input */
+export function noteCaret(input) {
+  last = /[*_~`]/.test(input.value.charAt(input.selectionEnd))
+    ? { input, state: JSON.stringify(stateOf(input)) }
+    : null;
+}
 
-// closeStyle moves the closing delimiters before any trailing spaces, and the caret after both. It reports whether the
-// user was typing in a style.
-function closeStyle() {
-  if (!last) return false;
-  const { input, value, caret, closers } = last;
-  last = null;
-  if (input.value !== value || input.selectionStart !== caret || input.selectionEnd !== caret) return false;
-  const [start, end] = [value.slice(0, caret).trimEnd().length, caret + closers.length];
-  if (start < caret) typeInto(input, closers + value.slice(start, caret), start, end);
-  else input.setSelectionRange(end, end);
+// openField returns the field in which the user is typing before a delimiter, if any.
+const openField = () => (last && last.state === JSON.stringify(stateOf(last.input)) ? last.input : null);
+
+// closeStyles moves the caret past the styles that end at it, and reports whether there were any. If onlyIfInvalid is
+// set, it leaves styles alone that are valid as they are.
+function closeStyles(onlyIfInvalid = false) {
+  const input = openField();
+  const next = input && leaveStyles(stateOf(input), stylesAtCaret(stateOf(input)).ending);
+  if (!next || (onlyIfInvalid && next.value === input.value)) return false;
+  setState(input, next);
   return true;
 }
 
-// These listeners capture, so that they run before the composer sends the text or breaks the line.
+/**
+ * splitStyles closes every style before the caret and reopens it afterwards, so that a line break can be inserted. It
+ * reports whether there were any.
+ * @param {HTMLTextAreaElement} input
+ */
+export function splitStyles(input) {
+  const next = leaveStyles(stateOf(input), stylesAtCaret(stateOf(input)).all);
+  if (next) setState(input, next);
+  return Boolean(next);
+}
+
+/**
+ * prepareForLines makes room at the caret for pasted text with line breaks. Inline code becomes a code block.
+ * @param {HTMLTextAreaElement} input
+ */
+export function prepareForLines(input) {
+  if (stylesAtCaret(stateOf(input)).all & CODE) setState(input, toggleBlock(stateOf(input)));
+  else splitStyles(input);
+}
+
+addEventListener('input', (event) => {
+  const input = composerField(event);
+  if (input) noteCaret(input);
+});
+
+addEventListener('beforeinput', (event) => {
+  const [, spaces, rest] = event.data?.match(/^( +)([^]*)/) ?? [];
+  const input = spaces && event.cancelable && composerField(event);
+  if (!input || input !== openField() || !stylesAtCaret(stateOf(input)).starting) return;
+  const next = spaceBeforeStyles(stateOf(input), spaces);
+  if (!next) return;
+  event.preventDefault();
+  setState(input, next);
+  if (rest) typeInto(input, rest);
+  noteCaret(input);
+});
+
+// These listeners capture, so that they run before the composer sends the text.
 addEventListener(
   'keydown',
   (event) => {
-    const isSuggesting = last?.input.hasAttribute('aria-activedescendant');
-    if (event.isComposing || event.keyCode === IME || isSuggesting) return;
-    if (event.key === 'Enter' || event.key === 'End') closeStyle();
-    else if (event.key === 'ArrowRight' && !event.shiftKey && closeStyle()) event.preventDefault();
+    const input = composerField(event);
+    if (!input || event.isComposing || event.keyCode === IME || input.hasAttribute('aria-activedescendant')) return;
+    if (event.key === 'Enter' || event.key === 'End') closeStyles();
+    else if (/^(Arrow(Left|Up|Down)|Home)$/.test(event.key)) closeStyles(true);
+    else if (event.key === 'ArrowRight' && !event.shiftKey && closeStyles()) event.preventDefault();
   },
   true,
 );
 // The toolbar and the emoji button continue at the caret.
 addEventListener(
   'pointerdown',
-  ({ target }) => /** @type {Element} */ (target).closest('.toolbar, .composer .icon, [role=listbox]') ?? closeStyle(),
+  ({ target }) =>
+    /** @type {Element} */ (target).closest('.toolbar, .composer .icon, [role=listbox], dialog') ?? closeStyles(),
   true,
 );
-addEventListener('submit', closeStyle, true);
+addEventListener('submit', ({ target }) => target === last?.input.form && closeStyles(), true);
