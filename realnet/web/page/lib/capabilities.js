@@ -29,6 +29,7 @@ const CAPABILITIES = {
   // Revoking access pauses webhooks and bots, holds scheduled messages and revokes shared invites.
   pauses: inForce(13),
   reportedText: inForce(13), // a report keeps the text that was reported
+  protectedVotes: inForce(13), // an edit can't change the meaning of a vote
   slashCommands: inForce(13),
   reactionEvents: inForce(13), // bots can subscribe to reactions
   reservedNames: inForce(13), // a deleted account's name is reserved unless anyone can sign up

@@ -3,6 +3,7 @@
 // same format in core/chat/poll.go, and reject an edit that would change the meaning of a vote.
 
 /** @import { Row } from '../../chat/row.js' */
+import { supports } from '../../lib/capabilities.js';
 import { el, fill, showError, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { ask } from '../../net/connection.js';
@@ -150,7 +151,9 @@ export function drawPoll(body, row) {
     item.style.setProperty('--share', `${total && (100 * n) / total}%`);
   });
   const choice = mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
-  const notes = [count(total, 'vote'), choice, 'Votes are public'].filter(Boolean);
+  const isDoubtful = row.edited && total > 0 && !supports('protectedVotes');
+  const caveat = isDoubtful && 'Edited, so votes may be for earlier options';
+  const notes = [count(total, 'vote'), caveat || choice, 'Votes are public'].filter(Boolean);
   body.querySelector('.total')?.replaceChildren(notes.join(' · '));
   hideVotes(message, row, votes);
 }

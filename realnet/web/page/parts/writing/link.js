@@ -39,6 +39,8 @@ export function askForLink(input) {
     noteCaret(input);
   });
   offerCancel();
-  textFields(old.label ? address : text)[0].focus();
+  const [first] = textFields(old.label ? address : text);
+  first.focus();
+  first.select(); // so that a pasted address replaces the old one
   return true;
 }

@@ -83,8 +83,12 @@ function widened(line, joins) {
   return { ...line, first, last };
 }
 
-/** toWords widens a selection to whole words, because a delimiter is invalid inside one. @param {Line} line */
-const toWords = (line, bit = 0) =>
+/**
+ * toWords widens a selection to whole words, because a delimiter is invalid inside one.
+ * @param {Line} line
+ * @param {number} bit
+ */
+const toWords = (line, bit) =>
   widened(
     line,
     (outside, inside) =>
