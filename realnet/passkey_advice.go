@@ -1,6 +1,7 @@
 package realnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // after the account's password or reset link has been accepted. The list is empty if no majority responds.
 func (g *Gateway) FactorsOf(ctx context.Context, name string) []chat.Factor {
 	list, _ := readChat(ctx, g.server, func(s *chat.State) []chat.Factor {
-		if uid, found := s.Lookup(name); found {
+		if uid, found := s.Lookup(cmp.Or(s.Mail().OwnerOf(name), name)); found {
 			return s.Factors(uid).List
 		}
 		return nil

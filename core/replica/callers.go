@@ -20,6 +20,8 @@ type caller struct {
 	id     uint64
 	origin string // of a first contact: who gets a cell back if it was not in vain
 	token  session.Token
+
+	byAddress bool // see waiting.byAddress
 }
 
 // callers wait for the same answer. There is nearly always one, who costs no list. The zero value is nobody.
@@ -75,6 +77,9 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 			continue
 		}
 		r.Name = m.trueName(req.Device, cmd)
+		if c.byAddress {
+			r.Name = m.signedInName(&r)
+		}
 		r.Conn, r.ID = c.conn, c.id
 		m.deliver(r, out)
 		m.countContact(c.origin, cmd, &r)

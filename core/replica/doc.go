@@ -27,6 +27,7 @@
 //   - door.go, callers.go: admission control, and the calls that are waiting for each entry.
 //   - password.go, password_throttle.go, password_reset.go, rate.go, broadcast.go: passwords and rate limits.
 //   - auth_proof.go, two_factor.go: 2FA and authentication methods other than passwords.
+//   - login_address.go: signing in with an email address.
 //   - evidence.go, own_message_count.go: the data that the leader reads from the store before proposing a command.
 //   - interactions.go: the evidence for a click, the list of slash commands, and the duty that expires interactions.
 //   - polls.go: keeps the evidence for an edit current, so that a vote keeps its meaning.

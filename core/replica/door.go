@@ -49,6 +49,7 @@ type waiting struct {
 	lookup   lookup    // what is still to be read for the evidence
 	// reservesBlocks is set once the command is known to read a message's buttons: see interactions.go.
 	reservesBlocks bool
+	byAddress      bool // the client sent a Login with an email address: see login_address.go
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
 	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go
@@ -110,8 +111,11 @@ func said(c *Call, info *chat.Info) int {
 // admit is the first stage. A call that nobody can take now is held until then.
 func (m *Machine) admit(now time.Duration, h held, out *Output) {
 	c := &h.call
-	m.command = chat.AppendCommand(m.command[:0], c.Command)
-	w := waiting{call: *c, until: h.until, charged: h.charged, size: len(m.command), finger: chat.Fingerprint(m.command)}
+	w := waiting{call: *c, until: h.until, charged: h.charged}
+	m.resolveAddress(&w)
+	m.command = chat.AppendCommand(m.command[:0], w.call.Command)
+	w.size = len(m.command)
+	w.finger = chat.Fingerprint(m.command)
 	if w.size > chat.MaxCommand { // nobody could read it back from the log
 		m.refuse(c, string(chat.TooLarge), out)
 		return
@@ -152,6 +156,9 @@ func (m *Machine) known(w *waiting) (Reply, bool) {
 	}
 	r := m.settled(v, m.pos(m.applied))
 	r.Result = m.told(c.Device, r.Result)
+	if w.byAddress {
+		r.Name = m.signedInName(&r)
+	}
 	return r, true
 }
 
@@ -176,7 +183,7 @@ func (m *Machine) identify(now time.Duration, w *waiting, out *Output) {
 		m.prove(now, w, out)
 	case standing == session.Stranger && w.first() && session.Token(chat.InfoOf(c.Command).Token) == c.Token:
 		if !w.charged {
-			if !m.hidesNames() && m.tooManyLogins(now, c, out) {
+			if !m.hidesName(w) && m.tooManyLogins(now, c, out) {
 				return
 			}
 			if code, after := m.rateContact(now, c.Origin); code != "" {
@@ -208,7 +215,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 		return
 	}
 	a := w.ask()
-	who := caller{w.call.Conn, w.call.ID, w.origin(), w.call.Token}
+	who := caller{w.call.Conn, w.call.ID, w.origin(), w.call.Token, w.byAddress}
 	those := m.door.waiting[a]
 	m.door.waiting[a] = those.and(who)
 	if !those.some {
@@ -372,7 +379,7 @@ func (m *Machine) busy(w *waiting, out *Output) {
 
 func (m *Machine) reply(c *Call, r Reply, out *Output) {
 	r.Conn, r.ID = c.Conn, c.ID
-	if r.Class == session.Applied {
+	if r.Class == session.Applied && r.Name == "" {
 		r.Name = m.trueName(c.Device, c.Command)
 	}
 	if r.Code == string(session.NoSession) {

@@ -132,10 +132,10 @@ func (m *Machine) askHash(w waiting, out *Output) {
 	out.Hashes = append(out.Hashes, Hash{ID: id, Conn: w.call.Conn, Call: w.call.ID})
 }
 
-// hidesNames says that a login learns nothing of an account before its password is found right, not even that it is at max-logins.
-func (m *Machine) hidesNames() bool {
+// hidesName says that a login learns nothing of an account before its password is found right, not even that it is at max-logins.
+func (m *Machine) hidesName(w *waiting) bool {
 	set := m.chat.Settings()
-	return set.HideNames && !set.OpenAuth
+	return (set.HideNames || w.byAddress) && !set.OpenAuth
 }
 
 func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
@@ -151,7 +151,7 @@ func (m *Machine) verified(now time.Duration, in Verified, out *Output) {
 	}
 	m.countGuess(&w, !in.OK && !in.Busy, out)
 	_, login := w.call.Command.(chat.Login)
-	hidden := login && m.hidesNames()
+	hidden := login && m.hidesName(&w)
 	unknownName := login && w.evidence.Version == 0 && !hidden // the log refuses it
 	switch {
 	case m.unfit():
