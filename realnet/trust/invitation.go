@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/text/period"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/pasted"
@@ -104,7 +104,8 @@ func ParseInvitation(text string) (in Invitation, err error) {
 
 var errDamagedInvitation = errors.New("the invite is incomplete or corrupt; copy the whole invite")
 
-// Lifetime is a flag value for how long an invite is valid. It accepts a time.Duration, or whole days such as 7d.
+// Lifetime is a flag value for how long an invite is valid. It accepts a time.Duration, or a period such as 7d or
+// "2 weeks".
 type Lifetime time.Duration
 
 const day = 24 * time.Hour
@@ -118,11 +119,7 @@ func (l Lifetime) String() string {
 
 // Set parses a flag's value.
 func (l *Lifetime) Set(text string) error {
-	d, _ := time.ParseDuration(text)
-	if number, ok := strings.CutSuffix(text, "d"); ok {
-		days, _ := strconv.ParseUint(number, 10, 16)
-		d = time.Duration(days) * day
-	}
+	d, _ := period.Parse(text)
 	if d <= 0 || d > time.Duration(chat.MaxInviteLifeNs) {
 		return fmt.Errorf("expected a duration such as 12h or 7d, up to %v", Lifetime(chat.MaxInviteLifeNs))
 	}

@@ -2,11 +2,11 @@ package overview
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/text/period"
 )
 
 // BotSettingsHelp is the help text of "bot set" in parley and parleyd.
@@ -64,11 +64,7 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 
 // wholeSeconds parses a positive whole number of seconds, written like 90s or 7d. It returns 0 for anything else.
 func wholeSeconds(text string) uint64 {
-	number, inDays := strings.CutSuffix(text, "d")
-	if days, err := strconv.ParseUint(number, 10, 16); inDays && err == nil {
-		return days * 24 * 3600
-	}
-	if d, err := time.ParseDuration(text); err == nil && d > 0 && d%time.Second == 0 {
+	if d, _ := period.Parse(text); d > 0 && d%time.Second == 0 {
 		return uint64(d / time.Second)
 	}
 	return 0

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize"
 
 	"parley/core/chat"
+	"parley/internal/text/period"
 )
 
 const secondsPerDay = 24 * 60 * 60
@@ -23,8 +25,8 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 }
 
 // ParseRetention parses a retention period and returns it as chat.SetRetention.Seconds. It accepts whole days ("90",
-// "90d" or "90 days"), or "off" to keep everything. For a room it also accepts "cluster", which inherits the cluster's
-// retention.
+// "90d", "90 days" or "2 weeks"), or "off" to keep everything. For a room it also accepts "cluster", which inherits the
+// cluster's retention.
 func ParseRetention(text string, room bool) (seconds int64, err error) {
 	const most = chat.MaxRetentionSec / secondsPerDay
 	want := fmt.Sprintf("use 1 to %d days, such as 90, or off to keep everything", most)
@@ -32,14 +34,18 @@ func ParseRetention(text string, room bool) (seconds int64, err error) {
 		want = fmt.Sprintf("use 1 to %d days, off to keep everything, or cluster to follow the cluster's retention", most)
 	}
 	word := strings.ToLower(strings.TrimSpace(text))
-	number := strings.TrimRight(word, " days")
-	days, err := strconv.ParseInt(number, 10, 64)
-	switch unit := strings.TrimSpace(word[len(number):]); {
+	days, err := strconv.ParseInt(word, 10, 64)
+	// Smaller units are rejected, because "1440m" may be meant as months.
+	if d, ok := period.Parse(word); ok && strings.ContainsAny(word, "dw") && d%(24*time.Hour) == 0 {
+		days = int64(d / (24 * time.Hour))
+		err = nil
+	}
+	switch {
 	case word == "off" && room:
 		return chat.KeepForever, nil
 	case word == "off", word == "cluster" && room:
 		return 0, nil
-	case err != nil, days < 0, days > most, unit != "" && unit != "d" && unit != "day" && unit != "days":
+	case err != nil, days < 0, days > most:
 		return 0, fmt.Errorf("%.40q is not a valid retention period: %s", text, want)
 	case days == 0:
 		return 0, errors.New("a retention of 0 days would erase every message immediately: " + want)

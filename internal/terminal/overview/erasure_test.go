@@ -12,6 +12,7 @@ func TestParseRetention(t *testing.T) {
 	for text, want := range map[string][2]int64{"1": {secondsPerDay, secondsPerDay},
 		"90d":     {90 * secondsPerDay, 90 * secondsPerDay},
 		" 2 Days": {2 * secondsPerDay, 2 * secondsPerDay},
+		"2 weeks": {14 * secondsPerDay, 14 * secondsPerDay},
 		"36500":   {chat.MaxRetentionSec, chat.MaxRetentionSec}, "off": {0, chat.KeepForever}} {
 		for i, room := range []bool{false, true} {
 			if got, err := ParseRetention(text, room); got != want[i] || err != nil {

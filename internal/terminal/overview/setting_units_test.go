@@ -20,6 +20,10 @@ func TestConvertUnits(t *testing.T) {
 		{"lease", "1d", "86400"},
 		{"lease", "5s", "5s"},
 		{"lease", "off", "off"},
+		{"lease", "2 minutes", "120"},
+		{"session-max", "2 weeks", "14d"},
+		{"session-max", "60 weeks", "60 weeks"},
+		{"max-file", "2 minutes", "2 minutes"},
 		{"max-file", "1GiB", "1GiB"},
 		{"max-queue", "1kB", "1kB"},
 	} {

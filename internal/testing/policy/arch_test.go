@@ -93,6 +93,7 @@ var rooms = []room{
 	{name: "internal/testing/policy", tests: "internal/testing/refpage"},
 	{name: "internal/testing/refpage"},
 	{name: "internal/text/settingtext"},
+	{name: "internal/text/period"},
 	{name: "internal/testing/oidctest"},
 	{name: "internal/server/mailconfig", ours: "core/chat internal/text/textfile"},
 	{name: "internal/testing/mailtest", ours: "core/chat internal/server/mailconfig", modules: "github.com/emersion"},
@@ -227,7 +228,7 @@ var rooms = []room{
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: "internal/sys/host " +
 		inRealnet("fingerprint hostport socket") + "realnet/wire", modules: "google.golang.org/grpc google.golang.org/protobuf"},
-	{name: "realnet/trust", ours: "internal/sys/host " +
+	{name: "realnet/trust", ours: "internal/sys/host internal/text/period " +
 		inRealnet("fingerprint hostport socket transport") + "core/chat realnet/internal/pasted realnet/wire", tests: inRealnet("testport")},
 	{name: "realnet/internal/succession", ours: inRealnet("datadir fingerprint") + "internal/sys/disk core/raft core/replica realnet/trust"},
 	{name: "realnet/internal/timezone", ours: "internal/sys/tzdb core/replica"},
@@ -326,7 +327,7 @@ var rooms = []room{
 	{name: "internal/terminal/departure", ours: "internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "internal/terminal/invites", ours: "internal/terminal/shell core/chat core/replica realnet/trust realnet/wire"},
-	{name: "internal/terminal/overview", ours: "core/chat realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
+	{name: "internal/terminal/overview", ours: "core/chat internal/text/period realnet/trust realnet/wire", modules: "github.com/clipperhouse/displaywidth github.com/dustin/go-humanize"},
 	{name: "internal/terminal/botsetup", ours: "internal/terminal/overview internal/terminal/safe internal/text/textfile core/chat", tests: goCmp},
 	{name: "internal/terminal/exit"},
 	{name: "internal/terminal/safe"},
@@ -382,7 +383,7 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
-	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
+	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
 		"internal/terminal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},

@@ -2,16 +2,16 @@ package cli
 
 import (
 	"errors"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"parley/internal/terminal/overview"
+	"parley/internal/text/period"
 )
 
-// DurationFlag is like pflag's DurationVar, but also accepts days (such as 1d), as the cluster's settings do.
+// DurationFlag is like pflag's DurationVar, but also accepts days and words (such as 1d or "2 weeks"),
+// as the cluster's settings do.
 func DurationFlag(flags *pflag.FlagSet, p *time.Duration, name string, value time.Duration, usage string) {
 	*p = value
 	flags.Var((*duration)(p), name, usage)
@@ -29,13 +29,8 @@ func (d *duration) String() string {
 }
 
 func (d *duration) Set(text string) error {
-	text = strings.TrimSpace(text)
-	number, rest, hasDays := strings.Cut(text, "d")
-	if days, err := strconv.ParseUint(number, 10, 16); hasDays && err == nil {
-		text = strconv.FormatUint(24*days, 10) + "h" + rest
-	}
-	parsed, err := time.ParseDuration(text)
-	if err != nil {
+	parsed, ok := period.Parse(text)
+	if !ok {
 		return errors.New("expected a duration such as 90s, 30m, 12h or 1d")
 	}
 	*d = duration(parsed)
