@@ -65,7 +65,7 @@
 //
 // Signing in: checks passwords, 2FA and SSO (realnet/internal/ssoworker) outside the loop, and logs wrong guesses.
 //
-//	passwords.go second_factors.go sso_host.go guess_log.go
+//	passwords.go second_factors.go sso_host.go guess_log.go gateway_links.go
 //
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //

@@ -37,7 +37,8 @@ type Gateway struct {
 	// guards it.
 	sharedStream *leaderStream
 
-	refusals *refusalQueue
+	refusals   *refusalQueue
+	linkChecks linkChecks
 }
 
 // runGateway runs ServerConfig.Web until ctx is done.

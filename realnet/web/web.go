@@ -279,6 +279,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("POST /api/challenge", h.sameOriginOnly(h.passkeyChallenge))
 	h.routes.HandleFunc("POST /api/authenticator", h.sameOriginOnly(h.authenticatorSeed))
 	h.routes.HandleFunc("POST /api/forgot", h.sameOriginOnly(h.requestReset))
+	h.routes.HandleFunc("POST /api/link", h.sameOriginOnly(h.checkLink))
 	h.routes.HandleFunc("GET /unsubscribe", offerUnsubscribe)
 	h.routes.HandleFunc("POST /unsubscribe", h.unsubscribe)
 	h.routes.HandleFunc("GET /api/socket", h.sameOriginOnly(h.serveSocket))
