@@ -85,30 +85,77 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 // url returns the URL at which users reach the web app that listens at addr. If the URL can't be determined, it returns
 // "" and raises a warning that asks the operator to set it.
 func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
+	advertised := ""
+	for _, m := range g.Hello().GetMembers() {
+		if m.GetId() == g.Hello().GetId() {
+			advertised = m.GetAddress()
+		}
+	}
+	url := s.urlAt(addr.String(), advertised)
+	if url == "" {
+		g.Warn("address",
+			"invites cannot be links, because the web app's certificate doesn't name a single host: start the server with --web-url https://NAME")
+	}
+	return url
+}
+
+// ExpectedURL returns the URL that the web app of a server will have once it runs, or "" if that can't be known yet.
+func (s *Site) ExpectedURL(ctx context.Context, home *realnet.Home) string {
+	address := s.cfg.Listen
+	switch {
+	case s.cfg.URL != "":
+		return s.cfg.URL
+	case len(s.proxies) > 0, strings.HasSuffix(address, ":0"):
+		return ""
+	case address == "":
+		address = expectedDefaultAddress(ctx, home)
+	}
+	if address == "" {
+		return ""
+	}
+	return s.urlAt(address, home.Birth.Address(home.ID))
+}
+
+// expectedDefaultAddress returns the address that listenAtDefault would choose now, or "" if the server couldn't start.
+func expectedDefaultAddress(ctx context.Context, home *realnet.Home) string {
+	// The port depends on the server's address as the operating system reports it, so bind that address briefly.
+	server, err := host.Listen(ctx, home.Listen)
+	if err != nil {
+		return ""
+	}
+	defer server.Close()
+	var servers []string
+	for _, m := range home.Servers() {
+		servers = append(servers, m.Address)
+	}
+	l, err := ListenLoopback(server.Addr().String(), servers)
+	if err != nil {
+		return ""
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// urlAt returns the URL of the web app that listens at address, on the server with the advertised address. It returns
+// "" if the certificate doesn't determine a host.
+func (s *Site) urlAt(address, advertised string) string {
 	if s.cfg.URL != "" {
 		return s.cfg.URL
 	}
-	host, port, _ := net.SplitHostPort(addr.String())
+	host, port, _ := net.SplitHostPort(address)
+	isAnyHost := host == "" || parseAddr(host).IsUnspecified()
 	if s.cert == nil {
-		if parseAddr(host).IsUnspecified() {
+		if isAnyHost {
 			host = "127.0.0.1" // plain HTTP is served only on loopback
 		}
 		return "http://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":80")
 	}
-	given := []string{s.cfg.Listen}
-	for _, m := range g.Hello().GetMembers() {
-		if m.GetId() == g.Hello().GetId() {
-			given = append(given, m.GetAddress())
-		}
-	}
 	cert, _ := s.cert.load()
 	// Fall back to the listening host only if it is a specific address and the certificate has no DNS names.
-	if parseAddr(host).IsUnspecified() || len(cert.Leaf.DNSNames) > 0 {
+	if isAnyHost || len(cert.Leaf.DNSNames) > 0 {
 		host = ""
 	}
-	if host = cmp.Or(certifiedHost(cert.Leaf, given), host); host == "" {
-		g.Warn("address",
-			"invites cannot be links, because the web app's certificate doesn't name a single host: start the server with --web-url https://NAME")
+	if host = cmp.Or(certifiedHost(cert.Leaf, []string{s.cfg.Listen, advertised}), host); host == "" {
 		return ""
 	}
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")

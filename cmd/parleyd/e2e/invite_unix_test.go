@@ -28,6 +28,9 @@ func TestInitPrintsAnInvite(t *testing.T) {
 	if !strings.Contains(toldOfTwo, "--cluster -  and paste") || !strings.Contains(told, "parley join  and paste") {
 		t.Errorf("init recommends a secret on a command line:\n%s%s", told, toldOfTwo)
 	}
+	if !strings.Contains(told, "on this machine:\n  http://127.0.0.1:") || strings.Contains(toldOfTwo, "/join#") {
+		t.Errorf("init must print a browser link exactly if people need an invite:\n%s%s", told, toldOfTwo)
+	}
 	if strings.Contains(told, "token") {
 		t.Errorf("init asks a lone founder to pass the token on:\n%s", told)
 	}

@@ -56,6 +56,8 @@ func TestEndedInvitationsLeaveTheDisk(t *testing.T) {
 	cy.Close()
 	awaitErasure("cy@example.test")
 
+	o.sees("invite --email twice@example.test", cli.ExitOK, "Sending an invite")
+	o.sees("invite --email twice@example.test", cli.ExitOK, "warning: twice@example.test was already invited")
 	o.sees("invite --email late@example.test --expires 2s", cli.ExitOK, "Sending an invite")
 	awaitErasure("late@example.test")
 }

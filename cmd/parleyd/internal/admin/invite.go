@@ -100,8 +100,31 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 		}
 		in.Code = code
 	}
-	_, err = fmt.Fprintln(io.Out, inviteText(ctx, keys, in))
-	return err
+	text := inviteText(ctx, keys, in)
+	if _, err := fmt.Fprintln(io.Out, text); err != nil {
+		return err
+	}
+	if in.Code != nil && cli.OnScreen(io) && !strings.HasPrefix(text, "https://") {
+		printLocalLink(ctx, io, f.data, keys, in)
+	}
+	return nil
+}
+
+// printLocalLink prints an invite as a link to the web app of the server in dir, if that is served on loopback.
+func printLocalLink(ctx context.Context, io cli.Stdio, dir string, keys trust.ClusterKeys, in trust.Invitation) {
+	home, err := realnet.LoadHome(dir)
+	if err != nil { // the invite works without this link
+		return
+	}
+	for _, m := range home.Servers() {
+		if m.ID != home.ID {
+			continue
+		}
+		if page := status.FirstWebURL(ctx, keys, []string{m.Address}, "http://", time.Second); page != "" {
+			fmt.Fprintf(io.Err, "Paste that into parley join, or open this link in a browser on this machine:\n  %s\n",
+				in.Link(page))
+		}
+	}
 }
 
 func (f *inviteFlags) roomList() string { return strings.Join(departure.RoomList(f.rooms), ",") }
@@ -138,6 +161,9 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 	if err := cli.RequireMail(ctx, f.data); err != nil {
 		return err
 	}
+	// A failure to read these lists only loses the warnings, and sending an invite reports its cause.
+	known, _ := readInviteList(ctx, f.data)
+	accounts, _ := readAccounts(ctx, f.data)
 	for i, address := range addresses {
 		invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest,
 			Rooms: f.roomList()}
@@ -148,6 +174,9 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 			return err
 		}
 		fmt.Fprintf(io.Out, "Sending an invite to %s.\n", address)
+		for _, warning := range invites.KnownAddressWarnings(address, accounts, invites.All(known)) {
+			fmt.Fprintln(io.Err, warning)
+		}
 	}
 	return nil
 }

@@ -171,13 +171,22 @@ func (f *userFlags) printChange(name, state string, stopped departure.Revocation
 	return f.printState(nil, name, state)
 }
 
-func (f *userFlags) list(ctx context.Context, _ []string) error {
+// readAccounts returns all accounts. The list is never nil, so that JSON shows an empty one as [].
+func readAccounts(ctx context.Context, data string) ([]chat.Account, error) {
 	accounts := []chat.Account{}
-	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+	for a, err := range realnet.ReadAccounts(ctx, data, "") {
 		if err != nil {
-			return cli.ExplainCallError(ctx, f.data, err)
+			return accounts, cli.ExplainCallError(ctx, data, err)
 		}
 		accounts = append(accounts, a)
+	}
+	return accounts, nil
+}
+
+func (f *userFlags) list(ctx context.Context, _ []string) error {
+	accounts, err := readAccounts(ctx, f.data)
+	if err != nil {
+		return err
 	}
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "accounts": accounts})

@@ -113,7 +113,7 @@ func (f *devFlags) tellInvite(io cli.Stdio, dir string) ([]byte, error) {
 	if err != nil || !home.Settings.InviteOnly || f.sample {
 		return nil, nil // the server says what is wrong with its directory
 	}
-	if err := errors.Join(realnet.MakeKey(dir), setup.TellFirstInvite(io, dir, &home.Birth)); err != nil {
+	if err := errors.Join(realnet.MakeKey(dir), setup.TellFirstInvite(io, dir, &home.Birth, "")); err != nil {
 		return nil, cli.ExplainDataError(dir, err)
 	}
 	return home.FirstInvite(), nil

@@ -94,7 +94,8 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 			return f.foundAlone(cmd.Context(), io, f.serve.data)
 		}
 		return f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
-			Birth: func(members []realnet.Member) (realnet.Birth, error) { return f.birth(members) }})
+			WebURL: f.serve.web.expectedURL,
+			Birth:  func(members []realnet.Member) (realnet.Birth, error) { return f.birth(members) }})
 	}
 	err := f.serve.check()
 	if err == nil {
@@ -145,7 +146,7 @@ func (f *initFlags) foundAlone(ctx context.Context, io cli.Stdio, dir string) er
 			return err
 		}
 	}
-	return f.introduce(io, dir)
+	return f.introduce(ctx, io, dir)
 }
 
 // isNewFounder says that init has made the server in dir, alone, and that it has never run.
@@ -184,7 +185,7 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 }
 
 // introduce says how servers and people join the first server, which has not run yet. It can be repeated.
-func (f *initFlags) introduce(io cli.Stdio, dir string) error {
+func (f *initFlags) introduce(ctx context.Context, io cli.Stdio, dir string) error {
 	home, err := realnet.LoadHome(dir)
 	if err != nil {
 		return cli.ExplainDataError(dir, err)
@@ -198,7 +199,7 @@ func (f *initFlags) introduce(io cli.Stdio, dir string) error {
 		return cli.ExplainDataError(dir, err)
 	case f.tokenFile == "":
 		setup.TellToken(io, cli.DirOf(dir), cli.Either(f.advertise+f.Listen == "", "this machine, twice,", "two more machines"), token)
-		return setup.TellFirstInvite(io, dir, &home.Birth)
+		return setup.TellFirstInvite(io, dir, &home.Birth, f.serve.web.expectedURL(ctx, home))
 	case !home.Settings.ClosedRegistration:
 		fmt.Fprintf(io.Err, "Once the server is running, create an invite for the first administrator:  %s\n",
 			cli.DirOf(dir).Command("parleyd invite --admin"))

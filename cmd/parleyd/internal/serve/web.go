@@ -63,3 +63,13 @@ func (f *webFlags) check() error {
 	f.serve = site.Serve
 	return nil
 }
+
+// expectedURL returns the URL that the web app of a new server will have, for its first invite. It returns "" if
+// nobody needs an invite, the web app is off, or the URL can't be known yet.
+func (f *webFlags) expectedURL(ctx context.Context, home *realnet.Home) string {
+	site, err := web.New(f.cfg) // fails for --web off
+	if err != nil || home.FirstInvite() == nil {
+		return ""
+	}
+	return site.ExpectedURL(ctx, home)
+}

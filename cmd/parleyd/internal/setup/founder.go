@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -49,6 +50,8 @@ type Founding struct {
 	Birth   func([]realnet.Member) (realnet.Birth, error)
 	Create  func(dir string, h realnet.Home) error
 	Bucket  string // the URL to recommend for --backups next to the start command, or empty
+	// WebURL, if set, predicts the URL of the new server's web app, or returns "".
+	WebURL func(context.Context, *realnet.Home) string
 }
 
 // Found creates the data directory of one of a new cluster's initial servers, and prints the next steps.
@@ -78,7 +81,11 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s.\n", f.Name, birth.Name, dir)
 	if f.Token == "" {
 		f.printToken(io, &birth, how.Command)
-		if err := TellFirstInvite(io, dir, &birth); err != nil {
+		page := ""
+		if how.WebURL != nil {
+			page = how.WebURL(cmd.Context(), &home)
+		}
+		if err := TellFirstInvite(io, dir, &birth, page); err != nil {
 			return err
 		}
 	}
@@ -162,15 +169,17 @@ func ParsePeers(text string) ([]realnet.Member, error) {
 	return members, nil
 }
 
-// TellFirstInvite prints the invite that users need to join a newly created cluster.
-func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
+// TellFirstInvite prints the invite that users need to join a newly created cluster. If page is not empty, it also
+// prints the invite as a link to the web app at that URL.
+func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth, page string) error {
 	keys, err := realnet.ReadKeys(dir)
 	if err != nil {
 		return err
 	}
 	code := birth.FirstInvite()
 	what := "To sign up, run  parley join  and paste this invite"
-	text, isLink := firstInviteText(dir, cli.Invitation(keys, code))
+	invitation := cli.Invitation(keys, code)
+	text, isLink := firstInviteText(dir, invitation)
 	if isLink {
 		what = "To sign up, open this link in a browser"
 	}
@@ -186,6 +195,10 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 		return nil
 	}
 	fmt.Fprintf(io.Err, "%s:\n  %s\n", what, text)
+	if page != "" && !isLink {
+		fmt.Fprintf(io.Err, "Or, once the server is running, open this link in a browser%s:\n  %s\n",
+			cli.Either(strings.HasPrefix(page, "https://"), "", " on this machine"), invitation.Link(page))
+	}
 	return nil
 }
 
