@@ -51,6 +51,8 @@ type Options struct {
 
 	NoSearch bool
 
+	WallDate func() int64 // of every server, in Unix milliseconds; nil: the operating system's
+
 	OpenBucket func(url string) (realnet.Bucket, error)
 }
 
@@ -151,7 +153,7 @@ func (c *Cluster) Restart(i int) {
 	cfg := realnet.ServerConfig{
 		Dir: c.Dir(i), Logger: c.options.Logger, Argon: CheapArgon, Tuning: c.options.Tuning,
 		OpenStore: c.options.OpenStore, Limits: c.options.Limits, Web: c.options.Web, NoSearch: c.options.NoSearch,
-		OpenBucket: c.options.OpenBucket,
+		OpenBucket: c.options.OpenBucket, WallDate: c.options.WallDate,
 	}
 	if c.options.Network != nil {
 		cfg.Network = c.options.Network(i)
