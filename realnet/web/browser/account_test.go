@@ -34,8 +34,7 @@ func TestInvitesAndTheClusterView(t *testing.T) {
 	t.Setenv("PARLEY_HOME", filepath.Join(home, "parley"))
 	run(t, parley, "join", link, "--name", "carl", "--password-file", file, "--timeout", "1m")
 	late := open(t, link)
-	late.submit("name", "dora", "password", password)
-	late.sees(".error", "no uses left")
+	late.sees(".hint", "no uses left")
 
 	ada.click("New message")
 	ada.openConversation("bob")

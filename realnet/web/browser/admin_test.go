@@ -105,8 +105,7 @@ func TestAdministration(t *testing.T) {
 	ada.clicks("Revoke", "Revoke")
 	ada.sees(".hint", "No active invites")
 	late := open(t, invite)
-	late.submit("name", "dora", "password", password)
-	late.sees(".error", "expired")
+	late.sees(".hint", "expired")
 
 	ada.click("Settings")
 	ada.openSetting("Minimum password length")
@@ -155,19 +154,17 @@ func TestResetLinkInAnothersBrowser(t *testing.T) {
 	bob := ada.another(link[:len(link)-3])
 	bob.sees("h1", "incomplete")
 	bob.until("location.href = $[0]", replaced)
-	bob.sees(".card", "This signs ada out")
-	bob.submit("password", "new")
-	bob.sees(".error", "Ask an administrator")
+	bob.sees(".hint", "Ask an administrator")
 	bob.click("Continue as ada")
 	bob.sees("#account", "ada")
 
 	check(t, bob.window.navigate(link+"%3E."))
+	bob.sees(".card", "This signs ada out")
 	bob.submit("password", "new")
 	bob.sees("#account", "b.o.b")
 	ada.sees("#signin", "signed out")
 	again := open(t, link)
-	again.submit("password", "new")
-	again.sees(".error", "been used")
+	again.sees(".hint", "been used")
 }
 
 // If the answer to the use of a reset link is lost, the page signs in all the same.

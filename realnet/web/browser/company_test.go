@@ -223,8 +223,7 @@ func TestCompanyRefusalsInThePage(t *testing.T) {
 	rescued.clicks("Sign in as ada", "Sign in here")
 	rescued.shows("we talk on")
 	again := p.another(c.url + "/rescue#" + link)
-	again.click("Sign in as ada")
-	again.sees(".error", "been used")
+	again.sees(".hint", "been used")
 }
 
 // A team with passwords moves to its provider: by linking, by a reset link, and by an invite for somebody

@@ -5,6 +5,7 @@ package browser
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
@@ -40,6 +42,21 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 	}
 	b.need(t)
 	return b
+}
+
+// joinAtTerminal signs up with an HTTPS link as a second user of the first invite, who must not be an administrator.
+func joinAtTerminal(t *testing.T, link, rootFile string) {
+	home := t.TempDir()
+	parley := func(args ...string) string {
+		cmd := exec.Command(program(t, "parley"), append(args, "--timeout", "1m")...)
+		cmd.Env = append(os.Environ(), "PARLEY_HOME="+filepath.Join(home, "parley"), "SSL_CERT_FILE="+rootFile)
+		cmd.Stdin = strings.NewReader(password + "\n")
+		return proctest.CombinedOutput(t, cmd)
+	}
+	parley("join", link, "--name", "cy", "--password-stdin")
+	if me := parley("whoami"); !strings.Contains(me, "cy") || strings.Contains(me, "admin") {
+		t.Errorf("parley whoami printed %q", me)
+	}
 }
 
 // Three empty machines become a team over HTTPS with at most two commands each. People go on talking, and certificates
@@ -74,7 +91,12 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 		m.serves(m.name+"."+teamName, nil)
 	}
 
-	laptop := chromium.open(t, regexp.MustCompile(`https://`+teamName+`/join#\S+`).FindString(out)).signUp("ada")
+	firstLink := regexp.MustCompile(`https://` + teamName + `/join#\S+`).FindString(out)
+	laptop := chromium.open(t, firstLink).signUp("ada")
+	invite := laptop.setUpTeam("Acme")
+	chromium.open(t, invite).signUp("bob").seesNo("#administration")
+	chromium.open(t, invite).sees("h1", "no longer works")
+	joinAtTerminal(t, firstLink, root)
 	laptop.say("from the laptop")
 	phone := chromium.open(t, "http://"+teamName) // port 80 redirects
 	phone.submit("name", "ada", "password", password)

@@ -79,6 +79,16 @@ func TestEmailAddressAndPasswordReset(t *testing.T) {
 	ada.sees(".addresses", "Confirmed.")
 	phone.look("email-confirmed")
 
+	tablet := open(t, c.url)
+	tablet.click("Sign in")
+	for _, address := range []string{"nobody@example.test", "ada.lovelace@analytical-engines.example.test"} {
+		tablet.submit("name", address, "password", "wrong")
+		tablet.sees(".error", "Incorrect account name or password")
+	}
+	tablet.look("email-sign-in")
+	tablet.submit("password", password)
+	tablet.sees("#account", "ada")
+
 	laptop := open(t, c.url)
 	laptop.clicks("Sign in", "Forgot your password?")
 	laptop.sees("button", "Email me a link")

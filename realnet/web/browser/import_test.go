@@ -139,8 +139,7 @@ func TestPersonalInvite(t *testing.T) {
 	bob.sees("#account", "Bob Okafor")
 	ada.until(wakeUp + ", texts('.hint').some((t) => t.includes('1 unclaimed'))")
 	late := ada.another(link)
-	late.submit("password", password)
-	late.sees(".error", "This invite has expired")
+	late.sees(".hint", "This invite has expired")
 }
 
 // As TestLooks, for webhooks, bots and what was imported.

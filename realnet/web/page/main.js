@@ -123,7 +123,8 @@ function renderAccount() {
   remind();
 }
 
-// checkRole polls for changes to the user's role or sign-in requirements, because the server sends no event for them.
+// checkRole looks for changes to the user's role or sign-in requirements. It also runs periodically, because servers
+// signal only a new role, and only from feature level 13.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
   if (
@@ -135,6 +136,7 @@ async function checkRole() {
     return;
   tellRole(identity);
   state.me = identity;
+  emit('roleChanged');
   renderAccount();
   recount();
   // Redraw the messages, because their available actions depend on the role.
@@ -183,6 +185,7 @@ function listen() {
   document.addEventListener('visibilitychange', renewCookies);
   setInterval(renewCookies, 600000);
   addEventListener('focus', checkRole);
+  on('notifyChanged', checkRole);
   setInterval(() => document.hidden || checkRole(), 30000);
 }
 

@@ -1,9 +1,17 @@
 // Opens the dialogs for the user's own account, which are loaded on demand from parts/directory/account.js.
 
 import { toast } from '../lib/dom.js';
-import { firstScreen, on, state } from '../lib/state.js';
-import { signingIn } from './on_demand.js';
-import { directory, importedNamesake, labelOf, onPeople, showFromDirectory } from './people.js';
+import { firstScreen, on, state, stored } from '../lib/state.js';
+import { administration, signingIn } from './on_demand.js';
+import {
+  directory,
+  everybody,
+  importedNamesake,
+  isDirectoryShort,
+  labelOf,
+  onPeople,
+  showFromDirectory,
+} from './people.js';
 import { ENROLLED, INVITED, RECOVERED, WAS_RESET } from './signin.js';
 
 export const showAccount = () => showFromDirectory(labelOf(state.me.name), (loaded) => loaded.showAccount());
@@ -12,8 +20,19 @@ export const allowSeveralDevices = async () => (await directory()).allowSeveralD
 
 let reminded = false;
 
-// remind shows sign-in reminders, such as to set up 2FA. It loads parts/signin/reminders.js only for an account that
-// may need one. If loading fails, the next connection retries.
+// A team with more accounts than its first invite admits is no longer new.
+const NEW_TEAM_SIZE = 10;
+let isGuiding = false;
+
+// isTeamNew reports whether the user is an administrator who has yet to name a new team or to invite anyone to it.
+export function isTeamNew() {
+  const { inviteOnly, teamName } = state.hello.policy;
+  if (!state.me.admin || !inviteOnly || !isDirectoryShort() || stored('knows first run')) return false;
+  return everybody().filter((p) => !p.bot).length <= (teamName ? 1 : NEW_TEAM_SIZE);
+}
+
+// remind shows sign-in reminders, such as to set up 2FA, and a new team's next step. It loads their code only for an
+// account that may need it. If loading fails, the next connection retries.
 export function remind() {
   const { mustEnrol, mustLink, linked } = state.me;
   reminded ||= Boolean(
@@ -28,6 +47,12 @@ export function remind() {
   if (reminded)
     firstScreen.then(signingIn).then(
       (loaded) => loaded.remindOfSignIn(),
+      () => {},
+    );
+  isGuiding ||= isTeamNew();
+  if (isGuiding)
+    firstScreen.then(administration).then(
+      (loaded) => loaded.guideFirstRun(),
       () => {},
     );
 }

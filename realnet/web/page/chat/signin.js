@@ -1,10 +1,11 @@
 // Sign-up and password sign-in. The other authentication methods are in parts/signin.
 
 /** @import { Child, Values } from '../lib/dom.js' */
+import { base64 } from '../lib/bytes.js';
 import { $, button, checkbox, el, errorLine, field, fill, form, inputOf, showError, textFields } from '../lib/dom.js';
-import { forgetVisit, state, teamName } from '../lib/state.js';
+import { forgetVisit, sleep, state, teamName } from '../lib/state.js';
 import { request } from '../net/connection.js';
-import { Refusal } from '../net/refusals.js';
+import { Refusal, explain } from '../net/refusals.js';
 import { clearNotifications } from './installed.js';
 import { inviteCode, personalCode } from './invite.js';
 import { signingIn } from './on_demand.js';
@@ -39,6 +40,7 @@ export const ENROLLED = 'enrolled';
 // account.
 export const WAS_RESET = 'was reset';
 const NEEDS_MORE = ['E_CODE_NEEDED', 'E_FACTOR_NEEDED', 'E_COMPANY_SIGN_IN', 'E_LINK_NEEDED'];
+const LINK_CHECK_MS = 3000;
 
 // deviceLabel returns the name under which this device is listed, such as "Firefox on Linux".
 export function deviceLabel() {
@@ -69,6 +71,21 @@ export function newPasswordField(name, more = '', label = 'New password') {
   const hint = el('span', rule());
   if (state.online) refreshPolicy().then(() => fill(hint, rule()));
   return field(label, name, { type: 'password', autocomplete: 'new-password' }, hint);
+}
+
+/**
+ * isDeadLink reports whether the servers say that a link no longer works. Without a quick and definite response it
+ * returns false, and using the link reports any error.
+ * @param {'join' | 'reset' | 'rescue'} kind
+ * @param {string} code
+ */
+export function isDeadLink(kind, code, name = '') {
+  async function ask() {
+    const bytes = Uint8Array.from(atob(code.replaceAll('-', '+').replaceAll('_', '/')), (c) => c.charCodeAt(0));
+    const hash = base64(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)));
+    return (await request('POST', '/api/link', { kind, name, hash })).code?.startsWith('E_NO_SUCH_');
+  }
+  return Promise.race([ask(), sleep(LINK_CHECK_MS)]).then(Boolean, () => false);
 }
 
 /** @param {string} text */
@@ -179,7 +196,8 @@ export async function openDevice(call, flow) {
   flow.inDoubt = inDoubt || reply.repeated || reply.class === 'CLASS_UNKNOWN';
   const { code } = reply;
   if (!code) {
-    localStorage.setItem('name', (call.login ?? call.signup ?? call.useReset)?.name ?? reply.result?.label ?? '');
+    const typed = (call.login ?? call.signup ?? call.useReset)?.name;
+    localStorage.setItem('name', reply.name || typed || reply.result?.label || '');
     localStorage.setItem(PROVED, call.way ? `${Date.now()}` : '');
     localStorage.setItem(RECOVERED, call.way === 'WAY_RECOVERY_CODE' ? '1' : '');
     localStorage.removeItem(ENROLLED);
@@ -232,7 +250,7 @@ export function signIn(why = '', unsent = []) {
   forgetVisit();
   const { policy } = state.hello;
   const team = teamName() === 'Parley' ? 'Parley' : `${teamName()} on Parley`;
-  const invite = location.pathname === '/join' && location.hash ? `/join${location.hash}` : '';
+  let invite = location.pathname === '/join' && location.hash ? `/join${location.hash}` : '';
   const lastName = localStorage.getItem('name') ?? '';
   let resolve = () => {};
   /** @type {Promise<void>} */
@@ -317,22 +335,22 @@ export function signIn(why = '', unsent = []) {
 
   /** @param {Values} values */
   function logIn(values) {
-    if (isAccountName(values.name.trim())) return submit('login', values);
-    const example = propose(values.name.replace(/(.)@.*/, '$1')) || 'ada';
-    throw Object.assign(
-      new Error(`Sign in with your account name, such as ${example}, rather than your display name or email address.`),
-      { field: 'name' },
-    );
+    const name = values.name.trim();
+    if (isAccountName(name) || (policy.mail && /^\S+@\S+\.\S+$/.test(name))) return submit('login', values);
+    const example = propose(name.replace(/(.)@.*/, '$1')) || 'ada';
+    const rest = policy.mail ? 'or your email address' : 'rather than your display name or email address';
+    throw Object.assign(new Error(`Sign in with your account name, such as ${example}, ${rest}.`), { field: 'name' });
   }
 
   function showLogin() {
+    const label = policy.mail ? 'Account name or email address' : 'Account name';
     const fields = [
-      field('Account name', 'name', { autocomplete: 'username', maxLength: 64, value: lastName }),
+      field(label, 'name', { autocomplete: 'username', maxLength: 254, value: lastName }),
       passwordField(false),
     ];
     showCard(
       'Sign in',
-      why || `Welcome back to ${teamName()}.`,
+      why || `Welcome ${lastName && 'back '}to ${teamName()}.`,
       form(fields, 'Sign in', logIn),
       passkeyButton(),
       !policy.openAuth &&
@@ -373,10 +391,31 @@ export function signIn(why = '', unsent = []) {
     );
   }
 
+  /** @param {string} code the error that signing up would return */
+  function refuseInvite(code) {
+    invite = '';
+    showCard(
+      'This invite no longer works',
+      [explain(code), policy.contact && [' Contact: ', el('bdi', policy.contact)]],
+      el(
+        'p.hint',
+        'Already have an account? ',
+        button('Sign in', () => showFirst(false), '.link'),
+      ),
+    );
+  }
+
+  async function begin() {
+    const code = inviteCode(invite);
+    if (code && policy.closedRegistration && !policy.providerPage) return refuseInvite('E_REGISTRATION_CLOSED');
+    if (code && (await isDeadLink('join', code))) return refuseInvite('E_NO_SUCH_INVITE');
+    return showFirst(
+      !policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)),
+    );
+  }
+
   // Preload the passkey code, because Safari shows the passkey prompt only shortly after a click.
   if (policy.passkeys) signingIn().catch(() => {});
-  showFirst(
-    !policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)),
-  );
+  begin();
   return promise;
 }

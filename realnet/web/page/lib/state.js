@@ -65,10 +65,11 @@ export const state = {
  * @property {[]} chosen a preference in chat/choices.js may have changed
  * @property {[]} drafted a draft was created or cleared
  * @property {[]} notifyChanged the cluster's notification settings, the device's subscription or the account's
- *   notification preferences have changed
+ *   notification preferences have changed, or a role that this tab may show has
  * @property {[]} userGroupsChanged a server reports that the user groups have changed
  * @property {[]} userGroups the app has reloaded the user groups
  * @property {[]} upgraded the cluster's feature level has changed
+ * @property {[]} roleChanged the user's role in state.me has changed
  * @property {[]} renamed the team name has changed
  * @property {[]} emojiChanged a custom emoji was added or removed
  * @property {[]} returnedToPanel Back has restored a list of results, which may be stale
@@ -94,6 +95,7 @@ const listeners = {
   pending: [],
   unreached: [],
   renamed: [],
+  roleChanged: [],
   emojiChanged: [],
   returnedToPanel: [],
   activity: [],

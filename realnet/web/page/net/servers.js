@@ -33,6 +33,7 @@ import { FAILOVER_MS, isLoss } from './outage.js';
  * @property {{POST: {challenge: Base64, code?: string, why?: string}}} challenge
  * @property {{POST: {seed: string, uri: string, qr: boolean[][], code?: string, why?: string}}} authenticator
  * @property {{POST: {code?: string, why?: string}}} forgot
+ * @property {{POST: {code?: string}}} link
  */
 
 export const NO_ANSWER = 'The server is not responding.';
@@ -329,7 +330,7 @@ async function exchangeWithAny(method, path, body) {
  * @param {M} method
  * @param {`/api/${R}`} path
  * @param {Sent.Call | {words: string, texts?: string[], now?: number, forgiving?: boolean}
- *   | {state: string, challenge: string, fresh: boolean} | {name: string}} [body]
+ *   | {state: string, challenge: string, fresh: boolean} | {name: string, kind?: string, hash?: string}} [body]
  * @returns {Promise<Routes[R][M]>}
  */
 export async function request(method, path, body) {

@@ -20,6 +20,7 @@ import { userGroupsSection } from './usergroups.js';
 
 export { showAccount } from './accounts.js';
 export { deleteRoom } from './erasure.js';
+export { guideFirstRun } from './first_run.js';
 export { showInvite } from './invites.js';
 export { chooseRetention } from './retention.js';
 
@@ -121,6 +122,7 @@ document.addEventListener('visibilitychange', () => wake());
 on('online', () => wake());
 on('zoneChanged', () => wake());
 on('erased', () => wake());
+on('notifyChanged', () => wake());
 on('userGroupsChanged', () => wake());
 // Refresh the visible section when a message is deleted, or when the servers post one, which may announce a report.
 // Messages from the servers have author 0.

@@ -149,8 +149,14 @@ export async function drawCode() {
 /** @param {number} hours @returns {`${bigint}`} */
 export const nanoseconds = (hours) => `${BigInt(hours * 3600) * 1_000_000_000n}`;
 
-/** @param {string} title @param {string} link @param {string} hint */
-export function showLink(title, link, hint) {
+/**
+ * isLocalLink reports whether a link works only on the machine that serves the web app.
+ * @param {string} link
+ */
+export const isLocalLink = (link) => /^http:/.test(link); // plain HTTP is served only on loopback
+
+/** @param {string} title @param {string} link @param {string} hint @param {Child} [more] */
+export function showLink(title, link, hint, more) {
   const copy = button(
     'Copy',
     () =>
@@ -166,6 +172,14 @@ export function showLink(title, link, hint) {
   dialog(
     title,
     field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() }, hint),
+    isLocalLink(link) &&
+      el(
+        'p.hint',
+        'This link opens only on the server’s own machine. For links that open anywhere, run ',
+        el('code', 'parleyd domain set NAME'),
+        ' there.',
+      ),
+    more,
     el('div.buttons', copy),
   );
 }

@@ -1,12 +1,12 @@
 // The Invites section, which creates invites and lists the active ones.
 
 /** @import { Section } from './admin.js' */
-import { button, checkbox, confirm, dialog, el, field, form, thisDialog, toast } from '../../lib/dom.js';
+import { button, checkbox, confirm, dialog, el, field, form, inputOf, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
-import { drawCode, duration, nanoseconds, setText, showLink, showRows, tag } from './elements.js';
+import { drawCode, duration, isLocalLink, nanoseconds, setText, showLink, showRows, tag } from './elements.js';
 import { showEmailInvite } from './email.js';
 import { roomsField } from './invite_rooms.js';
 
@@ -82,6 +82,26 @@ export function invitesSection() {
   return { content: [el('div.buttons', button('New invite', showInvite, '.primary')), status, list], update };
 }
 
+/**
+ * renderTerminalInvite renders an invite in its parley:// form, which works wherever the servers are reachable. It
+ * renders nothing if they can't be reached from other machines either.
+ * @param {string} code
+ */
+async function renderTerminalInvite(code) {
+  const servers = await fetch('/api/servers', { signal: AbortSignal.timeout(3000) })
+    .then((response) => response.text())
+    .catch(() => ''); // the link is still shown
+  return (
+    /^parley:\/\/(?!127\.|localhost:|\[::1\])/.test(servers) &&
+    field(
+      'Invite for a terminal',
+      'terminal',
+      { value: `${servers.trim()}.${code}`, readOnly: true, onfocus: (event) => inputOf(event).select() },
+      'On another machine, paste this into parley join instead.',
+    )
+  );
+}
+
 export function showInvite() {
   const people = field('Number of people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' });
   const options = [
@@ -109,6 +129,7 @@ export function showInvite() {
           ? new Error(`${error.message} You can change this in Administration > Settings.`)
           : error;
       });
+      const forTerminals = isLocalLink(state.url) && (await renderTerminalInvite(code));
       // The user closed the dialog before the invite was created. Its secret code is never shown, so nobody can use it.
       if (!isShown()) return;
       showLink(
@@ -116,6 +137,7 @@ export function showInvite() {
         `${state.url}/join#${code}`,
         `Share this link privately. It will not be shown again. It works in a browser or with parley join, and is listed under Invites as ${idOf(hash)}.` +
           (role === 'guest' && !rooms ? ' Once a guest has signed up, add them to rooms.' : ''),
+        forTerminals,
       );
     }),
     state.hello.policy.mail && button('Invite by email', () => showEmailInvite(options)),

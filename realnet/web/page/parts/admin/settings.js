@@ -213,19 +213,34 @@ function bytesIn(text) {
   return unit ? `${Math.round(Number(n) * 1024 ** ' KMGT'.indexOf(unit))}` : '';
 }
 
+/** @type {Record<string, number>} */
+const UNIT_SECONDS = { w: 604800, d: 86400, h: 3600, m: 60, s: 1 };
+// TERM matches a number and its unit, as internal/text/period does. M is not a unit, because it may be meant as months.
+const TERM = /(\d+(?:\.\d+)?) *((?:week|day|hour|hr|minute|min|second|sec)s?|[wdhms])(?![a-z])(?:,? +(?:and +)?)?/g;
+
+/**
+ * secondsIn converts a duration such as 1m30s or "2 weeks" to seconds, or returns 0 for any other text.
+ * @param {string} text
+ */
+function secondsIn(text) {
+  const lower = text.replace(/[a-z]{2,}/gi, (word) => word.toLowerCase());
+  if (lower.replace(TERM, '')) return 0;
+  return [...lower.matchAll(TERM)].reduce((sum, [, n, unit]) => sum + Number(n) * UNIT_SECONDS[unit[0]], 0);
+}
+
 /**
  * withShortUnits reverses inWords. For example, 12 hours becomes 12h. Servers know no weeks.
  * @param {string} text
  */
-const withShortUnits = (text) =>
-  text
-    .replace(/(\d+) *(?:weeks?|w)\b/i, (_, n) => `${7 * n}d`)
-    .replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
-
-/** secondsIn converts a duration such as 1m30s to seconds, or returns 0 for any other text. @param {string} text */
-function secondsIn(text) {
-  const parts = withShortUnits(text).match(/^(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?$/) ?? [];
-  return [86400, 3600, 60, 1].reduce((sum, unit, i) => sum + unit * Number(parts[i + 1] ?? 0), 0);
+function withShortUnits(text) {
+  let left = secondsIn(text);
+  if (!left || !Number.isInteger(left)) return text.replaceAll(' ', '');
+  let short = '';
+  for (const unit of 'dhms') {
+    if (left >= UNIT_SECONDS[unit]) short += Math.floor(left / UNIT_SECONDS[unit]) + unit;
+    left %= UNIT_SECONDS[unit];
+  }
+  return short;
 }
 
 /**

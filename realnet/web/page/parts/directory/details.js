@@ -255,4 +255,6 @@ theDialog().addEventListener('click', offerWayBack, true);
 on('opened', follow);
 on('changed', (c) => c === state.open && follow());
 on('reconnected', refreshShown);
+on('notifyChanged', refreshShown); // the room's owners may have changed
+on('roleChanged', refreshShown);
 theDialog().addEventListener('close', refreshShown);

@@ -8,7 +8,7 @@
 import { supports } from '../../lib/capabilities.js';
 import { el, field, fill, form, isolated } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
-import { deviceLabel, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
+import { deviceLabel, isDeadLink, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
 import { textButton } from './elements.js';
 import { showResetRequest } from './email_reset.js';
 import { providerName } from './provider.js';
@@ -78,7 +78,7 @@ const replaces = (signedInAs, name) =>
   signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` This signs ${signedInAs} out of this browser.`;
 
 /** @param {string} signedInAs the name of the account that is currently signed in, if any */
-export function resetPassword(signedInAs) {
+export async function resetPassword(signedInAs) {
   const link = readLink();
   if (!link)
     return showCard(
@@ -87,6 +87,8 @@ export function resetPassword(signedInAs) {
       wayOut(signedInAs),
     );
   const { name, code, welcome } = link;
+  if (await isDeadLink('reset', code, name))
+    return showCard(`This ${welcome ? 'invite' : 'link'} no longer works`, whyUseless(link), wayOut(signedInAs));
   const offersProvider = () => state.hello.policy.providerPage && !link.emailed;
   const label = deviceLabel();
   const text = [
@@ -143,21 +145,19 @@ export function resetPassword(signedInAs) {
  * because mail scanners open links.
  * @param {string} signedInAs
  */
-export function rescue(signedInAs) {
+export async function rescue(signedInAs) {
   const link = readLink();
   if (!link)
     return showCard('This link is incomplete', 'Copy the whole link into the address bar.', wayOut(signedInAs));
   const { name, code } = link;
+  const useless = 'This link has expired, has been used or was replaced by a newer one. Ask the operator for another.';
+  if (await isDeadLink('rescue', code, name)) return showCard('This link no longer works', useless, wayOut(signedInAs));
   /** @type {Flow} */
   const flow = {
     back: () => rescue(signedInAs),
     done: leave,
     refused(error) {
-      throw error.code === 'E_NO_SUCH_RESET'
-        ? new Error(
-            'This link has expired, has been used or was replaced by a newer one. Ask the operator for another.',
-          )
-        : error;
+      throw error.code === 'E_NO_SUCH_RESET' ? new Error(useless) : error;
     },
   };
   showCard(
