@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"parley/internal/terminal/render"
 	"parley/internal/testing/tier"
 )
 
@@ -33,4 +34,22 @@ func TestTerminalAsksAboutInvitedAddress(t *testing.T) {
 		ok(t, s.cmd.Wait())
 		p.prints(c.name, 0, "email", "address: +"+c.want)
 	}
+}
+
+// After a takeover, line mode accepts the address of another account, which gets a new device.
+func TestLineModeSignsInWithAddress(t *testing.T) {
+	tier.Slow(t)
+	p, relay := startWithEmail(t)
+	p.as("ada", 0, "email set ada@example.test --password-stdin")
+	p.as("ada", 0, "email confirm "+relay.Next(t).Link())
+	s := sit(t, filepath.Join(p.dir, "bob"), p.servers.addresses())
+	p.as("ada", 0, "send bob hello")
+	s.see("hello")
+	p.as("phone", 0, "login bob --takeover --password-stdin")
+	s.see(askDoor)
+	s.press("2|ada@example.test!\r")
+	s.see("assword")
+	s.press("first password\r")
+	s.see(render.LoginDone)
+	p.prints("bob", 0, "whoami", "ada")
 }

@@ -84,6 +84,25 @@ func TestEmailAddressAndReset(t *testing.T) {
 	p.prints("new", 0, "email", `address: +none`)
 }
 
+// A confirmed address signs in like the account's name, also on a device that another one took over.
+func TestLoginWithEmailAddress(t *testing.T) {
+	tier.Slow(t)
+	p, relay := startWithEmail(t)
+	for _, name := range []string{"ada", "bob"} {
+		p.as(name, 0, "email set "+name+"@example.test --password-stdin")
+		p.prints("new", exit.Refused, "login "+name+"@example.test --password-stdin", "wrong name or password")
+		p.as(name, 0, "email confirm "+relay.Next(t).Link())
+	}
+	p.prints("new", 0, "login BOB@example.test --password-stdin --takeover --json", `"name":"bob"`)
+	p.prints("bob", 0, "login bob@example.test --password-stdin --takeover --json", `"name":"bob"`)
+	p.prints("bob", exit.Refused, "login ada@example.test --password-stdin", "parley logout first")
+	p.prints("bob", 0, "whoami", "bob")
+
+	p.prints("ada", 0, "invite --email Bob@example.test", "warning: Bob@example.test already belongs to bob")
+	p.prints("ada", 0, "invite --email cy@example.test", `^Sending an invite to cy@example.test.\n$`)
+	p.prints("ada", 0, "invite --email cy@example.test", "warning: cy@example.test was already invited")
+}
+
 // Each distinct address gets one invite, and a list with an invalid address sends none.
 func TestEmailInvites(t *testing.T) {
 	tier.Slow(t)

@@ -20,7 +20,7 @@ import (
 // Login holds the parameters for signing up, signing in or using a password reset link.
 type Login struct {
 	Signup   bool
-	Name     string
+	Name     string // for a sign-in with a password, it may be an email address
 	Label    string
 	Password string
 	Takeover bool
@@ -41,9 +41,17 @@ type Login struct {
 	Rescue bool
 }
 
+// ByAddress reports whether this is a sign-in with an email address and a password.
+func (c Login) ByAddress() bool {
+	return !c.Signup && !c.Reset && !c.Browser && chat.CheckEmail(c.Name) == nil
+}
+
 // IsFor reports whether this is a plain sign-in that can renew an existing device of the named account.
-func (c Login) IsFor(name string) bool {
-	return !c.Signup && !c.Reset && (c.Name == "" || format.SameName(name, c.Name))
+func (c Login) IsFor(name string) bool { return !c.Signup && !c.Reset && c.mayName(name) }
+
+// mayName reports whether the sign-in may be for the named account. Only the servers know who owns an address.
+func (c Login) mayName(name string) bool {
+	return c.Name == "" || c.ByAddress() || format.SameName(name, c.Name)
 }
 
 func (c Login) command(d *profile.Device) chat.Command {
@@ -78,7 +86,7 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 			return reply, limited.Limit // the next sign-in resolves the earlier attempt
 		}
 		if !again {
-			s.addPasswordHint(ctx, err)
+			s.addPasswordHint(ctx, c, err)
 			if err == nil && c.DisplayName != "" {
 				s.setDisplayName(ctx, c.DisplayName)
 			}
@@ -135,7 +143,7 @@ func (s *Session) setDisplayName(ctx context.Context, name string) {
 }
 
 // addPasswordHint adds recovery advice to err if the name or the password is wrong.
-func (s *Session) addPasswordHint(ctx context.Context, err error) {
+func (s *Session) addPasswordHint(ctx context.Context, c Login, err error) {
 	var p *problem.Error
 	if errors.As(err, &p) && p.Code == string(chat.NoSuchUser) {
 		p.Hint = "run parley signup NAME to create an account, or check the spelling"
@@ -152,6 +160,9 @@ func (s *Session) addPasswordHint(ctx context.Context, err error) {
 		p.Hint = "if you use SSO, run parley login --browser. Otherwise, " +
 			p.Hint
 	}
+	if c.ByAddress() {
+		p.Hint += ". An email address works only if exactly one account has confirmed it"
+	}
 	if policy.Contact != "" {
 		p.Hint += ". Contact: " + policy.Contact
 	}
@@ -163,7 +174,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	d := s.Profile.Device
 	wasTakenOver := d.Known() && d.Over
 	switch {
-	case d == nil, wasTakenOver && (c.Reset || (c.Name != "" && !format.SameName(d.Account, c.Name))):
+	case d == nil, wasTakenOver && (c.Reset || !c.mayName(d.Account)):
 		return reply, false, s.newDevice(c)
 	case d.Known() && !c.IsFor(d.Account):
 		return reply, false, AlreadyLoggedIn(d)
@@ -184,7 +195,8 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 		}
 	}
 	if me, err := s.Link.Ask(ctx, replica.Whoami{}, false); err == nil && me.Code == "" && me.Identity != nil {
-		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) {
+		// Until a sign-in is finished, the device's account is the name or address that was typed.
+		if c.Name != "" && !format.SameName(me.Identity.Name, c.Name) && !format.SameName(d.Account, c.Name) {
 			return reply, false, &problem.Error{Exit: exit.Refused,
 				Text: fmt.Sprintf("an earlier command signed you in as %q", me.Identity.Name),
 				Hint: "run parley logout first, or use another --profile"}
@@ -193,6 +205,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 		me.Result.Cursor = me.Identity.Cursor
 		me.Result.Queued = me.Identity.Queued
 		me.Result.Label = me.Identity.Name
+		me.Name = me.Identity.Name
 		return me, true, nil
 	}
 	return reply, false, s.newDevice(c)
@@ -258,6 +271,8 @@ func (s *Session) finishLogin(c Login, reply replica.Reply, err error) (again bo
 		return false, err
 	case p.Code == "E_NO_SESSION":
 		return true, s.ForgetEnded() // the device was revoked; retry with a new one
+	case p.Code == string(chat.DeviceInUse) && d.Over:
+		return true, s.Forget() // the address belongs to another account, which needs a new device
 	case d.Known():
 		return p.Code == "E_RETRY", errorUnless(p.Code == "E_RETRY", err)
 	case p.Code == "":

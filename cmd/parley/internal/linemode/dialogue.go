@@ -39,6 +39,7 @@ type Dialogue struct {
 	entering cluster.Login                     // what is being typed at the door
 	open     *bool                             // whether the cluster goes without passwords; nil: not known yet
 	browser  bool                              // known with open: an empty password turns to a browser
+	mail     bool                              // known with open: users can sign in with an email address
 	wanted   *codeWanted                       // atCode
 	secretAt mode                              // which password is asked for, if it has them
 	old, new string                            // \passwd
@@ -123,8 +124,8 @@ type (
 	resumed struct{ name string }
 	// policyIs answers askPolicy.
 	policyIs struct {
-		open, browser bool
-		err           error
+		open, browser, mail bool
+		err                 error
 	}
 	// enterDone answers enter, leftDone logout, deleteDone remove, workDone the rest.
 	enterDone struct {
@@ -370,7 +371,7 @@ func (d *Dialogue) take(in input) []Action {
 func (d *Dialogue) door() {
 	d.userGroups.forget()
 	*d = Dialogue{verbs: d.verbs, open: d.open, browser: d.browser, sent: d.sent, paint: d.paint, hints: d.hints, terminal: d.terminal,
-		now: d.now, day: d.day, talks: d.talks, userGroups: d.userGroups, botCommands: d.botCommands}
+		mail: d.mail, now: d.now, day: d.day, talks: d.talks, userGroups: d.userGroups, botCommands: d.botCommands}
 }
 
 func (d *Dialogue) over(in feedOver) []Action {

@@ -127,6 +127,20 @@ func TestDialoguePasswords(t *testing.T) {
 	}
 }
 
+// An email address signs in only if the cluster has email, and never signs up.
+func TestDialogueAddress(t *testing.T) {
+	play(t, &Dialogue{}, []exchange{
+		{typed{"1|bob@example.com"}, invalidInput, askDoor},
+		{typed{"2|bob@example.com"}, "askPolicy {}>", "busy"},
+		{policyIs{}, invalidInput, askDoor},
+	})
+	play(t, &Dialogue{}, []exchange{
+		{typed{"2|bob@example.com!"}, "askPolicy {}>", "busy"},
+		{policyIs{mail: true}, "", askSecret},
+		{typed{"s"}, `<enter bob@example.com signup=false password="s" takeover=true>`, "busy"},
+	})
+}
+
 // The commands, long and short; / works for \.
 func TestDialogueCommands(t *testing.T) {
 	d := &Dialogue{mode: atWork, me: "ada"}

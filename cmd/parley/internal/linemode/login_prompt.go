@@ -30,6 +30,7 @@ func (d *Dialogue) atDoor(line string) []Action {
 		d.entering = cluster.Login{Signup: true, DisplayName: personal}
 		return append(d.hint("Others will see you as %s. You also need a short ASCII account name for signing in and @mentions.", safe.Text(personal)),
 			d.propose(accountname.Propose(personal))...)
+	case what == "2" && c.ByAddress(): // policyIs rejects it if the cluster has no email
 	case !format.ValidName(c.Name) || what != "1" && what != "2":
 		return d.lost(strings.TrimSpace(line))
 	case c.Signup:
@@ -63,7 +64,7 @@ func (d *Dialogue) withPassword(m mode) []Action {
 	if d.open == nil {
 		return d.work(askPolicy{})
 	}
-	return d.policyIs(policyIs{open: *d.open, browser: d.browser})
+	return d.policyIs(policyIs{open: *d.open, browser: d.browser, mail: d.mail})
 }
 
 // policyIs goes on with what needed to know about passwords.
@@ -75,7 +76,11 @@ func (d *Dialogue) policyIs(in policyIs) []Action {
 		return d.failure(in.err, "")
 	}
 	d.open, d.browser = &in.open, in.browser
+	d.mail = in.mail
 	switch {
+	case d.secretAt == atPassword && d.entering.ByAddress() && !in.mail:
+		d.mode = atDoor
+		return d.lost("2|" + d.entering.Name)
 	case !in.open && d.secretAt == atPassword && d.entering.Signup:
 		d.mode = atPassword
 		return d.hint("choose a password for %s (we recommend at least eight characters)", d.entering.Name)

@@ -334,7 +334,7 @@ func (m *shell) act(a Action) error {
 	case askPolicy:
 		m.later(func(ctx context.Context) input {
 			policy, err := m.Policy(ctx)
-			return policyIs{policy.OpenAuth, cluster.OffersBrowser(policy) && m.hasPerson(), err}
+			return policyIs{policy.OpenAuth, cluster.OffersBrowser(policy) && m.hasPerson(), policy.Mail, err}
 		})
 	case enter:
 		m.enterAs(a.contact)

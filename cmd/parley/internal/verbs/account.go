@@ -47,8 +47,9 @@ func loginCommand(a *app.App) *cobra.Command {
 	var c cluster.Login
 	cmd := &cobra.Command{
 		Args: args(cobra.MaximumNArgs(1)),
-		Long: `Sign in to an existing account. If the account uses two-factor authentication
-(2FA), you are also prompted for a code. Bots use their token as the password.
+		Long: `Sign in to an existing account. NAME is your account name or your confirmed email
+address. If the account uses two-factor authentication (2FA), you are also
+prompted for a code. Bots use their token as the password.
 
 With --browser, you do not need NAME. The command prints a URL and a code: open
 the URL, sign in and enter the code to approve this terminal. If your team uses
@@ -137,6 +138,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 	s.TellUnsent()
 	if c.Signup && c.Invite != nil && !a.Settings.JSON { // only an invite makes a new account a guest
 		noteAll(s, guestNotes(ctx, s))
+		noteAll(s, firstRunNotes(ctx, s))
 	}
 	if c.Claims || (c.Signup && c.Invite != nil) || c.OwnEmail != "" {
 		answerEmailOffer(ctx, s, c.OwnEmail)
@@ -145,6 +147,19 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		return reviewAfterReset(ctx, s)
 	}
 	return nil
+}
+
+// firstRunNotes tells the administrator of a team that has no name yet what to do next.
+func firstRunNotes(ctx context.Context, s *cluster.Session) []string {
+	if !s.App.CanAsk() {
+		return nil
+	}
+	me, _ := s.Identity(ctx) // on failure, give no advice
+	if policy, err := s.Policy(ctx); err != nil || !me.Admin || policy.TeamName != "" {
+		return nil
+	}
+	return []string{"You are an administrator. Name your team with " + s.Complete("parley settings team-name NAME") +
+		", and invite a colleague with " + s.Complete("parley invite") + "."}
 }
 
 func loginPassword(ctx context.Context, s *cluster.Session, c *cluster.Login, pw *passwords) (string, error) {

@@ -89,31 +89,39 @@ func listUsers(ctx context.Context, s *cluster.Session) (cluster.JobResult, erro
 func listAccounts(
 	ctx context.Context, s *cluster.Session, wanted func(chat.Account) bool,
 ) (r cluster.JobResult, _ error) {
+	accounts, err := fetchAccounts(ctx, s)
+	for _, a := range accounts {
+		if !wanted(a) {
+			continue
+		}
+		u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
+			a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
+			a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
+			a.LastRefusal, a.GivenUp, a.Skipped, a.Email, a.Paused}
+		remark := overview.AccountDetails(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
+		if s.StdoutIsTerminal() && a.Email != "" {
+			remark = a.Email + "  " + remark
+		}
+		line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
+		r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
+		if s.StdoutIsTerminal() {
+			addBotDetails(&r, a)
+		}
+	}
+	return r, err
+}
+
+// fetchAccounts reads every page of the account list. After an error, it returns the pages that it has read.
+func fetchAccounts(ctx context.Context, s *cluster.Session) (accounts []chat.Account, _ error) {
 	for q := (replica.ListAccounts{}); ; {
 		reply, err := s.Query(ctx, q, problem.Details{})
 		page, err := requireList(reply.Accounts, err)
 		if err != nil {
-			return r, err
+			return accounts, err
 		}
-		for _, a := range page.Accounts {
-			if wanted(a) {
-				u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
-					a.HasToken, a.Unclaimed, a.TokenHolder, a.FileBytes,
-					a.Linked, a.Removed, a.InDoubt, a.App, a.Passkeys, a.OutsideRules, a.Options,
-					a.LastRefusal, a.GivenUp, a.Skipped, a.Email, a.Paused}
-				remark := overview.AccountDetails(a, format.Size(a.FileBytes), s.StdoutIsTerminal())
-				if s.StdoutIsTerminal() && a.Email != "" {
-					remark = a.Email + "  " + remark
-				}
-				line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
-				r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
-				if s.StdoutIsTerminal() {
-					addBotDetails(&r, a)
-				}
-			}
-		}
+		accounts = append(accounts, page.Accounts...)
 		if q.From = page.Next; q.From == "" {
-			return r, nil
+			return accounts, nil
 		}
 	}
 }

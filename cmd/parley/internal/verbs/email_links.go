@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/format"
+	"parley/internal/terminal/invites"
 	"parley/internal/terminal/problem"
 	"parley/realnet/client"
 )
@@ -37,6 +39,13 @@ func emailInvites(invite chat.MailInvite, list ...string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
+		var accounts []chat.Account
+		var known replica.InviteList
+		if invite.Name == "" { // a personal invite replaces the account's earlier one
+			// A failure only loses the warnings, and sending the invite reports its cause.
+			accounts, _ = fetchAccounts(ctx, s)
+			known, _ = fetchInviteList(ctx, s)
+		}
 		for _, address := range addresses {
 			invite.Address = address
 			reply, err := administer(ctx, s, invite, problem.Details{Name: invite.Name, Invite: true})
@@ -47,6 +56,7 @@ func emailInvites(invite chat.MailInvite, list ...string) cluster.Job {
 			r.Pos = uint64(reply.Pos.Index)
 			r.Add(emailedJSON{1, "email_invite", address, invite.Name, time.Duration(invite.LifeNs).Milliseconds()},
 				"Sending an invite to "+address+".")
+			r.Notes = append(r.Notes, invites.KnownAddressWarnings(address, accounts, invites.All(known))...)
 		}
 		return r, nil
 	}
@@ -106,7 +116,7 @@ func requestResetEmail(ctx context.Context, a *app.App, who string) error {
 		if !hasReachableWebApp(server) {
 			continue
 		}
-		status, err := postResetRequest(ctx, server.Page, who, a.Settings.Timeout)
+		status, err := postToWebApp(ctx, server.Page, "/api/forgot", map[string]any{"name": who}, a.Settings.Timeout)
 		if err != nil || status >= http.StatusInternalServerError { // this server may recover
 			failure.Exit = exit.NotApplied
 		}
@@ -142,9 +152,12 @@ func hasReachableWebApp(server client.ServerStatus) bool {
 	return err == nil && (page.Scheme == "https" || (isLocal(page.Host) && isLocal(server.Address)))
 }
 
-func postResetRequest(ctx context.Context, page, who string, timeout time.Duration) (status int, _ error) {
-	body, _ := json.Marshal(map[string]string{"name": who})
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, page+"/api/forgot", bytes.NewReader(body))
+// postToWebApp sends a request that needs no device to the web app at the URL page.
+func postToWebApp(
+	ctx context.Context, page, path string, fields map[string]any, timeout time.Duration,
+) (status int, _ error) {
+	body, _ := json.Marshal(fields) // the fields are strings and bytes
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, page+path, bytes.NewReader(body))
 	if err != nil {
 		return 0, err
 	}

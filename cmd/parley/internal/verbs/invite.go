@@ -390,6 +390,9 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 		return a.Show(s.AccountObject("moved", 0), fmt.Sprintf("%s now uses cluster %s at %s.",
 			safe.Text(d.Account), safe.Text(server.Cluster), safe.Text(strings.Join(in.Servers, ", "))))
 	}
+	if err := refuseDeadLink(ctx, s, server, c); err != nil {
+		return err
+	}
 	for c.Name == "" && !c.Browser {
 		if c.Name, err = a.Prompt(ctx, "Name: "); err != nil {
 			return err

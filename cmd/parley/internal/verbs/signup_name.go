@@ -23,7 +23,7 @@ import (
 // checkLoginName rejects an invalid account name. If a user is signing up at a terminal, a personal name becomes the
 // display name instead.
 func checkLoginName(a *app.App, c cluster.Login, pw *passwords) (cluster.Login, error) {
-	if format.ValidName(c.Name) || (c.Browser && c.Name == "") {
+	if format.ValidName(c.Name) || c.ByAddress() || (c.Browser && c.Name == "") {
 		return c, nil
 	}
 	p := problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: c.Name}).Local()
