@@ -5,7 +5,6 @@ package browser
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
@@ -42,21 +40,6 @@ func trustingChromium(t *testing.T, rootFile string) *browser {
 	}
 	b.need(t)
 	return b
-}
-
-// joinAtTerminal signs up with an HTTPS link as a second user of the first invite, who must not be an administrator.
-func joinAtTerminal(t *testing.T, link, rootFile string) {
-	home := t.TempDir()
-	parley := func(args ...string) string {
-		cmd := exec.Command(program(t, "parley"), append(args, "--timeout", "1m")...)
-		cmd.Env = append(os.Environ(), "PARLEY_HOME="+filepath.Join(home, "parley"), "SSL_CERT_FILE="+rootFile)
-		cmd.Stdin = strings.NewReader(password + "\n")
-		return proctest.CombinedOutput(t, cmd)
-	}
-	parley("join", link, "--name", "cy", "--password-stdin")
-	if me := parley("whoami"); !strings.Contains(me, "cy") || strings.Contains(me, "admin") {
-		t.Errorf("parley whoami printed %q", me)
-	}
 }
 
 // Three empty machines become a team over HTTPS with at most two commands each. People go on talking, and certificates
@@ -96,7 +79,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	invite := laptop.setUpTeam("Acme")
 	chromium.open(t, invite).signUp("bob").seesNo("#administration")
 	chromium.open(t, invite).sees("h1", "no longer works")
-	joinAtTerminal(t, firstLink, root)
+	joinAtTerminal(t, firstLink, "SSL_CERT_FILE="+root)
 	laptop.say("from the laptop")
 	phone := chromium.open(t, "http://"+teamName) // port 80 redirects
 	phone.submit("name", "ada", "password", password)

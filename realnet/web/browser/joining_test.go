@@ -3,6 +3,8 @@
 package browser
 
 import (
+	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
@@ -65,6 +68,30 @@ func TestFirstRun(t *testing.T) {
 	ada.sees("#toast", "bob has joined")
 	ada.seesNo(".first-run")
 	bob.seesNo(".first-run")
+
+	// Servers with network addresses also get an invite that works on other machines. Only the page sees such an address.
+	ada.until(`((real) => window.fetch = (url, ...rest) => url !== '/api/servers' ? real(url, ...rest) :
+		real(url).then((r) => r.text()).then((text) => new Response(text.replace('127.0.0.1', $[0]))))(fetch)`, sharedName)
+	ada.clicks("Invite people", "Create a link")
+	ada.sees("label", "Invite for a terminal")
+	ada.look("first-run-terminal")
+	invite := value[string](ada, "all('[name=terminal]')[0].value.replace($[0], '127.0.0.1')", sharedName)
+	joinAtTerminal(t, invite)
+}
+
+// joinAtTerminal signs up cy with an invite that must not make an administrator.
+func joinAtTerminal(t *testing.T, invite string, env ...string) {
+	env = append(env, "PARLEY_HOME="+filepath.Join(t.TempDir(), "parley"))
+	parley := func(args ...string) string {
+		cmd := exec.Command(program(t, "parley"), append(args, "--timeout", "1m")...)
+		cmd.Env = append(os.Environ(), env...)
+		cmd.Stdin = strings.NewReader(password + "\n")
+		return proctest.CombinedOutput(t, cmd)
+	}
+	parley("join", invite, "--name", "cy", "--password-stdin")
+	if me := parley("whoami"); !strings.Contains(me, "cy") || strings.Contains(me, "admin") {
+		t.Errorf("parley whoami printed %q", me)
+	}
 }
 
 // The first-run banner stays dismissed, and a cluster with open sign-up never shows it.

@@ -208,7 +208,7 @@ func TestSettingsUnderstandWeeksAndRetention(t *testing.T) {
 	ada.sees("#setting-session-idle .value", "14 days")
 	ada.openSetting("Idle device timeout")
 	ada.submit("value", "1 Week, 2 days and 3 hrs")
-	ada.sees("#setting-session-idle .value", "9 days 3 hours")
+	ada.sees("#setting-session-idle .value", "219 hours")
 	ada.write(".settings [name=find]", "retention")
 	ada.look("settings-retention")
 	ada.clickAmong(".settings a", "Retention")
