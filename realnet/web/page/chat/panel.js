@@ -56,12 +56,14 @@ function showBeside(title, content) {
   const heading = el('h2.titles', { id: 'panel-title', tabIndex: -1 }, title);
   const close = el('button.icon', { ariaLabel: 'Close', onclick: closePanel }, '×');
   fill(panel, el('header', heading, close), el('div.parts', errorLine(), content)).hidden = false;
+  $('toast').classList.add('beside-panel');
   heading.focus();
 }
 
 export function closePanel() {
   const hadFocus = panel.contains(focused());
   fill(panel).hidden = true;
+  $('toast').classList.remove('beside-panel');
   if (hadFocus) (opener?.offsetParent ? opener : $('scroller')).focus();
 }
 

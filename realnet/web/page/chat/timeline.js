@@ -8,7 +8,6 @@
 /** @import { Range, Span } from './span.js' */
 import { button, el, fill, reconcile, speak, toast } from '../lib/dom.js';
 import { on, sleep, state } from '../lib/state.js';
-import { isTouchScreen } from '../lib/touch.js';
 import { ask } from '../net/connection.js';
 import { outage } from '../net/outage.js';
 import { activityOf, onActivity } from './activity.js';
@@ -36,7 +35,7 @@ import { Scroller } from './scroller.js';
 import { covers, emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
 import { dayTitle, plainText, timeOf } from './text.js';
 import { describeBeginning, describeRows } from './timeline_rows.js';
-import { PAGE, PHONE_PAGE, STEP, View, rangesAround } from './view.js';
+import { PAGE, PHONE_PAGE, SCREENFUL, View, rangesAround } from './view.js';
 
 const DAY_PX = 8; // the height of a row's margin, which doesn't count as visible
 // More messages are fetched when the user scrolls within this distance of either end of the loaded messages.
@@ -367,9 +366,10 @@ export class Timeline {
     v.loading = true;
     // Wait for momentum scrolling to stop, because inserting rows above the viewport requires setting scrollTop.
     while (range.before && this.#scroller.isFlicked()) await sleep(50);
+    // Use full pages, because much of the cost of adding rows doesn't depend on their number.
     const page =
       this.#view === v &&
-      (await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => {
+      (await this.#fetch({ ...range, limit: PAGE }).finally(() => {
         v.loading = false;
       }));
     if (this.#view !== v || !page || page.to < page.from) return;
@@ -660,8 +660,9 @@ export class Timeline {
     const c = this.#conversation;
     if (!c.id || c.member || c.gone || !state.online || document.hidden) return;
     const m = this.#scroller.lastVisible();
-    Promise.all([this.#root || findConversation(c.id), m && this.#reread({ before: m.seq + 1, limit: STEP })]).catch(
-      () => {},
-    );
+    Promise.all([
+      this.#root || findConversation(c.id),
+      m && this.#reread({ before: m.seq + 1, limit: SCREENFUL }),
+    ]).catch(() => {});
   }
 }

@@ -11,8 +11,7 @@ import { emptySpan, within } from './span.js';
 export const PAGE = 50;
 export const PHONE_PAGE = 30; // fills a phone's screen, and loads and renders faster
 const BEFORE = 15; // messages fetched before the one at which a view opens
-// The page size while scrolling. It is small because the messages must be laid out within one frame.
-export const STEP = 20;
+export const SCREENFUL = 20;
 
 export class View {
   span = emptySpan(0);
@@ -109,7 +108,7 @@ export function rangesAround(seq, first, last) {
   const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;
   if (seq > last - limit / 2) return [{ latest: true, limit }];
   return [
-    { after: seq - 1, limit: Math.max(limit - BEFORE, STEP) },
+    { after: seq - 1, limit: Math.max(limit - BEFORE, SCREENFUL) },
     ...(seq > first ? [{ before: seq, limit: BEFORE }] : []),
   ];
 }
