@@ -69,8 +69,10 @@ func TestKeywords(t *testing.T) {
 	ada.sees(".badge.mention", "1")
 	ada.reloadAnew()
 	ada.click("Mentions")
-	ada.sees("main", "Who is on call?")
-	ada.until("!texts('main')[0].includes('No outages')")
+	ada.sees("#panel", "Who is on call?")
+	ada.until("!texts('#panel')[0].includes('No outages')")
+	bob.say("#ops", "The outage is over")
+	ada.sees("#panel", "The outage is over")
 	ada.look("keyword-mentions")
 }
 

@@ -71,12 +71,12 @@ export function showMentions(part) {
       for (const { m } of items) if (isUnseen(m)) wereNew.add(m.index);
       return items.filter(hasText).sort((a, b) => Number(wereNew.has(b.m.index)) - Number(wereNew.has(a.m.index)));
     },
-    mayHave: (m) => m.body.includes('@') || (m.replyTo > 0 && !rootOf(m)) || !m.author,
+    mayHave: (m) => m.mention === 'MENTION_YES' || m.body.includes('@') || (m.replyTo > 0 && !rootOf(m)) || !m.author,
     render: (item) =>
       renderItem(item, linkToMessage(item.m), isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
     lacks: (items) => unlistedMentions(rooms, items),
     empty:
-      'No mentions yet. Replies to you and messages that mention you, your user groups, @channel or @here will appear here.',
+      'No mentions yet. Replies to you, your keywords, and mentions of you, your user groups, @channel or @here will appear here.',
   });
 }
 
