@@ -14,8 +14,8 @@ import (
 func (s *swarm) inviteRoomsTopic() topic {
 	return topic{
 		name: "invites that name rooms",
-		moves: []func(){s.inviteToRooms, s.inviteToRooms, s.joinAndGreet, s.joinAndGreet, s.joinAndGreet,
-			s.toggleMembership, s.renameRoom, s.archiveOrReopen, s.lowerLimit},
+		moves: append(s.byUser(s.inviteToPrivateRoom, s.inviteToPrivateRoom), s.inviteToRooms, s.inviteToRooms,
+			s.joinAndGreet, s.joinAndGreet, s.joinAndGreet, s.toggleMembership, s.renameRoom, s.archiveOrReopen, s.lowerLimit),
 		prepare: s.inviteToRooms,
 		stories: []func(string){s.inviteToPrivateRoom, s.inviteToPrivateRoom, s.inviteToTooManyRooms},
 		reads:   queries(replica.ListInvites{}, replica.ListPeople{}, replica.ListConversations{}),
