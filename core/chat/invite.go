@@ -59,7 +59,8 @@ func (c CreateInvite) apply(s *State, x execution) {
 		return
 	}
 	rooms, refusal := s.resolveInviteRooms(s.byUID(x.by()), c.Rooms)
-	if x.out.Result = refusal; refusal.Code != OK {
+	if refusal.Code != OK {
+		x.out.Result = refusal
 		return
 	}
 	v := s.createInvite(x.at, x.by(), c)

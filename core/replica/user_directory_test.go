@@ -170,8 +170,9 @@ func TestGuestSeesOnlyItsRooms(t *testing.T) {
 		strings.Contains(shown, "secret") || strings.Contains(shown, chat.General), false)
 	want(t, "names", fmt.Sprint(a.ask(gil, replica.List{}).Page.Names), "[ada gil]")
 	_, asked := a.search(gil, replica.Search{Words: "x"})
-	want(t, "where the index looks",
-		fmt.Sprint(asked.Account, asked.Spans), fmt.Sprint(0, []chat.Span{{Conversation: own, First: 1}}))
+	welcome := a.ask(gil, replica.History{With: "gil"}).Thread.Conversation // the notice that the guest had no rooms
+	want(t, "where the index looks", fmt.Sprint(asked.Account, asked.Spans),
+		fmt.Sprint(0, []chat.Span{{Conversation: welcome, First: 1}, {Conversation: own, First: 1}}))
 	a.wantBodies(a.ask(gil, replica.History{With: "#ops", After: 1}).Thread.Messages, "welcome")
 }
 
