@@ -46,7 +46,9 @@ const localKey = (id) => `folded ${sectionListID(id)}`;
  * @param {number} id
  */
 function wantsCollapsed(id) {
-  const op = offlineCommands().findLast(({ changeSidebar: c }) => c?.section === id && /COLLAPSE|EXPAND/.test(`${c.op}`))?.changeSidebar?.op;
+  const op = offlineCommands().findLast(
+    ({ changeSidebar: c }) => c?.section === id && /COLLAPSE|EXPAND/.test(`${c.op}`),
+  )?.changeSidebar?.op;
   return toggling.get(id)?.collapsed ?? (op && op === 'SIDEBAR_OP_COLLAPSE');
 }
 
