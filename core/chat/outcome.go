@@ -22,7 +22,7 @@ type Outcome struct {
 
 	Files []FileRow // whose rows were made, changed or removed
 
-	NotifyChanged  []UID // accounts whose settings for notifications, subscriptions or choices have changed; see also role_signals.go
+	NotifyChanged  []UID // accounts whose notification settings, subscriptions, choices or shown roles have changed
 	WebPushChanged bool  // so have the cluster's settings
 
 	ErasedChanged    bool // State.Erasures, a retention or Settings.UnsendAlways has changed

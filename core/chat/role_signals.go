@@ -1,10 +1,10 @@
 package chat
 
 // A role decides which actions a client offers, but no feed event tells every device that shows a role about a change.
-// From feature level 13, those devices get the signal that makes them ask again (Outcome.NotifyChanged).
+// From feature level 13, those devices get the signal that makes them refetch (Outcome.NotifyChanged).
 
 // maxSignalledMembers is the size of the largest room whose ordinary members are told that its owners have changed.
-// Every device answers the signal with several queries, so a larger room tells only its owners.
+// Every device responds to the signal with several queries, so a larger room tells only its owners.
 const maxSignalledMembers = 200
 
 // signalRole tells an account and all administrators that the account's role has changed.

@@ -21,7 +21,7 @@ type caller struct {
 	origin string // of a first contact: who gets a cell back if it was not in vain
 	token  session.Token
 
-	byAddress bool // see waiting.byAddress
+	byAddress bool // see waiting.address
 }
 
 // callers wait for the same answer. There is nearly always one, who costs no list. The zero value is nobody.

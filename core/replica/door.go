@@ -49,7 +49,8 @@ type waiting struct {
 	lookup   lookup    // what is still to be read for the evidence
 	// reservesBlocks is set once the command is known to read a message's buttons: see interactions.go.
 	reservesBlocks bool
-	byAddress      bool // the client sent a Login with an email address: see login_address.go
+	// address is the email address that the client sent in a Login, if any: see login_address.go.
+	address string
 
 	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
 	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go
@@ -156,7 +157,7 @@ func (m *Machine) known(w *waiting) (Reply, bool) {
 	}
 	r := m.settled(v, m.pos(m.applied))
 	r.Result = m.told(c.Device, r.Result)
-	if w.byAddress {
+	if w.address != "" {
 		r.Name = m.signedInName(&r)
 	}
 	return r, true
@@ -215,7 +216,7 @@ func (m *Machine) enqueue(w waiting, out *Output) {
 		return
 	}
 	a := w.ask()
-	who := caller{w.call.Conn, w.call.ID, w.origin(), w.call.Token, w.byAddress}
+	who := caller{w.call.Conn, w.call.ID, w.origin(), w.call.Token, w.address != ""}
 	those := m.door.waiting[a]
 	m.door.waiting[a] = those.and(who)
 	if !those.some {

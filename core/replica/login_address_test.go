@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"parley/core/chat"
@@ -101,16 +102,18 @@ func TestLoginHidesAddresses(t *testing.T) {
 	}
 }
 
-// An account's name and address share one limit on wrong passwords, and an unknown address has the same limit.
-func TestLoginAddressSharesGuessLimit(t *testing.T) {
-	for _, names := range [][]string{{"ada", adasAddress}, {"nobody@example.com", "NOBODY@example.com"}} {
+// Known and unknown addresses have the same limit on wrong passwords as a name. Reaching the limit of a name doesn't
+// affect its address, or the other way round, because that would reveal whose address it is.
+func TestLoginAddressHasOwnGuessLimit(t *testing.T) {
+	for _, c := range []struct{ guessed, other string }{
+		{"ada", adasAddress}, {adasAddress, "ada"}, {"nobody@example.com", "ada"},
+	} {
 		a, _ := startWithAddress(t)
 		a.wrong = true
 		for n := range byte(10) {
-			a.want(a.logInAs(10+n, names[n%2]), session.NotApplied, string(replica.BadPassword))
+			a.want(a.logInAs(10+n, c.guessed), session.NotApplied, string(replica.BadPassword))
 		}
-		for _, name := range names {
-			a.want(a.logInAs(30, name), session.NotApplied, string(replica.Guesses))
-		}
+		a.want(a.logInAs(30, strings.ToUpper(c.guessed)), session.NotApplied, string(replica.Guesses))
+		a.want(a.logInAs(31, c.other), session.NotApplied, string(replica.BadPassword))
 	}
 }

@@ -135,7 +135,7 @@ func (m *Machine) askHash(w waiting, out *Output) {
 // hidesName says that a login learns nothing of an account before its password is found right, not even that it is at max-logins.
 func (m *Machine) hidesName(w *waiting) bool {
 	set := m.chat.Settings()
-	return (set.HideNames || w.byAddress) && !set.OpenAuth
+	return (set.HideNames || w.address != "") && !set.OpenAuth
 }
 
 func (m *Machine) verified(now time.Duration, in Verified, out *Output) {

@@ -55,6 +55,10 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 		d.guesses = map[guesser]guessed{}
 	}
 	who, stranger := m.guesser(&w.call)
+	if w.address != "" { // see login_address.go
+		who = guesser{chat.Key(w.address), addressSourcePrefix + w.call.Origin}
+		stranger = true
+	}
 	list := []guesser{who}
 	if stranger {
 		list = append(list, guesser{source: who.source}, guesser{name: who.name})
