@@ -87,7 +87,8 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	phone.until("location.origin === $[0]", "https://"+teamName)
 	phone.say("from the phone")
 	laptop.shows("from the laptop", "from the phone")
-	n2.status(0, "Certificate for "+teamName+" on n1, n2, n3: expires on", "certificate of n3."+teamName+" on n3: ends on")
+	n2.status(0, "Certificate for "+teamName+" on n1, n2, n3: expires on",
+		"Certificate for n3."+teamName+" on n3: expires on")
 	n2.parleyd([]string{"invite"}, "https://"+teamName+"/join#")
 
 	n1.kill()
