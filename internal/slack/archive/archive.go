@@ -34,6 +34,10 @@ const (
 	maxExpansion        = 300
 	jsonSizeAllowance   = 32 << 20
 	uploadSizeAllowance = 1 << 30
+
+	// recordAllowance is how many more records than compressed bytes a file may have. Real records differ in their IDs,
+	// so each takes several bytes, whereas ten million empty records fit into 30 kB.
+	recordAllowance = 1000
 )
 
 // Archive is an open export.
@@ -227,6 +231,15 @@ func checkEntry(f *zip.File, zipSize int64) error {
 			f.Name, humanize.IBytes(f.CompressedSize64), humanize.IBytes(f.UncompressedSize64), maxExpansion)
 	}
 	return nil
+}
+
+// checkRecordCount fails if a zipped file has more records than its compressed size can explain.
+func (f *File) checkRecordCount(count int) error {
+	if f.zipped == nil || uint64(count) <= recordAllowance+f.zipped.CompressedSize64 {
+		return nil
+	}
+	return newError(bombHint, "%q has more than %d records, but takes only %s in the zip",
+		f.Name, count-1, humanize.IBytes(f.zipped.CompressedSize64))
 }
 
 // escapesRoot reports whether a path points outside the folder into which the zip would be extracted.

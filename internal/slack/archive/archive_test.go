@@ -245,3 +245,25 @@ func TestJSONEncodings(t *testing.T) {
 		return texts(zipped(with(files{dayName: file})), "ops")
 	})
 }
+
+// A tiny zip can't contain a huge number of records, whether its file is read whole or streamed.
+func TestRecordCountIsLimited(t *testing.T) {
+	for count, isRefused := range map[int]bool{recordAllowance: false, 100_000: true, 1_000_000: true} {
+		var b bytes.Buffer
+		z := zip.NewWriter(&b)
+		for name, text := range with(files{dayName: "[" + strings.Repeat("{},", count-1) + "{}]"}) {
+			w, _ := z.Create(name)
+			_, _ = io.WriteString(w, text)
+		}
+		z.Close()
+		a, err := FromZip(bytes.NewReader(b.Bytes()), int64(b.Len()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		read := 0
+		err = a.TakeDays("ops", true)[0].Messages(func(*Message, []byte, RecordSpan) error { read++; return nil })
+		if (err != nil) != isRefused || read > recordAllowance+b.Len() {
+			t.Errorf("%d records in %d bytes: read %d, error %v", count, b.Len(), read, err)
+		}
+	}
+}

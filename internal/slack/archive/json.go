@@ -112,7 +112,7 @@ func (f *File) Records(each func(record []byte, at RecordSpan) error) error {
 }
 
 func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, RecordSpan) error) error {
-	for {
+	for count := 1; ; count++ {
 		start := d.InputOffset()
 		c.limit = start + maxRecordBytes
 		if d.PeekKind() == ']' {
@@ -124,6 +124,9 @@ func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, RecordSpa
 		record, err := d.ReadValue()
 		if err != nil {
 			return c.explainDecodeError(err, start)
+		}
+		if err := c.file.checkRecordCount(count); err != nil {
+			return err
 		}
 		at := RecordSpan{d.InputOffset() - int64(len(record)), int32(len(record))}
 		if tooDeep(record) {

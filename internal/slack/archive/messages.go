@@ -52,7 +52,12 @@ func (f *File) scanOnce(each func(*Message, []byte, RecordSpan) error) (given in
 	if first, err := d.ReadToken(); err != nil || first.Kind() != '[' {
 		return 0, errNeedsRecords
 	}
+	count := 0
 	for given = d.InputOffset(); d.PeekKind() != ']'; given = d.InputOffset() {
+		count++
+		if err := f.checkRecordCount(count); err != nil {
+			return given, err
+		}
 		var m Object[Message]
 		if json.UnmarshalDecode(d, &m) != nil {
 			return given, errNeedsRecords

@@ -1,13 +1,13 @@
 package importer
 
 import (
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
 
 	"parley/core/chat"
 	"parley/internal/slack/archive"
+	"parley/internal/sys/bounded"
 )
 
 // savedPageReason is reported for a failed copy. If an export tool isn't allowed to read an attachment, Slack responds
@@ -26,7 +26,7 @@ func isSavedPage(upload *archive.File, shared *archive.Attachment) bool {
 		return false // the upload reports this error later
 	}
 	defer r.Close()
-	start, _ := io.ReadAll(io.LimitReader(r, 512)) // the upload also reports a read error
+	start, _ := bounded.Head(r, 512) // the upload also reports a read error
 	switch mediaType := string(shared.Type); {
 	case !strings.HasPrefix(http.DetectContentType(start), "text/html"):
 		return false

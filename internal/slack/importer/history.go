@@ -27,11 +27,11 @@ func (t *target) limitsHistory() bool {
 // historyAccess maps the members of a room to the ts of their first readable message.
 type historyAccess struct {
 	listed map[chat.UID]int64 // as given by the export
-	owners []chat.UID
+	owners map[chat.UID]bool
 }
 
 func (p *plan) historyAccessOf(t *target) historyAccess {
-	access := historyAccess{map[chat.UID]int64{}, p.ownersOf(t)}
+	access := historyAccess{map[chat.UID]int64{}, setOf(p.ownersOf(t))}
 	for _, reader := range t.exported.record.Parley.Is.FirstReadable {
 		if who := p.people.find(reader.Is.User); who != nil {
 			// A match can give one account the access of several exported users.
@@ -46,7 +46,7 @@ func (h historyAccess) firstTS(uid chat.UID) int64 {
 	switch ts, isListed := h.listed[uid]; {
 	case isListed:
 		return ts
-	case slices.Contains(h.owners, uid):
+	case h.owners[uid]:
 		return 0
 	}
 	return readsNothing
@@ -128,9 +128,11 @@ func (r *importRun) planLateMembers(t *target) (warning string, _ error) {
 	}
 	access := r.historyAccessOf(t)
 	var names []string
+	members := r.currentMembers(t)
+	noted := setOf(t.note.Members)
 	for _, who := range t.members {
-		_, isMember := r.memberOf(t, who.uid)
-		isNew := !isMember && who.role.IsRealAccount() && !slices.Contains(t.note.Members, who.uid)
+		isMember := members[who.uid]
+		isNew := !isMember && who.role.IsRealAccount() && !noted[who.uid]
 		switch first := access.firstTS(who.uid); {
 		case isMember && access.listed[who.uid] > oldestNew, isNew && t.current.SharedHistory && first > t.entries[0].ts:
 			names = append(names, who.name)

@@ -231,6 +231,7 @@ func (r *importRun) recordImport() error {
 func (r *importRun) createAccounts() error {
 	line := progress.From(r.ctx)
 	defer line.Start("creating accounts", int64(len(r.people.all)), progress.Items)()
+	memberships := r.formerMemberships()
 	for _, existing := range []bool{true, false} {
 		for _, who := range r.people.all {
 			if who.matchedExisting != existing {
@@ -238,7 +239,7 @@ func (r *importRun) createAccounts() error {
 			}
 			err := r.createAccount(who)
 			if err == nil {
-				err = r.replaceFormerAccount(who)
+				err = r.replaceFormerAccount(who, memberships[who.formerUID])
 			}
 			line.Add(1)
 			if err != nil {
@@ -383,9 +384,8 @@ func (r *importRun) beginConversation(t *target) error {
 		}
 	}
 	if r.isOlderExport && t.hasNote && t.kind > group { // the import of a newer export began this room
-		t.members = slices.DeleteFunc(t.members, func(who *person) bool {
-			return !slices.Contains(t.note.Members, who.uid)
-		})
+		noted := setOf(t.note.Members)
+		t.members = slices.DeleteFunc(t.members, func(who *person) bool { return !noted[who.uid] })
 	}
 	t.note = r.roomNoteFromExport(t)
 	return r.writeNote(t.key(), t.note)

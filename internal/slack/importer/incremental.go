@@ -104,7 +104,7 @@ func (p *plan) loadTargetState(t *target) bool {
 }
 
 func (p *plan) wasDeleted(t *target) bool {
-	return t.id == 0 && slices.Contains(p.site.Deleted, t.source)
+	return t.id == 0 && p.deletedSources[t.source]
 }
 
 // addIncrementalTargets plans a conversation from feature level 8, assigning its messages to the conversation already
@@ -190,18 +190,24 @@ func distributeEntries(all []*target) {
 // includesReplacedAccount reports whether t is a DM or group DM with an account that a match has replaced. Its
 // participants can't be changed, so it is imported again as a new conversation.
 func (p *plan) includesReplacedAccount(t *target) bool {
-	return t.id != 0 && slices.ContainsFunc(p.people.all, func(who *person) bool {
-		if who.formerUID == 0 {
-			return false
+	if t.id == 0 {
+		return false
+	}
+	if p.rematched[t.current.Pair[0]] != 0 || p.rematched[t.current.Pair[1]] != 0 {
+		return true
+	}
+	if !chat.IsGroup(t.imported.Name) {
+		return false
+	}
+	for name := range strings.SplitSeq(t.imported.Name, ",") {
+		for _, who := range p.byFormerName[name] {
+			hasReplacement := slices.ContainsFunc(t.current.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
+			if t.hasNote == slices.Contains(t.note.Members, who.formerUID) && !hasReplacement {
+				return true
+			}
 		}
-		if slices.Contains(t.current.Pair[:], who.formerUID) {
-			return true
-		}
-		isNamedInGroup := chat.IsGroup(t.imported.Name) &&
-			slices.Contains(strings.Split(t.imported.Name, ","), who.formerName)
-		return isNamedInGroup && t.hasNote == slices.Contains(t.note.Members, who.formerUID) &&
-			!slices.ContainsFunc(t.current.Members, func(m chat.ImportedMember) bool { return m.UID == who.uid })
-	})
+	}
+	return false
 }
 
 // splitOffThirdParties moves the messages that neither participant of a DM wrote to a new target, which it returns.

@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/unicode/norm"
 
+	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
 	"parley/internal/text/textio"
 )
@@ -34,7 +37,7 @@ var (
 
 // ReadMatches parses lines such as "U024BE7LH ada". It also accepts CSV saved by a spreadsheet.
 func ReadMatches(file io.Reader) (matches []Match, err error) {
-	data, err := io.ReadAll(io.LimitReader(file, maxMatchBytes+1))
+	data, err := bounded.Head(file, maxMatchBytes+1)
 	if err != nil {
 		return nil, err
 	} else if len(data) > maxMatchBytes {
@@ -44,8 +47,18 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 	}
 	text, _ := textfile.Decode(data) // Check reports NUL bytes, with their line
 	separator := ","
-	for i, line := range strings.Split(text, "\n") {
-		n := i + 1
+	var n, parsed int
+	for line := range strings.SplitSeq(text, "\n") {
+		n++
+		switch {
+		case strings.TrimLeft(line, "\t ,;") == "": // a spreadsheet may save a million empty rows
+			continue
+		case len(line) > maxMatchLineBytes:
+			return nil, newImportError(matchHint, "line %d is longer than %d KiB", n, maxMatchLineBytes>>10)
+		}
+		if parsed++; parsed > maxMatchLines {
+			return nil, newImportError(matchHint, "the file has more than %d lines that are not empty", maxMatchLines)
+		}
 		if fault, hint := textio.Check(line); fault != "" {
 			return nil, newImportError(hint, "line %d %s", n, fault)
 		}
@@ -61,15 +74,18 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		}
 		fields := matchLine.FindStringSubmatch(strings.TrimLeft(line, ",; \t")) // a table may begin with empty columns
 		if fields == nil || unquote(fields[1]) == "" {
-			return nil, newImportError(matchHint, "line %d has only %q", n, line)
+			return nil, newImportError(matchHint, "line %d has only %.100q", n, line)
 		}
 		matches = append(matches, Match{unquote(fields[1]), unquote(fields[2]), n})
 	}
 	return matches, nil
 }
 
-// maxMatchBytes is enough for half a million users.
-const maxMatchBytes = 32 << 20
+const (
+	maxMatchLines     = 200_000 // no Slack channel has this many members
+	maxMatchBytes     = 32 << 20
+	maxMatchLineBytes = 64 << 10
+)
 
 // spaceNormalizer replaces special spaces and removes the invisible characters that come from copying a web page or
 // concatenating files.
@@ -87,20 +103,41 @@ func (p *people) resolveMatch(m Match) (*person, error) {
 	if i, known := p.byID[m.Slack]; known && i != noAuthor {
 		return p.all[i], nil
 	}
-	var found *person
-	name := norm.NFC.String(m.Slack)
-	isMeant := func(other string) bool { return strings.EqualFold(norm.NFC.String(other), name) }
+	if p.byMatchKey == nil {
+		p.indexForMatches()
+	}
+	switch found := p.byMatchKey[matchKey(m.Slack)]; len(found) {
+	case 0:
+		return nil, nil
+	case 1:
+		return found[0], nil
+	default:
+		return nil, m.lineError("use the Slack ID instead", "%q matches both %q and %q in the export",
+			m.Slack, found[0].id, found[1].id)
+	}
+}
+
+func (p *people) indexForMatches() {
+	p.byMatchKey = map[string][]*person{}
 	for _, who := range p.all {
-		if (!isMeant(who.slackName) && !isMeant(who.email)) || !who.inUserList {
+		if !who.inUserList {
 			continue
 		}
-		if found != nil {
-			return nil, m.lineError("use the Slack ID instead", "%q matches both %q and %q in the export",
-				m.Slack, found.id, who.id)
+		for _, key := range slices.Compact([]string{matchKey(who.slackName), matchKey(who.email)}) {
+			p.byMatchKey[key] = append(p.byMatchKey[key], who)
 		}
-		found = who
 	}
-	return found, nil
+}
+
+// matchKey is the same for names that differ only in case or in Unicode normal form.
+func matchKey(name string) string {
+	return strings.Map(func(r rune) rune {
+		lowest := r
+		for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+			lowest = min(lowest, other)
+		}
+		return lowest
+	}, norm.NFC.String(name))
 }
 
 // has reports whether the export has a user with this ID, name or email address.

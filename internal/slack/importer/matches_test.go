@@ -38,3 +38,22 @@ func TestMatchFileEncodings(t *testing.T) {
 		return ReadMatches(strings.NewReader(file))
 	})
 }
+
+// Empty rows are skipped at no cost, and a file past a limit gets a short error that names the limit.
+func TestMatchFileLimits(t *testing.T) {
+	got, err := ReadMatches(strings.NewReader(strings.Repeat(",\n", 1<<20) + "U1,ada"))
+	if err != nil || len(got) != 1 || got[0].Line != 1<<20+1 {
+		t.Errorf("after a million empty rows: %v, %v", got, err)
+	}
+	for want, text := range map[string]string{
+		"longer than 64 KiB":     strings.Repeat("x", 120_000),
+		"line 1 has only":        strings.Repeat("x", 2000),
+		"more than 200000 lines": strings.Repeat("#\n", maxMatchLines+1),
+		"is larger than 32 MiB":  strings.Repeat("\n", maxMatchBytes+1),
+	} {
+		_, err := ReadMatches(strings.NewReader(text))
+		if err == nil || !strings.Contains(err.Error(), want) || len(err.Error()) > 200 {
+			t.Errorf("got %.300v, want %q", err, want)
+		}
+	}
+}

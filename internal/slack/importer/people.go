@@ -49,7 +49,8 @@ type people struct {
 	all               []*person
 	byID              map[string]int32
 	byBotID           map[string]int32
-	appNames          map[string]string // by bot ID, from bot_add notices
+	appNames          map[string]string    // by bot ID, from bot_add notices
+	byMatchKey        map[string][]*person // by name and email address; nil until the first call to resolveMatch
 }
 
 func readPeople(list *archive.File) (*people, error) {

@@ -34,7 +34,9 @@ type plan struct {
 	notes                map[string]string
 	livingAccounts       map[chat.UID]chat.Account
 	erased, labels       map[chat.UID]bool
+	deletedSources       map[string]bool
 	rematched            map[chat.UID]chat.UID // former account -> its replacement
+	byFormerName         map[string][]*person  // the users in rematched
 
 	// The following fields describe how the export relates to earlier ones, and are set by classifyExport.
 	workspaceState               workspaceNote
@@ -134,6 +136,7 @@ func (p *plan) setSite(site chat.ImportSite) {
 	p.livingAccounts = map[chat.UID]chat.Account{}
 	p.erased = map[chat.UID]bool{}
 	p.labels = map[chat.UID]bool{}
+	p.deletedSources = setOf(site.Deleted)
 	for i, c := range site.Conversations {
 		p.conversationBySource[c.Source] = i
 	}
@@ -165,9 +168,11 @@ func (p *plan) planAccounts(matches []Match) error {
 	}
 	taken := p.assignFreeNames()
 	p.assignSimilarNames(taken, living)
+	p.byFormerName = map[string][]*person{}
 	for _, who := range p.people.all {
 		if who.formerUID != 0 {
 			p.rematched[who.formerUID] = who.uid
+			p.byFormerName[who.formerName] = append(p.byFormerName[who.formerName], who)
 		}
 	}
 	return nil

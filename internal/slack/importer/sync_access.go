@@ -103,9 +103,9 @@ func (r *importRun) reportStricterAccess() {
 		if t.imported.Public {
 			r.report.addAdaptation("access", "%s is private in this older export, and stays public", t.name)
 		}
-		listed := uidsOf(t.members)
+		listed := setOf(uidsOf(t.members))
 		for _, m := range t.current.Members {
-			if t.exported.listsMembers() && !slices.Contains(listed, r.currentUID(m.UID)) {
+			if t.exported.listsMembers() && !listed[r.currentUID(m.UID)] {
 				r.report.addAdaptation("access", "%s: %s is not a member in this older export, but stays in the room",
 					t.name, r.livingAccounts[m.UID].Name)
 			}
@@ -217,8 +217,9 @@ func (r *importRun) syncRoom(t *target) {
 		r.syncMembers(t, &now)
 		r.syncSettings(t, &now)
 	} else if t.imported.Name != "" {
+		isMember := r.currentMembers(t)
 		for _, who := range t.members {
-			if _, is := r.memberOf(t, who.uid); !is && who.role.IsRealAccount() {
+			if !isMember[who.uid] && who.role.IsRealAccount() {
 				r.report.addAdaptation("access", "%s is in %s in Slack, but cannot be added to the group %s",
 					who.name, t.exported.title(), t.imported.Name)
 			}
@@ -235,13 +236,21 @@ func (r *importRun) adjustRoom(t *target, op chat.AdjustOp, user chat.UID, text,
 // currentUID returns the account that replaced uid through a match, or uid itself.
 func (p *plan) currentUID(uid chat.UID) chat.UID { return cmp.Or(p.rematched[uid], uid) }
 
-func (p *plan) memberOf(t *target, uid chat.UID) (chat.ImportedMember, bool) {
-	if i := slices.IndexFunc(t.current.Members, func(m chat.ImportedMember) bool {
-		return p.currentUID(m.UID) == uid
-	}); i >= 0 {
-		return t.current.Members[i], true
+// currentMembers returns the members that t has in the cluster, with matches applied.
+func (p *plan) currentMembers(t *target) map[chat.UID]bool {
+	members := make(map[chat.UID]bool, len(t.current.Members))
+	for _, m := range t.current.Members {
+		members[p.currentUID(m.UID)] = true
 	}
-	return chat.ImportedMember{}, false
+	return members
+}
+
+func setOf[T comparable](list []T) map[T]bool {
+	set := make(map[T]bool, len(list))
+	for _, element := range list {
+		set[element] = true
+	}
+	return set
 }
 
 // listsMembers reports whether the export includes the conversation's members. Slack lists none for an archived
@@ -256,24 +265,29 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 	for _, uid := range t.note.Members {
 		known[r.currentUID(uid)] = true
 	}
+	isMember := r.currentMembers(t)
+	removed := setOf(t.note.Removed)
+	joinsLast := setOf(t.joinsLast)
+	listed := setOf(now.Members)
 	for _, who := range t.members {
 		joinsOnCreation := t.name == chat.General && !who.alreadyImported && who.role == chat.AsMember &&
 			!who.matchedExisting
-		switch _, is := r.memberOf(t, who.uid); {
-		case is || !who.role.IsRealAccount() || who.isDeactivated() || joinsOnCreation:
+		switch {
+		case isMember[who.uid] || !who.role.IsRealAccount() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
 			r.report.addAdaptation("access", "%s: %s is a member in Slack, but is not added here", t.name, who.name)
-		case slices.Contains(t.note.Removed, who.uid) && !r.isNewerExport:
+		case removed[who.uid] && !r.isNewerExport:
 			r.report.addAdaptation("access", "%s: %s is not added, because another export of the same date doesn't list them",
 				t.name, who.name)
-			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
-		case slices.Contains(t.joinsLast, who):
+			delete(listed, who.uid)
+		case joinsLast[who]:
 			t.postponed = append(t.postponed, who)
-			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
+			delete(listed, who.uid)
 		case !r.adjustRoom(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in Slack"):
-			now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return uid == who.uid })
+			delete(listed, who.uid)
 		}
 	}
+	now.Members = slices.DeleteFunc(now.Members, func(uid chat.UID) bool { return !listed[uid] })
 	if !t.exported.listsMembers() {
 		now.Members = slices.Compact(slices.Sorted(slices.Values(append(now.Members, t.note.Members...))))
 		return
@@ -282,7 +296,7 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		uid := r.currentUID(m.UID)
 		closed := t.exported.kind != public && t.name != chat.General
 		switch name := r.livingAccounts[uid].Name; {
-		case slices.Contains(now.Members, uid):
+		case listed[uid]:
 		case !t.addedInParley(m) && (known[uid] || closed):
 			r.adjustRoom(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in Slack")
 		case closed:
@@ -291,7 +305,8 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		}
 	}
 	for _, uid := range t.note.Members {
-		if uid = r.currentUID(uid); !slices.Contains(now.Members, uid) && !slices.Contains(now.Removed, uid) {
+		if uid = r.currentUID(uid); !listed[uid] && !removed[uid] {
+			removed[uid] = true
 			now.Removed = append(now.Removed, uid)
 		}
 	}
@@ -374,19 +389,36 @@ func (p *plan) extraReaders(t *target) (names []string) {
 	if t.imported.Public && (p.isOlderExport || chat.Key(t.name) == chat.General) {
 		return []string{"everybody"}
 	}
-	listed := uidsOf(t.members)
+	listed := setOf(uidsOf(t.members))
 	for _, m := range t.current.Members {
-		if (t.addedInParley(m) || (t.kind == group && t.exported.listsMembers())) &&
-			!slices.Contains(listed, p.currentUID(m.UID)) {
+		if (t.addedInParley(m) || (t.kind == group && t.exported.listsMembers())) && !listed[p.currentUID(m.UID)] {
 			names = append(names, p.livingAccounts[m.UID].Name)
 		}
 	}
 	return names
 }
 
+// formerMemberships returns, for each account that a match replaces, the commands that add its replacement to its rooms.
+func (p *plan) formerMemberships() map[chat.UID][]chat.AdjustImport {
+	commands := map[chat.UID][]chat.AdjustImport{}
+	for i, state := range p.site.States {
+		c := p.site.Conversations[i]
+		for _, m := range state.Members {
+			add := chat.AdjustImport{Op: chat.AdjustAddMember, Room: c.ID, User: p.rematched[m.UID]}
+			if m.Owner {
+				add.Op = chat.AdjustAddOwner
+			}
+			if add.User != 0 && chat.IsRoom(c.Name) {
+				commands[m.UID] = append(commands[m.UID], add)
+			}
+		}
+	}
+	return commands
+}
+
 // replaceFormerAccount adds a newly matched account to the rooms of the unclaimed account that it replaces, and then
 // deletes the unclaimed account.
-func (r *importRun) replaceFormerAccount(who *person) error {
+func (r *importRun) replaceFormerAccount(who *person, memberships []chat.AdjustImport) error {
 	if !r.livingAccounts[who.formerUID].Unclaimed {
 		return nil
 	}
@@ -396,18 +428,10 @@ func (r *importRun) replaceFormerAccount(who *person) error {
 	if r.mode != importing {
 		return nil
 	}
-	for i, c := range r.site.Conversations {
-		for _, m := range r.site.States[i].Members {
-			if m.UID != who.formerUID || !chat.IsRoom(c.Name) {
-				continue
-			}
-			add := chat.AdjustImport{Op: chat.AdjustAddMember, Room: c.ID, User: who.uid}
-			if m.Owner {
-				add.Op = chat.AdjustAddOwner
-			}
-			if _, err := r.operate(add); err != nil {
-				return fmt.Errorf("add it to %s: %w", c.Name, err)
-			}
+	for _, add := range memberships {
+		if _, err := r.operate(add); err != nil {
+			i := slices.IndexFunc(r.site.Conversations, func(c chat.ImportedConversation) bool { return c.ID == add.Room })
+			return fmt.Errorf("add it to %s: %w", r.site.Conversations[i].Name, err)
 		}
 	}
 	_, err := r.operate(chat.DeleteUser{Name: who.formerName, UID: who.formerUID})
