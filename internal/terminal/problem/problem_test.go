@@ -113,3 +113,12 @@ func TestWrongPasswordAfterAnUnansweredAttempt(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+// Neither an error nor its hint repeats a long input.
+func TestErrorsOmitLongInput(t *testing.T) {
+	long := strings.Repeat("x", 120_000)
+	p := From(BadConfig("try "+long, "no room named %q exists", long))
+	if len(p.Text)+len(p.Hint) > 1000 || !strings.HasSuffix(p.Text, "exists") {
+		t.Errorf("got %d and %d bytes: %.300s", len(p.Text), len(p.Hint), p.Text)
+	}
+}

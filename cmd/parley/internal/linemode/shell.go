@@ -326,6 +326,7 @@ func (m *shell) act(a Action) error {
 		if m.failed == exit.OK {
 			m.failed = a.problem.Exit
 		}
+		a.problem = problem.From(a.problem) // shortens an error that repeats a long line
 		if a.words == "" && m.columns() > 0 {
 			m.tell(safe.Text(a.problem.Text))
 			return nil
