@@ -40,7 +40,10 @@ func TestBuiltInRulesAreCurrent(t *testing.T) {
 
 // The system's rules are used only if their version is later than the built-in one.
 func TestSystemRulesAreUsedOnlyIfNewer(t *testing.T) {
-	const builtIn, system = "+0100", "+0900"
+	const (
+		builtIn = "+0100"
+		system  = "+0900"
+	)
 	for _, c := range []struct{ file, text, want string }{
 		{"tzdata.zi", "# version 2025b\n", builtIn},
 		{"tzdata.zi", "# version 2099a-dirty\n", system},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/sys/tzdb"
 )
 
 // This file has the rules for times that end or change something.
@@ -40,7 +41,7 @@ func OfStatusEnd(typed string) string {
 // last day that was skipped. It returns t unchanged if the text has a start date, or if the reminder no longer occurs
 // on that day.
 func (t Time) KeepSkips(text string, was chat.Scheduled, now time.Time) Time {
-	oldZone, err := time.LoadLocation(was.Repeat.Zone)
+	oldZone, err := tzdb.Load(was.Repeat.Zone)
 	if err != nil || !t.Repeats() || startPattern.MatchString(text) {
 		return t
 	}
