@@ -112,7 +112,7 @@ func TestDomainFromThreeEmptyMachines(t *testing.T) {
 	laptop.shows("from the laptop", "from the phone", "without n1", "renewed")
 
 	n2.parleyd([]string{"members", "remove", "n1"},
-		"delete the DNS records of "+teamName+" that point at n1, and all of n1."+teamName)
+		"Delete the DNS records of "+teamName+" that point at n1, and all of n1."+teamName)
 	n2.status(1, `"`+teamName+" A "+n1.ip+`" doesn't point to a server`)
 	n2.kill()
 	n3.kill()
@@ -173,7 +173,7 @@ func TestDomainWithBadInput(t *testing.T) {
 	m.parleyd([]string{"domain", "set", teamName})
 	ca.Interrupt()
 	m.parleyd([]string{"domain", "renew"})
-	m.status(1, "the certificate of "+teamName+" has not been renewed", "no CA is responding")
+	m.status(1, "the certificate for "+teamName+" has not been renewed", "no CA is responding")
 	if _, metrics := get(m.ip, "http://n1:2057/metrics", nil); !strings.Contains(
 		metrics, `parley_certificate_order_failed{name="`+teamName+`"} 1`,
 	) {
