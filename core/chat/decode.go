@@ -235,7 +235,7 @@ func (r *reader) later(most byte) byte {
 	return r.byte()
 }
 
-// laterText reads the output of appendLaterText.
+// laterText reads a trailing optional text field (see appendLaterText). It returns "" if the field is absent.
 func (r *reader) laterText() string {
 	if len(r.rest) == 0 {
 		return ""

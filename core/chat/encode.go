@@ -215,7 +215,7 @@ func appendLater(b []byte, v byte) []byte {
 	return append(b, v)
 }
 
-// appendLaterText appends a command's last field if it is a text that was added later and is not empty.
+// appendLaterText appends a trailing optional text field, which is omitted if it is empty.
 func appendLaterText(b []byte, text string) []byte {
 	if text == "" {
 		return b

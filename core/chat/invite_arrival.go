@@ -30,13 +30,14 @@ func (s *State) welcome(x execution, v *invite, a *account) {
 	}
 }
 
-// greetingFrom returns the notice for a guest who is in no room. inviter is nil for an operator.
+// greetingFrom returns the notice for a guest who is in no room. inviter is nil for an operator. The notice appears in
+// the guest's own notes, where a reply would reach nobody.
 func greetingFrom(inviter *account) string {
+	const opening = "Welcome! Only you can read this conversation. You are not in any room yet"
 	if inviter == nil {
-		return "Welcome! You are not in any room yet. The administrators have been asked to add you to one."
+		return opening + ". The administrators have been asked to add you to one."
 	}
-	return "Welcome! You are not in any room yet, but you can send a direct message to @" + inviter.name +
-		", who invited you."
+	return opening + ", but you can send a direct message to @" + inviter.name + ", who invited you."
 }
 
 // signUpNotice returns the notice for the inviter, or for the administrators if inviter is nil. It only counts the

@@ -53,6 +53,28 @@ func (s *State) putInviteRooms(v *invite, ids []uint64) {
 	}
 }
 
+// dropFromSharedInvites takes a private room out of the invites that a member who is being removed from it may know.
+// They could otherwise return under another name.
+func (s *State) dropFromSharedInvites(m *membership) {
+	if !m.room.private {
+		return
+	}
+	for i := range s.invites {
+		v := &s.invites[i]
+		ids := s.inviteRoomIDs(v)
+		if at := slices.Index(ids, uint64(m.room.thread.id)); at >= 0 && s.mayKnow(m.account, v) {
+			s.inviteRooms.remove(s, v.ref().key())
+			s.putInviteRooms(v, slices.Delete(ids, at, at+1))
+		}
+	}
+}
+
+// namesRooms reports whether there is an open invite with this hash that names a room.
+func (s *State) namesRooms(hash InviteHash) bool {
+	i := s.findInvite(hash)
+	return i >= 0 && len(s.inviteRoomIDs(&s.invites[i])) > 0
+}
+
 // inviteRoomIDs returns the IDs of all rooms that an invite names.
 func (s *State) inviteRoomIDs(v *invite) []uint64 {
 	named, _ := s.inviteRooms.find(v.ref().key())
@@ -73,11 +95,12 @@ func (s *State) openInviteRooms(v *invite) (list []*room) {
 // rooms that it is then in.
 func (s *State) joinInviteRooms(x execution, v *invite, a *account) []*room {
 	rooms := s.openInviteRooms(v)
-	by := s.byUID(v.by)
-	if by == nil { // an operator has no limits of their own, so this counts as a self-join
-		by = a
-	}
 	for _, r := range rooms {
+		// It counts as a self-join if the user could have joined anyway, or for an operator, who has no limits.
+		by := s.byUID(v.by)
+		if by == nil || (!r.private && !a.isGuest()) {
+			by = a
+		}
 		if r.member(a) != nil || s.checkJoinLimits(x.at, r, by, a).Code != OK {
 			continue
 		}

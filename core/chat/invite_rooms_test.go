@@ -48,7 +48,8 @@ func TestGuestWithoutRoomsReachesInviter(t *testing.T) {
 	w.s = w.reload()
 	equal(t, "notices", w.deliverNotices(),
 		"ada: @gus has signed up as a guest with your invite. They are not in any room yet, so add them to one.\n"+
-			"gus: Welcome! You are not in any room yet, but you can send a direct message to @ada, who invited you.\n")
+			"gus: Welcome! Only you can read this conversation. "+
+			"You are not in any room yet, but you can send a direct message to @ada, who invited you.\n")
 	w.refused(dev("gus"), Send{To: "bob", Body: "hello"}, NoSuchUser)
 	w.send("gus", "ada", "hello")
 }
@@ -105,6 +106,72 @@ func TestInviteRoomsChange(t *testing.T) {
 		equal(t, name+": sign-up", w.join("gus", roomInvite), OK)
 		equal(t, name+": rooms", w.roomsOf("gus"), c.rooms)
 		equal(t, name+": told", strings.Contains(w.deliverNotices(), "could not be added to 1 room"), c.rooms == "#ops")
+	}
+}
+
+// A removal from a private room drops that room from the invites that the removed member may know, and from no others.
+func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
+	board := Where{Name: "#board"}
+	removal := func(room Where, name string) func(*world) {
+		return func(w *world) { w.must(dev("ada"), ChangeRoom{Op: RemoveMember, Room: room, User: name}) }
+	}
+	const unchanged = "guests: #ops,#board; members: #board; single: #board"
+	for name, c := range map[string]struct {
+		change func(*world)
+		want   string
+	}{
+		"guest":  {removal(board, "gus"), "guests: #ops; members: #board; single: #board"},
+		"member": {removal(board, "bob"), "guests: #ops; members: ; single: #board"},
+		"public": {removal(Where{Name: "#ops"}, "gus"), unchanged},
+		"left":   {func(w *world) { w.inRoom("bob", "#board", LeaveRoom) }, unchanged},
+		"after a restore": {func(w *world) {
+			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"), Conversation: w.s.room(board).thread.id}, OK)
+		}, "guests: #ops; members: #board; single: #board"},
+	} {
+		w := withRoomInvite(t)
+		w.must(dev("ada"), CreateInvite{Hash: InviteHash{1}, Uses: 2, LifeNs: 2 * dayNs, Rooms: "#board"})
+		w.must(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 3 * dayNs, Rooms: "#board"})
+		w.join("gus", roomInvite)
+		c.change(w)
+		w.s = w.reload()
+		open := w.s.Invites(w.at.Time)
+		equal(t, name, fmt.Sprintf("guests: %s; members: %s; single: %s", open[0].Rooms, open[1].Rooms, open[2].Rooms), c.want)
+		equal(t, name+": sign-up", w.join("hal", roomInvite), OK)
+		equal(t, name+": rejoined", strings.Contains(w.roomsOf("hal"), "#board"), c.want == unchanged)
+	}
+}
+
+// Claiming an imported account within the SSO rules uses an invite if it names rooms, and leaves any other invite unused.
+func TestClaimJoinsInviteRooms(t *testing.T) {
+	w := withNewestLevel(t)
+	w.operated(SetRole{Name: "ada", Admin: true}, OK)
+	w.operated(SetProvider{acme}, OK)
+	w.inRoom("ada", "#ops", CreateRoom)
+	w.inRoom("ada", "#old", CreateRoom)
+	w.must(dev("ada"), CreateInvite{Hash: roomInvite, Uses: 1, LifeNs: dayNs, Rooms: "#ops,#old"})
+	w.must(dev("ada"), CreateInvite{Hash: InviteHash{1}, Uses: 1, LifeNs: dayNs})
+	w.inRoom("ada", "#old", ArchiveRoom)
+	w.imported("gus", "gus@example.org")
+	w.imported("hal", "hal@example.org")
+	w.shows("gus", SignIn{}, w.vouched(employee("gus"), roomInvite), OK)
+	w.shows("hal", SignIn{}, w.vouched(employee("hal"), InviteHash{1}), OK)
+	equal(t, "notices", w.deliverNotices(), "ada: @gus has signed up with your invite and joined #ops. "+
+		"They could not be added to 1 room that the invite named.\n")
+	equal(t, "used", w.s.findInvite(roomInvite) < 0, true)
+	equal(t, "unused", w.s.findInvite(InviteHash{1}) >= 0, true)
+}
+
+// The inviter's limits apply to guests, but not to members who could have joined a public room themselves.
+func TestInviteToPublicRoomIsSelfJoin(t *testing.T) {
+	for isGuest, want := range map[bool]int{false: 3, true: 1} {
+		w := withNewestLevel(t, "max-added-room", "1")
+		w.operated(SetRole{Name: "ada", Admin: true}, OK)
+		w.inRoom("bob", "#eng", CreateRoom)
+		w.must(dev("ada"), CreateInvite{Hash: roomInvite, Uses: 3, LifeNs: dayNs, Guest: isGuest, Rooms: "#eng"})
+		for _, name := range []string{"gus", "hal", "ivy"} {
+			equal(t, name, w.join(name, roomInvite), OK)
+		}
+		equal(t, fmt.Sprint("added, as guests: ", isGuest), len(w.reload().room(Where{Name: "#eng"}).members)-1, want)
 	}
 }
 

@@ -78,6 +78,13 @@ func TestKeywordNotifies(t *testing.T) {
 	equal(t, "badge after the edit", w.s.Badge(w.uid("bob")), before)
 }
 
+// A bot may change its notification settings, except for keywords.
+func TestBotCannotSetKeywords(t *testing.T) {
+	w := withLeaver(t, Level13)
+	w.must(dev("digest"), SetNotify{Parts: NotifyText})
+	w.refused(dev("digest"), keywordsAre("deploy"), NotAllowed)
+}
+
 // An invalid list changes nothing. Removing the keywords empties the index, but earlier mentions can still be read.
 func TestSetKeywords(t *testing.T) {
 	w := withNewestLevel(t)

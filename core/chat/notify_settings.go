@@ -184,12 +184,14 @@ func (c SetNotify) apply(s *State, x execution) {
 // refusal validates the command. next holds the settings that it would result in.
 func (c SetNotify) refusal(x execution, next NotifySettings) Result {
 	known := NotifyPause | NotifyQuiet | NotifyText
-	if x.at.Level >= Level13 && !x.caller().program { // a bot would take a keyword for a mention of its name
+	if x.at.Level >= Level13 {
 		known |= NotifyKeywords
 	}
 	switch {
 	case c.Parts > known || !next.wellFormed():
 		return Result{Code: BadNotifySetting}
+	case c.Parts&NotifyKeywords != 0 && x.caller().program: // a bot would take a keyword for a mention of its name
+		return Result{Code: NotAllowed}
 	case c.Parts&NotifyKeywords != 0 && CheckKeywords(c.Settings.Keywords) != nil:
 		return Result{Code: BadNotifySetting, Label: KeywordsLabel}
 	}

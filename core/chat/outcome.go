@@ -22,15 +22,17 @@ type Outcome struct {
 
 	Files []FileRow // whose rows were made, changed or removed
 
-	NotifyChanged  []UID // accounts whose notification settings, subscriptions, choices or shown roles have changed
-	WebPushChanged bool  // so have the cluster's settings
+	// NotifyChanged lists the accounts whose notification settings, subscriptions, choices or shown roles have
+	// changed.
+	NotifyChanged  []UID
+	WebPushChanged bool // the cluster's Web Push settings have changed
 
 	ErasedChanged    bool // State.Erasures, a retention or Settings.UnsendAlways has changed
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 
-	// Joined lists the accounts that get the conversation's new summary without an event. An import has brought or changed the
-	// conversation, or a guest has come or gone.
+	// Joined lists the accounts that get the conversation's new summary without an event. An import has brought or
+	// changed the conversation, or a guest has come or gone.
 	Joined []UID
 
 	Mentions          *StoredMentions // whom Message or Edited mentions; nil: its readers are not told

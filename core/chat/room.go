@@ -253,6 +253,9 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 			s.emitJoined(at, m, out)
 		}
 	case LeaveRoom, RemoveMember:
+		if user != caller {
+			s.dropFromSharedInvites(m)
+		}
 		s.emitLeft(at, m, user != caller, out)
 		s.leave(at, m, out)
 	case SetMemberRole:

@@ -126,7 +126,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	case invited && s.findInvite(code) < 0:
 		return signInTarget{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.MatchesRules(c)):
-		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c)}, Result{}
+		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) || s.namesRooms(code)}, Result{}
 	case !invited && !p.matches(c):
 		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:

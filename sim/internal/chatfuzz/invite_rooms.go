@@ -57,7 +57,8 @@ func (s *swarm) joinAndGreet() {
 	s.commit()
 }
 
-// inviteToPrivateRoom uses an invite to a private room before and after its creator has left the room.
+// inviteToPrivateRoom uses an invite to a private room before and after its creator has left the room or has removed
+// the first user.
 func (s *swarm) inviteToPrivateRoom(string) {
 	admin := s.administrator()
 	v := s.newRoom(admin, true, s.names[1])
@@ -73,7 +74,8 @@ func (s *swarm) inviteToPrivateRoom(string) {
 		s.commit()
 		s.readAll(name, chat.Where{ID: v.ID})
 		s.do(name, chat.Send{To: admin, Body: s.text()})
-		s.do(admin, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
+		s.do(admin, pick(s.fuzzer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}},
+			chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{ID: v.ID}, User: name}))
 		s.commit()
 	}
 	s.ask(admin, replica.ListInvites{})

@@ -357,6 +357,8 @@ type invite struct {
 	uses    versioned[uint64] // remaining uses; 0 once revoked
 	// personal is set if the invite is known to be meant for one person, so that nobody else has its code.
 	personal bool
+	// dropped has the log position at which each room was taken out of the invite.
+	dropped map[*Conversation]uint64
 
 	// awaitsFounder is set on the invite that a new cluster starts with, until that invite has created an account.
 	awaitsFounder versioned[bool]

@@ -275,6 +275,7 @@ func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat
 	case op == chat.AdjustRemoveMember && member != nil:
 		m.want.action = "removed " + a.Name
 		m.removeMember(member, true)
+		m.dropFromSharedInvites(v, a)
 	case op == chat.AdjustRemoveMember || member != nil:
 	case s.limitReached("max-members", len(v.Members)):
 		return s.limitError("max-members", chat.RoomFull)

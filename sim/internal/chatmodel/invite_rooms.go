@@ -35,9 +35,27 @@ func (m *Model) resolveInviteRooms(creator *Account, list string) (rooms []*Conv
 	return rooms, when(len(rooms) > 20, chat.Result{Code: chat.BadInvite, Label: "rooms"})
 }
 
+// namedAt returns the rooms that the invite still names at a log position.
+func (v *invite) namedAt(pos uint64) []*Conversation {
+	return filter(v.rooms, func(room *Conversation) bool { return span{until: v.dropped[room]}.has(pos) })
+}
+
+// dropFromSharedInvites takes a private room out of the invites that a user who was removed from it could know.
+func (m *Model) dropFromSharedInvites(room *Conversation, removed *Account) {
+	for _, v := range when(room.Private, m.invites) {
+		if !removed.couldKnow(v, Now) || !slices.Contains(v.namedAt(Now), room) {
+			continue
+		}
+		if v.dropped == nil {
+			v.dropped = map[*Conversation]uint64{}
+		}
+		v.dropped[room] = m.at.Index
+	}
+}
+
 // roomsAt returns the rooms to which the invite can add users at a log position.
 func (v *invite) roomsAt(pos uint64) []*Conversation {
-	return filter(v.rooms, func(room *Conversation) bool { return room.admitsBy(v.by, pos) })
+	return filter(v.namedAt(pos), func(room *Conversation) bool { return room.admitsBy(v.by, pos) })
 }
 
 func (v *invite) roomNamesAt(pos uint64) string {
@@ -54,8 +72,8 @@ func (m *Model) welcome(v *invite, a *Account) {
 	if v == nil || m.at.Level < chat.Level13 {
 		return
 	}
-	by := cmp.Or(v.by, a)
 	for _, room := range v.roomsAt(Now) {
+		by := cmp.Or(when(room.Private || a.Guest(), v.by), a)
 		if room.Member(a, Now) != nil || m.checkRoomLimits(by, a, room).Code != chat.OK {
 			continue
 		}
@@ -67,22 +85,24 @@ func (m *Model) welcome(v *invite, a *Account) {
 		}
 	}
 	joined := count(v.roomsAt(Now), func(room *Conversation) bool { return room.Member(a, Now) != nil })
-	m.markIf(joined < len(v.rooms), coverage.InviteRoomMissed)
+	hasMissed := joined < len(v.namedAt(Now))
+	m.markIf(hasMissed, coverage.InviteRoomMissed)
 	isAlone := a.Guest() && len(a.rooms) == 0
 	hasHost := a.Guest() && v.by != nil
 	if hasHost {
 		a.inviter.set(m.at.Index, v.by)
 	}
 	if isAlone {
-		m.expectNoticeAbout([]*Account{a}, a, "not in any room", cmp.Or(v.by, &Account{Name: "administrators"}).Name)
+		m.expectNoticeAbout([]*Account{a}, a, "Only you can read", "not in any room",
+			cmp.Or(v.by, &Account{Name: "administrators"}).Name)
 	}
-	if isAlone || hasHost || joined < len(v.rooms) {
+	if isAlone || hasHost || hasMissed {
 		to := []*Account{v.by}
 		if v.by == nil {
 			to = m.administrators(Now)
 		}
 		m.expectNoticeAbout(to, a, "@"+a.Name+" has signed up",
-			when(joined < len(v.rooms), "could not be added"))
+			when(hasMissed, "could not be added"))
 	}
 }
 

@@ -237,6 +237,9 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		m.setOwner(member, c.Owner)
 	case c.Op == chat.LeaveRoom || c.Op == chat.RemoveMember:
 		m.removeMember(member, user != by)
+		if user != by {
+			m.dropFromSharedInvites(v, user)
+		}
 		notice = cmp.Or(when(user == by, "left the room"), "removed "+user.Name)
 	case member == nil:
 		if refused := m.checkRoomLimits(by, user, v); refused.Code != chat.OK {

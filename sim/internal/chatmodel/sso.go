@@ -162,7 +162,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	case code != chat.InviteHash{} && v == nil:
 		return nil, nil, refusal(chat.NoSuchInvite)
 	case len(waiting) == 1 && (v != nil || m.passesRules(c)):
-		return waiting[0], when(!m.passesRules(c), v), chat.Result{}
+		return waiting[0], when(!m.passesRules(c) || (v != nil && len(v.namedAt(Now)) > 0), v), chat.Result{}
 	case v == nil && !m.matchesRule(c):
 		return nil, nil, m.notAdmitted(c)
 	case m.settings.registration == "closed":
