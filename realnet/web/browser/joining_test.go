@@ -74,7 +74,13 @@ func TestFirstRun(t *testing.T) {
 		real(url).then((r) => r.text()).then((text) => new Response(text.replace('127.0.0.1', $[0]))))(fetch)`, sharedName)
 	ada.clicks("Invite people", "Create a link")
 	ada.sees("label", "Invite for a terminal")
+	ada.sees("small", "Keep this link private")
 	ada.look("first-run-terminal")
+	ada.is("navigator.clipboard.writeText = async (text) => window.copied = text, true")
+	for label, name := range map[string]string{"Copy link": "link", "Copy terminal invite": "terminal"} {
+		ada.clickAmong("dialog button", label)
+		ada.until("window.copied === all(`[name=${$[0]}]`)[0].value", name)
+	}
 	invite := value[string](ada, "all('[name=terminal]')[0].value.replace($[0], '127.0.0.1')", sharedName)
 	joinAtTerminal(t, invite)
 }
@@ -103,6 +109,12 @@ func TestFirstRunIsOptional(t *testing.T) {
 	ada.seesNo(".first-run")
 	c.give(chat.Set{Name: "registration", Value: "invite"})
 	ada.reloadAndWait()
+	ada.sees(".first-run", "this new team")
+	c.give(chat.Set{Name: "registration", Value: "open"})
+	c.named("bob", "Bob Ström")
+	c.give(chat.Set{Name: "registration", Value: "invite"})
+	ada.reloadAndWait()
+	ada.sees(".first-run", "Your team has no name yet.")
 	ada.pressButton("Dismiss")
 	ada.hasFocusOn("#text")
 	ada.reloadAndWait()

@@ -104,6 +104,8 @@ func TestWaysToListNames(t *testing.T) {
 	for text, want := range map[string]string{
 		"Bo Di": "b.ek d.fox|", "Bo Ek Di Fox": "b.ek d.fox|", "Ek & Fox": "b.ek d.fox|", "Bo Fox": "|Bo Fox",
 		`"Bo Ek" <bo@example.test>; Di Fox <di@example.test>`: "b.ek d.fox|", "- Bo Ek\r\n- Zed\r\n": "b.ek|Zed",
+		`"Ek, Bo" <bo@example.test>, "Fox, Di" <di@example.test>`: "b.ek d.fox|",
+		`"Ada, Zed" <zed@example.test>, <bo@example.test>`:        "|Zed Ada <bo@example.test>",
 	} {
 		got := value[string](ada, `Object.values((await importFile('chat/typed_names.js'))
 			.accountsInList($[0], (await importFile('chat/people.js')).everybody())).map((list) => list.join(' ')).join('|')`, text)

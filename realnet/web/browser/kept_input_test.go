@@ -214,3 +214,17 @@ func TestSettingsUnderstandWeeksAndRetention(t *testing.T) {
 	ada.clickAmong(".settings a", "Retention")
 	ada.sees(".row", "Team default")
 }
+
+// The start of one person's name is not offered as a group DM of two people.
+func TestStartOfANameIsNoGroup(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.named("mjw", "Mary Jane Watson")
+	c.named("jd", "Jane Doe")
+	ada.openSwitcher()
+	ada.keys("Mary Jane")
+	ada.sees("[role=option]", "Mary Jane Watson")
+	ada.is("!texts('[role=option]').join().includes('new group DM')")
+	ada.keys(" Watson, Jane Doe")
+	ada.sees("[role=option]", "new group DM")
+}

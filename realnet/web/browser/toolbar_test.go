@@ -160,6 +160,9 @@ func TestFormattingCommandsInContext(t *testing.T) {
 		{"- a\n  - b‸", "Numbered list", "- a\n  1. b‸"},
 		{"1. ‸a\n2. b", "⏎", "1. \n2. ‸a\n3. b"},
 		{"1. a‸\n2. b", "⏎,⏎,x", "1. a\nx‸\n1. b"},
+		{"3. Mai‸\n17. Juni", "⏎", "3. Mai\n4. ‸\n17. Juni"},
+		{"3. Mai‸\n17. Juni", "⏎,⏎", "3. Mai\n‸\n17. Juni"},
+		{"a‸\n17. Juni", "Numbered list", "1. a‸\n17. Juni"},
 		{"- a‸", "Block quote,Block quote", "a‸"},
 	} {
 		ada.setDraft(c.before)
@@ -181,12 +184,43 @@ func TestFormattingCommandsInContext(t *testing.T) {
 	ada.setDraft("```\n‸")
 	ada.format("Italic")
 	ada.sees("#toast", "does not apply in a code block")
+	ada.setDraft("‹[a](https://a.example) and [b](https://b.example)›")
+	ada.format("Link")
+	ada.sees("#toast", "Select one link at a time.")
 	ada.setDraft("*[the pl‸an](https://a.example)* now")
 	ada.format("Link")
 	ada.hasValue("text", "the plan")
 	ada.lookInChromium("link-edit")
 	ada.submit("url", "b.example")
 	ada.hasDraft("*[the plan](https://b.example)* now")
+}
+
+// An open style stays valid when a line is pasted into it, and when the user leaves it by keyboard.
+func TestOpenStyleStaysValid(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada := startTeam(t, 1)
+	ada.click("Formatting toolbar")
+	start := func(style string) {
+		ada.setDraft("‸")
+		ada.format(style)
+		ada.keys("world ")
+	}
+	for style, want := range map[string]string{"Bold": "*world - map*", "Code": "`world - map`"} {
+		start(style)
+		ada.until(pasteInto, "#text", "- map\r\n")
+		ada.hasDraft(want)
+	}
+
+	start("Bold")
+	ada.tabTo("Schedule for later")
+	ada.keys("\r")
+	ada.click("Close")
+	ada.hasDraft("*world* ")
+
+	start("Bold")
+	ada.openSwitcher()
+	ada.click("Close")
+	ada.hasDraft("*world* ")
 }
 
 // What is typed key by key, with the toolbar's help, reaches the reader as it was meant.

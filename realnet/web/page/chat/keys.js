@@ -24,7 +24,7 @@ export const latinKey = ({ key, code, shiftKey }) =>
   (shiftKey ? /^[a-z]$/i : /^[ -~]$/).test(key) ? key.toUpperCase() : code.replace('Key', '');
 
 /** @param {KeyboardEvent} event */
-const isSearchKey = (event) =>
+export const isSearchKey = (event) =>
   (event.metaKey || (event.ctrlKey && !isApple)) && !event.altKey && !event.shiftKey && latinKey(event) === 'K';
 
 /** @param {number} step */

@@ -83,8 +83,14 @@ export function accountsInList(text, people) {
     return found;
   }
   const entries = text
+    .replace(/"([^"\n]*)"/g, (_, name) => name.split(/, */).reverse().join(' ')) // mail programs write "Ek, Bo"
     .split(/[,;、，\n\t]|\s(?:and|[&+])\s|\s(?=@)/)
-    .map((part) => part.replace(/<[^<>]*>|"|^\s*(?:[-*•]\s+)?@?/g, '').trim())
+    .map((part) =>
+      part
+        .trim()
+        .replace(/(?!^)<[^<>]*>|"|^(?:[-*•]\s+)?@?/g, '')
+        .trim(),
+    )
     .filter(Boolean)
     .map((entry) => ({ entry, accounts: read(entry.split(/\s+/)) }));
   return {

@@ -192,7 +192,8 @@ const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 
 export function explain(code, reply = {}) {
   const text =
     TEXTS[code] ??
-    (reply.why || 'The server rejected this request. Reload the page and try again. If that fails, tell an operator.');
+    (reply.why ||
+      'The server rejected this request. Reload the page and try again. If that fails, tell an operator what you did.');
   return typeof text === 'function' ? text(reply) : text;
 }
 

@@ -155,20 +155,31 @@ export const nanoseconds = (hours) => `${BigInt(hours * 3600) * 1_000_000_000n}`
  */
 export const isLocalLink = (link) => /^http:/.test(link); // plain HTTP is served only on loopback
 
-/** @param {string} title @param {string} link @param {string} hint @param {Child} [more] */
-export function showLink(title, link, hint, more) {
+/** sharingHint says how to treat a secret link. @param {string} link */
+export const sharingHint = (link) =>
+  `${isLocalLink(link) ? 'Keep this link private' : 'Share this link privately'}. It will not be shown again.`;
+
+/** @param {string} label @param {number} i the field's position in the dialog @param {'.primary'} [style] */
+function copyButton(label, i, style) {
   const copy = button(
-    'Copy',
-    () =>
-      navigator.clipboard.writeText(link).then(
+    label,
+    () => {
+      const input = textFields(theDialog())[i];
+      return navigator.clipboard.writeText(input.value).then(
         () => fill(copy, 'Copied'),
         () => {
-          textFields(theDialog())[0].select();
+          input.select();
           throw new Error('Your browser blocked copying. Copy the text from the field.');
         },
-      ),
-    '.primary',
+      );
+    },
+    style,
   );
+  return copy;
+}
+
+/** @param {string} title @param {string} link @param {string} hint @param {Child} [terminalField] */
+export function showLink(title, link, hint, terminalField) {
   dialog(
     title,
     field('Link', 'link', { value: link, readOnly: true, onfocus: (event) => inputOf(event).select() }, hint),
@@ -179,7 +190,7 @@ export function showLink(title, link, hint, more) {
         el('code', 'parleyd domain set NAME'),
         ' there.',
       ),
-    more,
-    el('div.buttons', copy),
+    terminalField,
+    el('div.buttons', copyButton('Copy link', 0, '.primary'), terminalField && copyButton('Copy terminal invite', 1)),
   );
 }

@@ -54,9 +54,10 @@ export function guideFirstRun() {
   }
   pollTimer ||= setInterval(lookForColleague, POLL_MS);
   const isNamed = Boolean(state.hello.policy.teamName);
-  const text = isNamed
-    ? 'You are the only member so far. Invite your colleagues.'
+  const request = colleague()
+    ? 'Your team has no name yet.'
     : 'Welcome! You are an administrator of this new team. Start by giving it a name.';
+  const text = isNamed ? 'You are the only member so far. Invite your colleagues.' : request;
   const next = isNamed
     ? button('Invite a colleague', showInvite, '.primary')
     : button('Name your team', askForTeamName, '.primary');

@@ -1,14 +1,17 @@
 // The field of the invite forms that chooses the rooms that the invited people join.
 
 import { supports } from '../../lib/capabilities.js';
-import { checkbox, el } from '../../lib/dom.js';
+import { checkbox, el, inputOf } from '../../lib/dom.js';
 import { isRoom } from '../../lib/state.js';
 import { joined } from '../../chat/conversations.js';
 
 const MAX_ROOMS = 20; // chat.MaxInviteRooms
 
-// roomsField lists the user's rooms. The form value "rooms" contains the chosen names, separated by commas.
-export function roomsField() {
+/**
+ * roomsField lists the user's rooms. The form value "rooms" contains the chosen names, separated by commas.
+ * @param {HTMLElement} roles the radio buttons that choose the role of the invited people
+ */
+export function roomsField(roles) {
   const rooms = joined()
     .filter((c) => isRoom(c) && !c.archived && c.name !== '#parley')
     .sort((a, b) => a.name.localeCompare(b.name));
@@ -24,6 +27,14 @@ export function roomsField() {
     chosen.value = names.join();
     for (const box of boxes) box.disabled = !box.checked && names.length >= MAX_ROOMS;
   };
-  const hint = `Choose up to ${MAX_ROOMS} of your rooms. A guest can always write to you, and you are told when they sign up.`;
-  return el('fieldset', el('legend', 'Add them to rooms'), list, chosen, el('small', hint));
+  const aboutGuests = el(
+    'span',
+    { hidden: true },
+    ' A guest can always write to you, and you are told when they sign up.',
+  );
+  roles.onchange = (event) => {
+    aboutGuests.hidden = inputOf(event).value !== 'guest';
+  };
+  const hint = `Choose up to ${MAX_ROOMS} of your rooms.`;
+  return el('fieldset', el('legend', 'Add them to rooms'), list, chosen, el('small', hint, aboutGuests));
 }

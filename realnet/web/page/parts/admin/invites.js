@@ -6,7 +6,17 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
-import { drawCode, duration, isLocalLink, nanoseconds, setText, showLink, showRows, tag } from './elements.js';
+import {
+  drawCode,
+  duration,
+  isLocalLink,
+  nanoseconds,
+  setText,
+  sharingHint,
+  showLink,
+  showRows,
+  tag,
+} from './elements.js';
 import { showEmailInvite } from './email.js';
 import { roomsField } from './invite_rooms.js';
 
@@ -104,17 +114,18 @@ async function renderTerminalInvite(code) {
 
 export function showInvite() {
   const people = field('Number of people', 'uses', { type: 'number', value: '1', min: '1', max: '10000' });
+  const roles = el(
+    'fieldset',
+    el('legend', 'Invite as'),
+    checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
+    checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
+    checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
+    el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
+  );
   const options = [
     field('Expires after (days)', 'days', { type: 'number', value: '7', min: '1', max: '365' }),
-    el(
-      'fieldset',
-      el('legend', 'Invite as'),
-      checkbox('Members', 'role', { type: 'radio', value: 'member', checked: true }),
-      checkbox('Guests', 'role', { type: 'radio', value: 'guest' }),
-      checkbox('Administrators', 'role', { type: 'radio', value: 'admin' }),
-      el('small', 'Guests can only see the rooms they are added to and the people in those rooms.'),
-    ),
-    roomsField(),
+    roles,
+    roomsField(roles),
   ];
   dialog(
     'Invite people',
@@ -135,7 +146,7 @@ export function showInvite() {
       showLink(
         'Invite people',
         `${state.url}/join#${code}`,
-        `Share this link privately. It will not be shown again. It works in a browser or with parley join, and is listed under Invites as ${idOf(hash)}.` +
+        `${sharingHint(state.url)} It works in a browser or with parley join, and is listed under Invites as ${idOf(hash)}.` +
           (role === 'guest' && !rooms ? ' Once a guest has signed up, add them to rooms.' : ''),
         forTerminals,
       );

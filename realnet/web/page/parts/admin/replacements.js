@@ -4,7 +4,7 @@ import { button, el, field, fill, inputOf } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
-import { drawCode, duration, nanoseconds } from './elements.js';
+import { drawCode, duration, nanoseconds, sharingHint } from './elements.js';
 
 const HOUR_NS = 3600e9;
 
@@ -23,7 +23,7 @@ function renderInvite({ by, uses, admins, guests, leftNs }) {
       `New invite for ${people}`,
       'link',
       { value: `${state.url}/join#${code}`, readOnly: true, onfocus: (event) => inputOf(event).select() },
-      'Share this link privately. It will not be shown again.',
+      sharingHint(state.url),
     );
     fill(item, link).querySelector('input')?.focus();
   }

@@ -210,7 +210,7 @@ export class Directory {
 
   /**
    * groups returns the user's group DMs in which every typed word matches a member, and a new one if the words name
-   * several people.
+   * several people and are not the start of one person's name.
    * @param {string} typed
    */
   groups(typed) {
@@ -229,8 +229,9 @@ export class Directory {
       near: true,
       lastIndex: 0,
     };
+    const startsName = everybody().some((p) => fold(p.displayName).startsWith(fold(typed)));
     return best([
-      ...(named.length > 1 && !joined().some(isNamed) ? [fresh] : []),
+      ...(named.length > 1 && !startsName && !joined().some(isNamed) ? [fresh] : []),
       ...joined()
         .filter((c) => c.group && !c.archived)
         .map((c) => {

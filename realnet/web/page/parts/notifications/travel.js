@@ -38,6 +38,7 @@ function addOffer({ key, subject, zoneInUse, move }) {
     const wanted = zone && stored(key) !== zones && hasOtherTime(zone) ? zones : '';
     if (wanted === shown) return;
     shown = wanted;
+    const [from, to] = [zone, here].map((name) => name?.replaceAll('_', ' '));
     const keep = () => {
       store(key, zones);
       render();
@@ -47,11 +48,11 @@ function addOffer({ key, subject, zoneInUse, move }) {
       wanted &&
         el(
           'div.offer',
-          el('p', `${subject} the ${zone} time zone, but this device is in ${here}.`),
+          el('p', `${subject} the ${from} time zone, but this device is in ${to}.`),
           el(
             'div.buttons',
             button('Use local time', () => move(here)),
-            button('Keep time zone', keep, '.quiet'),
+            button(`Keep ${from}`, keep, '.quiet'),
           ),
         ),
     );

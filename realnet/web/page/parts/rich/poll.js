@@ -151,9 +151,9 @@ export function drawPoll(body, row) {
     item.style.setProperty('--share', `${total && (100 * n) / total}%`);
   });
   const choice = mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
-  const isDoubtful = row.edited && total > 0 && !supports('protectedVotes');
-  const caveat = isDoubtful && 'Edited, so votes may be for earlier options';
-  const notes = [count(total, 'vote'), caveat || choice, 'Votes are public'].filter(Boolean);
+  // Even where votes are protected, the edit may be older than that protection.
+  const caveat = supports('protectedVotes') ? 'Edited' : 'Edited, so votes may be for earlier options';
+  const notes = [count(total, 'vote'), row.edited && total && caveat, choice, 'Votes are public'].filter(Boolean);
   body.querySelector('.total')?.replaceChildren(notes.join(' · '));
   hideVotes(message, row, votes);
 }

@@ -144,11 +144,12 @@ function checkVotes(m, before, after) {
   if (after.isSingle && !before.isSingle)
     throw new Error('People may have voted for several options, so this poll must still allow that.');
   const moved = votes.findIndex((reaction, i) => reaction && after.options[i] !== squeezed(before.options[i]));
-  if (moved >= 0)
-    throw invalid(
-      `option${moved + 1}`,
-      `“${before.options[moved]}” has votes, so it must remain option ${moved + 1}. You can replace the options above it, but not remove them.`,
-    );
+  if (moved < 0) return;
+  const option = squeezed(before.options[moved]);
+  const rule = after.options.includes(option)
+    ? `must remain option ${moved + 1}. You can replace the options above it, but not remove them`
+    : 'cannot change';
+  throw invalid(`option${moved + 1}`, `“${option}” has votes, so it ${rule}.`);
 }
 
 /**

@@ -1,6 +1,6 @@
 // The dialog that adds or edits a link in a composer.
 
-import { closeDialog, field, formDialog, offerCancel, textFields } from '../../lib/dom.js';
+import { closeDialog, field, formDialog, offerCancel, textFields, toast } from '../../lib/dom.js';
 import { isLink } from '../../chat/links.js';
 import { setState, stateOf } from './field.js';
 import { noteCaret } from './open_style.js';
@@ -19,17 +19,22 @@ function urlFrom(typed) {
 }
 
 /**
- * askForLink turns the selection into a link, or edits the link at the caret. It reports whether a link is possible
- * there.
+ * askForLink turns the selection into a link, or edits the link at the caret. It returns false if the caller must
+ * explain that no link is possible there.
  * @param {HTMLTextAreaElement} input
  */
 export function askForLink(input) {
   const state = stateOf(input);
   const old = linkIn(state);
   if (!old) return false;
+  const [url = '', second] = old.urls;
+  if (second) {
+    toast('Select one link at a time.');
+    return true;
+  }
   const text = field('Text (optional)', 'text', { value: old.label, required: false, spellcheck: true });
-  const address = field('Link', 'url', { value: old.url, inputMode: 'url' });
-  formDialog(old.url ? 'Edit link' : 'Add a link', [text, address], old.url ? 'Save' : 'Add link', (values) => {
+  const address = field('Link', 'url', { value: url, inputMode: 'url' });
+  formDialog(url ? 'Edit link' : 'Add a link', [text, address], url ? 'Save' : 'Add link', (values) => {
     // Another tab may have changed the draft meanwhile.
     const place = input.value === state.value ? state : stateOf(input);
     const next = setLink(place, values.text.trim(), urlFrom(values.url.trim()));

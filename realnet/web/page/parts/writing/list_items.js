@@ -18,18 +18,25 @@ const lineNumberAt = (value, at) => value.slice(0, at).split('\n').length - 1;
 
 /**
  * renumber numbers the items in lines[first..last], and those that follow them in the same list. Each continues from
- * the item above it, or starts at 1.
+ * the item above it, or starts at 1. It stops at a later item that was out of sequence, such as the date "17. Juni".
  * @param {string[]} lines changed in place
  * @param {number} first
  * @param {number} last
+ * @param {string} oldLast lines[last] before the change
  */
-function renumber(lines, first, last) {
+function renumber(lines, first, last, oldLast) {
   const depth = partsOf(lines[first]).indent.length;
   const isNested = (/** @type {string} */ line) => partsOf(line).indent.length > depth;
   const isItem = (/** @type {string} */ line) => partsOf(line).kind === '1. ' && partsOf(line).indent.length === depth;
   const above = lines.slice(0, first).findLast((line) => !isNested(line)) ?? '';
   let n = isItem(above) ? parseInt(above, 10) : 0;
+  let previous = isItem(oldLast) ? parseInt(oldLast, 10) : 0;
   for (let i = first; i < lines.length; i++) {
+    if (i > last && isItem(lines[i])) {
+      const old = parseInt(lines[i], 10);
+      if (previous ? old !== previous + 1 : old > n + 1) return;
+      previous = old;
+    }
     if (isItem(lines[i])) lines[i] = lines[i].replace(/\d+/, `${++n}`);
     else if (isNested(lines[i])) continue;
     else if (i > last) return;
@@ -65,7 +72,8 @@ export function toggleMarker({ value, start, end }, kind) {
     const { indent, text } = partsOf(line);
     return isChosen(line, i) ? (kind === '> ' ? '' : indent) + (isOn ? kind : '') + text : line;
   });
-  if (kind === '1. ' || old.filter(isChosen).some((line) => partsOf(line).kind === '1. ')) renumber(lines, first, last);
+  if (kind === '1. ' || old.filter(isChosen).some((line) => partsOf(line).kind === '1. '))
+    renumber(lines, first, last, old[last]);
   return {
     value: lines.join('\n'),
     start: offsetIn(lines, first, firstEnd - start),
@@ -79,7 +87,7 @@ export function toggleMarker({ value, start, end }, kind) {
  */
 export function continueList(state) {
   const { value, start, end } = state;
-  const [[from], [, to]] = [lineAround(value, start), lineAround(value, end)];
+  const [[from], [lastFrom, to]] = [lineAround(value, start), lineAround(value, end)];
   const { indent, marker, text, kind } = partsOf(value.slice(from, start));
   if (!marker || kind === '> ' || blockIn(state)) return undefined;
   const rest = value.slice(end, to).trimStart();
@@ -87,6 +95,6 @@ export function continueList(state) {
   const head = endsList ? value.slice(0, from) : `${value.slice(0, start)}\n${indent}${marker}`;
   const lines = (head + rest + value.slice(to)).split('\n');
   const i = lineNumberAt(head, head.length);
-  if (kind === '1. ') renumber(lines, i, i);
+  if (kind === '1. ') renumber(lines, i, i, value.slice(lastFrom, to));
   return withCaret(lines.join('\n'), offsetIn(lines, i, rest.length));
 }

@@ -3,6 +3,7 @@
 // those, or stops typing there, as in "*world *" followed by Enter.
 
 import { typeInto } from '../../lib/dom.js';
+import { isSearchKey } from '../../chat/keys.js';
 import { toggleBlock } from './code_block.js';
 import { composerField, setState, stateOf } from './field.js';
 import { CODE } from './styled_line.js';
@@ -82,16 +83,17 @@ addEventListener(
     const input = composerField(event);
     if (!input || event.isComposing || event.keyCode === IME || input.hasAttribute('aria-activedescendant')) return;
     if (event.key === 'Enter' || event.key === 'End') closeStyles();
-    else if (/^(Arrow(Left|Up|Down)|Home)$/.test(event.key)) closeStyles(true);
+    else if (isSearchKey(event) || /^(Arrow(Left|Up|Down)|Home)$/.test(event.key)) closeStyles(true);
     else if (event.key === 'ArrowRight' && !event.shiftKey && closeStyles()) event.preventDefault();
   },
   true,
 );
-// The toolbar and the emoji button continue at the caret.
-addEventListener(
-  'pointerdown',
-  ({ target }) =>
-    /** @type {Element} */ (target).closest('.toolbar, .composer .icon, [role=listbox], dialog') ?? closeStyles(),
-  true,
-);
+// The toolbar and the emoji button continue at the caret. A button that is pressed by keyboard gets only a click.
+for (const type of ['pointerdown', 'click'])
+  addEventListener(
+    type,
+    ({ target }) =>
+      /** @type {Element} */ (target).closest('.toolbar, .composer .icon, [role=listbox], dialog') ?? closeStyles(),
+    true,
+  );
 addEventListener('submit', ({ target }) => target === last?.input.form && closeStyles(), true);

@@ -241,7 +241,7 @@ function lineToLink(state) {
 }
 
 /**
- * linkIn returns the text that setLink would replace, and its address if it contains a link already.
+ * linkIn returns the text that setLink would replace, and the addresses of the links that it contains.
  * @param {FieldState} state
  */
 export function linkIn(state) {
@@ -251,7 +251,7 @@ export function linkIn(state) {
   const labels = cells.map(({ text, token }) =>
     token?.kind === 'link' && cells.length === 1 ? '' : (token?.text ?? text),
   );
-  return { label: labels.join(''), url: cells.find((cell) => cell.token?.target)?.token?.target ?? '' };
+  return { label: labels.join(''), urls: cells.flatMap((cell) => cell.token?.target || []) };
 }
 
 /**

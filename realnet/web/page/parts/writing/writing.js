@@ -14,7 +14,7 @@ import './list_copy.js';
 import { continueList, toggleMarker } from './list_items.js';
 import { noteCaret, prepareForLines, splitStyles } from './open_style.js';
 import { BOLD, CODE, ITALIC, STRIKE } from './styled_line.js';
-import { linkIn, setLink, toggleStyle } from './styles.js';
+import { linkIn, setLink, stylesAtCaret, toggleStyle } from './styles.js';
 import { addToolbars } from './toolbar.js';
 import './unsaved.js';
 
@@ -121,18 +121,24 @@ function linkSelection(input, url) {
 // Handle pasted text. parts/upload handles pasted files.
 addEventListener('paste', (event) => {
   const [input, data] = [composerField(event), event.clipboardData];
-  const plain = data?.getData('text/plain');
-  if (!input || !data || !plain) return;
+  const copied = data?.getData('text/plain');
+  if (!input || !data || !copied) return;
+  // A single line often comes with its line break, which would end the style at the caret.
+  const isLine = copied.includes('\n') && /^.+$/.test(copied.trim());
+  const plain = isLine && stylesAtCaret(stateOf(input)).all ? copied.trim() : copied;
   const html = data.getData('text/html');
   const isAddress = /^https?:\/\/\S+$/.test(plain);
   if (data.types.includes('Files') && (isAddress || !html)) return;
   if (plain.includes('\n')) prepareForLines(input);
-  if (endsInCode(input.value.slice(0, input.selectionStart))) return;
-  if (isAddress && linkSelection(input, plain)) return event.preventDefault();
+  const isCode = endsInCode(input.value.slice(0, input.selectionStart));
+  if (!isCode && isAddress && linkSelection(input, plain)) return event.preventDefault();
   // Normalise the special line breaks and bullets that Office programs use.
-  const text = pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html);
-  if (text === plain) return;
+  const text = isCode
+    ? plain
+    : pastedText(plain.replace(/[\v\u2028\u2029]/g, '\n').replace(/^[•·\uf0b7]\t/gm, '- '), html);
+  if (text === copied) return;
   event.preventDefault();
-  const needsLine = /^([|>-]|#+|\d+\.) /.test(text) && (input.value[input.selectionStart - 1] ?? '\n') !== '\n';
+  const needsLine =
+    text !== plain && /^([|>-]|#+|\d+\.) /.test(text) && (input.value[input.selectionStart - 1] ?? '\n') !== '\n';
   typeInto(input, (needsLine ? '\n' : '') + text);
 });
