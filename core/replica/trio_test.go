@@ -326,6 +326,30 @@ func TestReplicasTakeTurnsToWriteWhatWasApplied(t *testing.T) {
 	}
 }
 
+// Batches with many hot rows are written less often, and the replicas spread their turns over that longer interval.
+func TestBusyReplicasSpreadTheirTurns(t *testing.T) {
+	const interval = 2500 * time.Millisecond
+	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.DigestEvery, cfg.BusyDelay = 400, 2*time.Second })
+	people := c.signup(50)
+	settle := func() {
+		for range 100 {
+			c.pass(interval / 50)
+		}
+	}
+	settle()
+	clear(c.wrote)
+	c.send(people)
+	settle()
+	if len(c.wrote) != 1 {
+		t.Fatalf("%d batches were written, want 1", len(c.wrote))
+	}
+	for _, times := range c.wrote {
+		if len(times) != 3 || min(times[1]-times[0], times[2]-times[1]) < interval/4 {
+			t.Errorf("the replicas wrote the batch at %v, want a third of %v apart", times, interval)
+		}
+	}
+}
+
 // A leader whose disk is filling up refuses what others have room for: it hands over, until somebody leads who has
 // room. If nobody has, they do not go on like that for ever.
 func TestALeaderShortOfSpaceHandsOver(t *testing.T) {

@@ -398,7 +398,7 @@ func (w *World) describeUnconverged() string {
 func (w *World) countOldEntries() int {
 	age := time.Duration(w.Plan.Knobs.Effects) + 2*time.Second
 	if w.now-w.waitBegan > 45*time.Second {
-		age += time.Duration(w.Plan.Knobs.BusyDelay)
+		age += 2 * time.Duration(w.Plan.Knobs.BusyDelay) // once for the batch, and once for a server's turn
 	}
 	n := len(w.Checks.CommittedAt)
 	for n > 0 && w.Checks.CommittedAt[n-1] > w.now-age {
