@@ -57,6 +57,11 @@ func (c *fuzzer) manageUserGroup(name string) {
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
 		MembersManage: c.oneIn(2)})
 	c.commitAsOperator(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
+	// Most random changes are invalid, so start with one that a manager may make.
+	valid := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: name + "," + c.somebody()}
+	c.do(name, valid)
+	c.order(Request{Query: replica.Post{Hash: token, Command: valid}})
+	c.commit()
 	for range 5 {
 		c.administer(name, c.groupChange())
 		c.do(pick(c, name, c.somebody()), c.groupChange())
