@@ -64,7 +64,7 @@ func (s *Server) configureRaise(cfg *replica.Config) {
 	v := &s.versions
 	isNewest := s.levelsBehind() == 0
 	if isNewest && !v.runsNewest {
-		v.newestSince = w.now + w.totalClockLeaps
+		v.newestSince = w.timeWithSkips()
 	}
 	v.runsNewest = isNewest
 	v.hasBackup = false
@@ -92,7 +92,12 @@ func (s *Server) noteReadiness() {
 func (s *Server) hasWaited() bool {
 	wait := time.Duration(s.w.release.automatic.For)
 	slack := wait*timing.MaxDriftPpm/1_000_000 + time.Duration(s.Life)*time.Millisecond // each start rounds the date
-	return s.w.now+s.w.totalClockLeaps-s.versions.newestSince >= wait-slack
+	return s.w.timeWithSkips()-s.versions.newestSince >= wait-slack
+}
+
+// timeWithSkips returns the time since the run began, including clock leaps and the skipped part of long outages.
+func (w *World) timeWithSkips() time.Duration {
+	return w.now + w.totalClockLeaps + time.Duration(w.skippedMs)*time.Millisecond
 }
 
 // takeBackup responds to the note BackupWanted. If the plan has failing backups, up to two attempts fail on each server.
