@@ -90,7 +90,10 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 		st.work = chatfuzz.Passwords
 	case replica.Exported:
 		st.work = chatfuzz.Snapshots
-		st.fail = func() { s.step(replica.Exported{ID: in.ID, Failed: true}) }
+		st.fail = func() {
+			delete(s.spools, in.ID) // like the real store, which removes the file
+			s.step(replica.Exported{ID: in.ID, Failed: true})
+		}
 	case replica.Loaded:
 		st.work = chatfuzz.Snapshots
 		st.fail = func() { s.step(replica.Loaded{Load: in.Load, Failed: true}) }
