@@ -99,7 +99,7 @@ func (m *Model) welcome(v *invite, a *Account) {
 	if isAlone || hasHost || hasMissed {
 		to := []*Account{v.by}
 		if v.by == nil {
-			to = m.administrators(Now)
+			to = m.notifiedAdministrators()
 		}
 		m.expectNoticeAbout(to, a, "@"+a.Name+" has signed up",
 			when(hasMissed, "could not be added"))

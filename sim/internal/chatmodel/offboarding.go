@@ -117,7 +117,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 			heirs := []*Account{to}
 			// No simulation run has more than ten administrators.
 			if to == nil {
-				heirs = m.administrators(Now)
+				heirs = m.notifiedAdministrators()
 			}
 			m.expectHoldNotice(when(held > 0, heirs), p.Account, coverage.LeaversHoldAnnounced)
 		}

@@ -46,7 +46,7 @@ func (m *Model) pause(p *Integration, cause chat.PauseReason) {
 		m.expectNoticeAbout([]*Account{a}, a, "is paused, because ", "`parley hook resume ", a.Name+" --new-url`")
 	default:
 		m.observer.RecordMark(coverage.BotPaused)
-		m.expectNoticeAbout(m.administrators(Now), a, "`parley bot resume "+a.Name+"`", "`parley bot token "+a.Name+"`")
+		m.expectNoticeAbout(m.notifiedAdministrators(), a, "`parley bot resume "+a.Name+"`", "`parley bot token "+a.Name+"`")
 	}
 	for _, d := range a.Devices {
 		m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
@@ -134,6 +134,12 @@ func (m *Model) pauseOrphans() {
 			m.pause(p, chat.PausedBySuspension)
 		}
 	}
+}
+
+// notifiedAdministrators returns who receives a notice for the administrators: up to ten of them, oldest account first.
+func (m *Model) notifiedAdministrators() []*Account {
+	all := m.administrators(Now)
+	return all[:min(len(all), 10)]
 }
 
 // expectNoticeAbout requires a notice about an account, bot or webhook. A webhook's own notices go to its room.

@@ -97,7 +97,7 @@ func (m *Model) depart(a *Account) {
 		m.holdItems(p.Account, coverage.LeaversItemHeld)
 	}
 	if len(bots) > 0 {
-		others := filter(m.administrators(Now), func(admin *Account) bool { return admin != a })
+		others := filter(m.notifiedAdministrators(), func(admin *Account) bool { return admin != a })
 		unnamed := len(bots) - m.sizes.NamedPrograms
 		m.expectNoticeAbout(others, bots[0].Account, bots[0].Account.Name, "parley bot token ",
 			when(unnamed > 0, fmt.Sprintf("and %d more", unnamed)))
@@ -136,9 +136,12 @@ func (m *Model) suspendUser(a *Account) {
 }
 
 func (m *Model) resumeUser(a *Account) {
+	wasSuspended := a.Suspended
 	a.Suspended = false
 	a.bannedEmails = nil
-	m.endSuspensionPauses(a)
+	if wasSuspended { // otherwise the identity provider caused the pauses
+		m.endSuspensionPauses(a)
+	}
 }
 
 // changeRole applies a SetRole. by is nil for an operator.

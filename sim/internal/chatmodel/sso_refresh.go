@@ -192,7 +192,7 @@ func (m *Model) markRemoved(a *Account) {
 	m.depart(a)
 	isShared := func(v *invite) bool { return v.open(Now, m.at.Time) && a.couldKnow(v, m.at.Index-1) }
 	if m.revokes() && first(m.invites, isShared) != nil {
-		m.expectNoticeAbout(m.administrators(Now), a, "The invites for several people were revoked", "parley invite")
+		m.expectNoticeAbout(m.notifiedAdministrators(), a, "The invites for several people were revoked", "parley invite")
 	}
 	m.endSharedInvites(a)
 	m.want.removedByProvider = append(m.want.removedByProvider, a)
