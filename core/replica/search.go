@@ -292,7 +292,7 @@ func (m *Machine) canStartMatch(place int) bool {
 // storeNow schedules all applied rows to be saved without the usual batching delay. Searches need this because the
 // search index reads only the store.
 func (m *Machine) storeNow() {
-	m.seal(m.now)
+	m.seal(m.now, true)
 	for i := range m.store.sealed {
 		m.store.sealed[i].turn = m.now
 	}
