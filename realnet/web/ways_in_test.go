@@ -29,7 +29,7 @@ var routeHandlers = map[string]string{
 	"forgetDevice": "", "func": "", // the list of servers
 	"finishSignOut":   "",
 	"providerAddress": "", "signOutAddress": "", "providerLogout": "", "passkeyChallenge": "", "authenticatorSeed": "",
-	"requestReset": "", "offerUnsubscribe": "", "unsubscribe": "",
+	"checkLink": "", "requestReset": "", "offerUnsubscribe": "", "unsubscribe": "",
 	"serveSession": "", "redeemTicket": "", "serveSocket": "", // these answer everybody, so the test looks at what they give
 
 	"signIn":             "POST /api/session",

@@ -50,7 +50,7 @@ func TestInviteWithRooms(t *testing.T) {
 }
 
 // A message with a keyword is a mention, also after a reload. An invalid list is rejected and stays in its field.
-func TestKeywords(t *testing.T) {
+func TestKeywordNotifications(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
