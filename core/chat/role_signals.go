@@ -3,8 +3,8 @@ package chat
 // A role decides which actions a client offers, but no feed event tells every device that shows a role about a change.
 // From feature level 13, those devices get the signal that makes them refetch (Outcome.NotifyChanged).
 
-// maxSignalledMembers is the size of the largest room whose ordinary members are told that its owners have changed.
-// Every device responds to the signal with several queries, so a larger room tells only its owners.
+// maxSignalledMembers is the default of Sizes.SignalledMembers. Every device responds to the signal with several queries,
+// so a larger room tells only its owners.
 const maxSignalledMembers = 200
 
 // signalRole tells an account and all administrators that the account's role has changed.
@@ -20,12 +20,12 @@ func (s *State) signalRole(at Stamp, changed *account, out *Outcome) {
 }
 
 // signalOwners tells a room's members that one of them has become or ceased to be an owner.
-func (r *room) signalOwners(at Stamp, changed *membership, out *Outcome) {
+func (s *State) signalOwners(at Stamp, r *room, changed *membership, out *Outcome) {
 	if at.Level < Level13 {
 		return
 	}
 	for _, m := range r.members {
-		if m == changed || m.owner || len(r.members) <= maxSignalledMembers {
+		if m == changed || m.owner || len(r.members) <= s.sizes.SignalledMembers {
 			out.notifyChanged(m.account)
 		}
 	}

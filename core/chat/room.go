@@ -263,7 +263,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 			m.owner = c.Owner
 			s.touchMembership(m)
 			s.emitRoleChange(at, m, out)
-			r.signalOwners(at, m, out)
+			s.signalOwners(at, r, m, out)
 		}
 	}
 	s.postMembershipNotice(at, r, caller, user, wasMember, out)

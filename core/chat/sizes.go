@@ -98,6 +98,9 @@ type Sizes struct {
 	// members and managers.
 	ListedUserGroups   int `json:"listed_user_groups,omitempty"`
 	ListedGroupMembers int `json:"listed_group_members,omitempty"`
+
+	// SignalledMembers is the size of the largest room whose ordinary members are told that its owners have changed.
+	SignalledMembers int `json:"signalled_members,omitempty"`
 }
 
 // MaxListItems is the default of Sizes.ListedItems.
@@ -184,6 +187,7 @@ func (z *Sizes) fields() []sizeField {
 		{"listed_scheduled_bytes", &z.ListedScheduledBytes, MaxScheduledPage},
 		{"listed_user_groups", &z.ListedUserGroups, userGroupsPerPage},
 		{"listed_group_members", &z.ListedGroupMembers, userGroupMembersPerPage},
+		{"signalled_members", &z.SignalledMembers, maxSignalledMembers},
 	}
 }
 

@@ -16,8 +16,7 @@ func (s *Server) checkRolePushes(f *watchedFeed) {
 	}
 }
 
-// changesShownRole reports whether the entry at a log position changes a role that a viewer must be told about. It
-// assumes that simulated rooms are small enough for all their members to be told.
+// changesShownRole reports whether the entry at a log position changes a role that a viewer must be told about.
 func (m *Model) changesShownRole(viewer *Account, pos uint64) bool {
 	e := m.entry(pos)
 	if e == nil || e.result.Code != chat.OK || m.level.at(pos-1) < chat.Level13 {
@@ -38,7 +37,10 @@ func (m *Model) changesShownRole(viewer *Account, pos uint64) bool {
 		}
 		v := m.findRoom(chat.Where{ID: e.result.Conversation}, pos)
 		a := m.Account(e.result.UID)
-		return v.ownedBy(a, pos-1) != v.ownedBy(a, pos) && v.Member(viewer, pos) != nil
+		isMember := func(a *Account) bool { return v.Member(a, pos) != nil }
+		isSmall := count(m.accounts, isMember) <= m.sizes.SignalledMembers
+		isTold := isSmall || viewer == a || v.ownedBy(viewer, pos)
+		return v.ownedBy(a, pos-1) != v.ownedBy(a, pos) && isMember(viewer) && isTold
 	}
 	return false
 }

@@ -68,5 +68,6 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 		ListedScheduledBytes:  cmp.Or(z.ListedScheduledBytes, 256<<10),
 		ListedUserGroups:      cmp.Or(z.ListedUserGroups, 200),
 		ListedGroupMembers:    cmp.Or(z.ListedGroupMembers, 4000),
+		SignalledMembers:      cmp.Or(z.SignalledMembers, 200),
 	}
 }

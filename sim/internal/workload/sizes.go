@@ -77,6 +77,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.ListedScheduledBytes = 8 * limit(3)
 	z.ListedUserGroups = limit(2)
 	z.ListedGroupMembers = limit(3)
+	z.SignalledMembers = limit(3)
 	return z
 }
 

@@ -37,10 +37,10 @@ var constantLimits = map[string]string{
 		chat.maxSource chat.maxZone chat.MaxOpenEnvelopes notify.maxNotifiedText raft.MaxAddress raft.MaxServers
 		raft.MaxTickets raft.MaxVoters replica.MaxImportBytes replica.MaxImportMessages replica.maxBotCommandBytes
 		replica.maxExcluded replica.maxPostRecipientBytes replica.maxRow replica.maxSnapshot
-		chat.maxReportedEmojiBytes`,
+		chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords chat.MaxKeywordLength`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
-		replica.maxStretchOffset session.MaxAhead`,
+		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions`,
 	"they are the defaults of settings that runs lower": `
 		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
 		replica.maxEmojiPage`,
