@@ -154,6 +154,7 @@ var waysToAsk = map[string]struct {
 	"/api/cluster":       {[]string{"#/admin/cluster"}, "leader"},
 	"/api/filters":       {[]string{"Search or jump", "search zebra from:bob"}, "the invoice is a zebra"},
 	"/api/forgot":        {[]string{"request('POST', '/api/forgot', { name: 'ada' })"}, ""},
+	"/api/link":          {[]string{"request('POST', '/api/link', { kind: 'join', hash: 'A'.repeat(43) + '=' })"}, ""},
 	"/api/matches":       {[]string{"Search or jump", "search zebra"}, "the invoice is a zebra"},
 	"/api/provider":      {[]string{"request('POST', '/api/provider', {})"}, ""},
 	"/api/challenge":     {[]string{"request('POST', '/api/challenge')"}, ""},

@@ -280,7 +280,7 @@ func TestGuestOnAPhone(t *testing.T) {
 	gus := open(t, link)
 	gus.becomePhone()
 	gus.submit("name", "Gus Grün", "password", password)
-	gus.sees(".beginning", "guest")
+	gus.sees(".body", "you can send a direct message to")
 	gus.look("guest-waiting")
 	gus.becomePhone()
 
@@ -290,6 +290,7 @@ func TestGuestOnAPhone(t *testing.T) {
 	ada.clicks("Details", "Add people", "Gus Grün", "Add guest")
 	ada.listsPeople("ada", "Gus Grün guest")
 	ada.lookBehind("members-guest", "2 members")
+	gus.clicks("Conversations", "project")
 	gus.sees("#title", "#project")
 	gus.click("Details")
 	gus.listsPeople("ada", "Gus Grün guest")
@@ -297,7 +298,7 @@ func TestGuestOnAPhone(t *testing.T) {
 	gus.clicks("Close", "Conversations")
 	gus.seesNo("#add-room")
 	gus.click("New message")
-	gus.listsPeople("ada", "Gus Grün guest")
+	gus.listsPeople("Gus Grün guest", "ada") // his own conversation has the welcome, so it is the most recent
 	now := value[float64](gus, "Date.now() / 1000")
 	gus.seesNo(".asking .hint") // the rows move when it goes
 	gus.tap(gus.middleOfLast("#person-ada"), now)
