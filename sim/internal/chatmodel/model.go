@@ -125,6 +125,7 @@ type entry struct {
 	changedCounts []unreadKey
 	term          uint64
 	time          int64
+	level         uint8 // the feature level whose rules apply, which lags behind a raise that was not yet applied
 	// changesErasure is set if the entry erases in bulk, or changes a retention period or the take-back setting.
 	changesErasure bool
 	// actor is the account to which a change of a message's reactions, pin or thread is attributed.
