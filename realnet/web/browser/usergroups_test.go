@@ -172,7 +172,7 @@ func TestGuestsPageHasPartOfUserGroups(t *testing.T) {
 	first.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{Name: chat.General}})
 	first.do(chat.Logout{})
 	bob.createRoom("#ops", "gil")
-	c.give(chat.SetRole{Name: "gil", Guest: true})
+	c.give(chat.SetRole{Name: "gil", Guest: true, Rooms: "#ops"})
 	long := "oncall-" + strings.Repeat("w", 25)
 	c.give(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: long, Description: strings.Repeat("W", 140),
 		People: "bob,hidden"})
