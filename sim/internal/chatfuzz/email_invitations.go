@@ -36,8 +36,9 @@ func (c *fuzzer) emailInvitation(name string) {
 	c.commit()
 }
 
-// changeInvitation resends or revokes a recent invitation.
+// changeInvitation resends or revokes a recent invitation. It sends one first, because most runs have none that is open.
 func (c *fuzzer) changeInvitation(name string) {
+	c.emailInvitation(name)
 	switch l := c.model.RecentInvitation(c.upTo); {
 	case c.oneIn(4):
 		c.administer(name, chat.RevokeInvite{Hash: l.Link.Hash})

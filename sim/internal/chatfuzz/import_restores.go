@@ -7,6 +7,12 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
+// restoreRooms restores two rooms, because the random choices make many restores fail.
+func (c *fuzzer) restoreRooms(name string) {
+	c.restoreRoom(name)
+	c.restoreRoom(name)
+}
+
 // restoreRoom deletes a room and restores it through an import. Users then use the restored room, and a newer export
 // updates it.
 func (c *fuzzer) restoreRoom(name string) {

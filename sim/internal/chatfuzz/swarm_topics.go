@@ -176,9 +176,9 @@ func (s *swarm) administrationTopics() []topic {
 		{
 			name: "imports", needs: ownCluster,
 			moves: s.byUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.ageImports,
-				s.restoreRoom, s.importWithLimitedHistory),
+				s.restoreRooms, s.importWithLimitedHistory),
 			prepare: s.byUser(s.importWithLimitedHistory)[0],
-			stories: []func(string){s.importConversation, s.importConversation, s.importConversation, s.restoreRoom},
+			stories: []func(string){s.importConversation, s.importConversation, s.importConversation, s.restoreRooms},
 			reads:   s.adminQueries,
 		},
 		{
