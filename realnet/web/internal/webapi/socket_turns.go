@@ -70,7 +70,9 @@ func (s *botSocket) takeFeed() error {
 		return err
 	}
 	for p, start := before, time.Now(); err == nil && p.delivered < length && time.Since(start) < handoverTimeout; {
-		httpbase.Sleep(s.r.Context(), handoverTimeout/30)
+		if !httpbase.Sleep(s.r.Context(), handoverTimeout/30) {
+			return s.r.Context().Err()
+		}
 		p, _, err = s.readProgress()
 	}
 	return err
