@@ -201,6 +201,32 @@ func TestInviteArrivalEndsWithAccount(t *testing.T) {
 	equal(t, "accounts to notify", fmt.Sprint(w.s.Schedules().Untold()), fmt.Sprint([]UID{w.uid("ada")}))
 }
 
+// The state still loads after an erasure removes what the rows about an added member and a pending arrival refer to.
+func TestErasureAfterInviteAndAdding(t *testing.T) {
+	for name, erase := range map[string]func(*world) Command{
+		"inviter":      func(w *world) Command { return EraseUser{"ada", w.uid("ada")} },
+		"added member": func(w *world) Command { return EraseUser{"bob", w.uid("bob")} },
+		"guest":        func(w *world) Command { return EraseUser{"gus", w.uid("gus")} },
+		"room": func(w *world) Command {
+			return DeleteRoom{w.s.room(Where{Name: "#board"}).thread.id, "#board"}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := withRoomInvite(t)
+			w.operated(SetRole{Name: "eve", Admin: true}, OK)
+			w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#board"}, User: "eve"})
+			w.join("gus", roomInvite)
+			equal(t, "added members before", len(w.store.rows(addedMemberTable)), 1)
+			w.operated(erase(w), OK)
+			w.s = w.reload()
+			stays := name == "inviter" || name == "guest"
+			equal(t, "added members", len(w.store.rows(addedMemberTable)), int(bit(stays)))
+			w.deliverNotices()
+			equal(t, "pending arrivals", len(w.reload().arrivals), 0)
+		})
+	}
+}
+
 // An invite still works after a corrupt store has lost one of its rooms.
 func TestSalvagedInviteRooms(t *testing.T) {
 	w := withRoomInvite(t)

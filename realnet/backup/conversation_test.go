@@ -3,6 +3,7 @@ package backup_test
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"io"
@@ -18,8 +19,8 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A cluster that is restored from a backup shows the same threads, reactions, pins, lists, groups,
-// profiles and names of rooms.
+// After a restart, and after a restore from a backup, a cluster shows the same threads, reactions, pins, lists, groups,
+// profiles, keywords and names of rooms. Keywords still match, and an invite still leads to its rooms.
 func TestRestoreKeepsConversations(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
@@ -31,7 +32,9 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		people[name].Signup(t)
 	}
 	ops := chat.Where{Name: "#ops"}
+	launch := chat.Where{Name: "#launch"}
 	bob := people["bob"]
+	const invite = "an invite's code"
 	do := func(p *realnettest.Person, commands ...chat.Command) {
 		t.Helper()
 		for _, cmd := range commands {
@@ -47,11 +50,19 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		chat.ConfigureRoom{Op: chat.ShareHistory, Room: ops},
 		chat.ConfigureRoom{Op: chat.RenameRoom, Room: ops, Name: "#Ärger"}, reply, reply, chat.Pin{In: ops, Seq: 2},
 		chat.React{In: ops, Seq: 2, Emoji: "👍"}, chat.Send{To: "bob,gil", Body: "hi"},
-		chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Adá"})
-	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 6})
-	if _, err := realnet.Operate(ctx, c.Dir(0), chat.SetRole{Name: "gil", Guest: true}); err != nil {
-		t.Fatal(err)
+		chat.SetProfile{Parts: chat.ProfileName | chat.ProfileZone, DisplayName: "Adá", Zone: "Asia/Tokyo"},
+		chat.ChangeRoom{Op: chat.CreateRoom, Room: launch, Private: true},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: launch, User: "bob"},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: launch, User: "gil"})
+	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 6},
+		chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: "outage"}})
+	for _, role := range []chat.SetRole{{Name: "gil", Guest: true}, {Name: "ada", Admin: true}} {
+		if _, err := realnet.Operate(ctx, c.Dir(0), role); err != nil {
+			t.Fatal(err)
+		}
 	}
+	do(people["ada"],
+		chat.CreateInvite{Hash: sha256.Sum256([]byte(invite)), Uses: 1, LifeNs: int64(time.Hour), Rooms: launch.Name})
 	reads := []struct {
 		query replica.Query
 		shows string
@@ -65,7 +76,10 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		{replica.ListConversations{Only: ops}, `"UnreadReplies":2,"Group":false,"SharedHistory":true`},
 		{replica.ListMembers{Room: ops}, `"OldNames":["#ops"]`},
 		{replica.ListPeople{Only: "ada"}, `"DisplayName":"Adá"`},
+		{replica.ListPeople{Only: "ada"}, `"Zone":"Asia/Tokyo"`},
 		{replica.ListPeople{Only: "gil"}, `"Guest":true`},
+		{replica.ListConversations{Only: launch}, `"Added":true`},
+		{replica.ShowNotify{}, `"Keywords":"outage"`},
 	}
 	ask := func(q replica.Query) string {
 		r, err := bob.Query(ctx, q)
@@ -78,13 +92,25 @@ func TestRestoreKeepsConversations(t *testing.T) {
 		if r.People != nil {
 			r.People.List[0].Online = false
 		}
-		text, _ := json.Marshal([]any{r.Thread, r.Found, r.Listing, r.People})
+		text, _ := json.Marshal([]any{r.Thread, r.Found, r.Listing, r.People, r.Notify})
 		return string(text)
 	}
 	var before []string
 	for _, r := range reads {
 		before = append(before, ask(r.query))
 	}
+	compare := func(after string) {
+		t.Helper()
+		for i, r := range reads {
+			if got := ask(r.query); got != before[i] || !strings.Contains(got, r.shows) {
+				t.Errorf("after %s, %+v gives\n%s, and gave\n%s; want the same, with %s",
+					after, r.query, got, before[i], r.shows)
+			}
+		}
+	}
+	c.Stop(0)
+	c.Restart(0)
+	compare("a restart")
 
 	var text bytes.Buffer
 	if err := realnet.TakeBackup(ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
@@ -101,14 +127,19 @@ func TestRestoreKeepsConversations(t *testing.T) {
 	restore(t, b, c)
 	c.Restart(0)
 	bob.Pos = replica.Pos{}
-	for i, r := range reads {
-		if got := ask(r.query); got != before[i] || !strings.Contains(got, r.shows) {
-			t.Errorf("%+v gives\n%s, and gave\n%s; want the same, with %s", r.query, got, before[i], r.shows)
-		}
-	}
+	compare("a restore")
 	do(bob, chat.React{In: ops, Seq: 2, Emoji: "👍"})
 	if got := ask(reads[0].query); !strings.Contains(got, `"Count":2,"Names":["ada","bob"]`) {
 		t.Errorf("after a second reaction: %s", got)
+	}
+
+	ivy := realnettest.NewPerson("ivy", "a password", c.Addresses())
+	defer ivy.Close()
+	ivy.Secrets.Invite = invite
+	ivy.Signup(t)
+	ivy.Say(t, launch.Name, "an outage")
+	if got := ask(replica.ListMessages{Kind: replica.Mentions}); !strings.Contains(got, "an outage") {
+		t.Errorf("the mentions after a message with a keyword: %s", got)
 	}
 }
 

@@ -177,10 +177,11 @@ func TestExport(t *testing.T) {
 	ada.does(chat.Unsend{In: chat.Where{Name: chat.General}, Seq: seq})
 	s.attach(ada, chat.Send{To: "ada", Body: "private words"}, "private.txt", "private bytes")
 	ada.does(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#private"}, Private: true})
+	ada.does(chat.SetProfile{Parts: chat.ProfileZone, Zone: "Asia/Tokyo"})
 
 	file, _ := s.export()
 	zipHas(t, file, "public words", "public bytes", "!regretted", "!private.", "!private ", "!#private",
-		"!private/", "!dms.json")
+		"!private/", "!dms.json", "Asia/Tokyo")
 	s.o.sees("export "+file, cli.ExitConfig, "never overwritten")
 	s.o.sees("export "+filepath.Join(file, "a.zip"), cli.ExitConfig, "is a file, not a directory")
 	s.o.sees("export - --json", cli.ExitUsage, "cannot be used")

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -115,7 +116,43 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		s.start(0, today)
 		s.level(today, 3)
 		sameObjects(t, bob.parley("history", "ada", "--limit", "100", "--json"), before+`{"body":"without n1"}`)
+
+		if r.Name == proctest.Latest().Name {
+			usesLevel13(t, s, who)
+		}
 	})
+}
+
+// usesLevel13 upgrades the stored cluster, and fills tables of feature level 13 while n1 is down. n1 then receives them
+// in a snapshot, and uses them as the leader.
+func usesLevel13(t *testing.T, s *servers, who func(home string) person) {
+	ada := who("home-ada")
+	bob := who("home-bob")
+	today.operate(t, "upgrade", "--data", s.Dirs[0])
+	s.Stop(0, syscall.SIGTERM)
+	ada.parley("room", "create", "draft", "--private")
+	ada.parley("room", "invite", "draft", "bob")
+	ada.parley("room", "invite", "draft", "cleo") // this notice moves bob's read marker
+	invite := strings.TrimSpace(ada.parley("invite", "--guest", "--rooms", "draft"))
+	ada.parley("room", "rename", "draft", "relaunch")
+	bob.parley("keywords", "add", "outage")
+	bob.parley("me", "--zone", "Asia/Tokyo")
+
+	today.operate(t, "condemn", "--data", s.Dirs[0])
+	s.start(0, today)
+	realnettest.Until(t, "n1 to install a snapshot and lead", func() bool {
+		return strings.Contains(s.Log(0), "snapshot installed") &&
+			proctest.Run(t, today.command(t, "parleyd", "lead", "n1", "--data", s.Dirs[0])).Code == 0
+	})
+	if unread := bob.parley("unread"); !regexp.MustCompile(`#relaunch .*you were added`).MatchString(unread) {
+		t.Errorf("#relaunch is not new to bob:\n%s", unread)
+	}
+	sameObjects(t, ada.parley("people", "bob", "--json"), `{"zone":"Asia/Tokyo"}`)
+	newcomer := who("home-newcomer")
+	newcomer.parley("join", invite, "--name", "newcomer", "--password-file", passwordFile(t))
+	newcomer.parley("send", "#relaunch", "an outage")
+	contains(t, bob.parley("mentions"), "an outage")
+	s.level(today, 3)
 }
 
 // hasOnlyStoredWarning reports whether parleyd status --json lists the problem stored in the archive, if
