@@ -156,3 +156,24 @@ func TestReplyToARootWhoseEditIsLost(t *testing.T) {
 		t.Errorf("fatal %q, want the missing edit", out.Fatal)
 	}
 }
+
+// An edit that waits for another edit and a vote is compared with the text that was voted on, and not with the text
+// that the leader read when the edit arrived.
+func TestWaitingEditKeepsTheMeaningOfAVote(t *testing.T) {
+	const poll = "Poll: Lunch?\n1. Pizza\n2. "
+	a, people := inTeam(t, "ada", "bob")
+	ada := people[0]
+	a.apply(ada, chat.Send{To: chat.General, Body: poll + "Sushi"})
+	a.replies = nil
+	a.step(replica.Calls{List: []replica.Call{
+		ada.command(chat.Edit{In: general, Seq: 1, Body: poll + "Tacos"}),
+		people[1].command(chat.React{In: general, Seq: 1, Emoji: "2️⃣"}),
+		ada.command(chat.Edit{In: general, Seq: 1, Body: poll + "Sushi"}),
+	}})
+	a.wait(time.Second)
+	var codes []string
+	for _, r := range a.replies {
+		codes = append(codes, r.Code)
+	}
+	want(t, "error codes", strings.Join(codes, ","), ",,"+string(chat.PollHasVotes))
+}
