@@ -194,3 +194,28 @@ func TestVoteThatAnEditOvertakes(t *testing.T) {
 	ada.sees("#toast", "Your vote was removed")
 	ada.hasVotes("1* 0")
 }
+
+// Reactions can choose several options of a single-choice poll. The card then counts none of that person's votes.
+func TestSingleChoiceCountsNobodyTwice(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	own := c.person(chat.Login{Name: "ada"})
+	bob := c.person(chat.Signup{Name: "bob"})
+	general := chat.Where{Name: chat.General}
+	seq := bob.do(chat.Send{To: chat.General, Body: "Poll: Lunch?\n1. Pizza\n2. Sushi\n3. Tacos\n" +
+		"To vote, react with one number, such as 1️⃣. Votes are public."}).Seq
+	own.do(chat.React{In: general, Seq: seq, Emoji: "1️⃣"})
+	bob.do(chat.React{In: general, Seq: seq, Emoji: "1️⃣"})
+	ada.hasVotes("2* 0 0")
+	bob.do(chat.React{In: general, Seq: seq, Emoji: "2️⃣"})
+	ada.hasVotes("1* 0 0")
+	ada.sees(".poll .total", "1 vote · Not counted for choosing several: bob · Choose one")
+	ada.is("all('.vote').map((e) => e.title).join() === 'You,,'")
+	ada.seesNo(".reactions:not([hidden])")
+	ada.look("poll-uncounted")
+
+	own.do(chat.React{In: general, Seq: seq, Emoji: "3️⃣"})
+	ada.hasVotes("0* 0 0*")
+	ada.clickAmong(".vote", "1")
+	ada.hasVotes("0 0 1*")
+}

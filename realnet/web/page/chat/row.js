@@ -146,7 +146,7 @@ const describeQuote = ({ name, body, files, author, program, removedBy, authorEr
 });
 
 /** @param {Received.Reaction} reaction */
-function describeReaction({ emoji, count: n, names, mine }) {
+export function describeReaction({ emoji, count: n, names, mine }) {
   const others = names.filter((name) => name !== state.me.name).map(labelOf);
   const unnamed = n - others.length - Number(mine);
   return {

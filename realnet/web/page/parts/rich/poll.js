@@ -6,10 +6,14 @@
 import { supports } from '../../lib/capabilities.js';
 import { el, fill, showError, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
+import { state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { activityOf, emojiKey, setReaction } from '../../chat/activity.js';
 import { textOf } from '../../chat/attachments.js';
 import { threadMessages } from '../../chat/conversations.js';
+import { labelOf } from '../../chat/people.js';
+import { describeReaction } from '../../chat/row.js';
+import { listed } from '../../chat/text.js';
 import { asControl } from './roving.js';
 
 // NUMBERS has the reaction for each option.
@@ -106,6 +110,26 @@ async function vote(row, poll, option) {
 }
 
 /**
+ * countVotes returns the tally of each option, and the users who are left out because they chose several options of a
+ * single-choice poll. Servers accept such reactions and don't record which came last. They name only the first 20 users
+ * of a reaction, so later ones are always counted.
+ * @param {Row} row
+ * @param {Poll} poll
+ */
+function countVotes(row, { options, isSingle }) {
+  const votes = votesFor(activityOf(row).reactions, options.length);
+  const voters = isSingle ? votes.flatMap((reaction) => reaction?.names ?? []) : [];
+  const uncounted = new Set(voters.filter((name, i) => voters.indexOf(name) < i));
+  const tallies = votes.map((reaction) => {
+    if (!reaction) return undefined;
+    const names = reaction.names.filter((name) => !uncounted.has(name));
+    const n = reaction.count - reaction.names.length + names.length;
+    return describeReaction({ ...reaction, names, count: n, mine: reaction.mine && !uncounted.has(state.me.name) });
+  });
+  return { tallies, uncounted: [...uncounted] };
+}
+
+/**
  * makeCard adds the card's elements to a poll's text. The options keep their formatting, links and mentions.
  * @param {Element} body
  * @param {HTMLLIElement[]} items
@@ -140,10 +164,12 @@ export function drawPoll(body, row) {
   if (!message || items.length !== poll?.options.length) return;
   if (!body.matches('.poll')) makeCard(body, items, message.id, poll.hasInstructions);
   const votes = votesFor(row.reactions, items.length);
-  const total = votes.reduce((sum, reaction) => sum + (reaction?.n ?? 0), 0);
+  const { tallies, uncounted } = countVotes(row, poll);
+  const total = tallies.reduce((sum, tally) => sum + (tally?.n ?? 0), 0);
   const mayVote = row.actions.includes('react');
   items.forEach((item, i) => {
-    const { n = 0, mine = false, who = '' } = votes[i] ?? {};
+    const { n = 0, who = '' } = tallies[i] ?? {};
+    const mine = Boolean(votes[i]?.mine);
     const [control, , tally] = item.children;
     Object.assign(control, { ariaPressed: `${mine}`, ariaDisabled: mayVote ? null : 'true', title: who });
     Object.assign(control, { onclick: mayVote ? () => vote(row, poll, i) : null });
@@ -153,8 +179,9 @@ export function drawPoll(body, row) {
   const choice = mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
   // Even where votes are protected, the edit may be older than that protection.
   const caveat = supports('protectedVotes') ? 'Edited' : 'Edited, so votes may be for earlier options';
-  const notes = [count(total, 'vote'), row.edited && total && caveat, choice, 'Votes are public'].filter(Boolean);
-  body.querySelector('.total')?.replaceChildren(notes.join(' · '));
+  const omitted = uncounted.length && `Not counted for choosing several: ${listed(uncounted.map(labelOf))}`;
+  const notes = [count(total, 'vote'), omitted, row.edited && total && caveat, choice, 'Votes are public'];
+  body.querySelector('.total')?.replaceChildren(notes.filter(Boolean).join(' · '));
   hideVotes(message, row, votes);
 }
 
