@@ -195,6 +195,31 @@ func TestVoteThatAnEditOvertakes(t *testing.T) {
 	ada.hasVotes("1* 0")
 }
 
+// A vote that was queued before a reload is checked in the same way.
+func TestQueuedVoteThatAnEditOvertakes(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	serveAgain := c.serveAlone()
+	ada := open(t, c.url).signUp("ada")
+	bob := c.person(chat.Signup{Name: "bob"})
+	seq := bob.do(chat.Send{To: chat.General, Body: "Poll: Lunch?\n1. Pizza\n2. Sushi"}).Seq
+	ada.hasVotes("0 0")
+	ada.hasKept()
+	c.goesOffline(ada, chat.General)
+	ada.clickAmong(".vote", "1")
+	ada.clickAmong(".vote", "2")
+	ada.until("(await (await importFile('net/sender.js')).readBox()).lines.filter((l) => l.command.react).length === 2")
+	ada.is("!JSON.stringify(await (await importFile('net/sender.js')).readBox()).includes('Sushi')")
+	ada.reloadAndWait()
+
+	c.Process = c.serveUnseen()
+	bob.do(chat.Edit{In: chat.Where{Name: chat.General}, Seq: seq, Body: "Poll: Lunch?\n1. Pizza\n2. Tacos"})
+	c.Interrupt()
+	serveAgain()
+	ada.sees("#toast", "Your vote was removed")
+	ada.hasVotes("1* 0")
+}
+
 // Reactions can choose several options of a single-choice poll. The card then counts none of that person's votes.
 func TestSingleChoiceCountsNobodyTwice(t *testing.T) {
 	tier.Nightly(t, "page")

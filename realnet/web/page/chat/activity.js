@@ -141,13 +141,19 @@ function granted(a, { emoji, remove }) {
   };
 }
 
-/** @param {Target} m @param {Command} command @param {boolean} remove @param {string} [emoji] */
-async function change(m, command, remove, emoji) {
+/**
+ * @param {Target} m
+ * @param {Command} command
+ * @param {boolean} remove
+ * @param {string} [emoji]
+ * @param {About['meaning']} [meaning]
+ */
+async function change(m, command, remove, emoji, meaning) {
   const wish = { conversation: m.conversation, seq: m.seq, emoji, remove, index: Infinity };
   wishes = [...wishes, wish].slice(-100);
   tell(m);
   try {
-    wish.index = (await run(command, null, aboutMessage(m))).index;
+    wish.index = (await run(command, null, { ...aboutMessage(m), meaning })).index;
   } catch (error) {
     wish.index = 0;
     throw error;
@@ -178,9 +184,9 @@ const mayExist = (emoji) => !isCustom(emoji) || customKey(emoji.slice(1, -1)) !=
 export const recentEmoji = () =>
   [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].filter(mayExist).slice(0, 16);
 
-/** @param {Target} m @param {string} emoji @param {boolean} remove */
-export const setReaction = (m, emoji, remove) =>
-  change(m, { react: { in: { id: m.conversation }, seq: m.seq, emoji, remove } }, remove, emoji);
+/** @param {Target} m @param {string} emoji @param {boolean} remove @param {About['meaning']} [meaning] */
+export const setReaction = (m, emoji, remove, meaning) =>
+  change(m, { react: { in: { id: m.conversation }, seq: m.seq, emoji, remove } }, remove, emoji, meaning);
 
 /**
  * react is like setReaction, and also adds the emoji to the recently used ones.

@@ -1,8 +1,8 @@
 // Lazily loads the web app's "parts" on first use. Each part is a folder in parts, with an entry point named after the
 // folder. static_files.go lists their files in #on-demand, so they always match this tab's version.
 
-import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
-import { remember, remembered, state } from '../lib/state.js';
+import { $, button, dialog, el, field, fill, form, load, showError, textFields, thisDialog } from '../lib/dom.js';
+import { on, remember, remembered, state } from '../lib/state.js';
 import { closePanel } from './panel.js';
 
 /** @type {{section: string, end: AbortController} | null} */
@@ -99,6 +99,12 @@ function drawingWith(loadPart) {
 
 export const withViews = drawingWith(fileViews);
 export const withRichViews = drawingWith(richViews);
+
+on('earlierVote', ({ in: where, seq, emoji }, meaning) =>
+  richViews()
+    .then((rich) => rich.withdrawIfChanged(Number(where?.id), Number(seq), `${emoji}`, meaning))
+    .catch(showError),
+);
 
 // startListeners loads the on-demand modules that only listen for events. It retries until it succeeds, because no user
 // action would load them.

@@ -52,6 +52,8 @@ export const state = {
  * @property {[]} listed the conversation list was loaded, at startup or after a reconnect
  * @property {[]} reconnected follows listed after a reconnect, if a conversation is open
  * @property {[box: Box]} outbox
+ * @property {[vote: Sent.React, meaning: number]} earlierVote the cluster has applied a vote that was queued before a
+ *   reload or by another tab
  * @property {[]} pending the unsent messages or their statuses have changed
  * @property {[root: number]} unreached a message mentioned non-members. root is its thread, or 0
  * @property {[change: Received.ActivityChange]} activity a message's reactions, replies or other activity changed.
@@ -92,6 +94,7 @@ const listeners = {
   listed: [],
   reconnected: [],
   outbox: [],
+  earlierVote: [],
   pending: [],
   unreached: [],
   renamed: [],

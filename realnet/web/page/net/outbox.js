@@ -17,7 +17,10 @@
  * @typedef {Position & {check?: number}} Anchor
  */
 /** @typedef {Anchor & {device: string, connection: string, ancestors: Received.Ancestor[]}} Session */
-/** @typedef {Position & {instead?: Command, lost?: boolean}} About */
+/**
+ * The message that a command refers to. For a vote, meaning identifies the poll option that the user saw.
+ * @typedef {Position & {instead?: Command, lost?: boolean, meaning?: number}} About
+ */
 /**
  * A message's destination (conversation name and ID, and thread root) as of the log position at.
  * @typedef {{to?: string, conversation?: number, root?: number, at?: Anchor}} Address

@@ -152,6 +152,8 @@ async function pump() {
   const isUsersChange = react ?? pin ?? setChoice ?? follow ?? setNotifyLevel;
   if (isUsersChange && reply.class === 'CLASS_REJECTED' && !reply.replayed && !waiting.has(sent.id))
     toast(`An earlier ${react ? 'reaction' : pin ? 'pin' : 'change'} was not saved. ${explain(reply.code, reply)}`);
+  const meaning = box.lines[0]?.about?.meaning;
+  if (react && meaning && reply.class === 'CLASS_APPLIED' && !waiting.has(sent.id)) emit('earlierVote', react, meaning);
   // If storing the result fails, the timer retries the command.
   await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {});
 }

@@ -72,20 +72,29 @@ export const votesFor = (reactions, n) =>
   NUMBERS.slice(0, n).map((number) => reactions.find(({ emoji }) => emojiKey(emoji) === emojiKey(number)));
 
 /**
+ * meaningOf returns a hash (FNV-1a) of the question and the option that a reaction votes for. The outbox stores it with
+ * a vote instead of the text, because an erasure can't reach the storage of a closed app.
+ * @param {Poll | undefined} poll
+ * @param {string} emoji
+ */
+function meaningOf(poll, emoji) {
+  const text = [poll?.question, poll?.options[NUMBERS.indexOf(emoji)]].map((line) => squeezed(line ?? '')).join('\n');
+  return text.split('').reduce((hash, c) => Math.imul(hash ^ c.charCodeAt(0), 0x1000193), 0x811c9dc5) || 1;
+}
+
+/**
  * withdrawIfChanged removes a vote that arrived after an edit of its option, for example because it was cast offline.
  * The servers can't prevent that edit, because the option had no votes yet.
- * @param {Row} row
- * @param {Poll} seen the poll that the user voted in
- * @param {number} option
+ * @param {number} conversation
+ * @param {number} seq
+ * @param {string} emoji
+ * @param {number} meaning the result of meaningOf for the poll that the user voted in
  */
-async function withdrawIfChanged(row, seen, option) {
-  const { thread } = await ask({ history: { conversation: row.conversation, after: row.seq - 1, limit: 1 } });
+export async function withdrawIfChanged(conversation, seq, emoji, meaning) {
+  const { thread } = await ask({ history: { conversation, after: seq - 1, limit: 1 } });
   const [now] = threadMessages(thread);
-  if (now?.seq !== row.seq || !now.body) return;
-  const meaningIn = (/** @type {Poll | undefined} */ poll) =>
-    [poll?.question, poll?.options[option]].map((text) => squeezed(text ?? '')).join('\n');
-  if (meaningIn(parsePoll(textOf(now))) === meaningIn(seen)) return;
-  await setReaction(row, NUMBERS[option], true);
+  if (now?.seq !== seq || !now.body || meaningOf(parsePoll(textOf(now)), emoji) === meaning) return;
+  await setReaction(now, emoji, true);
   toast('Your vote was removed, because the poll was edited before the vote arrived. Vote again.');
 }
 
@@ -95,12 +104,14 @@ async function vote(row, poll, option) {
   const votes = votesFor(activityOf(row).reactions, poll.options.length);
   const hasVoted = Boolean(votes[option]?.mine);
   const replaced = poll.isSingle && !hasVoted ? NUMBERS.filter((_, i) => votes[i]?.mine) : [];
+  const chosen = NUMBERS[option];
+  const meaning = hasVoted ? undefined : meaningOf(poll, chosen);
   try {
     await Promise.all([
       ...replaced.map((emoji) => setReaction(row, emoji, true)),
-      setReaction(row, NUMBERS[option], hasVoted),
+      setReaction(row, chosen, hasVoted, meaning),
     ]);
-    if (!hasVoted) await withdrawIfChanged(row, poll, option);
+    if (meaning) await withdrawIfChanged(row.conversation, row.seq, chosen, meaning);
   } catch (error) {
     const isFull = /** @type {{code?: string}} */ (error).code === 'E_TOO_MANY_REACTIONS';
     const reason =

@@ -4,7 +4,7 @@
 export { drawButtons } from './buttons.js';
 export { drawCode } from './code.js';
 export { interact } from './interaction.js';
-export { drawPoll } from './poll.js';
+export { drawPoll, withdrawIfChanged } from './poll.js';
 export { askForPoll, editPoll } from './poll_form.js';
 
 // For the browser tests.
