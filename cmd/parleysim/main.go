@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"parley/cmd/internal/suggest"
 	"parley/internal/sys/bounded"
 	"parley/sim"
 )
@@ -161,6 +162,9 @@ For more information, see docs/internals/simulator.md.`,
 
 // flagError knows that people come from go test, whose flags have one dash.
 func flagError(cmd *cobra.Command, err error) error {
+	if unknown := suggest.UnknownCommand(cmd); unknown != nil {
+		return unknown
+	}
 	hint := cmd.CommandPath() + " --help shows its flags"
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		typed := unknown.GetSpecifiedShortnames()

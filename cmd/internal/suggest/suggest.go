@@ -33,12 +33,20 @@ var subcommandSynonyms = map[string]string{
 
 const maxSuggestions = 3
 
+// UnknownCommand returns the error for a first argument that is not a subcommand of cmd, or nil. It should replace a
+// flag error, which cobra reports first if the flag belongs to the intended command.
+func UnknownCommand(cmd *cobra.Command) error {
+	args := cmd.Flags().Args()
+	if !cmd.HasSubCommands() || len(args) == 0 {
+		return nil
+	}
+	return cmd.ValidateArgs(args)
+}
+
 // Hint returns advice for a failed command whose first argument is an unknown subcommand, or "" for other failures.
-// It also works after a flag error, which cobra reports first if the flag belongs to the intended command.
 // listAll is the command line that lists the program's top-level commands.
 func (s Synonyms) Hint(cmd *cobra.Command, listAll string) string {
-	args := cmd.Flags().Args()
-	if !cmd.HasSubCommands() || len(args) == 0 || cmd.ValidateArgs(args) == nil {
+	if UnknownCommand(cmd) == nil {
 		return ""
 	}
 	if cmd.HasParent() {
@@ -46,7 +54,7 @@ func (s Synonyms) Hint(cmd *cobra.Command, listAll string) string {
 	}
 	hint := listAll + " lists all commands"
 	var paths []string
-	for _, c := range s.guess(cmd, strings.Fields(strings.ToLower(strings.Join(args, " ")))) {
+	for _, c := range s.guess(cmd, strings.Fields(strings.ToLower(strings.Join(cmd.Flags().Args(), " ")))) {
 		paths = append(paths, c.CommandPath())
 	}
 	if len(paths) == 0 || len(paths) > maxSuggestions {

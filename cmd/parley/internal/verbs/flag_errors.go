@@ -8,12 +8,16 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"parley/cmd/internal/suggest"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/problem"
 )
 
 // badFlag converts a pflag error into a usage error, with a hint about what the user may have meant.
 func badFlag(cmd *cobra.Command, err error) error {
+	if unknown := suggest.UnknownCommand(cmd); unknown != nil {
+		return unknown
+	}
 	p := problem.Usage("%s", err)
 	p.Hint = helpHint(cmd)
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {

@@ -21,6 +21,7 @@ func TestFlagErrors(t *testing.T) {
 		"status --timeout 5":                       `invalid value "5" for --timeout: must be a duration like "30s" or "5m"`,
 		"audit --resend --dismiss":                 "--dismiss cannot be combined with --resend",
 		"send bob --reply x hi":                    `invalid value "x" for --reply: expected a message number or last`,
+		"stauts --limit 3":                         `unknown command "stauts"`,
 		"history bob -x":                           "unknown flag -x",
 		"history":                                  "missing argument CONV\nusage: parley history CONV",
 		"room invite ops":                          "missing argument NAME\nusage: parley room invite ROOM NAME…",

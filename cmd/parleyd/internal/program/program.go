@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"parley/cmd/internal/suggest"
 	"parley/cmd/parleyd/internal/admin"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/serve"
@@ -33,7 +34,7 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 		report = cli.ReportJSON
 	}
 	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
-		return report(cli.Fail(cli.ExitUsage, err, hint), io.Err)
+		return report(cli.Fail(cli.ExitUsage, suggest.UnknownCommand(cmd), hint), io.Err)
 	}
 	return report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
 }

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -27,4 +28,19 @@ func TestSuggestions(t *testing.T) {
 		"members remov":    "",
 		"backup deletes":   "",
 	})
+}
+
+// The error names an unknown command, even if it is followed by a flag that only the intended command has.
+func TestUnknownCommandBeforeFlag(t *testing.T) {
+	for line, want := range map[string]string{
+		"stauts --data n1":     `"stauts"`,
+		"backup lst --data n1": `"lst"`,
+		"backup --dtaa n1":     "unknown flag: --dtaa",
+	} {
+		var out strings.Builder
+		code := Run(t.Context(), strings.Fields(line), cli.Stdio{Out: &out, Err: &out})
+		if code != cli.ExitUsage || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit %d, want %s in:\n%s", line, code, want, &out)
+		}
+	}
 }
