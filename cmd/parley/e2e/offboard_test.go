@@ -62,6 +62,12 @@ func TestAdministratorOffboards(t *testing.T) {
 	p.as("bob", 0, "hook create vault feed --profile eve")
 	p.prints("bob", 0, "room remove vault eve", "paused the webhook feed in #vault")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"owners":\["bob"\].*"hooks":\[\],"bots":\[\]`)
+
+	// An administrator outside a private room can't get a URL for it, and may find no owner to ask.
+	p.as("bob", 0, "room create safe --private --profile eve")
+	p.as("bob", 0, "hook create safe pager --profile eve")
+	p.as("bob", 0, "user suspend eve")
+	p.prints("bob", exit.Refused, "hook take safe pager", `(?s)not a member of #safe.*room role '#safe' NAME owner`)
 }
 
 // Offboarding names the invites of others and ends them, and says whether the next owner is in a room.

@@ -24,6 +24,7 @@ import (
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/render"
 	"parley/internal/terminal/safe"
+	"parley/internal/terminal/shell"
 	"parley/realnet/client"
 	"parley/realnet/trust"
 )
@@ -328,7 +329,7 @@ func hookListNotes(hooks []chat.Hook) []string {
 	case len(hooks) == 0:
 		return []string{"There are no webhooks."}
 	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.Paused != 0 }):
-		return []string{"to give a paused webhook a new URL: parley hook take ROOM ID. To keep its old URL: parley hook resume ROOM ID"}
+		return []string{"To give a paused webhook a new URL, run parley hook take ROOM ID. To keep its URL, run parley hook resume ROOM ID."}
 	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }):
 		return []string{"To take over a suspended user's webhook, run parley hook take ROOM ID."}
 	}
@@ -376,10 +377,7 @@ func takeHook(newURL bool) hookJob {
 			}
 			reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Room: room.Name})
 			if problem.HasCode(err, string(chat.NotAllowed)) {
-				p := problem.From(err)
-				p.Text = "a guest cannot take over a webhook, and only members of a private room can get a new URL for it"
-				p.Hint = "ask an owner of the room"
-				return r, p
+				return r, explainRefusedTake(problem.From(err), h, replacesURL)
 			}
 			taken.By = s.Profile.Device.Account
 			taken.Pos = uint64(reply.Pos.Index)
@@ -390,6 +388,17 @@ func takeHook(newURL bool) hookJob {
 				safe.Text(fmt.Sprintf("You now own the webhook %s in %s. Its URL is unchanged.", h.Name, h.RoomName))), err
 		}
 	}
+}
+
+// explainRefusedTake rewords E_NOT_ALLOWED for hook take. If the URL was to be replaced, the code has two possible causes.
+func explainRefusedTake(p *problem.Error, h chat.Hook, replacesURL bool) error {
+	p.Text = "a guest cannot take over a webhook"
+	if replacesURL {
+		p.Text = fmt.Sprintf("cannot give the webhook %s a new URL: you are not a member of %s, or you are a guest", h.Name, h.RoomName)
+	}
+	p.Hint = fmt.Sprintf("ask an owner of the room. If it has none, an administrator can appoint one with "+
+		"parley room role %s NAME owner", shell.Word(h.RoomName))
+	return p
 }
 
 func revokeHook(room chat.Where, which string) cluster.Job {
