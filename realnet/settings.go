@@ -93,7 +93,7 @@ func (s *Server) minPassword() int {
 }
 
 // logIgnored logs the fields and settings in node.json that have no effect. They aren't errors, because a newer version
-// may have written the file.
+// may have written the file, and parleyd set doesn't update it.
 func (s *Server) logIgnored() {
 	path := filepath.Join(s.cfg.Dir, homeName)
 	if text, err := bounded.ReadFile(path, bounded.Record); err == nil {
@@ -107,7 +107,7 @@ func (s *Server) logIgnored() {
 	inForce := s.settings.Load().Describe()
 	for i, written := range s.home.Settings.Describe() {
 		if written != inForce[i] {
-			s.log.Info("ignoring a setting in node.json. To change a setting, use parleyd set",
+			s.log.Info("a setting differs from its initial value in node.json, which has no effect. To change a setting, use parleyd set",
 				"setting", written.Name, "node.json", written.Value, "in-force", inForce[i].Value)
 		}
 	}

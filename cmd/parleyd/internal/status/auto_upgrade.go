@@ -53,12 +53,23 @@ func (u *autoUpgradeView) when() string {
 	case u.LeftMs == 0:
 		return "in a moment"
 	}
-	left := max((time.Duration(u.LeftMs) * time.Millisecond).Round(time.Minute), time.Minute)
-	details := "in " + strings.TrimSuffix(left.String(), "0s")
+	details := "in " + cli.FormatDuration(roundWait(time.Duration(u.LeftMs)*time.Millisecond))
 	if len(u.PostponedBy) > 0 {
 		details += ", postponed by --upgrade-after on " + strings.Join(u.PostponedBy, ", ")
 	}
 	return fmt.Sprintf("at %s (%s)", time.UnixMilli(u.AtMs).Format("2006-01-02 15:04 MST"), details)
+}
+
+// roundWait rounds d to whole days, hours or minutes, depending on its length.
+func roundWait(d time.Duration) time.Duration {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return d.Round(day)
+	case d >= 2*time.Hour:
+		return d.Round(time.Hour)
+	}
+	return max(d.Round(time.Minute), time.Minute)
 }
 
 // upgradeProblem describes a failed backup that delays the automatic upgrade, or returns "".

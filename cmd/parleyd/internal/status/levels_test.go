@@ -114,8 +114,10 @@ func TestStatusOfLockedOutServer(t *testing.T) {
 func TestStatusOfAutomaticUpgrade(t *testing.T) {
 	const hour = 3_600_000
 	for want, third := range map[string]*wire.RaiseStatus{
-		"(in 5h0m)": {AfterMs: 24 * hour, LeftMs: 5 * hour},
-		"(in 48h0m, postponed by --upgrade-after on n3)": {AfterMs: 72 * hour, LeftMs: 48 * hour},
+		"(in 1 minute)":   {AfterMs: 24 * hour, LeftMs: 1},
+		"(in 90 minutes)": {AfterMs: 24 * hour, LeftMs: 3 * hour / 2},
+		"(in 5 hours)":    {AfterMs: 24 * hour, LeftMs: 5*hour - 60_000},
+		"(in 14 days, postponed by --upgrade-after on n3)": {AfterMs: 336 * hour, LeftMs: 335 * hour},
 		"in a moment":                     {AfterMs: 72 * hour},
 		"after a successful backup on n3": {AfterMs: 24 * hour, BackupError: "no\nspace"},
 	} {

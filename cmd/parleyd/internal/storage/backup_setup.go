@@ -130,7 +130,7 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 		return outside, err
 	case status.AskLocal(ctx, s.data).GetLevel() < uint32(chat.Level13):
 		return outside, cli.Fail(cli.ExitNo, fmt.Errorf("backup setup needs feature level %d", chat.Level13),
-			"once all servers run this version:  parleyd upgrade")
+			"once all servers run this version, run parleyd upgrade. Older versions cannot join the cluster afterwards")
 	case s.location == setup.Default:
 		return outside, cli.Usage("the cluster has no backup location yet: pass an S3 URL or a directory")
 	case outside.KeysInherited:
@@ -289,6 +289,7 @@ func (s *backupSetup) printNextSteps() {
 		fmt.Fprintf(w, "\nEach server needs %s. Run this on every other server that lacks it:\n  %sparleyd backup setup\n",
 			cli.Either(bucket.IsURL(s.location), "the access key", "the directory"),
 			cli.Either(cli.DirOf(s.data).Service, cli.AsService, ""))
+		fmt.Fprintln(w, "A server that was started with --backups keeps that location until you start it with --backups default.")
 	}
 }
 
