@@ -116,6 +116,22 @@ func TestFirstContact(t *testing.T) {
 	r.says(0, "ada", "ada", "", "whoami")
 }
 
+// A command line that names one server keeps working while that server is down.
+func TestNamedServerIsDown(t *testing.T) {
+	tier.Slow(t)
+	r := newRemote(t, 3, true)
+	first := r.addresses()[0]
+	realnettest.Until(t, "the keys of all servers", func() bool {
+		keys, err := realnet.ReadKeys(r.nodes[0].home)
+		return err == nil && len(keys.Servers) == 3
+	})
+	r.says(0, "", "ada", "", "join", r.invitation().String(), "--name", "ada")
+	r.nodes[0].end()
+	r.says(0, "S[#general] hello", "ada", "", "--server", first, "send", "#general", "hello")
+	r.says(0, "", "ada", "", "--server", first, "logout")
+	r.says(0, "Login successful!", "ada", "", "--server", first, "login", "ada")
+}
+
 // A changed key is refused with both keys, --insecure or not. An invite without a code brings the new
 // one, and the login stays.
 func TestChangedKey(t *testing.T) {

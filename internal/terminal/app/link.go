@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"parley/core/chat"
@@ -73,7 +74,8 @@ func (c realLink) Watch(ctx context.Context, from client.WatchFrom) (Feed, error
 // ClientConfig is the configuration of a client without a device.
 func (a *App) ClientConfig() client.Config {
 	cfg := client.Config{
-		Servers: a.Settings.Servers, Timeout: a.Settings.Timeout, Insecure: a.Settings.Insecure,
+		Servers: slices.Concat(a.Settings.Servers, a.Settings.Fallbacks),
+		Timeout: a.Settings.Timeout, Insecure: a.Settings.Insecure,
 		Agent: "parley " + realnet.BuildVersion(), Keys: a.Keyring,
 	}
 	if a.recorder != nil {

@@ -39,13 +39,23 @@ func (a *App) readServers() (k knownServers, err error) {
 	return k, nil
 }
 
-// recallServers loads the server addresses stored in the terminal profile, unless servers were configured in another
-// way.
-func (a *App) recallServers() error {
-	if a.Settings.ServersFrom != "" {
+// otherMembers returns the members that are not in named. It returns nil unless every named address is a member,
+// because the user might mean another cluster.
+func (k knownServers) otherMembers(named []string) []string {
+	if slices.ContainsFunc(named, func(address string) bool { return !slices.Contains(k.Members, address) }) {
 		return nil
 	}
+	return slices.DeleteFunc(slices.Clone(k.Members), func(member string) bool { return slices.Contains(named, member) })
+}
+
+// recallServers loads the server addresses stored in the terminal profile. If servers were configured in another way,
+// the stored addresses only serve as fallbacks.
+func (a *App) recallServers() error {
 	k, err := a.readServers()
+	if a.Settings.ServersFrom != "" { // an unreadable file is recreated later
+		a.Settings.Fallbacks = k.otherMembers(a.Settings.Servers)
+		return nil
+	}
 	if err != nil || len(k.Servers) == 0 {
 		return err
 	}

@@ -22,7 +22,8 @@ import (
 // flag = value per line), the file the default. Servers that nobody names are those of the last login.
 type Settings struct {
 	Servers     []string
-	ServersFrom string // who named the servers: --server, PARLEY_SERVER, the config file, or FromLastLogin; empty: nobody
+	ServersFrom string   // who named the servers: --server, PARLEY_SERVER, the config file, or FromLastLogin; empty: nobody
+	Fallbacks   []string // the other members of the profile's cluster, if Servers names only some of them
 	Profile     string
 	Timeout     time.Duration
 	Stale       bool

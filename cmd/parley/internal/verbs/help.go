@@ -67,7 +67,8 @@ overrides the defaults.
 You only need to specify servers once, when you join, sign up or sign in. The
 profile saves their addresses and discovers the other servers automatically.
 Addresses in --server, PARLEY_SERVER or the config file take precedence, so you
-can switch clusters at your next sign-in. Run parley status to see which servers
+can switch clusters at your next sign-in. If they all belong to the profile's
+cluster, its other servers are tried too. Run parley status to see which servers
 are in use.
 
   PARLEY_SERVER         same as --server

@@ -371,6 +371,7 @@ func joinCluster(ctx context.Context, a *app.App, in trust.Invitation, c cluster
 		a.Note("Other commands will use the servers in %s instead of those in the invite.", given)
 	}
 	a.Settings.Servers = in.Servers
+	a.Settings.Fallbacks = nil
 	a.Settings.ServersFrom = "the invite"
 	a.Settings.Insecure = false
 	a.Trust(in.ClusterKeys())
