@@ -116,6 +116,16 @@ func TestFirstContact(t *testing.T) {
 	r.says(0, "ada", "ada", "", "whoami")
 }
 
+// Line mode can confirm a key only at startup, so it exits if it can't reach the server of a first connection.
+func TestLineModeBeforeServerStarts(t *testing.T) {
+	t.Parallel()
+	address := far(realnettest.FreeAddresses(t, 1)[0])
+	ada := sit(t, filepath.Join(t.TempDir(), "ada"), nil, "--server", address)
+	ada.see("parley: cannot reach any server: " + address)
+	ada.see("the addresses in --server")
+	(&remote{T: t}).ends(ada, exit.NotApplied)
+}
+
 // A command line that names one server keeps working while that server is down.
 func TestNamedServerIsDown(t *testing.T) {
 	tier.Slow(t)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/internal/terminal/exit"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/safe"
 	"parley/realnet/trust"
@@ -18,13 +19,20 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 	if s.Settings.Insecure || !slices.ContainsFunc(s.Settings.Servers, s.Keyring.Unknown) {
 		return nil
 	}
+	isSignedIn := s.Profile.Device.Known() && !s.Profile.Device.Over
+	_, err := s.AnyServer(ctx)
 	var p *problem.Error
-	if _, err := s.AnyServer(ctx); !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != trust.UnknownKey {
+	if !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != trust.UnknownKey {
+		isUnreachable := p != nil && p.Exit == exit.NotApplied
+		if isUnreachable && s.StdinIsTerminal() && !isSignedIn {
+			p.Hint = s.NoServerHint()
+			return p // stop before any prompt, because the key can't be confirmed later
+		}
 		return nil // the next request reports any other error
 	}
 	if !s.StdinIsTerminal() {
-		switch d := s.Profile.Device; {
-		case d.Known() && !d.Over: // already signed in
+		switch {
+		case isSignedIn:
 		case c.Browser:
 			p.Hint += " --browser"
 		case c.Signup:
@@ -40,6 +48,6 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 		return err
 	}
 	s.Trust(problem.InvitationTo(p.TLS).ClusterKeys())
-	_, err := s.AnyServer(ctx) // fetches the other servers' keys
+	_, err = s.AnyServer(ctx) // fetches the other servers' keys
 	return err
 }
