@@ -76,6 +76,7 @@ func (d *Dialogue) lost(line string) []Action {
 	how := "type 1|NAME to sign up or 2|NAME to sign in"
 	refused := []Action{fail{invalidInput, &problem.Error{Exit: exit.Usage, Text: invalidInput, Hint: how}}}
 	what, name, cut := strings.Cut(line, "|")
+	bareName := strings.Trim(name, "{}") // the prompt shows 1|{Username}
 	switch {
 	case format.ValidName(line):
 		how = fmt.Sprintf("type 1|%s to sign up or 2|%s to sign in", line, line)
@@ -85,6 +86,9 @@ func (d *Dialogue) lost(line string) []Action {
 		return append(refused, d.shellHint("that is an invite. In a shell: parley join")...)
 	case cut && name != "" && (what == "1" || what == "2"):
 		how = nameRule
+		if format.ValidName(bareName) {
+			how = "leave out the braces: " + what + "|" + bareName
+		}
 	}
 	return append(refused, d.hint("%s", how)...)
 }
@@ -134,6 +138,8 @@ func (d *Dialogue) toWhom(text string) []Action {
 		return d.Help(Call{})
 	case slices.Contains(d.verbs.names(), word):
 		return d.Invalid(text, `commands begin with \: `+`\`+word)
+	case strings.HasPrefix(word, "send "):
+		return d.Invalid(text, `commands begin with \: \send NAME TEXT`)
 	}
 	if len(text) > 20 || strings.Contains(text, "\n") {
 		text = "TEXT"
