@@ -45,7 +45,9 @@ func TestRefusals(t *testing.T) {
 	says(t, cli.ExitUsage, "both have address", "init", "--name", "n1", "--peers", "n1=a:1,n2=a:1", "--data", filepath.Join(empty, "x"))
 	says(t, cli.ExitUsage, "the token already sets", "init", "--name", "n2", "--cluster", "x", "--auth", "open")
 	says(t, cli.ExitConfig, "not one of the cluster's servers", "init", "--name", "n9", "--data", filepath.Join(empty, "x"))
-	says(t, cli.ExitConfig, "is not empty", "init", "--name", "n1", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "already contains a server", "init", "--name", "n1", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "To start the existing server, run parleyd serve --data ", "init", "--data", s.Dirs[0])
+	says(t, cli.ExitConfig, "is not empty: it contains", "init", "--name", "n1", "--data", filepath.Dir(s.Dirs[0]))
 	says(t, cli.ExitConfig, "is not a Parley data directory", "serve", "--data", empty)
 	says(t, cli.ExitNoQuorum, "no server is responding", "status", "--data", s.Dirs[0])
 	if entries, err := os.ReadDir(empty); err != nil || len(entries) > 0 {

@@ -3,6 +3,7 @@ package serve
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 
@@ -171,7 +172,7 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 				cli.UnknownMajorityRemedy+". To create a new cluster, delete the file")
 	}
 	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
-		return setup.ExplainNotMade(dir, err, initExists)
+		return explainNotCreated(dir, err, initExists)
 	}
 	fmt.Fprintf(io.Err, "Created server n1 of cluster \"%s\" in %s. Its address is %s.\n", birth.Name, dir, address)
 	if f.advertise+f.Listen == "" {
@@ -210,5 +211,14 @@ func (f *initFlags) introduce(ctx context.Context, io cli.Stdio, dir string) err
 const initExists = "init never overwrites data. Choose another --data, or move the existing directory"
 
 func createHome(dir string, home realnet.Home) error {
-	return setup.ExplainNotMade(dir, realnet.CreateHome(dir, home, nil), initExists)
+	return explainNotCreated(dir, realnet.CreateHome(dir, home, nil), initExists)
+}
+
+// explainNotCreated is like setup.ExplainNotMade, but recognises a directory in which init or join has already run.
+func explainNotCreated(dir string, err error, exists string) error {
+	if errors.Is(err, realnet.ErrExists) && cli.Exists(dir, "node.json") {
+		return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", dir, realnet.ErrExists),
+			exists+". To start the existing server, run "+cli.DirOf(dir).StartCommand())
+	}
+	return setup.ExplainNotMade(dir, err, exists)
 }

@@ -136,7 +136,7 @@ func joinAt(
 	case errors.Is(err, realnet.ErrNoMember):
 		return nil, cli.Fail(cli.ExitNoServer, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
 	case err != nil:
-		return nil, setup.ExplainNotMade(data, err,
+		return nil, explainNotCreated(data, err,
 			"a new member requires an empty directory: choose another --data, or move this one away")
 	}
 	return home, nil
