@@ -70,8 +70,9 @@ func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome
 	old := s.room(Where{Name: c.Name})
 	isEmptyGeneral := old != nil && old.key == General && old.thread.last == 0
 	replaces := isEmptyGeneral && !r.private && !c.Archived
+	c.Members = slices.Clip(c.Members)
 	for i := 0; replaces && i < len(old.members); i++ {
-		c.Members = append(slices.Clip(c.Members), old.members[i].account.uid)
+		c.Members = append(c.Members, old.members[i].account.uid)
 	}
 	members := s.liveAccounts(c.Members)
 	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could join it
