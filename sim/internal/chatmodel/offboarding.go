@@ -199,7 +199,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) re
 			b.Rooms = append(b.Rooms, m.overview(v, a, pos))
 			switch to := m.Named(q.To, pos); {
 			case len(b.Rooms) > m.sizes.ListedBelongings:
-			case !admin, to == nil, v.Private && to != by && v.Member(by, pos) == nil:
+			case !admin, to == nil, v.privateAt(pos) && to != by && v.Member(by, pos) == nil:
 			case v.Member(to, pos) != nil:
 				b.WithTo = append(b.WithTo, v.name.at(pos))
 			default:

@@ -48,7 +48,7 @@ func (member *Membership) inviter() *Account {
 // isNew reports whether another user added the member, who has read nothing by a log position.
 func (member *Membership) isNew(pos uint64) bool {
 	v := member.In
-	isAtStart := member.counts.at(pos).read <= member.Joined+when(v.Private, uint64(1))
+	isAtStart := member.counts.at(pos).read <= member.Joined+when(v.privateAt(pos), uint64(1))
 	return !v.IsGroup() && member.inviter() != nil && (isAtStart || member.keptNew.at(pos))
 }
 

@@ -310,7 +310,8 @@ func (c *Client) handleSignInResult(code string) {
 		c.takeover = c.Roll("takeover", uint64(c.loginAttempt)).UpTo(3) > 0
 		c.pause(200 * time.Millisecond)
 		return
-	case string(chat.Suspended), string(chat.NoSuchInvite), string(chat.RegistrationClosed), string(chat.InviteNeeded):
+	case string(chat.Suspended), string(chat.Paused), string(chat.NoSuchInvite), string(chat.RegistrationClosed),
+		string(chat.InviteNeeded):
 		c.handleLockout()
 	case string(chat.TooManyDevices):
 		c.finished = c.Account == c.Number
