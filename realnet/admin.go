@@ -22,6 +22,7 @@ import (
 	"parley/core/session"
 	"parley/internal/sys/adminsocket"
 	"parley/internal/sys/host"
+	"parley/realnet/internal/transport"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -53,6 +54,7 @@ func listenAdmin(s *Server) (*admin, net.Listener, error) {
 		return nil, nil, err
 	}
 	a := &admin{server: s, grpc: grpc.NewServer(grpc.ForceServerCodecV2(wire.Codec{}), grpc.MaxRecvMsgSize(wire.MaxFrame),
+		grpc.StaticStreamWindowSize(transport.StreamWindow), grpc.StaticConnWindowSize(transport.ConnWindow),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: patientAdmin, Timeout: patientAdmin}))}
 	wire.RegisterAdminServer(a.grpc, a)
 	return a, listener, nil
@@ -207,7 +209,8 @@ func adminClient(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return adminsocket.Dial(host.With(ctx, on), dir)
-		}), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+		}), grpc.WithStaticStreamWindowSize(transport.StreamWindow), grpc.WithStaticConnWindowSize(transport.ConnWindow),
+		grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
 
 // backupReader reads the parts of a backup. That all of it came is for its reader to see.

@@ -125,7 +125,6 @@ func newClient(address string, dial dialFunc, options ...grpc.DialOption) (*grpc
 				MaxDelay: MaxBackoff},
 			MinConnectTimeout: ConnectTimeout,
 		}),
-		// Use static flow-control windows, because gRPC would otherwise send pings to estimate them.
-		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
+		grpc.WithStaticStreamWindowSize(StreamWindow), grpc.WithStaticConnWindowSize(ConnWindow),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())...)
 }

@@ -30,6 +30,12 @@ const (
 	MaxOpenCalls = 16 << 10 // calls awaiting a response
 )
 
+// Flow-control windows are static, because gRPC would otherwise send pings to estimate them.
+const (
+	StreamWindow = 1 << 20
+	ConnWindow   = 4 << 20
+)
+
 // ServerOptions returns the gRPC options for a server that closes a connection after it has had no stream for idle.
 // gRPC sends the keepalive pings, but the server needs a socket.Watchdog to close a silent connection promptly.
 func ServerOptions(idle time.Duration) []grpc.ServerOption {
@@ -38,8 +44,7 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(longestDeadline),
 		grpc.MaxHeaderListSize(16 << 10),
-		// Use static flow-control windows, because gRPC would otherwise send pings to estimate them.
-		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
+		grpc.StaticStreamWindowSize(StreamWindow), grpc.StaticConnWindowSize(ConnWindow),
 		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: socket.PingAfter, Timeout: socket.MaxTimeout,
 			MaxConnectionIdle: idle}),
