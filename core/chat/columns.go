@@ -12,7 +12,7 @@ import (
 //
 // To store a type, add a method that lists each column once, starting with the key:
 //
-//	func (r *report) columns(c *columns) {
+//	func (r *report) columns(c *columnVisitor) {
 //		numberColumn(c, "entry", &r.index)
 //		c.text("reason", &r.reason)
 //	}

@@ -9,7 +9,7 @@ import (
 
 // A feature level is a version of the rules. Every log entry records the level at which it was written and is always
 // applied with that level's rules, so an old log produces the same rows in every later version.
-// docs/reference/compatibility.md explains the consequences for operators, and CONTRIBUTING.md how to add a level.
+// docs/reference/compatibility.md explains the effect on operators, and docs/internals/extending.md how to add a level.
 //
 // A level is closed once it has been released, and release 0.8 includes all levels up to Level12. A new command,
 // field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
