@@ -167,7 +167,8 @@ func TestAccessTestsKnowEveryCall(t *testing.T) {
 		c := everyCall[string(kind.Name())]
 		w, err := wire.EncodeCall(&replica.Call{Command: c.command, Query: c.query}, &wire.Secrets{})
 		if err != nil || w.ProtoReflect().WhichOneof(kinds) != kind {
-			t.Errorf("everyCall has no %s", kind.Name())
+			t.Errorf("everyCall needs the key %q, with a command or query that realnet/wire/calls.go encodes as that field",
+				kind.Name())
 		}
 	}
 	if n := new(wire.ClientFrame).ProtoReflect().Descriptor().Fields().Len(); n != 7 {

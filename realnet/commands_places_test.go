@@ -54,7 +54,7 @@ func wantPlaces(t *testing.T) {
 			Interact HandleInteraction SetSlashCommand`},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
-		{ofClients, "realnet/web/page", "{ %s: ", `HandleInteraction SetSlashCommand`},
+		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand`},
 		{ofOperators, "cmd/parleyd internal/slack internal/terminal/departure internal/terminal/invites " +
 			"internal/terminal/overview realnet/trust", "chat.%s{",
 			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery NoteSkipped RemoveEmoji
@@ -77,10 +77,19 @@ func wantPlaces(t *testing.T) {
 			text := fmt.Sprintf(place.form, name)
 			if !strings.Contains(source, strings.ToLower(text)) &&
 				!slices.Contains(strings.Fields(place.leftOut), name) {
-				t.Errorf("%s has no %q: add it there, or to leftOut in this test", place.paths, text)
+				t.Errorf("no code in %s contains %q: add it (see docs/internals/extending.md), or add %s to that row's leftOut list",
+					strings.ReplaceAll(place.paths, " ", " or "), text, name)
 			}
 		}
 	}
+}
+
+// jsonNames returns the spelling that the web app uses for each command, such as setProfile.
+func jsonNames(commands []string) (names []string) {
+	for _, name := range commands {
+		names = append(names, strings.ToLower(name[:1])+name[1:])
+	}
+	return names
 }
 
 func commandsWith(has func(chat.Info) bool) (names []string) {

@@ -31,7 +31,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "rewrite testdata/commands.golden")
 
 // TestEveryCommand takes each command and each query through all layers, and says which part of a new one is missing.
-// CONTRIBUTING.md has the recipe.
+// docs/internals/extending.md has the checklist.
 func TestEveryCommand(t *testing.T) {
 	t.Run("is listed", func(t *testing.T) {
 		wantListed(t, "../core/chat", `info\(\) Info`, chat.Commands(), "commands in core/chat/command.go")

@@ -32,7 +32,7 @@ func TestReleasedFormatIsClosed(t *testing.T) {
 	}
 	for _, line := range releasedFormat.compareWithGolden(t) {
 		if newest == releasedFormat {
-			t.Errorf("format %d is closed, so add one as CONTRIBUTING.md says, for: %s", releasedFormat, line)
+			t.Errorf("format %d is closed, so add one (see docs/internals/extending.md) for: %s", releasedFormat, line)
 		} else if strings.HasPrefix(line, "column") && chat.NewestLevel == releasedLevel {
 			t.Errorf("feature level %d is closed, so add one for: %s", releasedLevel, line)
 		}
