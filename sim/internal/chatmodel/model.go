@@ -222,6 +222,8 @@ func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 	_, login := e.Command.(chat.Login)
 	_, signIn := e.Command.(chat.SignIn)
 	login = login || signIn
+	_, signup := e.Command.(chat.Signup)
+	_, reset := e.Command.(chat.UseReset)
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {
@@ -230,7 +232,7 @@ func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 	}
 	passesFence := login || logout || unsubscribe
 	switch {
-	case d == nil && !chat.InfoOf(e.Command).FirstContact:
+	case d == nil && !login && !signup && !reset:
 		m.fail(ofAccounts, "a device that should be closed has run a command", "entry", m.entryText(m.at.Index))
 		return refusal(chat.NotAllowed)
 	case d != nil && d.fenced.now() && !passesFence:
