@@ -11,7 +11,7 @@ import { ask } from '../../net/connection.js';
 import { activityOf, emojiKey, setReaction } from '../../chat/activity.js';
 import { textOf } from '../../chat/attachments.js';
 import { threadMessages } from '../../chat/conversations.js';
-import { labelOf } from '../../chat/people.js';
+import { hasAccount, labelOf } from '../../chat/people.js';
 import { describeReaction } from '../../chat/row.js';
 import { listed } from '../../chat/text.js';
 import { asControl } from './roving.js';
@@ -129,7 +129,7 @@ async function vote(row, poll, option) {
  */
 function countVotes(row, { options, isSingle }) {
   const votes = votesFor(activityOf(row).reactions, options.length);
-  const voters = isSingle ? votes.flatMap((reaction) => reaction?.names ?? []) : [];
+  const voters = isSingle ? votes.flatMap((reaction) => reaction?.names ?? []).filter(hasAccount) : [];
   const uncounted = new Set(voters.filter((name, i) => voters.indexOf(name) < i));
   const tallies = votes.map((reaction) => {
     if (!reaction) return undefined;
