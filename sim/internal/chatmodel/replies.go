@@ -355,7 +355,7 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 // empty list can be compared only with the invites that outlast the latest time that the server's clock allows.
 func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, c Call) *difference {
 	earliest := c.TimeAt(pos) - int64(time.Millisecond) // a drifting clock may step back a little
-	time := m.at.Time + int64(c.Elapsed)
+	time := c.TimeAt(pos) + int64(c.Elapsed)
 	for _, v := range m.invites {
 		if len(got) > 0 && v.hash == got[0].Hash && v.uses.at(pos) > 0 {
 			time = max(v.expires-got[0].LeftNs, earliest)

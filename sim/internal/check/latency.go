@@ -60,7 +60,7 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 		2*(time.Duration(w.Plan().Knobs.SaveMax)+timing.SaveReplyDelay)
 	limit := (timing.ElectionBase+2*timing.Heartbeat)*(1_000_000+timing.MaxDriftPpm)/1_000_000 + (maxHealthyLag+5)*exchange +
 		2*(timing.LongestRead+time.Duration(w.Plan().Knobs.Hashing))
-	switch c.Query.(type) {
+	switch knobs := &w.Plan().Knobs; c.Query.(type) {
 	case replica.Upload, replica.OpenFile:
 		limit += fileCallWait
 	case replica.TryNotify:
@@ -68,8 +68,12 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 	case replica.ImportMessages:
 		// A batch of imported messages may have to wait for an erasure sweep or for other batches.
 		limit += relayWait
-	case replica.Post, replica.Operate:
-		if w.Plan().Knobs.MaxUncommitted != 0 { // each forwarding attempt may find the leader's log full
+	case replica.Post:
+		if knobs.MaxUncommitted != 0 || knobs.Limits.Relays != 0 { // each forwarding attempt may find the leader full
+			limit += relayWait
+		}
+	case replica.Operate:
+		if knobs.MaxUncommitted != 0 || knobs.Limits.OperatorEntries != 0 {
 			limit += relayWait
 		}
 	}
