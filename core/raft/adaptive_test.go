@@ -255,6 +255,24 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 	}
 }
 
+// A follower with a slow disk is stuck only if the leader's window keeps it from receiving entries as fast as they commit.
+func TestFollowerThatFallsBehindIsStuck(t *testing.T) {
+	const smallWindow, fullWindow = 1, 3 // seeds
+	for _, seed := range []uint64{smallWindow, fullWindow} {
+		w := production(seed)
+		w.nodes[2].sync = 500 * time.Millisecond
+		wasStuck := false
+		for range 200 {
+			w.propose(w.leader(), 10)
+			w.run(w.now + 50*time.Millisecond)
+			wasStuck = wasStuck || w.nodes[2].m.Stuck()
+		}
+		if wasStuck != (seed == smallWindow) || w.fail != nil {
+			t.Errorf("seed %d: stuck: %t, %v", seed, wasStuck, w.fail)
+		}
+	}
+}
+
 // loseAndRetransmit makes each link an ordered stream, on which a lost packet also delays the messages behind it.
 func (w *world) loseAndRetransmit(lossInMille uint64) {
 	blockedUntil := map[[2]ID]time.Duration{}

@@ -11,9 +11,9 @@ import "time"
 // which leaves the failover time unchanged. From the second gap on, it waits up to three times the longest recent gap,
 // until heartbeats have arrived on time for a while.
 //
-// If a link works in only one direction, the follower may keep hearing heartbeats although it receives no entries. It
-// would then appear healthy while its state falls behind. Stuck reports this case when the leader's commit index has
-// been ahead for mostPatience election timeouts and the follower's commit index has not moved.
+// A follower may keep hearing heartbeats although it receives no entries, if the link works in only one direction, or
+// too few, if the link or its disk can't keep up. It would then appear healthy while its state falls behind. Stuck
+// reports this case when the follower still lacks an entry mostPatience election timeouts after it heard of its commit.
 //
 // Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
@@ -50,11 +50,11 @@ func (m *Machine) timeHeartbeat(from ID) {
 	}
 }
 
-// commitLag is a period in which a follower has committed nothing, although its leader's commit index is ahead.
+// commitLag is a period in which a follower has not reached a commit index that its leader has announced.
 type commitLag struct {
 	// term is the term in which the lag began, or 0 if the follower has caught up.
 	term   Term
-	commit Index
+	commit Index // the leader's, when the lag began
 	since  time.Duration
 }
 
@@ -65,16 +65,16 @@ func (m *Machine) timeLag(msg *Message) {
 	case msg.Term != m.hard.Term:
 	case msg.Commit <= m.hard.Commit:
 		*l = commitLag{}
-	case l.term != m.hard.Term || l.commit != m.hard.Commit:
-		*l = commitLag{m.hard.Term, m.hard.Commit, m.now}
+	case l.term != m.hard.Term || l.commit <= m.hard.Commit:
+		*l = commitLag{m.hard.Term, msg.Commit, m.now}
 	}
 }
 
-// Stuck reports whether this follower receives its leader's heartbeats but not the committed entries, for example
-// because its responses are lost.
+// Stuck reports whether this follower receives its leader's heartbeats but not the committed entries in time, for
+// example because its responses are lost.
 func (m *Machine) Stuck() bool {
 	l := &m.delays.lag
-	lasts := l.term != 0 && l.term == m.hard.Term && l.commit == m.hard.Commit
+	lasts := l.term != 0 && l.term == m.hard.Term && l.commit > m.hard.Commit
 	return lasts && m.election.heard >= l.since+mostPatience*m.cfg.Base
 }
 
