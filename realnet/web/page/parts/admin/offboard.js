@@ -145,7 +145,7 @@ function hookChoice(name) {
   const option = (label, value, checked = false) => checkbox(label, 'hooks', { type: 'radio', value, checked });
   const pauses = supports('pauses');
   return el(
-    'div',
+    'div.choices',
     { role: 'radiogroup', ariaLabel: 'What happens to the webhooks' },
     pauses && option('Pause and transfer them. The new owner is notified and can get new URLs', 'pause', true),
     option('Revoke them', 'end', !pauses),
