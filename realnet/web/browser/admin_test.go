@@ -316,8 +316,8 @@ func TestAdministrationByKeyboardAndBack(t *testing.T) {
 	ada.sees(".health", "One server and no backup")
 	ada.sees(".health", "Losing n1's machine would lose everything")
 	c.give(chat.SetRole{Name: "ada"})
-	ada.sees(".problem", "Only administrators")
-	ada.until("dispatchEvent(new Event('focus')), all('#talk').length && !all('#administration').length")
+	ada.sees("#toast", "You are now a member")
+	ada.until("all('#talk').length && !all('#administration').length")
 }
 
 // A member never fetches the administration. If one of its files fails, the page says so and tries again when asked.

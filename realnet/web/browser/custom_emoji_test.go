@@ -133,7 +133,7 @@ func TestManageCustomEmoji(t *testing.T) {
 	bob.chooseEmojiFiles("[['Tada.png', hills(64, 64, 10)]]")
 	bob.hasValue("name", "tada")
 	bob.submit("name", "tada")
-	bob.sees("dialog .error", "A standard emoji has that name.")
+	bob.sees("dialog .error", "A standard emoji already has that name.")
 	bob.submit("name", ":Dawn:")
 	bob.seesEmoji(".team-emoji", ":dawn:")
 

@@ -163,7 +163,8 @@ func TestNewRoomAndItsNotices(t *testing.T) {
 		bob.do(chat.ChangeRoom{Op: chat.InviteMember, Room: secret, User: name})
 	}
 	ada.sees(".notice", "bob added Person 2, Person 3, Person 4, Person 5, Person 6 and 2 others")
-	ada.is("all('.notice').length === 2")
+	ada.sees(".notice", "bob added ada")
+	ada.is("all('.notice').length === 3")
 	ada.look("notices")
 	ada.until("all('article').at(-1).focus(), true")
 	ada.keys(kb.ArrowUp)

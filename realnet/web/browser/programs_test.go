@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
@@ -168,19 +169,23 @@ func TestBotRefusalAndSettings(t *testing.T) {
 		"edits,app_mention,reaction_added,reaction_removed")
 }
 
-// Replacing a bot's token offers to hold its scheduled messages, and still shows the new token.
-func TestNewTokenOffersHold(t *testing.T) {
+// Replacing a bot's token holds its scheduled messages by default, and shows that with the new token.
+func TestNewTokenHoldsScheduledMessages(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
 	c.awaitLevel()
 	ada.clicks("Administration", "Create a bot")
 	ada.submit("name", "deploy")
-	ada.shownSecret()
+	deploy := c.signIn(chat.Login{Name: "deploy"}, ada.shownSecret())
+	due := time.Now().Add(time.Hour).UnixMilli()
+	deploy.do(chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: "ada", Body: "deployed"})
+
 	ada.clickAmong("button.row", "deploy bot")
-	ada.clicks("New token")
-	ada.clickAmong("dialog label", "Hold sched")
+	ada.click("New token")
+	ada.sees(".consequences", "1 scheduled item will be held for review")
+	ada.sees("dialog label", "Keep these working")
 	ada.look("hold-token")
-	ada.clicks("Create token")
-	ada.until("document.querySelector('#toast').textContent === 'Nothing was scheduled.'") // behind the dialog
+	ada.click("Create token")
+	ada.sees(".consequences", "1 scheduled item is held for review")
 	ada.shownSecret()
 }

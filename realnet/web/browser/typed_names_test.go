@@ -64,5 +64,5 @@ func TestSearchForgives(t *testing.T) {
 	ada.findsInTheEnd("texts('.hits a > bdi').join().includes('signs')")
 	ada.lookIfAsked("forgiving")
 	ada.submit("words", "invoice has:pin")
-	ada.sees(".error", "has:pin is no filter")
+	ada.sees(".error", "has:pin is not a filter")
 }
