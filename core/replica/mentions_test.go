@@ -86,19 +86,24 @@ func TestEditOvertakesTheReadOfMentions(t *testing.T) {
 
 // A device that logs out while its page is read is refused. It is not told that nothing mentions it.
 func TestLogoutOvertakesTheReadOfMentions(t *testing.T) {
-	a, ada, bob := onDuty(t)
-	a.apply(ada, toOps("@bob"))
-	a.wait(5 * time.Second)
-	var held []replica.Fetch
-	a.held = &held
-	a.step(replica.Calls{
-		List: []replica.Call{
-			{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}},
-		},
-	})
-	a.apply(bob, chat.Logout{})
-	a.answerHeld()
-	want(t, "code", a.answered(7, 99).Code, string(session.NoSession))
+	for _, text := range []string{"@bob", "deploy"} {
+		a, ada, bob := onDuty(t)
+		a.call(replica.Call{Query: replica.Require{Level: chat.NewestLevel}})
+		a.wait(time.Second)
+		a.apply(bob, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: "deploy"}})
+		a.apply(ada, toOps(text))
+		a.wait(5 * time.Second)
+		var held []replica.Fetch
+		a.held = &held
+		a.step(replica.Calls{
+			List: []replica.Call{
+				{Conn: 7, ID: 99, Device: bob.dev, Token: bob.tok, Query: replica.History{With: ops.Name}},
+			},
+		})
+		a.apply(bob, chat.Logout{})
+		a.answerHeld()
+		want(t, "code after "+text, a.answered(7, 99).Code, string(session.NoSession))
+	}
 }
 
 // Only live feeds that know user groups hear of a change. The list comes in pages.
