@@ -48,6 +48,12 @@ func isFactor(way chat.Way) bool {
 
 func (a *Account) hasFactors(pos uint64) bool { return a.factors.at(pos) != nil }
 
+// HasRunOutOfFactors reports whether the account needs a second factor but has none left, not even a recovery code. a
+// may be nil.
+func (a *Account) HasRunOutOfFactors() bool {
+	return a != nil && a.hasFactors(Now) && len(a.Factors().all())+len(a.Factors().Recovery) == 0
+}
+
 // Factors returns a copy of the account's second factors.
 func (a *Account) Factors() Factors { return a.factorsAt(Now) }
 

@@ -77,6 +77,10 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 			limit += relayWait
 		}
 	}
+	// Moving a read marker may count a conversation's messages, with two reads for each batch.
+	if _, isMark := c.Command.(chat.MarkRead); isMark && w.Plan().Knobs.Limits.LoadingPerUser > 0 {
+		limit += time.Duration(2*len(k.Log)/w.Plan().Knobs.Limits.LoadingPerUser) * timing.LongestRead
+	}
 	if c.Way == chat.ByProvider {
 		limit += timing.ProviderTimeout
 	}

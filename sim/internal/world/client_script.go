@@ -9,6 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -327,8 +328,12 @@ func (c *Client) handleSignInResult(code string) {
 	case string(chat.BadProof), string(chat.ProofSpent), string(chat.ProviderAway), string(chat.NotAdmitted),
 		string(chat.CompanySignIn),
 		string(chat.CodeNeeded), string(chat.CodeUsed): // the next attempt uses a new proof
-	case string(chat.BadCode): // each attempt leaves a tombstone, and too many of those make every sign-in wait
-		c.pause(guessRetryDelay)
+	case string(chat.BadCode):
+		if c.World.model().Named(AccountName(c.Account), chatmodel.Now).HasRunOutOfFactors() {
+			c.handleLockout()
+		} else { // each attempt leaves a tombstone, and too many of those make every sign-in wait
+			c.pause(guessRetryDelay)
+		}
 	default:
 		c.World.fail("client", "c%d got the unexpected sign-in response %q", c.Number, code)
 		return
