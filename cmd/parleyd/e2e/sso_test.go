@@ -226,7 +226,7 @@ func TestBadSignInsAreLogged(t *testing.T) {
 	proof := c.redirect(0, "ada")
 	refused(proof, chat.NotAdmitted, "the address is not verified")
 	refused(proof, chat.ProofSpent, "invalid_grant")
-	refused("{", chat.BadProof, "has not sent a code")
+	refused("{", chat.BadProof, "did not send a code")
 	c.fail(oidctest.TokenPath, oidctest.Endless)
 	refused(proof, chat.ProviderAway, "longer than 256 KiB")
 	os.Remove(filepath.Join(c.Dirs[0], openid.SecretFile))

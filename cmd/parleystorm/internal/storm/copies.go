@@ -164,7 +164,7 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 	case unread != nil:
 		c.team.count(c.team.succeeded, job.name+"-failed")
 		return nil
-	case strings.Contains(stderr.String(), "the log of "): // the server had stopped, so the copy promises no position
+	case strings.Contains(stderr.String(), "The log of "): // the server had stopped, so the copy promises no position
 		return nil
 	}
 	s, err := job.read(content, stdout.String())
