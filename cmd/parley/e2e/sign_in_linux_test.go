@@ -234,7 +234,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	r.operate(chat.SetRole{Name: "cy", Admin: true})
 
 	r.script("one", exit.Refused, "login cy --password-stdin", "--browser")
-	approve(r.sit("one", "login"), "logged in as cy")
+	approve(r.sit("one", "login"), "signed in as cy")
 	r.script("one", exit.Refused, "passwd", "has no password")
 	approve(r.sit("one", "user reset-factors ada"), "Reset ada's 2FA")
 	s := r.sit("two", "")

@@ -215,7 +215,7 @@ func TestStoredFilesSurviveDamageAndRestore(t *testing.T) {
 	a.moveTo(next)
 	a.compare(large)
 	a.until(1, "no server has a copy of 1 file", "status")
-	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto take",
+	a.until(1, fmt.Sprintf("NAME\n%-2d  3.0 MiB  lost   -        n1 n2 n3  -          %q\nto import",
 		large.ID, large.Name), "files")
 	says(t, cli.ExitOK, fmt.Sprint("lost: file ", large.ID), "backup", "create", filepath.Join(dir, "later"),
 		"--data", next.Dirs[0])

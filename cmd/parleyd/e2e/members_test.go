@@ -190,7 +190,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 	step("one to three", func() { s.vote(0, s.join(token), s.join(token)) })
 	step("three to five", func() { s.vote(0, 1, 2, s.join(invite(1)), s.join(invite(2))) })
 	step("five to three", func() {
-		says(t, cli.ExitOK, "2 of 3 needed from now on", "members", "remove", "n2", "n3", "--data", s.Dirs[1])
+		says(t, cli.ExitOK, "needs 2 of its 3 voters", "members", "remove", "n2", "n3", "--data", s.Dirs[1])
 		s.AwaitText(2, "was removed")
 	})
 	step("replace the running leader", func() {
@@ -250,7 +250,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	})
 	says(t, cli.ExitNo, "no majority without n3", "members", "remove", "n2", n1)
 	for range 2 {
-		says(t, cli.ExitOK, "2 of 2 needed", "members", "remove", "n3", n1)
+		says(t, cli.ExitOK, "needs 2 of its 2 voters", "members", "remove", "n3", n1)
 		says(t, cli.ExitConfig, "parleyd join", "serve", "--data", s.Dirs[2])
 	}
 	says(t, cli.ExitConfig, "was removed", "recover", "--data", s.Dirs[2])

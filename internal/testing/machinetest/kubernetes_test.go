@@ -247,7 +247,7 @@ func (r *chartRun) grow() {
 	admit("parley-2")
 	r.run(inRelease(r.manual.command("rollout status")))
 	r.terminal("send ada 'on three servers again'")
-	r.run("kubectl exec chat-0 -- parleyd members", "2 of 3 needed")
+	r.run("kubectl exec chat-0 -- parleyd members", "needs 2 of its 3 voters")
 }
 
 func (r *chartRun) shrink() {

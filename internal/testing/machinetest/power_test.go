@@ -32,7 +32,7 @@ func TestPowerCutsFindMissingSync(t *testing.T) {
 	tier.Nightly(t, "power")
 	for _, bug := range []struct{ name, failure string }{
 		{"unsynced-store",
-			`acknowledged message|E_OTHER_HISTORY|went back in time|was on this disk|from an older copy`},
+			`acknowledged message|E_OTHER_HISTORY|was rolled back|restored to an earlier state|this disk had already|from an older copy`},
 		{"unsynced-file", `has lost the bytes of its file|an attachment is corrupt`},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func foundOnThreeDisks(m *machine, parleyd string) trust.Invitation {
 			find(m.t, tokenPattern, printed), n, guestIP) + serve(n))
 		check(m.t, awaitReady(m, n))
 	}
-	m.await("parleyd members --data /data1/parley", "2 of 3 needed")
+	m.await("parleyd members --data /data1/parley", "needs 2 of its 3 voters")
 	in, err := trust.ParseInvitation(find(m.t, `parley://\S+`, m.run("parleyd invite --uses 3 --data /data1/parley")))
 	check(m.t, err)
 	m.t.Log("the cluster has three voters")

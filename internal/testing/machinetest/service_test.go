@@ -113,7 +113,7 @@ func (s *service) stallDisk() {
 	// the length of the fault
 	s.run(fmt.Sprintf("sleep %.0f; fsfreeze --unfreeze /var/lib/parley", 2*replica.SaveLimit.Seconds()))
 	s.await(
-		"journalctl --boot --unit=parleyd --lines=100 --grep='the disk answers again|the whole process' | grep node=n4",
+		"journalctl --boot --unit=parleyd --lines=100 --grep='the disk is responding again|the whole process' | grep node=n4",
 	)
 	s.checkServes("n4", s.crowd)
 	s.enter("systemctl show parleyd -p NRestarts -p ActiveState", "NRestarts=0", "ActiveState=active")

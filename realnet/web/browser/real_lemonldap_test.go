@@ -124,7 +124,7 @@ func TestTrialRemovalAtLemonLDAP(t *testing.T) {
 	trial.AwaitMatch(`(?s)Invalid tokens: .*invalid_request.*press Enter`)
 	l.control("/remove?name=lea")
 	fmt.Fprintln(typed)
-	if code := trial.Wait(); code != 0 || !strings.Contains(trial.Log.String(), "removal: seen") {
+	if code := trial.Wait(); code != 0 || !strings.Contains(trial.Log.String(), "Removal: detected") {
 		t.Errorf("exit code %d:\n%s", code, trial.Log)
 	}
 }
