@@ -53,7 +53,7 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	n.until("another certificate", func() bool { return !m.serves(teamName, nil).Equal(recalled) })
 	old := m.serves(teamName, nil)
 
-	m.parleyd([]string{"domain", "set", next}, "old name "+teamName+": stops working on",
+	m.parleyd([]string{"domain", "set", next}, "Previous domain "+teamName+": stops working on",
 		"n1 was started with --domain "+teamName)
 	leaves := []*x509.Certificate{old, m.serves(next, nil), m.serves("n1."+next, nil)}
 	m.status(0, "not used since")
@@ -84,11 +84,11 @@ func TestDomainIsRecalledChangedAndRevoked(t *testing.T) {
 	restored.serve("serve", "--web", "off")
 	refused(restored, "parleyd confirm-restore")
 	wantAtCA("Valid")
-	m.parleyd(revoke, "is deactivated", "the certificate of "+teamName+" is revoked", "the domain is off")
+	m.parleyd(revoke, "Deactivated the account", "Revoked the certificate for "+teamName, "The domain is off")
 	wantAtCA("Revoked")
 
 	restored.parleyd([]string{"confirm-restore", "--yes"})
-	restored.parleyd(revoke, "is deactivated", "the domain is off") // a repeat, with the same keys
+	restored.parleyd(revoke, "Deactivated the account", "The domain is off") // a repeat, with the same keys
 	m.parleyd(append([]string{"domain", "set", next}, n.caFlags()...))
 	n.until("a new certificate", func() bool { return !m.serves(next, nil).Equal(leaves[1]) })
 	ca.Interrupt()
