@@ -77,10 +77,7 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 			limit += relayWait
 		}
 	}
-	// Moving a read marker may count a conversation's messages, with two reads for each batch.
-	if _, isMark := c.Command.(chat.MarkRead); isMark && w.Plan().Knobs.Limits.LoadingPerUser > 0 {
-		limit += time.Duration(2*len(k.Log)/w.Plan().Knobs.Limits.LoadingPerUser) * timing.LongestRead
-	}
+	limit += time.Duration(k.readsUnderTinyLimit(c)) * timing.LongestRead
 	if c.Way == chat.ByProvider {
 		limit += timing.ProviderTimeout
 	}
@@ -88,6 +85,19 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 		limit += time.Duration(2*w.Clients()) * 4 * timing.LongestRead
 	}
 	return limit
+}
+
+// readsUnderTinyLimit returns how many more store reads a call may take, because the plan lets a server read only a few
+// messages at a time.
+func (k *Checks) readsUnderTinyLimit(c *OpenCall) int {
+	limits := &k.w.Plan().Knobs.Limits
+	if _, isMark := c.Command.(chat.MarkRead); isMark && limits.LoadingPerUser > 0 {
+		return 2 * len(k.Log) / limits.LoadingPerUser // to count the user's own messages
+	}
+	if _, isPage := c.Query.(replica.History); isPage && limits.Loading > 0 {
+		return len(k.Log) / (limits.Loading / 2)
+	}
+	return 0
 }
 
 // checkOpenCallLatency checks how long each open call has been waiting.
