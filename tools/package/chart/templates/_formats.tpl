@@ -39,7 +39,7 @@
   {{- if not (regexMatch `^(\[.*\]|[^:]*):[^:]*$` .) }}
     {{- printf "%q is not HOST:PORT, as in t0.example.com:2056 or [2001:db8::1]:2056" . }}
   {{- else if or (not (regexMatch "^[1-9][0-9]{0,4}$" $port)) (gt (atoi $port) 65535) }}
-    {{- printf "%q is no port: write 1 to 65535" $port }}
+    {{- printf "%q is not a valid port; use 1 to 65535" $port }}
   {{- else if or (has $host (list "0.0.0.0" "[::]")) (not (or $isIPv6 (include "parley.isHost" (trimSuffix "." $host)))) }}
     {{- printf "%q is no host: write a machine's IP address, or its name in lower case" $host }}
   {{- end }}
