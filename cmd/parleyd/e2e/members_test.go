@@ -242,7 +242,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	says(t, cli.ExitConfig, "requires an empty directory", "join", token, n1, listen())
 	says(t, cli.ExitOK, "has already joined the cluster.", "join", token, "--no-serve", "--data", s.Dirs[1])
 	s.vote(0, 1, s.join(token))
-	says(t, cli.ExitNo, "used up", "join", token, spare, "--no-serve", listen())
+	says(t, cli.ExitNo, "this token has been used", "join", token, spare, "--no-serve", listen())
 	s.Kill(2)
 	realnettest.Until(t, "n3 to be missed", func() bool {
 		v := status.Ask(t.Context(), s.Addresses)
