@@ -96,7 +96,8 @@ func TestNearMissesOfSSOSet(t *testing.T) {
 		t.Error(shown)
 	}
 	o.sees("sso set --refresh-every 1d1s", cli.ExitUsage, "1s and 24h")
-	o.sees("sso set --refresh-every 1w", cli.ExitUsage, "such as 90s")
+	o.sees("sso set --refresh-every 1w", cli.ExitUsage, "1s and 24h")
+	o.sees("sso set --refresh-every often", cli.ExitUsage, "such as 90s")
 	o.sees("sso set --allow-domain .example.com", cli.ExitUsage, "full domain")
 	o.sees("sso set --allow-group staff,admins", cli.ExitOK, "repeat --allow-group")
 	o.sees("sso set --scopes openid,email", cli.ExitOK, "doesn't include offline_access")
