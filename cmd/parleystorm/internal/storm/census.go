@@ -114,6 +114,7 @@ func (c *machines) addDiskHoldings(v *server, held holdings) error {
 	held["attachments that the cluster doesn't know"] = -status.GetFiles().GetAll().GetFiles()
 	held["missing ballast files"] = 1
 	held["extra uploaded segments in the spool"] = -1 // the last one shows where to resume
+	held["extra files of receipts in the spool"] = -1 // one describes the segments that are still retained
 	synctest.Wait()
 	if err := c.showStore(v); err != nil {
 		return notRunError{err}
@@ -129,6 +130,8 @@ func (c *machines) addDiskHoldings(v *server, held holdings) error {
 			held["attachments that the cluster doesn't know"]++
 		case strings.HasPrefix(name, spoolName) && path.Ext(name) == ".shipped":
 			held["extra uploaded segments in the spool"]++
+		case strings.HasPrefix(name, spoolName) && path.Base(path.Dir(name)) == "receipts":
+			held["extra files of receipts in the spool"]++
 		case preview != nil:
 			if _, err := fs.Stat(dir, "files/"+preview[1]); err != nil {
 				held["previews without an attachment"]++
