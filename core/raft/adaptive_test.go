@@ -257,7 +257,10 @@ func TestUnheardFollowerIsStuck(t *testing.T) {
 
 // A follower with a slow disk is stuck only if the leader's window keeps it from receiving entries as fast as they commit.
 func TestFollowerThatFallsBehindIsStuck(t *testing.T) {
-	const smallWindow, fullWindow = 1, 3 // seeds
+	const ( // the seed selects the window
+		smallWindow = 1
+		fullWindow  = 3
+	)
 	for _, seed := range []uint64{smallWindow, fullWindow} {
 		w := production(seed)
 		w.nodes[2].sync = 500 * time.Millisecond
