@@ -36,12 +36,16 @@ func (m *Model) CompareLookups(s *chat.State, upTo func(n int) int) {
 	r := directReads{&quiet, s, upTo}
 	for _, p := range m.programs {
 		r.compareProgram(p)
+		r.compareMentionsBy(p)
 	}
 	for _, f := range filter(m.files, func(f *File) bool { return f.State(Now) != 0 }) {
 		r.compareFile(f)
 	}
+	r.compareSlashCommands()
 	r.compareUserGroups()
 	r.compareCredentials()
+	r.compareLinks()
+	r.compareAddressOwners()
 	r.compareSignInPreview()
 	r.compareImportLookups()
 	r.compareMentionEscapes()
@@ -149,6 +153,15 @@ func (r directReads) compareFile(f *File) {
 		_, ok := chat.ParseFileKey(other)
 		r.expect("ParseFileKey", other, ok, false)
 	}
+}
+
+func (r directReads) compareSlashCommands() {
+	var want []chat.SlashCommand
+	for _, c := range r.slashCommandsAt(Now) {
+		want = append(want, c.SlashCommand)
+	}
+	slices.SortFunc(want, func(x, y chat.SlashCommand) int { return strings.Compare(x.Name, y.Name) })
+	r.expect("SlashCommands.All", nil, r.state.SlashCommands().All(), want)
 }
 
 func (r directReads) compareUserGroups() {

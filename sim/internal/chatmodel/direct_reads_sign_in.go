@@ -43,6 +43,44 @@ func (r directReads) compareCredentials() {
 	}
 }
 
+// compareLinks checks which invites, reset links and rescue links are said to work, also under the wrong kind.
+func (r directReads) compareLinks() {
+	now := r.at.Time
+	expectOpen := func(l chat.Link, want bool) { r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want) }
+	for _, v := range r.invites {
+		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.open(Now, now) })
+		expectOpen(chat.Link{Kind: chat.InviteLink, Hash: v.hash}, isOpen)
+		expectOpen(chat.Link{Hash: v.hash}, false)
+	}
+	for _, a := range filter(r.accounts, (*Account).Exists) {
+		_, emailed := a.EmailedCodes()
+		for _, hash := range []chat.InviteHash{a.reset.now().hash, emailed, a.Grant(chat.ByRescue)} {
+			expectOpen(chat.Link{Kind: chat.ResetLink, Name: a.Name, Hash: hash}, r.hasReset(a, hash))
+			expectOpen(chat.Link{Kind: chat.RescueLink, Name: a.Name, Hash: hash},
+				r.accountWithGrant(a.Name, chat.ByRescue, hash) != nil)
+		}
+	}
+}
+
+// compareAddressOwners checks that an email address signs in to an account only if that account has confirmed it, and
+// no other active account has.
+func (r directReads) compareAddressOwners() {
+	for _, a := range filter(r.accounts, (*Account).Exists) {
+		address := cmp.Or(a.Email(Now).Address, a.Email(Now).Pending)
+		owners := filter(r.accounts, func(b *Account) bool {
+			return b.Exists() && address != "" && lower(b.Email(Now).Address) == lower(address)
+		})
+		if active := filter(owners, func(b *Account) bool { return !b.Suspended }); len(active) > 0 {
+			owners = active
+		}
+		want := ""
+		if len(owners) == 1 {
+			want = owners[0].Name
+		}
+		r.expect("OwnerOf", address, r.state.Mail().OwnerOf(address), want)
+	}
+}
+
 // compareSignInPreview checks the predictions for an SSO sign-in whose claims resemble an account.
 func (r directReads) compareSignInPreview() {
 	p := r.Provider()

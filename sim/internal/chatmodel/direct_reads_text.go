@@ -57,6 +57,26 @@ func (r directReads) compareMentionEscapes() {
 		namesReader && msg.Author != a.UID)
 }
 
+// compareMentionsBy checks whom a bot or webhook would notify in a message that it addresses to one user. A webhook
+// posts in its own room instead, and is never told that a user is not there.
+func (r directReads) compareMentionsBy(p *Integration) {
+	token := p.token.now()
+	living := filter(r.accounts, (*Account).Exists)
+	if token == (chat.InviteHash{}) || len(living) == 0 || (p.Room != nil && !p.Room.Active(Now)) {
+		return
+	}
+	to := living[0]
+	notifies := r.state.Mentionable(token, to.Name)
+	for _, a := range filter(living, func(a *Account) bool { return !isBroadcast(a.lowerName) }) {
+		want := a == to
+		if p.Room != nil {
+			want = p.Room.Member(a, Now) != nil
+			r.expect("ExplainMissedMentions", a.Name, r.state.ExplainMissedMentions(p.Account.UID, p.Room.ID, "@"+a.Name), "")
+		}
+		r.expect("Mentionable", []any{p.Account.Name, a.Name}, notifies(a.Name), want)
+	}
+}
+
 // compareSanitizers checks that sanitised lines and file names are valid, and which names are.
 func (r directReads) compareSanitizers() {
 	raw := r.drawText("", "a", " ", "\n", "\x01", "\xff", "/", ".", ".txt", string(rightToLeft), strings.Repeat("é", 130))

@@ -314,6 +314,11 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		}
 		return listsDiffer(t.Authors, authors, func(name *string) string { return "the author " + *name })
 	})
+	for i, msg := range when(diff == nil && t.Room == "", t.Messages) {
+		if name := m.authorName(msg.Author, pos); msg.Author != 0 && t.Author(i) != name {
+			return textDifference("the author "+t.Author(i), "the author "+name)
+		}
+	}
 	// If an edit commits while a page is being read, the page moves to a later position but keeps its name reuse
 	// warning.
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
