@@ -31,20 +31,43 @@ type recording struct {
 	digests    []logtap.Digest
 }
 
+func operate(t testing.TB, dir string, cmd chat.Command) {
+	realnettest.Until(t, fmt.Sprint(cmd), func() bool {
+		_, err := realnet.Operate(t.Context(), dir, cmd)
+		return err == nil
+	})
+}
+
+// startTapped starts a server with continuous backup.
+func startTapped(t testing.TB) (dir string, tap *logtap.Tap, addresses []string) {
+	dir = filepath.Join(t.TempDir(), "n1")
+	tap = logtap.New()
+	addresses = startServer(t, dir, tap)
+	to, _ := testKeys(t)
+	operate(t, dir, chat.Set{Name: "backup-recipient", Value: to.String()})
+	operate(t, dir, chat.Set{Name: "backup-continuous", Value: "on"})
+	return dir, tap, addresses
+}
+
+// With the shortest --file-grace, an attachment could be deleted before the shipper's next poll.
+func TestAttachmentWakesTheShipper(t *testing.T) {
+	_, tap, addresses := startTapped(t)
+	p := realnettest.NewPerson("ada", "a long password", addresses)
+	defer p.Close()
+	p.Signup(t)
+	p.Say(t, "ada", "a message")
+	if len(tap.BatchReady()) > 0 {
+		t.Fatal("a batch without attachments is ready")
+	}
+	if _, err := p.Upload(t.Context(), addresses[0], 1, "a.txt", []byte("a contract")); err != nil {
+		t.Fatal(err)
+	}
+	realnettest.Until(t, "the batch with the attachment", func() bool { return len(tap.BatchReady()) > 0 })
+}
+
 // record runs a server on which some users send messages, and an operator then deletes a room.
 func record(t testing.TB, users, messages int) *recording {
-	dir := filepath.Join(t.TempDir(), "n1")
-	tap := logtap.New()
-	addresses := startServer(t, dir, tap)
-	operate := func(cmd chat.Command) {
-		realnettest.Until(t, fmt.Sprint(cmd), func() bool {
-			_, err := realnet.Operate(t.Context(), dir, cmd)
-			return err == nil
-		})
-	}
-	to, _ := testKeys(t)
-	operate(chat.Set{Name: "backup-recipient", Value: to.String()})
-	operate(chat.Set{Name: "backup-continuous", Value: "on"})
+	dir, tap, addresses := startTapped(t)
 	r := &recording{base: takeBackup(t, dir)}
 	var senders sync.WaitGroup
 	var room chat.ConversationID
@@ -64,7 +87,7 @@ func record(t testing.TB, users, messages int) *recording {
 	}
 	senders.Wait()
 	_, _ = realnet.Operate(t.Context(), dir, chat.DeleteRoom{Room: room, Name: "#typo"}) // it is rejected
-	operate(chat.DeleteRoom{Room: room, Name: "#plans"})
+	operate(t, dir, chat.DeleteRoom{Room: room, Name: "#plans"})
 	r.last = takeBackup(t, dir)
 	realnettest.Until(t, "the last digest", func() bool {
 		_, _ = realnet.ReadSettings(t.Context(), dir) // wakes the event loop

@@ -301,7 +301,7 @@ func (t *Tap) edit(m *replica.Machine, change func(*Batch)) bool {
 	change(b)
 	b.Level = m.Level()
 	b.Recipients = m.Chat().BackupRecipient()
-	if b.Bytes >= BatchBytes || b.IsBacklog {
+	if b.Bytes >= BatchBytes || b.IsBacklog || len(b.Files) > 0 {
 		select {
 		case t.full <- struct{}{}:
 		default:
@@ -345,7 +345,8 @@ func (t *Tap) Oldest() time.Time {
 	return time.Time{}
 }
 
-// BatchReady receives a value when a batch is complete or has a backlog. The consumer must poll for other batches.
+// BatchReady receives a value when a batch is complete, has a backlog, or has an attachment, which may be deleted a
+// second later. The consumer must poll for other batches.
 func (t *Tap) BatchReady() <-chan struct{} { return t.full }
 
 // MarkSpooled records that the entries up to index are durable in the spool, so that the log may drop them.
