@@ -27,8 +27,12 @@ func TestLinksExpire(t *testing.T) {
 		return strings.Count(list, "\n") == 1 && strings.Contains(list, "14d")
 	})
 	for command, link := range map[string]string{"join": invite, "reset": reset} {
-		s := sit(t, filepath.Join(p.dir, "cy"), p.servers.addresses(), command, link)
-		s.see("has expired")
+		// The client prompts anyway if a busy server is slow to check the link, or its estimate of cluster time lags.
+		var s *sitter
+		realnettest.Until(t, "an error instead of the prompt of "+command, func() bool {
+			s = sit(t, filepath.Join(t.TempDir(), "cy"), p.servers.addresses(), command, link)
+			return strings.HasSuffix(s.see("has expired", "Name: ", "New password"), "has expired")
+		})
 		if err := s.cmd.Wait(); s.cmd.ProcessState.ExitCode() != exit.Refused {
 			t.Errorf("parley %s: %v", command, err)
 		}

@@ -79,8 +79,8 @@ func (s *sitter) press(keys string) {
 // seenWithin is long after anything should be seen, also on a machine that is very busy.
 const seenWithin = time.Minute
 
-// see waits until the screen got something that ends with text, and gives all since the last look.
-func (s *sitter) see(text string) string {
+// see waits until the screen shows one of the texts, and returns the output from the last call up to that text.
+func (s *sitter) see(texts ...string) string {
 	s.Helper()
 	begun := time.Now()
 	late := time.AfterFunc(seenWithin, s.more.Broadcast)
@@ -89,13 +89,15 @@ func (s *sitter) see(text string) string {
 	defer s.mu.Unlock()
 	for {
 		news := s.screen[s.from:]
-		if i := bytes.Index(news, []byte(text)); i >= 0 {
-			seen := string(news[:i+len(text)])
-			s.from += len(seen)
-			return seen
+		for _, text := range texts {
+			if i := bytes.Index(news, []byte(text)); i >= 0 {
+				seen := string(news[:i+len(text)])
+				s.from += len(seen)
+				return seen
+			}
 		}
 		if time.Since(begun) >= seenWithin {
-			s.Fatalf("never saw %q, but\n%q", text, news)
+			s.Fatalf("never saw %q, but\n%q", texts, news)
 		}
 		s.more.Wait()
 	}
