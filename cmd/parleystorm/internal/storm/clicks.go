@@ -88,9 +88,12 @@ func (b *bots) click(cmd chat.Interact) error {
 	var number int
 	b.note(func(l *socketbot.Ledger) { number = l.Clicks.Clicked(time.Now()) })
 	waits := []func() replica.Reply{b.approver.start(client.Request{Command: cmd})}
-	if random := b.approver.random; random.IntN(3) == 0 && b.approver.sleep(between(random, time.Millisecond, maxDoubleClickGap)) {
-		cmd.Date = time.Now().UnixMilli()
-		waits = append(waits, b.approver.start(client.Request{Command: cmd}))
+	if random := b.approver.random; random.IntN(3) == 0 {
+		gap := between(random, time.Millisecond, maxDoubleClickGap)
+		if b.approver.sleep(gap) {
+			cmd.Date += gap.Milliseconds() // not the current time, because a restore may have held back the first click
+			waits = append(waits, b.approver.start(client.Request{Command: cmd}))
+		}
 	}
 	var err error
 	for _, wait := range waits {
