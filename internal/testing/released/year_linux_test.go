@@ -243,7 +243,7 @@ func (y *year) restore() {
 	key, err := age.GenerateX25519Identity()
 	check(y.t, err)
 	contains(y.t, y.operator(0, "set", "backup-recipient", key.Recipient().String()), "if you lose the secret key")
-	y.await("backups of n1: unencrypted backups remain", "status")
+	y.await("Backups of n1: unencrypted backups remain", "status")
 	y.await("were deleted too", "backup", "delete", "--unencrypted", "--yes")
 	y.say(y.bob, "#ops", "after the last backup")
 	y.user(y.bob, 0, "bot", "revoke", "echo")
