@@ -19,6 +19,9 @@ func Command(cmd chat.Command) lin.Event {
 	case chat.Signup:
 		return lin.Event{Op: lin.OpSignup, Name: c.Name}
 	case chat.Login:
+		if chat.CheckEmail(c.Name) == nil { // the checker takes the account from the response
+			c.Name = ""
+		}
 		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: c.Takeover}
 	case chat.SignIn:
 		return Command(chat.Login(c))

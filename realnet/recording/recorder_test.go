@@ -156,6 +156,31 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
+// A sign-in by email address is checked as a sign-in to the account in its response, and the address is not recorded.
+func TestSignInByAddress(t *testing.T) {
+	var out strings.Builder
+	r := New(closer{&out}, lin.LoginExclusive, "c-1")
+	other := session.DeviceID{2}
+	for _, o := range []client.Observation{
+		{Kind: client.Called, Op: 1, DSeq: 1, Command: signup},
+		{Kind: client.Answered, Op: 1, DSeq: 1, Reply: at(5, chat.Result{UID: 5})},
+		{Kind: client.Called, Op: 2, DSeq: 1, Device: other, Command: chat.Login{Name: "ann@example.org", Takeover: true}},
+		{Kind: client.Answered, Op: 2, DSeq: 1, Device: other, Reply: at(6, chat.Result{UID: 5, Epoch: 2})},
+	} {
+		r.Observe(o)
+	}
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	h, err := lin.Read(strings.NewReader(out.String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if report := lin.Check(h, lin.Options{}); report.Verdict != lin.Pass || strings.Contains(out.String(), "@") {
+		t.Errorf("%v\n%s", report, out.String())
+	}
+}
+
 // A recording that cannot be written ends with an error, not in silence.
 func TestFailingWriter(t *testing.T) {
 	r := New(closer{failingWriter{}}, lin.LoginExclusive, "c-1")
