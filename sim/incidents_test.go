@@ -29,6 +29,7 @@ func TestIncidents(t *testing.T) {
 		}
 	}
 	for _, m := range []Mark{"feed leaves a failed server while the cluster is busy", coverage.EntriesMissed,
+		coverage.RepairedBySnapshot,
 		"snapshot transfer is disturbed while its I/O is delayed", "message from a restored outbox is applied",
 		"follower relays the leader's reply to a command", "follower reports a forwarded command as unconfirmed"} {
 		t.Logf("%s: %d", m, marks[m])

@@ -1,11 +1,13 @@
 package chatfuzz
 
 import (
+	"fmt"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/proofs"
 )
 
 // This file exercises the commands of docs/internals/rules/email.md. Once email is set up, all other moves cause and cancel
@@ -93,4 +95,33 @@ func (c *signInFuzzer) resetByEmail(name string) {
 	o := c.signInOrder(name, c.newDeviceID(), c.newcomer(c.anyName()).Proof)
 	o.Invite = link.Hash
 	c.run(o)
+}
+
+// signInByAddress creates two accounts, which may ask for the same address. Before and after each confirms its address,
+// somebody signs in with that address instead of a name.
+func (c *signInFuzzer) signInByAddress() {
+	c.commitAsOperator(chat.SetMailRelay{Relay: MailRelay(), Epoch: 1})
+	for _, set := range []chat.Set{{Name: "registration", Value: "open"}, {Name: "company-sign-in", Value: "optional"},
+		{Name: "second-factor", Value: "optional"}} {
+		c.commitAsOperator(set)
+	}
+	address := ""
+	for range 2 {
+		name := fmt.Sprint("e", c.next())
+		id := c.newDeviceID()
+		c.run(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id)}, Proof: &proofs.Proof{}})
+		if address == "" || c.oneIn(2) {
+			address = name + "@example.org"
+		}
+		link := MailLink(c.next())
+		c.sendWithProof(name, chat.SetEmail{Address: address, Link: link}, chat.ByPassword)
+		c.signInWith(address, &proofs.Proof{})
+		c.do(name, chat.ConfirmEmail{Hash: link.Hash})
+		c.commit()
+		if c.oneIn(3) {
+			c.commitAsOperator(chat.Suspend{Name: name})
+		}
+		c.sim.Interrupt([]Request{c.signInOrder(c.varyCase(address), c.newDeviceID(), &proofs.Proof{})}, nil)
+		c.signInWith(address, &proofs.Proof{})
+	}
 }

@@ -105,6 +105,12 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.endNewestSession(employeeName)
 		c.returnAfterLeaving(c.somebody())
 	}
+	if !cluster.Failed() && c.turn("sign-in by address", 0) {
+		c.signInByAddress()
+	}
+	if !cluster.Failed() && c.turn("confirmed name", 0) {
+		c.confirmName()
+	}
 	if !cluster.Failed() && c.turn("renamed group", 0) {
 		c.renameGroup()
 	}

@@ -88,6 +88,18 @@ func (c *signInFuzzer) join(name string) {
 	}
 }
 
+// confirmName signs in a new user who wants to accept their account's name first. They ask for no name, for one that
+// may be taken, and then for a free one.
+func (c *signInFuzzer) confirmName() {
+	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
+	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
+	for _, name := range []string{"", c.somebody(), who.Name} {
+		p := c.sim.Provider().Authorize(who, c.model.Provider().Issuer)
+		p.Grant.ConfirmsName = true
+		c.run(c.signInOrder(name, c.newDeviceID(), p))
+	}
+}
+
 // replaceAdministrator suspends an administrator who is not linked to SSO, while warnings are open. A user with the
 // same name then signs in through the provider, first without an invite and then with an administrator invite. Finally
 // the old account is resumed.

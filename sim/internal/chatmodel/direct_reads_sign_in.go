@@ -62,22 +62,11 @@ func (r directReads) compareLinks() {
 	}
 }
 
-// compareAddressOwners checks that an email address signs in to an account only if that account has confirmed it, and
-// no other active account has.
+// compareAddressOwners checks which account each confirmed or pending email address signs in to.
 func (r directReads) compareAddressOwners() {
 	for _, a := range filter(r.accounts, (*Account).Exists) {
 		address := cmp.Or(a.Email(Now).Address, a.Email(Now).Pending)
-		owners := filter(r.accounts, func(b *Account) bool {
-			return b.Exists() && address != "" && lower(b.Email(Now).Address) == lower(address)
-		})
-		if active := filter(owners, func(b *Account) bool { return !b.Suspended }); len(active) > 0 {
-			owners = active
-		}
-		want := ""
-		if len(owners) == 1 {
-			want = owners[0].Name
-		}
-		r.expect("OwnerOf", address, r.state.Mail().OwnerOf(address), want)
+		r.expect("OwnerOf", address, r.state.Mail().OwnerOf(address), r.ownerOfAddress(address))
 	}
 }
 

@@ -189,6 +189,29 @@ func (m *Model) confirmAddress(a *Account, address string) {
 	m.cancelEmailedLinks(a)
 }
 
+// ownerOfAddress returns the name of the account that has confirmed an address, unless another active account has too.
+func (m *Model) ownerOfAddress(address string) string {
+	owners := filter(m.accounts, func(a *Account) bool {
+		return a.Exists() && address != "" && lower(a.Email(Now).Address) == lower(address)
+	})
+	if active := filter(owners, func(a *Account) bool { return !a.Suspended }); len(active) > 0 {
+		owners = active
+	}
+	if len(owners) != 1 {
+		return ""
+	}
+	return owners[0].Name
+}
+
+// AsLogged returns a command as it would enter the log now: in a sign-in, an email address becomes its owner's name.
+func (m *Model) AsLogged(cmd chat.Command) chat.Command {
+	if login, ok := cmd.(chat.Login); ok && strings.Contains(login.Name, "@") {
+		login.Name = cmp.Or(m.ownerOfAddress(login.Name), login.Name)
+		return login
+	}
+	return cmd
+}
+
 func (m *Model) notifyOldAddress(a *Account) {
 	if old := a.Email(Now).Address; old != "" && m.hasRelay(Now) {
 		m.queueLetter(chat.ChangedMail, a, old, chat.MailLink{}, 7*day)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -64,7 +65,12 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 		(d.has(s.applied) || r.Result != want) {
 		want.Recreated = namesakeDate(v, e.caller)
 	}
-	name := func(pos uint64) string { return when(r.Code == "" || r.Name != "", m.canonicalName(c, pos)) }
+	name := func(pos uint64) string {
+		if login, ok := c.Command.(chat.Login); ok && strings.Contains(login.Name, "@") {
+			return when(r.Code == "", m.ownerOfAddress(login.Name)) // a failure must not reveal whose address it is
+		}
+		return when(r.Code == "" || r.Name != "", m.canonicalName(c, pos))
+	}
 	switch {
 	case r.Result != want:
 		wrong("responded to a command with a result that differs from its entry's result",

@@ -46,7 +46,7 @@ func NewPassword(dev session.DeviceID, dseq uint64) string {
 
 // PasswordsFor returns the passwords of the account that a call refers to, oldest first.
 func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
-	if login, ok := c.Command.(chat.Login); ok {
+	if login, ok := l.Model.AsLogged(c.Command).(chat.Login); ok {
 		uid, _ := l.Chat.Lookup(login.Name)
 		return l.passwords[uid]
 	}

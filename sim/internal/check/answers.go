@@ -123,7 +123,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			if c.Command == nil {
 				continue
 			}
-			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}
+			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(k.Ledger.Model.AsLogged(c.Command))}
 			a := k.attempts[c.command]
 			a.unrejectedByServer[s.ID]++
 			if c.Secret {

@@ -254,12 +254,15 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 
 // checkSignIn checks a command that has signed a device in.
 func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) {
-	_, passwordless := cmd.(chat.SignIn)
+	in, passwordless := cmd.(chat.SignIn)
 	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Method)
 	s.require(alone == passwordless,
 		"a device was signed in with an authentication method that its command did not use")
 	if c := s.credentialsOf(d.UID); p.Method == chat.ByProvider && !s.isLinked(c) {
 		s.checkFirstSSOSignIn(d.UID, p.Grant)
+	}
+	if a := s.k.Ledger.Model.Account(d.UID); a != nil && uint64(d.UID) == uint64(s.entry.Index) && p.Grant != nil {
+		s.require(!p.Grant.ConfirmsName || a.Name == in.Name, "an account was created with a name that its user had not accepted")
 	}
 	has := s.verifyProof(d, p)
 	s.checkStrength(d.UID, has, true)

@@ -53,7 +53,8 @@ type Grant struct {
 	UserRemoved bool          // such a rejection has said that the user was removed
 	SentClaims  []chat.Claims // the claims sent to servers, for the code and then for each refresh
 
-	OldSession bool // the user was not asked to authenticate again
+	OldSession   bool // the user was not asked to authenticate again
+	ConfirmsName bool // the user wants to accept the name of a new account first
 
 	// outages lists the distinct outages in which the token was wrongly rejected. Each is identified by the number of
 	// successful renewals before it. The map is keyed by the entry that last stored the token, because checkers replay

@@ -93,6 +93,7 @@ func (n *incident) foundCluster() {
 	p.Knobs.MaxInflight = []int{0, 1, 300, 1000}[n.r.UpTo(4)]
 	p.Knobs.MaxAppend = []int{200, 1 << 20}[n.r.UpTo(2)]
 	p.Knobs.KeepEntries = []int{2, 6, 20}[n.r.UpTo(3)]
+	p.Knobs.Limits.EntriesPerMark = 1 // the log is compacted only at marks
 	p.Knobs.Effects = plan.Span(100 * time.Millisecond)
 	p.Knobs.SnapshotChunk = 500
 	p.Knobs.Scrub = plan.Span(time.Second)

@@ -57,13 +57,18 @@ func (n *incident) leaveBehind(s *Server) {
 	saveRows()
 }
 
-// corruptStore loses some of: an entry whose rows are saved, an entry whose rows are not, and a row.
+// corruptStore loses some of: entries whose rows are saved, an entry whose rows are not, and a row.
 func (n *incident) corruptStore(s *Server) {
 	d := s.Disk
 	losses := 1 + n.r.UpTo(7)
 	n.w.announce("the store of n%d is corrupt", s.ID)
 	if losses&1 != 0 {
 		n.loseEntry(d, d.Compact.Index, d.Applied)
+		if hole := d.Hole(); hole != 0 && n.r.UpTo(2) == 0 { // a lost page holds adjacent entries
+			for i := hole + 1; i <= min(d.Applied+1, d.Last()); i++ {
+				disk.LoseEntry(d, i)
+			}
+		}
 	}
 	if losses&2 != 0 {
 		n.loseEntry(d, d.Applied, d.Last())
@@ -101,6 +106,9 @@ func (n *incident) disturbTransfers(s *Server) {
 	defer func() { w.jobs = nil }()
 	w.jobs.Watch(chatfuzz.Snapshots)
 	s.start()
+	if s.Up && s.Status.Mending != "" {
+		s.ask(replica.Call{Query: replica.Barrier{}})
+	}
 	goal := raft.Index(len(w.Checks.Log))
 	isOver := func() bool { return w.jobs.held != nil || (s.Status.Applied >= goal && s.Status.Quarantine == "") }
 	for left := 2; left > 0 && w.runUntil(timing.SnapshotRetry, isOver) && w.jobs.held != nil; {

@@ -148,7 +148,8 @@ func (s *Server) checkProofs(out *replica.Output) {
 		s.askProvider(subject, timedOut, func(chat.TokenFailure) replica.Input {
 			w.MarkIf(p.Grant != nil && len(p.Grant.SentClaims) > 0, codeSpent, s.Name)
 			w.Mark(codeExchanged, s.Name)
-			return replica.ProofChecked{ID: ask.ID, Proof: p.Grant.Exchange(ask.Provider.Issuer)}
+			return replica.ProofChecked{ID: ask.ID, Proof: p.Grant.Exchange(ask.Provider.Issuer),
+				ConfirmName: p.Grant != nil && p.Grant.ConfirmsName}
 		})
 	}
 	for _, ask := range out.Refreshes {
