@@ -167,7 +167,8 @@ func TestReleasedSoundAndMeetingLink(t *testing.T) {
 			ada.recordTunes()
 			ada.clicks("Settings", "Notifications", "Play a sound")
 			ada.until("notes.length === 2") // the sample
-			ada.clicks("Close", "Start a call")
+			ada.until(recordNewTabs)
+			ada.clicks("Close", "Start a call", "Start call")
 			ada.until("all('.call a').length === 1")
 			ada.allAnswered()
 			link := value[string](ada, "all('.call a')[0].href")

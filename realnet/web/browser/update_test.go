@@ -88,6 +88,10 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	ada := c.signUpAdmin(f.url)
 	bob := open(t, f.url).signUp("bob")
 	cy := open(t, f.url).signUp("cy")
+	promote := func(p *tab, name string) {
+		c.makeAdmin(name)
+		p.until("dispatchEvent(new Event('focus')), all('#administration').length")
+	}
 	released := ada.version()
 	const keepsAdministration = "(await (await caches.open('page')).keys()).some((r) => r.url.includes($[0]) && r.url.endsWith('/admin.js'))"
 	ada.until(wakeUp+", "+keepsAdministration, released)
@@ -96,14 +100,15 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 		p.staysInUse()
 	}
 
-	// The proxy answers with both versions. A member's browser has not kept the list of devices, and
-	// finds a server that has it.
+	// The proxy answers with both versions. A new administrator's browser has not kept the administration, and finds a
+	// server that has it.
 	c.kill(2)
 	upgrade()
 	n2 := restart(2)
 	f.answer(inTurns(c.filesOf(2), c.filesOf(2), c.filesOf(1)))
-	cy.clicks("Settings", "Devices")
-	cy.sees(".devices", "This device")
+	promote(cy, "cy")
+	cy.click("Administration")
+	cy.sees(".tabs", "Accounts")
 	cy.click("Close")
 
 	// It answers only with today's. Old tabs keep the new files beside their own.
@@ -112,7 +117,8 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	f.answer(c.filesOf(1))
 	today := value[string](ada, "(await Start.fetchPage()).version")
 	cy.updatesItself(today)
-	cy.until("!"+keepsAdministration, today)
+	bob.until(wakeUp+", (await (await caches.match('/', {ignoreVary: true})).text()).includes($[0])", today)
+	bob.until("!"+keepsAdministration, today)
 	ada.until(wakeUp+", "+keepsAdministration, today)
 	devtools(ada, network.ClearBrowserCache, "{}")
 	room, _ := ada.roomAndThread()
@@ -124,12 +130,13 @@ func TestReleasedTabInRollingUpgrade(t *testing.T) {
 	ada.opensEveryPart("the plan")
 
 	// No server has the part that Bob lacks. His tab says so, and has it after the update.
-	bob.clicks("Settings", "Devices")
+	promote(bob, "bob")
+	bob.click("Administration")
 	bob.sees(".error", "or the servers were upgraded")
 	bob.click("Close")
 	bob.updatesItself(today)
-	bob.clicks("Settings", "Devices")
-	bob.sees(".devices", "This device")
+	bob.click("Administration")
+	bob.sees(".tabs", "Accounts")
 
 	// Without a majority, all that Ada writes is still in her browser when the tab updates.
 	c.Interrupt()
