@@ -137,13 +137,19 @@ func (d *degradedRun) endure() (err error) {
 		d.shapeLinks(virtual.Link{State: virtual.Dropping}, func(_, _ *virtual.Machine) bool { return true })
 		d.net.BreakHindered()
 	}
+	adaptWithin = d.timeToAdapt()
 	if d.cutClients {
 		clear(d.broken) // the envelope has one broken link
 		d.logStep("the only broken link is between clients and %v", d.lead)
 		d.breakLink(clients, d.lead.endpointID())
+		// A feed stays on a link that still delivers until a keepalive fails, and may then try a silent server first.
+		stillDelivers := !d.broken[[2]endpointID{d.lead.endpointID(), clients}]
+		if stillDelivers && (d.incident == leaderSilent || d.incident == followerLost) {
+			adaptWithin += answerWithin
+		}
 	}
 	d.shape()
-	return d.requireSteady(d.timeToAdapt())
+	return d.requireSteady(adaptWithin)
 }
 
 func (d *degradedRun) degrade() {
