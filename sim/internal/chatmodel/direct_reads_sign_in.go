@@ -2,6 +2,7 @@ package chatmodel
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -46,7 +47,10 @@ func (r directReads) compareCredentials() {
 // compareLinks checks which invites, reset links and rescue links are said to work, also under the wrong kind.
 func (r directReads) compareLinks() {
 	now := r.at.Time
-	expectOpen := func(l chat.Link, want bool) { r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want) }
+	expectOpen := func(l chat.Link, want bool) {
+		r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want)
+		r.expect("Link.IsOpen", l, l.IsOpen(r.state, math.MaxInt64), false) // it expires without a further entry
+	}
 	for _, v := range r.invites {
 		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.open(Now, now) })
 		expectOpen(chat.Link{Kind: chat.InviteLink, Hash: v.hash}, isOpen)
