@@ -265,13 +265,20 @@ func TestFollowerThatFallsBehindIsStuck(t *testing.T) {
 		w := production(seed)
 		w.nodes[2].sync = 500 * time.Millisecond
 		wasStuck := false
-		for range 200 {
-			w.propose(w.leader(), 10)
+		for range 1000 {
+			w.propose(w.leader(), 1)
 			w.run(w.now + 50*time.Millisecond)
-			wasStuck = wasStuck || w.nodes[2].m.Stuck()
+			if wasStuck && !w.nodes[2].m.Stuck() {
+				t.Fatalf("seed %d: at %v, the follower is no longer stuck although it is still behind", seed, w.now)
+			}
+			wasStuck = w.nodes[2].m.Stuck()
 		}
 		if wasStuck != (seed == smallWindow) || w.fail != nil {
 			t.Errorf("seed %d: stuck: %t, %v", seed, wasStuck, w.fail)
+		}
+		w.run(w.now + 10*time.Minute)
+		if w.nodes[2].m.Stuck() {
+			t.Errorf("seed %d: the follower is still stuck long after the last proposal", seed)
 		}
 	}
 }

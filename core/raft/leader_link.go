@@ -13,7 +13,8 @@ import "time"
 //
 // A follower may keep hearing heartbeats although it receives no entries, if the link works in only one direction, or
 // too few, if the link or its disk can't keep up. It would then appear healthy while its state falls behind. Stuck
-// reports this case when the follower still lacks an entry mostPatience election timeouts after it heard of its commit.
+// reports this case. The follower times one commit index at a time, and is stuck from when one has taken mostPatience
+// election timeouts to arrive until one arrives sooner.
 //
 // Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
@@ -56,6 +57,8 @@ type commitLag struct {
 	term   Term
 	commit Index // the leader's, when the lag began
 	since  time.Duration
+	// wasLate is true if the previous commit index took too long to arrive.
+	wasLate bool
 }
 
 // timeLag tracks how long this follower's commit index has been stuck behind the leader's. It is called after each
@@ -66,7 +69,8 @@ func (m *Machine) timeLag(msg *Message) {
 	case msg.Commit <= m.hard.Commit:
 		*l = commitLag{}
 	case l.term != m.hard.Term || l.commit <= m.hard.Commit:
-		*l = commitLag{m.hard.Term, msg.Commit, m.now}
+		wasLate := l.term == m.hard.Term && m.now >= l.since+mostPatience*m.cfg.Base
+		*l = commitLag{m.hard.Term, msg.Commit, m.now, wasLate}
 	}
 }
 
@@ -75,7 +79,7 @@ func (m *Machine) timeLag(msg *Message) {
 func (m *Machine) Stuck() bool {
 	l := &m.delays.lag
 	lasts := l.term != 0 && l.term == m.hard.Term && l.commit > m.hard.Commit
-	return lasts && m.election.heard >= l.since+mostPatience*m.cfg.Base
+	return lasts && (l.wasLate || m.election.heard >= l.since+mostPatience*m.cfg.Base)
 }
 
 // leaderPatience returns how long a follower waits for a heartbeat before it suspects the leader.
