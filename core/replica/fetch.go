@@ -245,7 +245,7 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0) // activities are as they are now, so the right to read must still hold
 		return
 	}
-	if access != chat.OK && (len(f.mentions) > 0 || uid == 0) { // the device is closed, so nothing says who is to be told
+	if access != chat.OK && (len(f.mentions) > 0 || uid == 0) { // mentions depend on a reader who has lost access
 		f.overtaken(m, 0)
 		return
 	}
