@@ -298,10 +298,11 @@ func (t *Tap) edit(m *replica.Machine, change func(*Batch)) bool {
 		t.queue = append(t.queue, &Batch{After: t.last, Since: time.Now()})
 	}
 	b := t.queue[len(t.queue)-1]
+	files := len(b.Files)
 	change(b)
 	b.Level = m.Level()
 	b.Recipients = m.Chat().BackupRecipient()
-	if b.Bytes >= BatchBytes || b.IsBacklog || len(b.Files) > 0 {
+	if b.Bytes >= BatchBytes || b.IsBacklog || len(b.Files) > files {
 		select {
 		case t.full <- struct{}{}:
 		default:
