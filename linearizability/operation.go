@@ -162,6 +162,9 @@ func (o *operation) outside() bool {
 	if o.isKind(AdminOther) {
 		return o.ans.refused && o.ans.Code != codeNoSession && o.ans.Code != codeFenced
 	}
+	if o.op == opLogin && o.userName() == "" { // its account is unknown
+		return o.ans.refused
+	}
 	return o.ans.refused && !inTable(o.ans.Code) && !o.models(o.ans.Code) && !o.modelsLimit() && !o.modelsErasure() && !o.modelsProgram() &&
 		!o.modelsBlock() && !o.modelsSetting() && (o.ans.Code != codeTooMany || o.in.meta.MaxDevices == 0) &&
 		(o.ans.Code != codeNoSuchUserGroup || !o.concernsUserGroup())

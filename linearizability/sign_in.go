@@ -45,15 +45,15 @@ func (r *record) nameSignIns() {
 }
 
 // missingSignIns looks for a response that may be explained by something that clients don't record, and describes it
-// (see missing). There are two cases: an unsuccessful sign-in without a name, whose account is unknown, and a device
-// that the identity provider or a session time limit may have signed out.
+// (see missing). There are two cases: a sign-in without a name whose response is missing, and a device that the identity
+// provider or a session time limit may have signed out.
 func (ev *evidence) missingSignIns() string {
 	opened := make([]*operation, len(ev.devices))
 	lastUsed := make([]uint64, len(ev.devices))
 	var causes, closings []*operation
 	for _, o := range ev.ops {
 		switch _, limits := o.sessionLimit(); {
-		case o.op == opLogin && o.userName() == "" && !o.outside() && o.code() != codeNoSuchUser:
+		case o.op == opLogin && o.userName() == "" && !o.outside():
 			return fmt.Sprintf("%s signs in, and nothing here says to which account", o.who())
 		case o.code() != "":
 		case (o.op == opSignup || o.op == opLogin) && opened[o.device] == nil:

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -19,7 +20,7 @@ func Command(cmd chat.Command) lin.Event {
 	case chat.Signup:
 		return lin.Event{Op: lin.OpSignup, Name: c.Name}
 	case chat.Login:
-		if chat.CheckEmail(c.Name) == nil { // the checker takes the account from the response
+		if strings.Contains(c.Name, "@") { // an email address: the checker takes the account from the response
 			c.Name = ""
 		}
 		return lin.Event{Op: lin.OpLogin, Name: c.Name, Takeover: c.Takeover}

@@ -160,14 +160,23 @@ func TestProcesses(t *testing.T) {
 func TestSignInByAddress(t *testing.T) {
 	var out strings.Builder
 	r := New(closer{&out}, lin.LoginExclusive, "c-1")
-	other := session.DeviceID{2}
+	refused, other := session.DeviceID{2}, session.DeviceID{3}
+	elsewhere := at(6, chat.Result{Code: chat.LoggedInElsewhere})
+	elsewhere.Class = session.Rejected
+	elsewhere.Code = string(chat.LoggedInElsewhere)
 	for _, o := range []client.Observation{
 		{Kind: client.Called, Op: 1, DSeq: 1, Command: signup},
 		{Kind: client.Answered, Op: 1, DSeq: 1, Reply: at(5, chat.Result{UID: 5})},
-		{Kind: client.Called, Op: 2, DSeq: 1, Device: other, Command: chat.Login{Name: "ann@example.org", Takeover: true}},
-		{Kind: client.Answered, Op: 2, DSeq: 1, Device: other, Reply: at(6, chat.Result{UID: 5, Epoch: 2})},
+		{Kind: client.Called, Op: 2, DSeq: 1, Device: refused, Command: chat.Login{Name: "ann@example.org"}},
+		{Kind: client.Answered, Op: 2, DSeq: 1, Device: refused, Reply: elsewhere},
+		{Kind: client.Called, Op: 3, DSeq: 1, Device: other, Command: chat.Login{Name: "ann@example.org", Takeover: true}},
+		{Kind: client.Answered, Op: 3, DSeq: 1, Device: other, Reply: at(7, chat.Result{UID: 5, Epoch: 2})},
 	} {
 		r.Observe(o)
+	}
+	for n := range uint64(20) { // the checker gives no verdict if too many calls are rejected
+		r.Observe(client.Observation{Kind: client.Called, Op: 4 + n, DSeq: 2 + n, Device: other, Command: chat.Void{}})
+		r.Observe(client.Observation{Kind: client.Answered, Op: 4 + n, DSeq: 2 + n, Device: other, Reply: at(8+n, chat.Result{})})
 	}
 	if err := r.Close(); err != nil {
 		t.Fatal(err)

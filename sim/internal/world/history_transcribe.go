@@ -21,13 +21,12 @@ func transcribeCommand(
 ) (call, answer lin.Event) {
 	call = describe.Call(cmd)
 	_, signIn := cmd.(chat.SignIn)
-	isNameless := signIn || (call.Op == lin.OpLogin && call.Name == "")
 	switch a := k.Ledger.Model.Account(reply.Result.UID); {
 	case call.Op == "", inWarningRoom(k, &call),
 		call.Kind == lin.AdminLink:
 		// An SSO link can end without a call, so implicitlyClosedDevices supplies the devices that unlinking closes.
 		call = otherCommand(chat.InfoOf(cmd).Name)
-	case isNameless && reply.Code != "": // a proof or an address identifies the account, and the checker models neither
+	case signIn && reply.Code != "": // the proof identifies the account, and the checker doesn't model proofs
 		reply = &replica.Reply{Code: string(chat.BadProof), Pos: reply.Pos}
 	case signIn && a != nil && uint64(a.UID) == uint64(reply.Pos.Index):
 		call = lin.Event{Op: lin.OpSignup, Name: a.Name}
