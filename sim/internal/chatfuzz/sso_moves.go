@@ -91,10 +91,18 @@ func (c *signInFuzzer) join(name string) {
 // confirmName signs in a new user who wants to accept their account's name first. They ask for no name, for one that
 // may be taken, and then for a free one.
 func (c *signInFuzzer) confirmName() {
+	provider := c.model.Provider()
+	if provider.Issuer == "" {
+		return
+	}
+	provider.Everybody = true
+	provider.Domains = nil
+	provider.Groups = nil
+	c.commitAsOperator(chat.SetProvider{Provider: provider})
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
 	for _, name := range []string{"", c.somebody(), who.Name} {
-		p := c.sim.Provider().Authorize(who, c.model.Provider().Issuer)
+		p := c.sim.Provider().Authorize(who, provider.Issuer)
 		p.Grant.ConfirmsName = true
 		c.run(c.signInOrder(name, c.newDeviceID(), p))
 	}

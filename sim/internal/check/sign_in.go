@@ -262,7 +262,8 @@ func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) 
 		s.checkFirstSSOSignIn(d.UID, p.Grant)
 	}
 	if a := s.k.Ledger.Model.Account(d.UID); a != nil && uint64(d.UID) == uint64(s.entry.Index) && p.Grant != nil {
-		s.require(!p.Grant.ConfirmsName || a.Name == in.Name, "an account was created with a name that its user had not accepted")
+		s.require(!p.Grant.ConfirmsName || a.Name == in.Name,
+			"an account was created with a name that its user had not accepted")
 	}
 	has := s.verifyProof(d, p)
 	s.checkStrength(d.UID, has, true)

@@ -41,6 +41,7 @@ type Server struct {
 	steps          uint64        // steps taken by all incarnations
 	won            time.Duration // when it last won an election
 	startedAt      time.Duration
+	scarsAtOpen    int         // how many corrupt items the store had when it was last opened
 	pausedTerm     raft.Term   // the term that it was leading when it was paused or stopped
 	saveUnreported bool        // a save is durable, but the replica hasn't been told yet
 	midwayCrash    *plan.Fault // an armed CrashMidway fault

@@ -222,6 +222,8 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 	w.say(tape.Node(s.ID), "stops: %v", stop)
 	s.closeStore()
 	switch {
+	case disk.IsCorruption(stop) && s.Status.Mending != "" && len(s.Disk.Scars) == s.scarsAtOpen:
+		w.fail("repair", "n%d repaired its log with a save that needs data which it knew to be corrupt: %v", s.ID, stop)
 	case disk.IsCorruption(stop):
 		s.stopForCorruption(stop.Error())
 	case replica.EndingOf(stop) != replica.StayOff:
@@ -250,6 +252,7 @@ func (s *Server) openStore() (replica.Recovered, bool) {
 		w.MarkIf(torn, coverage.TornDropped, s.Name)
 		w.MarkIf(hidden, coverage.VisibleNotDurable, s.Name)
 		w.Checks.Opened(&s.Server, &rec, damaged)
+		s.scarsAtOpen = len(d.Scars)
 		return rec, true
 	}
 	var t disk.Trouble
