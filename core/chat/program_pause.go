@@ -86,18 +86,25 @@ func (s *State) pauseWhere(x execution, cause PauseReason, matches func(*program
 }
 
 // pause stops a bot or webhook, and everything that was created with a bot's token.
-func (s *State) pause(x execution, p *program, cause PauseReason) {
+func (s *State) pause(x execution, p *program, cause PauseReason) { s.pauseTree(x, p, p, cause) }
+
+// pauseTree also descends into a bot that is already paused, because someone may have resumed what it holds. Bots can
+// hold each other's tokens, but each has one holder, so the only cycle leads back to root.
+func (s *State) pauseTree(x execution, root, p *program, cause PauseReason) {
 	a := p.account
 	was := s.pauseOf(a.uid)
-	if was == cause || (was != 0 && was != PausedBySuspension) {
-		return
+	if was == 0 || (was == PausedBySuspension && cause != was) {
+		s.pauses.put(s, pausedProgram{a.uid, cause})
 	}
-	s.pauses.put(s, pausedProgram{a.uid, cause})
 	if !p.isHook() {
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.endInvitesOf(a)
 		s.endResets(a, false)
-		s.pauseHeldBy(x, a, cause)
+		for _, held := range s.programs.all {
+			if held != root && held.isHeldBy(a) {
+				s.pauseTree(x, root, held, cause)
+			}
+		}
 	}
 	if was == 0 {
 		s.announcePause(p, cause)

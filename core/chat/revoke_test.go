@@ -121,6 +121,22 @@ func TestRevocationReachesThroughBots(t *testing.T) {
 	}
 }
 
+// A token that was resumed stops again at the next revocation, even if the bot that created it has stayed paused.
+func TestRevocationReachesThroughPausedBots(t *testing.T) {
+	second := InviteHash{20}
+	for _, revoke := range []Command{Suspend{"lea"}, SetPassword{Name: "lea", Hash: "newer"}} {
+		w := withLeaver(t, NewestLevel)
+		w.operated(SetRole{Name: "digest", Admin: true}, OK)
+		w.must(dev("digest"), CreateBot{"second", second})
+		w.operateAll(SetPassword{Name: "lea", Hash: "new"}, ResumeProgram{w.uid("second")})
+		_, code := w.s.BotOf(second)
+		equal(t, "after resuming it", code, OK)
+		w.operated(revoke, OK)
+		_, code = w.s.BotOf(second)
+		equal(t, "after the next revocation", code, Paused)
+	}
+}
+
 // The successor of an offboarded user is told, and can get a new URL without owning the room.
 func TestSuccessorGetsANewURL(t *testing.T) {
 	w := withLeaver(t, NewestLevel)

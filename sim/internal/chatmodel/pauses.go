@@ -2,6 +2,7 @@ package chatmodel
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"parley/core/chat"
@@ -30,14 +31,15 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 }
 
 // pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
-// caused, so any other cause replaces that one.
-func (m *Model) pause(p *Integration, cause chat.PauseReason) {
-	was := p.pausedAt(Now)
-	changes := was == 0 || (was == chat.PausedBySuspension && cause != was)
-	if !m.revokes() || !changes {
+// caused, so any other cause replaces that one. holders are the bots that this pause has come through.
+func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integration) {
+	if !m.revokes() || slices.Contains(holders, p) {
 		return
 	}
-	p.paused.set(m.at.Index, cause)
+	was := p.pausedAt(Now)
+	if was == 0 || (was == chat.PausedBySuspension && cause != was) {
+		p.paused.set(m.at.Index, cause)
+	}
 	a := p.Account
 	switch {
 	case was != 0:
@@ -54,7 +56,9 @@ func (m *Model) pause(p *Integration, cause chat.PauseReason) {
 	}
 	m.endInvitesOf(a)
 	m.revokeResetLinks(a, false)
-	m.pauseAllHeldBy(a, cause)
+	for _, held := range m.tokensHeldBy(a, Now) {
+		m.pause(held, cause, append(holders, p)...)
+	}
 }
 
 // endSuspensionPauses resumes what was paused only because an account was suspended, unless that account is a bot that
