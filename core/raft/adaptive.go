@@ -171,6 +171,14 @@ func (m *Machine) timeQuorum(lastHeard time.Duration) {
 	m.ignoreOutage(silence)
 }
 
+// timeStall counts a short silence of one peer as a wait of one election timeout for the quorum. On lossy links, such
+// retransmissions eventually coincide, and the first time would otherwise depose the leader.
+func (m *Machine) timeStall(p *peer) {
+	if silence := m.now - p.heard; silence >= m.cfg.Base && silence < mostPatience*m.cfg.Base {
+		m.delays.quorum.note(m.now, m.cfg.Base)
+	}
+}
+
 // timeFirstResponse notes whether a new leader has waited very long for the servers that elected it. They have already
 // saved the term, so that wait measures only the network. Another server may complete the quorum a moment earlier.
 func (m *Machine) timeFirstResponse(p *peer) {

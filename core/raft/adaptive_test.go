@@ -317,6 +317,25 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 	}
 }
 
+// With 1% packet loss, both links rarely stall at once, so the leader must expect that from the stalls of single links.
+// A few elections remain, because followers keep their short timeouts for the sake of failover.
+func TestLeaderMostlyStaysOnNearbyLossyLinks(t *testing.T) {
+	total := Term(0)
+	for seed := range uint64(10) {
+		w := production(seed)
+		w.loseAndRetransmit(10)
+		w.work(time.Minute)
+		_, elections := w.work(3 * time.Minute)
+		total += elections
+		if w.fail != nil {
+			t.Fatal(w.fail)
+		}
+	}
+	if total > 3 {
+		t.Errorf("%d elections in 30 minutes", total)
+	}
+}
+
 // On slow disks an election stops writes for many seconds, so an occasional retransmission must not cause one.
 func TestLeaderWithSlowDisksWaitsForRetransmissions(t *testing.T) {
 	w := production(3)

@@ -237,6 +237,7 @@ func (m *Machine) appendAnswered(msg *Message, out *Output) {
 	}
 	p.flow.noteEcho(m.now, msg.Round)
 	m.leading.transfer.noteResponse(msg)
+	m.timeStall(p)
 	m.timeAck(p, msg)
 	m.timeFirstResponse(p)
 	lastHeard := m.quorumHeard()
