@@ -133,3 +133,8 @@ func TestPostsInFeeds(t *testing.T) {
 		t.Errorf("a feed that outlives its token: %v", r)
 	}
 }
+
+// A history doesn't show blocks, so a person's message may be rejected for having them.
+func TestBlocksOfAPerson(t *testing.T) {
+	judgeBothWays(t, "phase whole;"+botIn+"d1 send bob m ! E_NOT_A_BOT @22; d1 send bob n = 11,12#1 @23", Pass, "")
+}
