@@ -1,6 +1,9 @@
 package linearizability
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 // Ann's room has the webhook 17, whose token is token-a. The bot 20 has token-b.
 const (
@@ -136,5 +139,9 @@ func TestPostsInFeeds(t *testing.T) {
 
 // A history doesn't show blocks, so a person's message may be rejected for having them.
 func TestBlocksOfAPerson(t *testing.T) {
-	judgeBothWays(t, "phase whole;"+botIn+"d1 send bob m ! E_NOT_A_BOT @22; d1 send bob n = 11,12#1 @23", Pass, "")
+	text := "phase whole;" + botIn + "d1 send bob m ! E_NOT_A_BOT @22"
+	for n := 1; n <= 20; n++ { // the checker gives no verdict if too many calls are rejected
+		text += fmt.Sprintf("; d1 send bob m%d = 11,12#%[1]d @%d", n, 22+n)
+	}
+	judgeBothWays(t, text, Pass, "")
 }
