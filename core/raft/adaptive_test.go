@@ -317,6 +317,22 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 	}
 }
 
+// If only two servers remain, each can make the other's campaign fail. The one that gives way must wait until the
+// other's request for votes can have arrived.
+func TestTwoDistantServersDoNotKeepSplittingTheVote(t *testing.T) {
+	for seed := range uint64(20) {
+		w := production(seed)
+		w.distance = 2 * time.Second // a round trip of one second, with retransmissions
+		for _, n := range w.nodes {
+			n.sync = time.Second
+		}
+		w.crash(w.leader())
+		if _, elections := w.work(2 * time.Minute); elections > 6 || w.fail != nil {
+			t.Errorf("seed %d: %d elections; %v", seed, elections, w.fail)
+		}
+	}
+}
+
 // With 1% packet loss, both links rarely stall at once, so the leader must expect that from the stalls of single links.
 // A few elections remain, because followers keep their short timeouts for the sake of failover.
 func TestLeaderMostlyStaysOnNearbyLossyLinks(t *testing.T) {

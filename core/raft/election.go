@@ -234,7 +234,8 @@ func (m *Machine) preVoteAsked(msg *Message, out *Output) {
 	if givesWay && m.isPolling() {
 		m.election.polls = 0
 		m.election.gaveWay = true
-		m.election.at = m.now + m.laterRound()
+		// The other needs this response, a save and its request for votes before it can be elected.
+		m.election.at = m.now + m.laterRound() + 3*m.lately(&m.delays.rounds)
 	}
 	if givesWay && m.role == PreCandidate {
 		m.role, m.election.gaveWay, m.election.hinted = Follower, true, 0
