@@ -126,12 +126,13 @@ func (m *Model) responsibleIn(v *Conversation, author *Account) []*Account {
 	if list := responsibleFor(author); list != nil || v.IsDirect() {
 		return list
 	}
-	return m.managers(v)
+	return m.notifiedManagers(v, nil)
 }
 
-// managers returns the users who manage a room. No simulation run has more than ten.
-func (m *Model) managers(v *Conversation) []*Account {
-	return filter(m.accounts, func(a *Account) bool { return a.isActiveMember() && v.ManagedBy(a, Now) })
+// notifiedManagers returns the first ten users who manage a room, without except.
+func (m *Model) notifiedManagers(v *Conversation, except *Account) []*Account {
+	all := filter(m.accounts, func(a *Account) bool { return a != except && a.isActiveMember() && v.ManagedBy(a, Now) })
+	return all[:min(len(all), 10)]
 }
 
 // groupsNamed lists the user groups that a text mentions now.

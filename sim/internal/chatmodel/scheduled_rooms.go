@@ -125,7 +125,7 @@ func (m *Model) takeOverReminder(e *Entry, by *Account, old *ScheduledItem, c ch
 func (m *Model) notifyManagers(it *ScheduledItem) {
 	if it.BelongsToRoom(Now) {
 		m.observer.RecordMark(coverage.RoomReminderStopped)
-		others := filter(m.managers(it.Room), func(a *Account) bool { return a != it.Writer })
+		others := m.notifiedManagers(it.Room, it.Writer)
 		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
 	}
 }
