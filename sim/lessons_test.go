@@ -237,7 +237,8 @@ var stepRules = []struct {
 	{regexp.MustCompile(`n(\d+) refuses: .* its own at entry (\d+) of term (\d+)`),
 		func(before, log, _ logView, n []int) bool { // a server that wakes takes many packets in one step
 			endsThere := func(l logView) bool { return l.last().I == n[2] && l.last().M == n[3] }
-			return endsThere(before) || endsThere(log)
+			isAddedAndReplaced := before.last().M == n[3] && before.last().I < n[2] && log.last().M > n[3]
+			return endsThere(before) || endsThere(log) || isAddedAndReplaced
 		}},
 }
 

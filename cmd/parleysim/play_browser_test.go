@@ -184,9 +184,8 @@ func TestBrowserPlays(t *testing.T) {
 	p.await(`HTMLAnchorElement.prototype.click = function () { window.saved = this.href }`) // in place of a download
 	p.click("#save")
 	saved := p.await(`window.saved && decodeURIComponent(saved.split(',')[1])`)
-	if r := parleysimIn(t.Context(), saved, "run", "--plan=-"); !strings.HasPrefix(
-		r.out, p.await(`$('#card').textContent`),
-	) {
+	trace := p.await(`$('#card').textContent.match(/trace (\w{16})/)[1]`)
+	if r := parleysimIn(t.Context(), saved, "run", "--plan=-", "--json"); !strings.Contains(r.out, trace) {
 		t.Errorf("the saved plan gives another run: %+v", r)
 	}
 	p.await(`((files) => {

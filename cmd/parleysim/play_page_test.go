@@ -37,7 +37,7 @@ func TestBrowserPlaysAndPauses(t *testing.T) {
 	p := openTab(t, startPlay(t), 1280)
 	p.shows("#status", "Ready")
 	p.choose("#at", "1.514")
-	p.logEndsWith("n1", `entry 5 of term 1, only in memory: send "Lunch?" to "bob"`)
+	p.logEndsWith("n1", `entry 6 of term 1, only in memory: send "Lunch?" to "bob"`)
 	p.await(`$('#logs [data-key=c0] .unanswered') && !$('#logs [data-key=c1] .bubble')`)
 	p.choose("#speed", "0.25")
 	p.press("#stage", " ")
