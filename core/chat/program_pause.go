@@ -149,9 +149,20 @@ func (s *State) endSuspensionPauses(holder *account) {
 	if holder.suspended || s.pauseOf(holder.uid) != 0 || len(s.pauses) == 0 {
 		return
 	}
+	s.endSuspensionPausesBelow(holder)
+}
+
+// endSuspensionPausesBelow descends through bots that stay paused for another reason, as pauseTree does. It starts at an
+// account that isn't paused, so it can't enter a cycle.
+func (s *State) endSuspensionPausesBelow(holder *account) {
 	for _, p := range s.programs.all {
-		if p.isHeldBy(holder) && s.pauseOf(p.account.uid) == PausedBySuspension {
+		if !p.isHeldBy(holder) {
+			continue
+		}
+		if cause := s.pauseOf(p.account.uid); cause == PausedBySuspension {
 			s.endPause(p)
+		} else if cause != 0 && !p.account.suspended {
+			s.endSuspensionPausesBelow(p.account)
 		}
 	}
 }

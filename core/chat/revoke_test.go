@@ -134,6 +134,10 @@ func TestRevocationReachesThroughPausedBots(t *testing.T) {
 		w.operated(revoke, OK)
 		_, code = w.s.BotOf(second)
 		equal(t, "after the next revocation", code, Paused)
+		w.operated(Resume{"lea"}, OK)
+		_, code = w.s.BotOf(second)
+		equal(t, "it works after lea is resumed", code == OK, revoke == Suspend{"lea"})
+		equal(t, "the bot that created it posts", w.posts(botHash), false)
 	}
 }
 

@@ -67,8 +67,12 @@ func (m *Model) endSuspensionPauses(a *Account) {
 	if a.Suspended || a.program.pausedAt(Now) != 0 {
 		return
 	}
-	for _, p := range m.tokensHeldBy(a, Now) {
+	for held := m.tokensHeldBy(a, Now); len(held) > 0; held = held[1:] {
+		p := held[0]
 		m.endSuspensionPause(p)
+		if p.pausedAt(Now) != 0 && !p.Account.Suspended { // it stays paused, but the suspension has passed through it
+			held = slices.Concat(held, m.tokensHeldBy(p.Account, Now))
+		}
 	}
 }
 
