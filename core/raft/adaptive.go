@@ -19,10 +19,11 @@ import (
 //
 //   - An election round starts only when the server's vote is durable. Until the round ends, the server neither
 //     campaigns nor grants pre-votes. A candidate keeps accepting late votes until a quorum grants it pre-votes for the
-//     next term, and each election without a winner doubles the next round.
+//     next term, and each election without a winner doubles the next round. A candidate that gives way to another
+//     also waits three recent round trips.
 //   - A leader waits for its quorum three times as long as the longest recent wait, including waits that expired.
 //     While it commits on slow disks, it waits at least as long as a save takes, up to the longest timeout in
-//     patience.go.
+//     patience.go. A short stall of one voter counts as a wait (timeStall).
 //   - A leader with a slow save hands over only when another voter has already saved later entries and is much faster,
 //     or when the save exceeds longestSaveWait. If all disks are slow, a new leader would not help.
 //   - A leadership transfer waits twice as long as the successor needs to save entries, but is aborted early if the
@@ -171,10 +172,11 @@ func (m *Machine) timeQuorum(lastHeard time.Duration) {
 	m.ignoreOutage(silence)
 }
 
-// timeStall counts a short silence of one peer as a wait of one election timeout for the quorum. On lossy links, such
+// timeStall counts a short silence of one voter as a wait of one election timeout for the quorum. On lossy links, such
 // retransmissions eventually coincide, and the first time would otherwise depose the leader.
 func (m *Machine) timeStall(p *peer) {
-	if silence := m.now - p.heard; silence >= m.cfg.Base && silence < mostPatience*m.cfg.Base {
+	silence := m.now - p.heard
+	if silence >= m.cfg.Base && silence < mostPatience*m.cfg.Base && m.Members().Votes(p.id) {
 		m.delays.quorum.note(m.now, m.cfg.Base)
 	}
 }
@@ -371,7 +373,7 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.gaps.count))
 	h.times(d.gaps.took, d.gaps.at, d.gaps.steadyAt)
-	h.bools(m.leading.transfer.declined, m.leading.remote, m.leading.waited)
+	h.bools(d.lag.wasLate, m.leading.transfer.declined, m.leading.remote, m.leading.waited)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {
 		m.leading.peers[i].latency.hash(h)

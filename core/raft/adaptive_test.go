@@ -322,7 +322,7 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 func TestTwoDistantServersDoNotKeepSplittingTheVote(t *testing.T) {
 	for seed := range uint64(20) {
 		w := production(seed)
-		w.distance = 2 * time.Second // a round trip of one second, with retransmissions
+		w.distance = 2 * time.Second // stands in for a round trip of one second with retransmissions
 		for _, n := range w.nodes {
 			n.sync = time.Second
 		}

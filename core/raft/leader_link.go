@@ -13,8 +13,8 @@ import "time"
 //
 // A follower may keep hearing heartbeats although it receives no entries, if the link works in only one direction, or
 // too few, if the link or its disk can't keep up. It would then appear healthy while its state falls behind. Stuck
-// reports this case. The follower times one commit index at a time, and is stuck from when one has taken mostPatience
-// election timeouts to arrive until one arrives sooner.
+// reports this case. The follower times one commit index at a time, and is stuck from when one has been missing for
+// mostPatience election timeouts until one arrives sooner.
 //
 // Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
