@@ -86,7 +86,7 @@ func (o *operation) withoutDevice() bool {
 // modelsProgram reports whether o was rejected with an error code for webhooks or bots that the model can verify. It
 // doesn't know whether a message has blocks, which only bots may send.
 func (o *operation) modelsProgram() bool {
-	return o.code() == codeNoSuchHook || o.code() == codeIsBot || (o.code() == codeNotBot && o.op == opAdmin)
+	return o.code() == codeNoSuchHook || o.code() == codeIsBot || (o.code() == codeNotBot && !o.writesText())
 }
 
 func (sp *spec) isBot(acct int32) bool { return sp.signups[acct].createsBot() }

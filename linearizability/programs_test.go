@@ -144,4 +144,5 @@ func TestBlocksOfAPerson(t *testing.T) {
 		text += fmt.Sprintf("; d1 send bob m%d = 11,12#%[1]d @%d", n, 22+n)
 	}
 	judgeBothWays(t, text, Pass, "")
+	judgeBothWays(t, text+"; d3 room join #general ! E_NOT_A_BOT @99", Illegal, "")
 }

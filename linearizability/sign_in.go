@@ -45,7 +45,7 @@ func (r *record) nameSignIns() {
 }
 
 // missingSignIns looks for a response that may be explained by something that clients don't record, and describes it
-// (see missing). There are two cases: a sign-in without a name whose response is missing, and a device that the identity
+// (see missing). There are two cases: a sign-in without a name whose account is unknown, and a device that the identity
 // provider or a session time limit may have signed out.
 func (ev *evidence) missingSignIns() string {
 	opened := make([]*operation, len(ev.devices))
