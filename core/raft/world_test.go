@@ -420,7 +420,7 @@ func (w *world) run(until time.Duration) {
 		case e.save != 0:
 			w.saved(e.node, e.save)
 		default:
-			if _, ok := e.in.(Tick); ok {
+			if _, ok := e.in.(Tick); ok && w.now >= e.node.tickAt { // a superseded tick must not schedule another
 				e.node.tickAt = never
 			}
 			w.step(e.node, e.in)
