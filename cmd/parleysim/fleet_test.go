@@ -24,7 +24,8 @@ func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
 		if r.code != exitOK {
 			t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
 		}
-		all := lines(t, r.out)
+		// Progress lines depend on the speed of the machine.
+		all := slices.DeleteFunc(lines(t, r.out), func(l map[string]any) bool { return l["t"] == "progress" })
 		sum := all[len(all)-1]
 		delete(sum, "s")
 		if first == nil {
