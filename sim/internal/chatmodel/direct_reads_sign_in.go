@@ -2,7 +2,6 @@ package chatmodel
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -49,7 +48,7 @@ func (r directReads) compareLinks() {
 	now := r.at.Time
 	expectOpen := func(l chat.Link, want bool) {
 		r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want)
-		r.expect("Link.IsOpen", l, l.IsOpen(r.state, math.MaxInt64), false) // it expires without a further entry
+		r.expect("Link.IsOpen", l, l.IsOpen(r.state, 1<<63-1), false) // it expires without a further entry
 	}
 	for _, v := range r.invites {
 		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.open(Now, now) })
