@@ -29,6 +29,7 @@ type checkPass struct {
 // object is an object that the server has uploaded.
 type object struct {
 	receipt
+	saved    receipt // as the spool had it when this pass last looked; zero if it had none
 	in       Subfolder
 	listed   objstore.Entry // zero if it is missing
 	isEdited bool           // the receipt must be saved
@@ -66,6 +67,7 @@ func (p *checkPass) match(in Subfolder, byName map[string]receipt, pruned uint64
 	abandoned := l.abandoned()
 	for _, e := range l.entries {
 		r, hasReceipt := byName[e.Name]
+		saved := r
 		delete(byName, e.Name)
 		if !hasReceipt {
 			n, isSegment := parseSegmentName(e.Name)
@@ -74,10 +76,10 @@ func (p *checkPass) match(in Subfolder, byName map[string]receipt, pruned uint64
 				continue
 			}
 		}
-		objects = append(objects, &object{receipt: r, in: in, listed: e, isEdited: !hasReceipt})
+		objects = append(objects, &object{receipt: r, saved: saved, in: in, listed: e, isEdited: !hasReceipt})
 	}
 	for _, r := range byName {
-		objects = append(objects, &object{receipt: r, in: in})
+		objects = append(objects, &object{receipt: r, saved: r, in: in})
 	}
 	// After a rollback without the spool, an earlier series may be ahead of the log.
 	objects = slices.DeleteFunc(objects, func(o *object) bool {
@@ -169,6 +171,11 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 	} else if o.MD5 == "" {
 		isIntact = o.listed.Version == o.Version
 	}
+	if !isIntact && !isSegment {
+		if isReplaced, err := p.mayBeReplaced(o); isReplaced || err != nil {
+			return err // the next pass reads it again
+		}
+	}
 	before := o.receipt
 	o.IsUnread = false
 	o.Damage = ""
@@ -187,17 +194,31 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 	return nil
 }
 
+// mayBeReplaced reports whether the shipper may have uploaded an attachment again, with a different ciphertext, since
+// its receipt was loaded. It looks at the queue first, because an attachment leaves the queue after its new receipt is
+// added.
+func (p *checkPass) mayBeReplaced(o *object) (bool, error) {
+	queued, err := p.shipper.attachments.list()
+	if err != nil {
+		return false, err
+	}
+	isQueued := slices.ContainsFunc(queued, func(it item) bool { return it.Seq == o.index() && it.Subfolder == o.in })
+	byName, _ := p.shipper.receipts.load(p.store, o.in)
+	return isQueued || byName[o.Name] != o.saved, nil
+}
+
 // save stores the edited receipts of objects in one subfolder.
 func (p *checkPass) save(objects []*object) {
-	var edited []receipt
+	var edits []receiptEdit
 	for _, o := range objects {
 		if o.isEdited {
-			edited = append(edited, o.receipt)
+			edits = append(edits, receiptEdit{o.saved, o.receipt})
+			o.saved = o.receipt
 			o.isEdited = false
 		}
 	}
-	if len(edited) > 0 {
-		p.shipper.receipts.add(p.store, objects[0].in, edited...)
+	if len(edits) > 0 {
+		p.shipper.receipts.edit(p.store, objects[0].in, edits)
 	}
 }
 

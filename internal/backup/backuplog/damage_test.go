@@ -252,3 +252,47 @@ func TestSlowAttachmentIsUploadedOnce(t *testing.T) {
 		}
 	})
 }
+
+// After a disk error, an attachment may be uploaded again, with a different ciphertext. A concurrent check must neither
+// call it corrupt nor restore its old receipt.
+func TestCheckDuringASecondUpload(t *testing.T) {
+	const latency = 10 * time.Second
+	for _, isResponseLost := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeServer(t)
+			var losesResponses atomic.Bool
+			f.dest.after = func() error {
+				if losesResponses.Load() {
+					return errOutage
+				}
+				return nil
+			}
+			f.dest.latency = latency
+			file, _ := f.storeFile("a contract")
+			f.run(t)
+			f.commit([]byte("a file"), file)
+			advance(time.Minute)
+			checker := f.NewChecker(f.dest)
+			check := func(when string) {
+				head, _ := f.Head()
+				err := checker.CheckRecent(t.Context(), CheckOptions{Head: head, Reread: RereadAll})
+				if damaged := checker.DamagedObjects(0); err != nil || len(damaged) > 0 {
+					t.Errorf("%s, with a lost response %t: %+v, %v", when, isResponseLost, damaged, err)
+				}
+			}
+			time.AfterFunc(latency/2, func() {
+				losesResponses.Store(isResponseLost)
+				in := f.receipts.subfolders(f.dest)[0]
+				if err := f.attachments.putEmpty(item{file.Index, time.Now().UnixMilli(), file.Size, in,
+					file.Key.String(), wanted}); err != nil {
+					t.Error(err)
+				}
+				wake(f.attachmentsQueued)
+			})
+			check("during the upload")
+			losesResponses.Store(false)
+			advance(time.Minute)
+			check("after the upload")
+		})
+	}
+}

@@ -77,8 +77,29 @@ func (rs *receipts) path(location objstore.Store, in Subfolder) string {
 func (rs *receipts) add(location objstore.Store, in Subfolder, list ...receipt) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	isRetry := len(rs.unsaved) > 0
+	rs.appendReceipts(rs.path(location, in), list)
+}
+
+// receiptEdit replaces a receipt. from is zero if there was none.
+type receiptEdit struct{ from, to receipt }
+
+// edit is like add, but skips the receipts that an upload has replaced in the meantime.
+func (rs *receipts) edit(location objstore.Store, in Subfolder, edits []receiptEdit) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
 	path := rs.path(location, in)
+	byName, _ := rs.read(path)
+	var list []receipt
+	for _, e := range edits {
+		if byName[e.to.Name] == e.from {
+			list = append(list, e.to)
+		}
+	}
+	rs.appendReceipts(path, list)
+}
+
+func (rs *receipts) appendReceipts(path string, list []receipt) {
+	isRetry := len(rs.unsaved) > 0
 	for _, r := range list {
 		line, _ := json.Marshal(r) // plain data can't fail to marshal
 		// The newline comes first, because a crash may have torn the previous line.
@@ -136,7 +157,7 @@ func (rs *receipts) load(location objstore.Store, in Subfolder) (byName map[stri
 func (rs *receipts) read(path string) (byName map[string]receipt, pruned uint64) {
 	text, _ := disk.ReadFile(rs.folder.disk, path, bounded.Journal)
 	byName = map[string]receipt{}
-	for line := range bytes.Lines(text) {
+	for line := range bytes.Lines(append(text, rs.unsaved[path]...)) {
 		var r receipt
 		if json.Unmarshal(line, &r) == nil {
 			byName[r.Name] = r
