@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/internal/backup/objstore"
 )
 
@@ -29,7 +30,7 @@ type checkPass struct {
 // object is an object that the server has uploaded.
 type object struct {
 	receipt
-	saved    receipt // as the spool had it when this pass last looked; zero if it had none
+	saved    receipt // what this pass expects the spool to have; zero if it has no receipt
 	in       Subfolder
 	listed   objstore.Entry // zero if it is missing
 	isEdited bool           // the receipt must be saved
@@ -173,7 +174,9 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 	}
 	if !isIntact && !isSegment {
 		if isReplaced, err := p.mayBeReplaced(o); isReplaced || err != nil {
-			return err // the next pass reads it again
+			o.IsUnread = true
+			o.isEdited = true
+			return err
 		}
 	}
 	before := o.receipt
@@ -202,9 +205,15 @@ func (p *checkPass) mayBeReplaced(o *object) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	isQueued := slices.ContainsFunc(queued, func(it item) bool { return it.Seq == o.index() && it.Subfolder == o.in })
+	isQueued := slices.ContainsFunc(queued, func(it item) bool {
+		name := it.Object
+		if key, isKey := chat.ParseFileKey(it.Object); it.State == wanted && isKey {
+			name = attachmentName{Index: it.Seq, ID: key.ID}.String()
+		}
+		return name == o.Name && it.Subfolder == o.in
+	})
 	byName, _ := p.shipper.receipts.load(p.store, o.in)
-	return isQueued || byName[o.Name] != o.saved, nil
+	return isQueued || isSuperseded(byName, o.Name, o.saved), nil
 }
 
 // save stores the edited receipts of objects in one subfolder.

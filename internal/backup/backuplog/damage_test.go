@@ -296,3 +296,49 @@ func TestCheckDuringASecondUpload(t *testing.T) {
 		})
 	}
 }
+
+// A check postpones its verdict on a corrupt attachment only while that attachment is queued.
+func TestCorruptAttachmentIsReportedDespiteTheQueue(t *testing.T) {
+	for _, isSameFile := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeServer(t)
+			file, _ := f.storeFile("a contract")
+			stop := f.run(t)
+			f.commit([]byte("a file"), file)
+			advance(time.Minute)
+			stop()
+			f.dest.objects[f.dest.names(".attachment")[0]][0]++
+			if !isSameFile {
+				file.Key.ID++
+			}
+			queued := item{file.Index, 1, file.Size, f.receipts.subfolders(f.dest)[0], file.Key.String(), wanted}
+			checker := f.NewChecker(f.dest)
+			head, _ := f.Head()
+			err := errors.Join(f.attachments.putEmpty(queued),
+				checker.CheckRecent(t.Context(), CheckOptions{Head: head, Reread: RereadAll}))
+			if damaged := checker.DamagedObjects(0); err != nil || (len(damaged) == 0) != isSameFile {
+				t.Errorf("with the same file queued %t: %+v, %v", isSameFile, damaged, err)
+			}
+			err = errors.Join(f.attachments.remove(queued), checker.CheckRecent(t.Context(), CheckOptions{Head: head}))
+			if damaged := checker.DamagedObjects(0); err != nil || len(damaged) != 1 {
+				t.Errorf("with an empty queue: %+v, %v", damaged, err)
+			}
+		})
+	}
+}
+
+// A check's edit never replaces the receipt of a later upload, but is saved if the receipt is missing.
+func TestEditOfAReceipt(t *testing.T) {
+	f := newFakeServer(t)
+	in := Subfolder{1, "0123abcd"}
+	name := func(id chat.FileID) string { return attachmentName{Index: 2, ID: id}.String() }
+	f.receipts.add(f.dest, in, receipt{Name: name(1), MD5: "old"}, receipt{Name: name(2), MD5: "new"})
+	for id, wantsEdit := range map[chat.FileID]bool{1: true, 2: false, 3: true} {
+		from := receipt{Name: name(id), MD5: "old"}
+		to := receipt{Name: name(id), MD5: "old", Damage: "is corrupt"}
+		f.receipts.edit(f.dest, in, []receiptEdit{{from, to}})
+		if byName, _ := f.receipts.load(f.dest, in); (byName[name(id)] == to) != wantsEdit {
+			t.Errorf("file %d has the receipt %+v", id, byName[name(id)])
+		}
+	}
+}

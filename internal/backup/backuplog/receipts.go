@@ -29,7 +29,8 @@ type receipt struct {
 	Name string `json:"name,omitempty"`
 	Size int64  `json:"size,omitempty"`
 	MD5  string `json:"md5,omitempty"` // empty if the object has been neither uploaded nor read by this version
-	// IsUnread is true for a segment that has not been read back yet.
+	// IsUnread makes the next check read the object: a segment that has not been read back yet, or an attachment that
+	// may have been uploaded again during the last check.
 	IsUnread bool `json:"unread,omitempty"`
 
 	Version string `json:"version,omitempty"` // see objstore.Entry; empty if it is unknown or equals MD5
@@ -91,11 +92,18 @@ func (rs *receipts) edit(location objstore.Store, in Subfolder, edits []receiptE
 	byName, _ := rs.read(path)
 	var list []receipt
 	for _, e := range edits {
-		if byName[e.to.Name] == e.from {
+		if !isSuperseded(byName, e.to.Name, e.from) {
 			list = append(list, e.to)
 		}
 	}
 	rs.appendReceipts(path, list)
+}
+
+// isSuperseded reports whether an object has a receipt other than old. A missing receipt doesn't count, because its
+// file may only be unreadable.
+func isSuperseded(byName map[string]receipt, name string, old receipt) bool {
+	current, exists := byName[name]
+	return exists && current != old
 }
 
 func (rs *receipts) appendReceipts(path string, list []receipt) {
