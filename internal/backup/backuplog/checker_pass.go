@@ -174,7 +174,7 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 	}
 	if !isIntact && !isSegment {
 		if isReplaced, err := p.mayBeReplaced(o); isReplaced || err != nil {
-			o.IsUnread = true
+			o.IsUnread = true // the next check decides whether it is corrupt
 			o.isEdited = true
 			return err
 		}
