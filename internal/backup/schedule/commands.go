@@ -91,6 +91,9 @@ func (f *Folder) IsOfThisCluster(ctx context.Context, name string) bool {
 // DeleteLeftovers deletes f.Leftovers and the attachments that no other backup needs. It calls deleted with the path of
 // each leftover.
 func (f *Folder) DeleteLeftovers(ctx context.Context, deleted func(path string)) error {
+	if f.isFormer {
+		defer requestFormerScan(f.data.Path)
+	}
 	for _, l := range f.Leftovers {
 		if l.Name == backupfiles.FolderName {
 			continue

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -99,35 +100,65 @@ func (f *Folder) differsFrom(ctx context.Context, other *Folder, name string) bo
 // watchFormerFolders expires old backups and updates LeftoverBackups. It runs separately from the scheduler, so that a hung old disk
 // doesn't delay backups.
 func (s *Service) watchFormerFolders(ctx context.Context, log *slog.Logger) {
-	data := s.cfg.Data
-	var lookedWith Plan
-	var lookAt time.Time
-	tried := map[string]expiryAttempt{}
-	for home, err := realnet.LoadHome(data.Path); err == nil; {
+	for home, err := realnet.LoadHome(s.cfg.Data.Path); err == nil; {
 		select {
 		case <-time.After(2 * time.Second):
 		case <-ctx.Done():
 			return
 		}
-		plan, damaged := LoadPlan(data, nil)
-		if damaged != nil || (plan == lookedWith && time.Now().Before(lookAt)) {
-			continue
-		}
-		folders, notes := formerFolders(ctx, data, home, plan)
-		for _, f := range folders {
-			notes = append(notes, s.expireFormerFolder(ctx, f, plan, time.Now(), tried, log)...)
-			notes = append(notes, f.leftoverNotes()...)
-		}
-		notes = append(notes, withheldNotes(data, plan)...)
-		for i := range notes {
-			notes[i] = textformat.OneLine(notes[i])
-		}
-		s.leftovers.Store(&notes)
-		lookedWith = plan
-		if slices.ContainsFunc(FormerLocations(data.Path), bucket.IsURL) {
-			lookAt = time.Now().Add(bucketScanInterval)
+		if plan, err := LoadPlan(s.cfg.Data, nil); err == nil {
+			s.scanFormerFoldersIfDue(ctx, home, plan, time.Now(), log)
 		}
 	}
+}
+
+// formerScan is the last scan of the former folders.
+type formerScan struct {
+	plan      Plan
+	changedAt time.Time // of FormerFoldersFile
+	nextAt    time.Time
+	tried     map[string]expiryAttempt
+}
+
+// scanFormerFoldersIfDue lists buckets once per bucketScanInterval, unless the plan or FormerFoldersFile has changed.
+func (s *Service) scanFormerFoldersIfDue(ctx context.Context, home *realnet.Home, plan Plan, now time.Time, log *slog.Logger) {
+	data := s.cfg.Data
+	last := &s.lastFormerScan
+	changedAt := formerFoldersChangedAt(data.Path)
+	if plan == last.plan && changedAt.Equal(last.changedAt) && now.Before(last.nextAt) {
+		return
+	}
+	folders, notes := formerFolders(ctx, data, home, plan)
+	for _, f := range folders {
+		notes = append(notes, s.expireFormerFolder(ctx, f, plan, now, last.tried, log)...)
+		notes = append(notes, f.leftoverNotes()...)
+	}
+	if !changedAt.Equal(formerFoldersChangedAt(data.Path)) {
+		return // the notes may name backups that a command has just deleted
+	}
+	notes = append(notes, withheldNotes(data, plan)...)
+	for i := range notes {
+		notes[i] = textformat.OneLine(notes[i])
+	}
+	s.leftovers.Store(&notes)
+	*last = formerScan{plan: plan, changedAt: changedAt, tried: last.tried}
+	if slices.ContainsFunc(FormerLocations(data.Path), bucket.IsURL) {
+		last.nextAt = now.Add(bucketScanInterval)
+	}
+}
+
+// formerFoldersChangedAt returns the modification time of FormerFoldersFile, or zero if there is none.
+func formerFoldersChangedAt(data string) time.Time {
+	info, err := os.Stat(filepath.Join(data, FormerFoldersFile))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
+
+// requestFormerScan tells a running server that the contents of a former folder have changed.
+func requestFormerScan(data string) {
+	_ = os.Chtimes(filepath.Join(data, FormerFoldersFile), time.Time{}, time.Now()) // otherwise the next regular scan notices
 }
 
 // LeftoverBackups returns the status notes about backups in former folders. It implements ServerConfig.LeftoverBackups.

@@ -10,17 +10,51 @@ import (
 	"parley/internal/server/remembered"
 )
 
-// lookAtFormerFolders does what watchFormerFolders does once, and returns the notes.
+// lookAtFormerFolders returns the notes of a server that has just started.
 func (n *nights) lookAtFormerFolders(isProvisional bool) string {
 	s := New(Config{Data: n.data})
 	s.isProvisional = func(context.Context) bool { return isProvisional }
+	return n.notesOf(s)
+}
+
+// notesOf does what watchFormerFolders does once, and returns the notes.
+func (n *nights) notesOf(s *Service) string {
 	s.report.Store(n.state.report.Load())
-	folders, notes := formerFolders(n.t.Context(), n.data, n.home, n.plan)
-	for _, f := range folders {
-		notes = append(notes, s.expireFormerFolder(n.t.Context(), f, n.plan, n.clock, map[string]expiryAttempt{}, n.log)...)
-		notes = append(notes, f.leftoverNotes()...)
+	s.scanFormerFoldersIfDue(n.t.Context(), n.home, n.plan, n.clock, n.log)
+	return strings.Join(s.LeftoverBackups(), "\n")
+}
+
+// The server lists a former bucket rarely, but notices at once when a command has cleaned it up.
+func TestStatusFollowsTheCleanupOfAFormerBucket(t *testing.T) {
+	t.Parallel()
+	for name, cleanUp := range map[string]func(n *nights, location string) error{
+		"failed setup": func(n *nights, location string) error { return ForgetFormerFolder(n.data.Path, location) },
+		"backup delete": func(n *nights, _ string) error {
+			folders, _ := formerFolders(n.t.Context(), n.data, n.home, n.plan)
+			return folders[len(folders)-1].DeleteLeftovers(n.t.Context(), func(string) {})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newBucketNights(t)
+			location := n.plan.Dir
+			n.must(saveFormerFolder(n.data, location))
+			n.start(n.data.Path, remembered.Settings{"backups": "off"})
+			s := New(Config{Data: n.data})
+			if notes := n.notesOf(s); !strings.Contains(notes, n.s3.URL) {
+				t.Fatalf("the notes are:\n%s", notes)
+			}
+			n.s3.Refuses.Store("list-type")
+			if notes := n.notesOf(s); strings.Contains(notes, "may still hold") {
+				t.Errorf("the bucket was listed again:\n%s", notes)
+			}
+			n.s3.Refuses.Store("")
+			n.must(cleanUp(n.nights, location))
+			if notes := n.notesOf(s); notes != "" {
+				t.Errorf("after the cleanup, the notes are:\n%s", notes)
+			}
+		})
 	}
-	return strings.Join(notes, "\n")
 }
 
 // The backups in a former folder expire once the new one has backup-keep regular backups, and status announces that.

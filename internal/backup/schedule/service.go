@@ -34,6 +34,8 @@ type Service struct {
 	isProvisional func(context.Context) bool
 	offSite       offSiteState
 	leftovers     atomic.Pointer[[]string] // status notes about backups in former folders
+
+	lastFormerScan formerScan // only watchFormerFolders uses it
 }
 
 // Config describes the server that a Service works for.
@@ -73,7 +75,11 @@ func lacksMajority(err error) bool { return errors.As(err, new(*NoMajorityError)
 
 // New returns a Service that has not started.
 func New(cfg Config) *Service {
-	return &Service{cfg: cfg, isProvisional: func(ctx context.Context) bool { return IsProvisional(ctx, cfg.Data.Path) }}
+	return &Service{
+		cfg:            cfg,
+		isProvisional:  func(ctx context.Context) bool { return IsProvisional(ctx, cfg.Data.Path) },
+		lastFormerScan: formerScan{tried: map[string]expiryAttempt{}},
+	}
 }
 
 // settingsTimeout limits a read of the cluster's settings.

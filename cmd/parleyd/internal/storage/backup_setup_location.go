@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
@@ -158,7 +159,20 @@ func (s *backupSetup) removeNewBackups(ctx context.Context) error {
 	if err := removeBackupFiles(ctx, bucket.OpenStore(s.location, s.data), ""); err != nil {
 		fmt.Fprintf(s.io.Err, "warning: encrypted files may remain in %s: %v\n", s.location, err)
 	}
-	return schedule.ForgetFormerFolder(s.data, s.location)
+	if err := schedule.ForgetFormerFolder(s.data, s.location); err != nil {
+		return err
+	}
+	s.awaitStatusWithoutLocation(ctx)
+	return nil
+}
+
+// awaitStatusWithoutLocation gives the server time to withdraw a warning about the backups that were just deleted.
+func (s *backupSetup) awaitStatusWithoutLocation(ctx context.Context) {
+	folder, _, _ := strings.Cut(s.location, "?")
+	namesFolder := func(note string) bool { return strings.Contains(note, folder+"/") }
+	_ = poll(ctx, 10*time.Second, func() bool { // the undo is complete either way
+		return !slices.ContainsFunc(status.AskLocal(ctx, s.data).GetLeftoverBackups(), namesFolder)
+	})
 }
 
 // removeBackupFiles deletes Parley's files in a folder. It leaves those that another program has added to the root.
