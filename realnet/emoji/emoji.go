@@ -56,9 +56,8 @@ var loadTable = sync.OnceValue(func() shortcodeTable {
 	for name, emoji := range t.byName {
 		t.byName[name] = fullest[stripVariation(emoji)]
 	}
-	// The emoji module maps these two names differently from Slack.
+	// The emoji module maps this name differently from Slack.
 	t.byName["pencil"] = "📝"
-	t.byName["m"] = "Ⓜ" + variationSelector
 	for pair := range strings.FieldsSeq(slackAliases) {
 		alias, name, _ := strings.Cut(pair, "=")
 		t.byName[alias] = t.byName[name]

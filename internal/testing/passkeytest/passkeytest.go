@@ -28,6 +28,7 @@ type Browser struct {
 	Counter      uint32
 	ID           []byte
 	Key          *ecdsa.PrivateKey
+	IsUnsorted   bool // the keys of the attestation object are not in canonical order
 }
 
 // New generates a passkey for a website.
@@ -47,7 +48,11 @@ func (b *Browser) Create(challenge []byte) []byte {
 	key := slices.Concat([]byte("\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20"), point[1:33],
 		[]byte("\x22\x58\x20"), point[33:])
 	data := slices.Concat(b.authenticatorData(attested), make([]byte, 16), []byte{0, byte(len(b.ID))}, b.ID, key)
-	cbor := slices.Concat([]byte("\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58"), []byte{byte(len(data))}, data)
+	head := "\xa3\x63fmt\x64none\x67attStmt\xa0"
+	if b.IsUnsorted {
+		head = "\xa3\x67attStmt\xa0\x63fmt\x64none"
+	}
+	cbor := slices.Concat([]byte(head+"\x68authData\x58"), []byte{byte(len(data))}, data)
 	return b.credentialJSON(object{"clientDataJSON": encode(b.clientData("create", challenge)),
 		"attestationObject": encode(cbor)})
 }

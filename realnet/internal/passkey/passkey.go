@@ -4,6 +4,7 @@
 package passkey
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -93,10 +94,13 @@ const (
 	verifyPresence = true
 )
 
+// anyKeyOrder accepts authenticators that don't sort the keys of their CBOR maps.
+var anyKeyOrder = protocol.WithResponsePolicy(protocol.ResponsePolicy{AllowNonCanonicalKeyOrder: true})
+
 // Register verifies a new passkey, given the result of navigator.credentials.create. It sets Factor.Passkey, Counter
 // and Challenge in the returned proof.
 func (p RelyingParty) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
-	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
+	a, err := protocol.ParseCredentialCreationResponseBytes(answer, anyKeyOrder)
 	if err != nil {
 		return proof, withDetails(err)
 	}
@@ -109,7 +113,8 @@ func (p RelyingParty) Register(answer []byte, now time.Time) (proof chat.Proof, 
 	// All authenticator models are accepted, so the attestation statement is discarded without being parsed.
 	object.Format = string(protocol.AttestationFormatNone)
 	object.AttStatement = nil
-	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
+	ctx := context.Background() // without an attestation, there is no certificate to look up
+	if _, err := a.Verify(ctx, c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
 		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{},
 		protocol.SignaturePolicy{}); err != nil {
 		return proof, withDetails(err)
@@ -135,7 +140,7 @@ func Credential(answer []byte) string {
 // the returned proof. It doesn't compare the backup flags with their earlier values, because password managers change
 // them.
 func (p RelyingParty) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
-	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
+	a, err := protocol.ParseCredentialRequestResponseBytes(answer, anyKeyOrder)
 	if err != nil {
 		return proof, withDetails(err)
 	}

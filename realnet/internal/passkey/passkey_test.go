@@ -45,6 +45,7 @@ func TestAnswers(t *testing.T) {
 	}{
 		"as registered":    {func(*attempt) {}, "<nil>", true},
 		"backed up since":  {func(a *attempt) { a.Flags |= passkeytest.BackedUp }, "<nil>", true},
+		"unsorted CBOR":    {func(a *attempt) { a.IsUnsorted = true }, "<nil>", true},
 		"a clock behind":   {func(a *attempt) { a.now = noon.Add(-time.Minute) }, "<nil>", true},
 		"too late":         {func(a *attempt) { a.now = noon.Add(11 * time.Minute) }, "expired", false},
 		"nobody verified":  {func(a *attempt) { a.Flags = passkeytest.Present }, "verification", false},
