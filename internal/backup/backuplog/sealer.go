@@ -110,7 +110,11 @@ func (s *sealer) step(now time.Time, isFinal bool) error {
 
 func (s *sealer) saveStamps() {
 	st := s.snapshot()
-	s.unsealed.set(earliest(st.backlogSince, st.draftSince))
+	since := earliest(st.backlogSince, st.draftSince)
+	if !since.IsZero() && s.unsealed.at.IsZero() {
+		_ = s.segments.create() // the stamps are next to the queue; sealing reports an error
+	}
+	s.unsealed.set(since)
 	if st.lacksBase || st.unprotectedSince.IsZero() {
 		s.unprotected.set(st.unprotectedSince)
 	}

@@ -135,7 +135,7 @@ func Open(c Config) *Shipper {
 	s.attachments.removeDrafts()
 	dir := filepath.Dir(s.segments.dir)
 	s.receipts = newReceipts(c.Disk, filepath.Join(dir, "receipts"))
-	s.sealer.unsealed = loadStamp(c.Disk, dir, "unsealed-since-")
+	s.sealer.unsealed = loadStamp(c.Disk, dir, unsealedPrefix)
 	s.sealer.unprotected = loadStamp(c.Disk, dir, "unprotected-since-")
 	s.state.unprotectedSince = s.sealer.unprotected.at
 	c.Tap.ResumeAt(s.spoolEnd())

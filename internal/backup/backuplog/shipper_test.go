@@ -101,6 +101,35 @@ func (f *fakeServer) wantSegments(t *testing.T, n int, when string) {
 	}
 }
 
+// A server uploads one more segment after the feature is turned off, and HasFinished waits for that.
+func TestHasFinished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeServer(t)
+		want := func(hasFinished bool, when string) {
+			t.Helper()
+			if got := HasFinished(f.config.DataDir, testServer); got != hasFinished {
+				t.Errorf("%s, HasFinished is %v", when, got)
+			}
+		}
+		want(true, "without a spool")
+		f.run(t)
+		f.commit([]byte("a message"))
+		advance(pollInterval)
+		want(false, "with an open segment")
+		advance(sealAfter + pollInterval)
+		f.commit([]byte("the setting"))
+		f.batches <- &logtap.Batch{Kind: logtap.SeriesEnd, After: f.last}
+		want(false, "before the shipper has seen the end")
+		f.isDown.Store(true)
+		advance(pollInterval)
+		want(false, "while the upload fails")
+		f.isDown.Store(false)
+		advance(maxRetryDelay)
+		want(true, "in the end")
+		f.wantSegments(t, 2, "in the end")
+	})
+}
+
 // A segment is shipped within ten seconds, at a megabyte and at shutdown. Lease renewals alone wait five minutes.
 func TestWhenSegmentsAreShipped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -11,6 +11,9 @@ import (
 	"parley/internal/sys/disk"
 )
 
+// unsealedPrefix names the stamp that exists while a server has changes that are not in a segment yet.
+const unsealedPrefix = "unsealed-since-"
+
 // durableTime is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only
 // makes the lag start again at zero.
 type durableTime struct {

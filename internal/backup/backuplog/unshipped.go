@@ -50,6 +50,19 @@ func ReadUnshipped(dirs ...string) (u UnshippedSpool, err error) {
 	return u, nil
 }
 
+// HasFinished reports whether a running server has made its last upload after continuous backup was turned off.
+func HasFinished(dataDir string, server ServerID) bool {
+	segments, attachments := queuesOf(disk.System{}, filepath.Join(dataDir, SpoolName), server)
+	// Check the stamp first, because it is removed only once its segment is in the queue.
+	stamps, _ := segments.disk.Names(filepath.Dir(segments.dir)) // the server may have no spool
+	hasItems := func(q *queue) bool {
+		items, err := q.list()
+		return err != nil || len(items) > 0
+	}
+	isUnsealed := func(name string) bool { return strings.HasPrefix(name, unsealedPrefix) }
+	return !slices.ContainsFunc(stamps, isUnsealed) && !hasItems(segments) && !hasItems(attachments)
+}
+
 func (u *UnshippedSpool) add(server ServerID, q *queue) error {
 	items, err := q.list()
 	for _, it := range items {

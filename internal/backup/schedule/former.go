@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/sys/bounded"
+	"parley/internal/sys/durable"
 	"parley/internal/text/textfile"
 	"parley/internal/text/textformat"
 	"parley/realnet"
@@ -38,8 +38,15 @@ func saveFormerFolder(data DataDir, dir string) error {
 	if slices.Contains(dirs, dir) || dir == data.DefaultFolder {
 		return nil
 	}
-	text := strings.Join(append(dirs, dir), "\n") + "\n"
-	return objstore.Dir(data.Path).Put(context.Background(), FormerFoldersFile, int64(len(text)), strings.NewReader(text))
+	return writeFormerLocations(data.Path, append(dirs, dir))
+}
+
+// writeFormerLocations leaves the file readable by the server, even if a command calls it as root.
+func writeFormerLocations(data string, dirs []string) error {
+	return durable.ReplaceShared(filepath.Join(data, FormerFoldersFile), "."+FormerFoldersFile+".*", func(draft *os.File) error {
+		_, err := draft.WriteString(strings.Join(dirs, "\n") + "\n")
+		return errors.Join(err, durable.ChownToDirOwner(data, draft))
+	})
 }
 
 // formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -22,11 +21,14 @@ const (
 	initialRecipientKey = "initial-backup-recipient"
 )
 
+// ContinuousSetting is the name of the cluster setting that turns on continuous backup.
+const ContinuousSetting = "backup-continuous"
+
 // SetupCommands returns the commands that send encrypted, continuous backups to a location. The key comes first, so that
 // no unencrypted backup goes there.
 func SetupCommands(location, recipient string) []chat.Set {
 	return []chat.Set{{Name: backupcrypt.Setting, Value: recipient}, {Name: chat.BackupLocationName, Value: location},
-		{Name: "backup-continuous", Value: "on"}}
+		{Name: ContinuousSetting, Value: "on"}}
 }
 
 // DailyBackups is the command that completes SetupCommands in a cluster without a schedule.
@@ -84,6 +86,5 @@ func ForgetFormerFolder(data, dir string) error {
 	if len(dirs) == 0 {
 		return objstore.Dir(data).Remove(context.Background(), FormerFoldersFile)
 	}
-	text := strings.Join(dirs, "\n") + "\n"
-	return objstore.Dir(data).Put(context.Background(), FormerFoldersFile, int64(len(text)), strings.NewReader(text))
+	return writeFormerLocations(data, dirs)
 }

@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
+	"parley/internal/backup/backuplog"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
@@ -156,6 +158,7 @@ func (s *backupSetup) removeNewBackups(ctx context.Context) error {
 	if !s.wasEmpty { // status names any new backup as a leftover
 		return nil
 	}
+	s.awaitLastUpload(ctx)
 	if err := removeBackupFiles(ctx, bucket.OpenStore(s.location, s.data), ""); err != nil {
 		fmt.Fprintf(s.io.Err, "warning: encrypted files may remain in %s: %v\n", s.location, err)
 	}
@@ -166,11 +169,24 @@ func (s *backupSetup) removeNewBackups(ctx context.Context) error {
 	return nil
 }
 
+// cleanupTimeout limits each wait for the server while a location is emptied.
+const cleanupTimeout = 10 * time.Second
+
+// awaitLastUpload waits for the segment that the server uploads when continuous backup is turned off again.
+func (s *backupSetup) awaitLastUpload(ctx context.Context) {
+	if s.settings[schedule.ContinuousSetting] != setup.Off {
+		return
+	}
+	server := backuplog.ServerOf(schedule.Prefix(s.home))
+	// A location that rejects uploads may still allow the cleanup.
+	_ = poll(ctx, cleanupTimeout, func() bool { return backuplog.HasFinished(s.data, server) })
+}
+
 // awaitStatusWithoutLocation gives the server time to withdraw a warning about the backups that were just deleted.
 func (s *backupSetup) awaitStatusWithoutLocation(ctx context.Context) {
 	folder, _, _ := strings.Cut(s.location, "?")
-	namesFolder := func(note string) bool { return strings.Contains(note, folder+"/") }
-	_ = poll(ctx, 10*time.Second, func() bool { // the undo is complete either way
+	namesFolder := func(note string) bool { return strings.Contains(note, folder) }
+	_ = poll(ctx, cleanupTimeout, func() bool { // the undo is complete either way
 		return !slices.ContainsFunc(status.AskLocal(ctx, s.data).GetLeftoverBackups(), namesFolder)
 	})
 }
