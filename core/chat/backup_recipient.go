@@ -14,9 +14,11 @@ import (
 // Continuous backup also keeps text that was erased within seconds, so it can be on only while there is a recipient.
 
 const (
-	backupRecipientName  = "backup-recipient"
-	continuousBackupName = "backup-continuous"
-	maxBackupRecipients  = 4
+	// ContinuousBackupName names the setting that turns on continuous backup.
+	ContinuousBackupName = "backup-continuous"
+
+	backupRecipientName = "backup-recipient"
+	maxBackupRecipients = 4
 )
 
 // BackupRecipient returns the comma-separated public keys of the backup-recipient setting, or "" if it is off.

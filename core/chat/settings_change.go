@@ -65,7 +65,7 @@ func (c Set) apply(s *State, x execution) {
 	}
 	// Only operators may change these settings. Below its feature level a setting does not exist, so the result
 	// must then be BadSetting instead.
-	isForOperators := c.Name == takeBackName || c.Name == editName || c.Name == continuousBackupName
+	isForOperators := c.Name == takeBackName || c.Name == editName || c.Name == ContinuousBackupName
 	if t := textSettingNamed(c.Name); t != nil {
 		isForOperators = t.isForOperators && x.at.Level >= t.level
 	}

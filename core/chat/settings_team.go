@@ -43,7 +43,7 @@ func (s *Settings) teamList() []setting {
 		{name: "second-factor", flag: &s.RequireFactor, max: 1, level: Upkeep},
 		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Level9},
 		{name: addEmojiName, flag: &s.AdminsAddEmoji, max: 1, level: Level10},
-		{name: continuousBackupName, flag: &s.ContinuousBackup, max: 1, level: Level12},
+		{name: ContinuousBackupName, flag: &s.ContinuousBackup, max: 1, level: Level12},
 	}
 }
 
@@ -97,7 +97,7 @@ func (s *Settings) teamOptions() []settingOption {
 		{name: addEmojiName, meaning: "who can add custom emoji; guests never can",
 			words: []string{"members", "admins"},
 			flags: []*bool{&s.AdminsAddEmoji}},
-		{name: continuousBackupName, meaning: "whether each change is backed up within seconds; operators only",
+		{name: ContinuousBackupName, meaning: "whether each change is backed up within seconds; operators only",
 			words: []string{"off", "on"}, flags: []*bool{&s.ContinuousBackup}},
 	}
 }
@@ -125,7 +125,7 @@ func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	if err != nil || at.Level < teamSettingLevel(c.Name) {
 		return BadSetting
 	}
-	if c.Name == continuousBackupName && next.ContinuousBackup && s.backupRecipient == "" {
+	if c.Name == ContinuousBackupName && next.ContinuousBackup && s.backupRecipient == "" {
 		return BadSetting
 	}
 	if code := s.refuseMandatorySSO(next); code != OK {

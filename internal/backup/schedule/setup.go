@@ -21,14 +21,11 @@ const (
 	initialRecipientKey = "initial-backup-recipient"
 )
 
-// ContinuousSetting is the name of the cluster setting that turns on continuous backup.
-const ContinuousSetting = "backup-continuous"
-
 // SetupCommands returns the commands that send encrypted, continuous backups to a location. The key comes first, so that
 // no unencrypted backup goes there.
 func SetupCommands(location, recipient string) []chat.Set {
 	return []chat.Set{{Name: backupcrypt.Setting, Value: recipient}, {Name: chat.BackupLocationName, Value: location},
-		{Name: ContinuousSetting, Value: "on"}}
+		{Name: chat.ContinuousBackupName, Value: "on"}}
 }
 
 // DailyBackups is the command that completes SetupCommands in a cluster without a schedule.

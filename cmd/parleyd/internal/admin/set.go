@@ -115,7 +115,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if set.Name == backupcrypt.Setting {
 		defer f.printEncryptionNote(io, set.Value)
 	}
-	if set.Name == continuousBackup {
+	if set.Name == chat.ContinuousBackupName {
 		defer f.printContinuousNote(io, set.Value)
 	}
 	if set == (chat.Set{Name: "company-sign-in", Value: "required"}) {
@@ -143,7 +143,7 @@ func (f *setFlags) printEffects(ctx context.Context, io cli.Stdio, set chat.Set)
 	case "invite":
 		fmt.Fprintf(io.Err, "New users now need an invite. To create one: %s\n", cli.DirOf(f.data).Command("parleyd invite"))
 	}
-	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting && set.Name != continuousBackup {
+	if strings.HasPrefix(set.Name, "backup-") && set.Name != backupcrypt.Setting && set.Name != chat.ContinuousBackupName {
 		fmt.Fprintf(io.Err, "A server's backup flags override this setting. To see the schedule in effect: %s\n",
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
@@ -171,12 +171,10 @@ func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {
 		cli.DirOf(f.data).Command("parleyd status"))
 }
 
-const continuousBackup = "backup-continuous"
-
 // checkContinuousBackup explains a change that the cluster would reject because continuous backup must be encrypted. It
 // leaves all other errors to the command itself.
 func (f *setFlags) checkContinuousBackup(ctx context.Context, set chat.Set) error {
-	turnsOn := set == chat.Set{Name: continuousBackup, Value: "on"}
+	turnsOn := set == chat.Set{Name: chat.ContinuousBackupName, Value: "on"}
 	if !turnsOn && set != (chat.Set{Name: backupcrypt.Setting, Value: setup.Off}) {
 		return nil
 	}
@@ -187,7 +185,7 @@ func (f *setFlags) checkContinuousBackup(ctx context.Context, set chat.Set) erro
 	if turnsOn && is(backupcrypt.Setting, setup.Off) {
 		return cli.Fail(cli.ExitNo, errors.New("continuous backup must be encrypted, but backup-recipient is off"),
 			"create a key with age-keygen -pq=false, and run  parleyd set backup-recipient KEY")
-	} else if !turnsOn && is(continuousBackup, "on") {
+	} else if !turnsOn && is(chat.ContinuousBackupName, "on") {
 		return cli.Fail(cli.ExitNo, errors.New("backup-recipient cannot be off while continuous backup is on"),
 			"turn that off first:  parleyd set backup-continuous off")
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
+	"parley/core/chat"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore"
@@ -174,7 +175,7 @@ const cleanupTimeout = 10 * time.Second
 
 // awaitLastUpload waits for the segment that the server uploads when continuous backup is turned off again.
 func (s *backupSetup) awaitLastUpload(ctx context.Context) {
-	if s.settings[schedule.ContinuousSetting] != setup.Off {
+	if s.settings[chat.ContinuousBackupName] != setup.Off {
 		return
 	}
 	server := backuplog.ServerOf(schedule.Prefix(s.home))
