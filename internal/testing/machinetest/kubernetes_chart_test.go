@@ -11,7 +11,8 @@ import (
 
 const (
 	renderUntrusted = "helm template parley parley-chat-*.tgz --set host=chat.example.com,image=localhost/parley-chat:test "
-	render          = renderUntrusted + "--set 'ingress.trustedRanges={10.244.0.0/16}' "
+	render          = renderUntrusted + trustIngress
+	trustIngress    = "--set 'ingress.trustedRanges={10.244.0.0/16}' "
 )
 
 // allValues turns on what one node cannot show.

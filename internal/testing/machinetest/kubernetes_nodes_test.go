@@ -130,7 +130,7 @@ spec:
 func (n nodes) helm(verb string) string {
 	return "helm " + verb +
 		" parley parley-chat-*.tgz --no-hooks --set host=chat.example.com,image=localhost/parley-chat:test" +
-		",storage.className=disks,nodeSelector.for=" + n.namespace + " "
+		",storage.className=disks,nodeSelector.for=" + n.namespace + " " + trustIngress
 }
 
 const serverPods = "kubectl get pods -l app.kubernetes.io/name=parley-chat "
@@ -165,11 +165,11 @@ func (n nodes) upgradeOldChart() {
 	old := filepath.Join(n.t.TempDir(), "chart.tar.gz")
 	host(n.t, "git", "-C", repository, "archive", "--prefix=parley-chat/", "-o", old, release08+":tools/package/chart")
 	n.addVolumes("a", "a", "b")
-	n.run(strings.Replace(n.helm("install"), "parley-chat-*.tgz", old, 1))
+	n.run(strings.NewReplacer("parley-chat-*.tgz", old, trustIngress, "").Replace(n.helm("install")))
 	n.wantZones("aab")
 	n.addNodes("c1")
 
-	n.run("helm upgrade parley parley-chat-*.tgz --no-hooks --reuse-values")
+	n.run("helm upgrade parley parley-chat-*.tgz --no-hooks --reuse-values " + trustIngress)
 	n.await(`kubectl get statefulset parley -o jsonpath='{.status.observedGeneration}'`, "2")
 	n.run("kubectl delete pods --all --force --wait=false")
 	n.wantZones("aab")

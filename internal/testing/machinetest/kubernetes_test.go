@@ -191,7 +191,7 @@ func (r *chartRun) replace() {
 	r.awaitReady("parley-1", "parley-2")
 	r.refuses("kubectl drain node --dry-run=server --timeout=3s --delete-emptydir-data --pod-selector apps.kubernetes.io/pod-index=1",
 		"disruption budget")
-	r.follow("--instead-of n1", "joined as n4")
+	r.follow("--instead-of n1", "Joined as n4")
 	r.awaitReady("parley-0")
 }
 

@@ -15,7 +15,7 @@ import (
 
 // This file has the steps of TestChartOnKubernetes that upgrade the release.
 
-var peerLinked = regexp.MustCompile(`time=(\S+) level=INFO msg="peer (?:linked|connected)".* peer=(\w+)`)
+var peerLinked = regexp.MustCompile(`time=(\S+) level=INFO msg="peer connected".* peer=(\w+)`)
 
 // rollOut gives the pods their other Secrets, a proxy and a CA, and takes away the Secret that has founded the cluster.
 func (r *chartRun) rollOut() {
@@ -95,7 +95,8 @@ func (r *chartRun) refuseValues() {
 func (r *chartRun) insist() {
 	r.await(r.manual.command("--can-stop"))
 	r.hold("parley-1")
-	r.run(strings.Replace(r.manual.command("parleyd verify --deep"), "parley-0", "parley-1", 1), "sound")
+	r.run(strings.Replace(r.manual.command("parleyd verify --deep"), "parley-0", "parley-1", 1),
+		"No corruption found")
 	r.refuses(r.manual.command("--can-stop"), "n2")
 
 	upgrade := r.manual.command("helm upgrade") + " --set podPatch.metadata.labels.cured=yes"
