@@ -80,15 +80,22 @@ func TestFallbackMustFail(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tree := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod":    "module rare",
-		"x_test.go": `package rare; import "testing"; func TestFinds(t *testing.T) { t.Fail() }; func TestMisses(*testing.T) {}`,
+		"go.mod": "module rare",
+		"x_test.go": `package rare; import "testing"
+			func TestFinds(t *testing.T) { if planted == "M1" { t.Fail() } }
+			func TestMisses(t *testing.T) { if planted == "M2" { t.Fail() } }`,
 	} {
 		if err := os.WriteFile(filepath.Join(tree, name), []byte(text), 0o666); err != nil {
 			t.Fatal(err)
 		}
 	}
+	overlay, err := writeOverlay(t.TempDir(), map[string]string{"planted.go": "package rare\n" + whoseName})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for fallback, dead := range map[string]bool{"TestFinds": true, "TestMisses": false, "TestIsGone": false, "": false} {
-		m := mutantsCommand{number: 1, lab: &lab{planted: map[string]string{"M1": program(t, says0+saysEnd)}}}
+		planted := map[string]string{"M1": program(t, says0+saysEnd)}
+		m := mutantsCommand{number: 1, lab: &lab{planted: planted, overlay: overlay}}
 		m.profile, m.patience = "std", time.Minute
 		tr := trial{m: &mutant{id: "M1", fallback: fallback, packages: []string{"."}}}
 		if err := m.try(t.Context(), tree, &tr); err != nil || tr.dead() != dead || tr.row()[2] != "–" {

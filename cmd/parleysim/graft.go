@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -152,35 +153,25 @@ func sources(tree string, files []string) ([][]byte, error) {
 	return all, nil
 }
 
-// buildGraft builds the program from the tree with all that is planted in it, and cleans up.
+// buildGraft builds the program with all planted bugs, without changing the tree.
 func (l *lab) buildGraft(ctx context.Context, g *graft) (out []byte, err error) {
-	was := map[string][]byte{}
-	defer func() {
-		for name, text := range was {
-			if back := os.WriteFile(filepath.Join(g.tree, name), text, 0o666); err == nil {
-				err = back
-			}
-		}
-		for name := range g.files {
-			os.Remove(filepath.Join(g.tree, name))
-		}
-	}()
+	if l.overlay, err = g.writeOverlay(l.dir); err != nil {
+		return nil, err
+	}
+	return l.in(ctx, g.tree, "go", slices.Insert(l.buildArgs(l.clean), 1, "-overlay="+l.overlay)...)
+}
+
+// writeOverlay saves the changed and new files below parent, and returns the value for the go command's -overlay flag.
+func (g *graft) writeOverlay(parent string) (string, error) {
+	files := maps.Clone(g.files)
 	for name, lines := range g.lines {
 		text, err := bounded.ReadFile(filepath.Join(g.tree, name), bounded.Record)
 		if err != nil {
-			return nil, err
+			return "", err
 		}
-		was[name] = text
-		if err := os.WriteFile(filepath.Join(g.tree, name), inserted(text, lines), 0o666); err != nil {
-			return nil, err
-		}
+		files[name] = string(inserted(text, lines))
 	}
-	for name, text := range g.files {
-		if err := os.WriteFile(filepath.Join(g.tree, name), []byte(text), 0o666); err != nil {
-			return nil, err
-		}
-	}
-	return l.in(ctx, g.tree, "go", l.buildArgs(l.clean)...)
+	return writeOverlay(parent, files)
 }
 
 func inserted(text []byte, lines []insertion) []byte {

@@ -24,6 +24,7 @@ type lab struct {
 	trees  chan string
 
 	planted map[string]string // programs of mutants that are there already, by id
+	overlay string            // the overlay file from which those programs were built
 	testsOf string            // programs are the tests of this package; empty: they are parleysim
 }
 

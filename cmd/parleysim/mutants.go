@@ -324,6 +324,9 @@ func (c *mutantsCommand) tryTests(ctx context.Context, tree string, t *trial, na
 		return nil
 	}
 	args := []string{"test", "-tags=slow", "-trimpath", "-vet=off", "-run", "^(" + strings.Join(want, "|") + ")$"}
+	if c.lab.planted[t.m.id] != "" { // reuse the packages that were compiled for the shared build
+		args = append(args, "-count=1", "-overlay="+c.lab.overlay, "-exec=env PARLEY_PLANTED="+t.m.id)
+	}
 	out, err := c.lab.in(ctx, tree, "go", append(args, t.m.testArgs()...)...)
 	if err == nil {
 		return nil

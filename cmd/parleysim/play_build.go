@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -136,24 +135,5 @@ func (c checkout) writeOverlay(ctx context.Context, scratch string) (string, err
 			return "", fmt.Errorf("plant %s: %w", m.id, err)
 		}
 	}
-	for name, lines := range g.lines {
-		text, err := bounded.ReadFile(filepath.Join(g.tree, name), bounded.Record)
-		if err != nil {
-			return "", err
-		}
-		g.files[name] = string(inserted(text, lines))
-	}
-	replaced := map[string]string{}
-	for name, text := range g.files {
-		replaced[name] = filepath.Join(g.tree, name)
-		if err := os.WriteFile(replaced[name], []byte(text), 0o666); err != nil {
-			return "", err
-		}
-	}
-	data, err := json.Marshal(map[string]any{"Replace": replaced})
-	if err != nil {
-		return "", err
-	}
-	overlay := filepath.Join(scratch, "overlay.json")
-	return overlay, os.WriteFile(overlay, data, 0o666)
+	return g.writeOverlay(scratch)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -110,20 +109,11 @@ func buildProbed(ctx context.Context, program, prefix string) (probes []conditio
 }
 
 func buildWithOverlay(ctx context.Context, root, program string, files map[string]string) error {
-	replace := map[string]string{}
-	for name, text := range files {
-		copied := fmt.Sprint(program, len(replace), ".go")
-		replace[filepath.Join(root, name)] = copied
-		if err := os.WriteFile(copied, []byte(text), 0o666); err != nil {
-			return err
-		}
-	}
-	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // can't fail
-	if err := os.WriteFile(program+".json", overlay, 0o666); err != nil {
+	overlay, err := writeOverlay(filepath.Dir(program), files)
+	if err != nil {
 		return err
 	}
-	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", program+".json", "-o", program,
-		"./internal/probed/run")
+	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", overlay, "-o", program, "./internal/probed/run")
 	out, err := build.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build the simulator with probes: %w\n%s", err, out)
