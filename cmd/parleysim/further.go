@@ -28,7 +28,7 @@ func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flag
 			return err
 		}
 	}
-	if c.recheck && t.m.fallback != "" { // other seeds rarely find it
+	if c.recheck && (t.m.fallback != "" || t.policy) { // a test finds it, and other seeds rarely do
 		t.bag = &bag{}
 		return nil
 	}
