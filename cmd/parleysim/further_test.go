@@ -80,7 +80,7 @@ func TestFallbackMustFail(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tree := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module rare",
+		"go.mod": "module rare\ngo 1.27",
 		"x_test.go": `package rare; import "testing"
 			func TestFinds(t *testing.T) { if planted == "M1" { t.Fail() } }
 			func TestMisses(t *testing.T) { if planted == "M2" { t.Fail() } }`,
