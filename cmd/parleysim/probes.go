@@ -51,6 +51,7 @@ import (
 	"runtime/debug"
 
 	"%[1]s/internal/probed"
+	"%[1]s/internal/sys/bounded"
 	"%[1]s/sim"
 )
 

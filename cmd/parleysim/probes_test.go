@@ -3,7 +3,18 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"parley/internal/testing/tier"
 )
+
+// The compiler sees the probed program only when the command runs.
+func TestConditionsCommandBuildsAndRuns(t *testing.T) {
+	tier.Nightly(t, "sweeps")
+	r := parleysim(t, "conditions", "--in=core/watch", "--profile=lite", "--seeds=1-2")
+	if r.code != 0 || !strings.Contains(r.out, " conditions in 2 runs: ") {
+		t.Errorf("got %+v, want a report of two runs", r)
+	}
+}
 
 // Each operand of a condition gets a probe. Constants, tests of err and invariants get none.
 func TestProbesWrapEachCondition(t *testing.T) {
