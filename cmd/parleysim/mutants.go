@@ -97,8 +97,8 @@ Your own patches don't need a header or a number. Change the code, then run:
 		"also test bugs that the simulator is known to miss; these never fail the run")
 	f.BoolVar(&c.first, "first", false, "move to the next bug as soon as one seed finds the current bug")
 	f.BoolVar(&c.recheck, "recheck", false,
-		"try the seed in sim/mutants/results.md first; if it misses, run the bug's fallback test, or "+
-			"other seeds if there is none (implies --first)")
+		"try the seed in sim/mutants/results.md first; if it misses, use the bug's fallback or policy test, "+
+			"or other seeds if it has neither (implies --first)")
 	f.BoolVar(&c.units, "units", true, "also run the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also shrink the first run that finds each bug")
 	f.BoolVar(&c.ablate, "ablate", false,

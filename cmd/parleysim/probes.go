@@ -114,7 +114,8 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 	if err != nil {
 		return err
 	}
-	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", overlay, "-o", program, "./internal/probed/run")
+	build := exec.CommandContext(ctx, "go", "build", "-C", root, "-overlay", overlay, "-o", program,
+		"./internal/probed/run")
 	out, err := build.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build the simulator with probes: %w\n%s", err, out)
