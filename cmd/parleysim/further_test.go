@@ -80,7 +80,8 @@ func TestFallbackMustFail(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tree := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module rare\ngo 1.27",
+		"go.mod":     "module rare\ngo 1.27",
+		"planted.go": `package rare; var planted = "M2"`, // the overlay replaces this file
 		"x_test.go": `package rare; import "testing"
 			func TestFinds(t *testing.T) { if planted == "M1" { t.Fail() } }
 			func TestMisses(t *testing.T) { if planted == "M2" { t.Fail() } }`,
@@ -101,6 +102,13 @@ func TestFallbackMustFail(t *testing.T) {
 		if err := m.try(t.Context(), tree, &tr); err != nil || tr.dead() != dead || tr.row()[2] != "–" {
 			t.Errorf("fallback %q: %s: %v", fallback, tr.line(), err)
 		}
+	}
+
+	// A bug that isn't in the shared build is tested in the patched tree, without the overlay.
+	m := mutantsCommand{lab: &lab{overlay: overlay}}
+	tr := trial{m: &mutant{id: "M3", packages: []string{"."}}}
+	if err := m.tryTests(t.Context(), tree, &tr, "TestMisses"); err != nil || !tr.dead() {
+		t.Errorf("outside the shared build: %s: %v", tr.line(), err)
 	}
 }
 
