@@ -83,7 +83,8 @@ func (l *Ledger) closedDirectly() []chat.DeviceID {
 }
 
 // followsSafeDefaults reports whether a command's outcome differs from what it was below feature level 13, in
-// a way that a history would show. The linearizability checker has only the earlier rules.
+// a way that a history would show. The linearizability checker has only the earlier rules. If core has wrongly accepted
+// the command, the model may lack the account or room that it names.
 func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 	m := l.Model
 	at := uint64(e.At)
@@ -109,7 +110,8 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 		// The checker accepts no notices in rooms, and none for users in a history without scheduled items.
 		return l.outcome.Message != nil && (l.outcome.Message.Notice || len(m.AllItems()) == 0)
 	case chat.Signup, chat.SignIn:
-		return m.Account(e.Result.UID).HasInviter()
+		a := m.Account(e.Result.UID)
+		return a != nil && a.HasInviter()
 	case chat.SetNotify:
 		return c.Settings.Keywords != ""
 	case chat.DismissReport:
@@ -122,7 +124,8 @@ func (l *Ledger) followsSafeDefaults(e *ExecutedCommand) bool {
 			return v.Name != chat.WarningRoom && v.Member(a, at-1) != nil && v.Member(a, at) == nil
 		})
 	case chat.ManageRoom:
-		return c.Owner != "" && !m.Conversation(c.Room).Active(at-1)
+		v := m.Conversation(c.Room)
+		return c.Owner != "" && v != nil && !v.Active(at-1)
 	case chat.CreateBot, chat.SetBotToken:
 		caller := m.Device(chat.DeviceID(e.Device))
 		return caller != nil && caller.Account.IsIntegration()
