@@ -323,7 +323,12 @@ func (b *backupRun) crashLoop() error {
 }
 
 // stopCleanly stops the server right after an upload, at several phases of its timers. It must take the time to ship that.
+// A server copies an attachment at once, so a bucket is slowed down until the copy is still under way at the stop.
 func (b *backupRun) stopCleanly() error {
+	if b.s3 != nil {
+		b.s3.change(func(f *bucketFailures) { f.attachmentTime = 1500 * time.Millisecond })
+		defer b.s3.change(func(f *bucketFailures) { f.attachmentTime = 0 })
+	}
 	for range 5 {
 		err := inOrder(
 			func() error { return b.x.writeTexts(1) }, // the clients have reconnected

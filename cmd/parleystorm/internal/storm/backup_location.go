@@ -83,6 +83,7 @@ type bucketFailures struct {
 	until          time.Time     // the server's requests get 503 until then
 	completionTime time.Duration // of a multipart upload
 	backupTime     time.Duration // of the upload of a full backup
+	attachmentTime time.Duration // of the upload of an attachment for continuous backup
 	completions    int           // that were slow
 
 	// The auditor's requests get 503 for auditorOutage, from its first request for an attachment on.
@@ -187,6 +188,8 @@ func (b *damageableBucket) admit(r *http.Request, key string, isCompletion bool)
 		return http.StatusForbidden, "InvalidObjectState", 0
 	case r.Method == http.MethodPut && strings.HasSuffix(key, ".backup"):
 		return http.StatusOK, "", f.backupTime
+	case r.Method == http.MethodPut && strings.HasSuffix(key, ".attachment") && f.attachmentTime > 0:
+		return http.StatusOK, "", f.attachmentTime
 	case isCompletion && f.completionTime > 0:
 		f.completions++
 		return http.StatusOK, "", f.completionTime
