@@ -106,10 +106,11 @@ func (f *fetch) hasRequested(part row.Range) bool {
 }
 
 // needsUserGroups reports whether a command's evidence must list the user groups that its message mentions. That is the
-// case for a reply in the message's thread, and for an edit that may keep one of those mentions. For both, msg has the
-// message's current text.
+// case for a reply in the message's thread, and for an edit that may keep one of those mentions.
 func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
-	if !strings.Contains(msg.Body, "@") || s.IsErased(msg.Author) {
+	// msg has the current text, unless a salvage has lost the edit. The row of mentions may have survived that.
+	mayHaveOne := strings.Contains(msg.Body, "@") || msg.Body == chat.ReplacedBody
+	if !mayHaveOne || s.IsErased(msg.Author) {
 		return false
 	}
 	edit, _ := w.call.Command.(chat.Edit)
