@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/describe"
@@ -64,7 +65,8 @@ func (c *Client) recallOverdue() {
 }
 
 // checkOutcome fails the run if the client reports a command as not applied while one of its attempts is still open, or
-// while a crash would make it send the command again. A command that the user withdrew is decided by its Void instead.
+// while a crash would make it send the command again. A command that the user withdrew, or that the client gave up on
+// its own, is decided by its Void instead.
 func (c *Client) checkOutcome(o *session.Outcome) {
 	e := c.open[o.ID]
 	open := c.ruleOut(func(a openAttempt) bool { return a.of == e })
@@ -73,6 +75,7 @@ func (c *Client) checkOutcome(o *session.Outcome) {
 	}
 	isLine := func(l session.Line) bool { return l.DSeq == o.DSeq && !l.Void && string(l.Command) == string(e.bytes) }
 	switch {
+	case c.wasVoided(o, e.bytes):
 	case len(open) > 0:
 		c.World.fail("client",
 			"c%d reported command %d as not applied (%s), although no server had rejected %d of its attempts\nthe command is: %s",
@@ -82,4 +85,10 @@ func (c *Client) checkOutcome(o *session.Outcome) {
 			"c%d reported command %d as not applied (%s), although a crash would bring it back from the outbox\nthe command is: %s",
 			c.Number, o.DSeq, o.Reply.Code, describe.Command(e.cmd))
 	}
+}
+
+// wasVoided reports whether an outcome says that a command was voided, and the log confirms that it has lost its number.
+func (c *Client) wasVoided(o *session.Outcome, command []byte) bool {
+	was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq)
+	return o.Reply.Code == string(session.Voided) && was != nil && was.Fingerprint != chat.Fingerprint(command)
 }

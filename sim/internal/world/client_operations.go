@@ -167,9 +167,7 @@ func (c *Client) handleReplayedOutcome(o *session.Outcome) {
 	if o.Reply.Code == string(session.Window) { // from a restored outbox
 		return
 	}
-	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
-		was != nil &&
-		was.Fingerprint != chat.Fingerprint(o.Command) {
+	if c.wasVoided(o, o.Command) {
 		return
 	}
 	reply := c.reply(o)
