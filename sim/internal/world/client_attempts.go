@@ -74,8 +74,9 @@ func (c *Client) checkOutcome(o *session.Outcome) {
 		return
 	}
 	isLine := func(l session.Line) bool { return l.DSeq == o.DSeq && !l.Void && string(l.Command) == string(e.bytes) }
+	hasOtherNumber := func(attempt uint64) bool { return c.numbers[attempt] != o.DSeq }
 	switch {
-	case c.wasVoided(o, e.bytes):
+	case c.wasVoided(o) && !slices.ContainsFunc(open, hasOtherNumber):
 	case len(open) > 0:
 		c.World.fail("client",
 			"c%d reported command %d as not applied (%s), although no server had rejected %d of its attempts\nthe command is: %s",
@@ -87,8 +88,9 @@ func (c *Client) checkOutcome(o *session.Outcome) {
 	}
 }
 
-// wasVoided reports whether an outcome says that a command was voided, and the log confirms that it has lost its number.
-func (c *Client) wasVoided(o *session.Outcome, command []byte) bool {
+// wasVoided reports whether an outcome says that a command was voided, and the log has a Void under that number.
+func (c *Client) wasVoided(o *session.Outcome) bool {
 	was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq)
-	return o.Reply.Code == string(session.Voided) && was != nil && was.Fingerprint != chat.Fingerprint(command)
+	return o.Reply.Code == string(session.Voided) && was != nil &&
+		was.Fingerprint == chat.Fingerprint(chat.EncodeCommand(chat.Void{}))
 }

@@ -167,7 +167,9 @@ func (c *Client) handleReplayedOutcome(o *session.Outcome) {
 	if o.Reply.Code == string(session.Window) { // from a restored outbox
 		return
 	}
-	if c.wasVoided(o, o.Command) {
+	if was := c.World.Checks.Ledger.Devices[c.dev.id].Decided(o.DSeq); o.Reply.Code == string(session.Voided) &&
+		was != nil &&
+		was.Fingerprint != chat.Fingerprint(o.Command) {
 		return
 	}
 	reply := c.reply(o)
