@@ -53,6 +53,10 @@ func TestServerRemembersItsAddresses(t *testing.T) {
 	start(certificates,
 		fmt.Sprintf("--listen %s --web %s --web-cert both --metrics %s --insecure --profiles --diary %s --peer %s --web-proxy 127.0.0.2",
 			listen, page, metrics, t.TempDir(), taken), "server started")
+	realnettest.Until(t, "the server to remember its backup schedule", func() bool {
+		r, _ := setup.Recall(s.Dirs[0])
+		return r["cluster-backup-every"] != ""
+	})
 	if r, err := setup.Recall(s.Dirs[0]); len(r) != 6 {
 		t.Errorf("remembered is %v, %v; want the four flags, the advertised address and the backup schedule", r, err)
 	}
