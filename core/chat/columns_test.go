@@ -100,10 +100,10 @@ func TestRowSetHoldsUnownedRows(t *testing.T) {
 	equal(t, "the level that they prove", s.Level(), Level9)
 
 	samples.forget(s, deletion{account: &account{uid: 7}})
-	equal(t, "rows of group 7 after the deletion of account 7", len(set.withPrefix(7)), 2)
+	equal(t, "rows of group 7 after the deletion of account 7", len(rowsWithPrefix(set, 7)), 2)
 
-	set.remove(s, rowKey{7, 1})
-	set.put(s, sampleRow{group: 8, place: 2, name: "d"})
+	removeRow(s, &set, rowKey{7, 1})
+	putRow(s, &set, sampleRow{group: 8, place: 2, name: "d"})
 	var ops []row.Op
 	for _, e := range samples.flush(s, nil) {
 		ops = append(ops, e.Op)
