@@ -2,13 +2,7 @@ package main
 
 import (
 	"context"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
-
-	"parley/internal/sys/bounded"
 )
 
 // Some bugs few worlds show. Whoever looks for those no longer than for others knows little of them; whoever
@@ -20,14 +14,6 @@ const few = 4
 // look has seeds look for a mutant, and more of them if few find it.
 func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flags []string) (err error) {
 	t.stopped = c.first
-	known, isKnown := c.known[t.m.id]
-	if c.recheck && isKnown {
-		again, err := c.hunt.seeds(ctx, binary, []uint64{known}, true, flags...)
-		if err != nil || len(again.kills) > 0 {
-			t.bag, t.known = &bag{cpu: again.cpu}, again.kills
-			return err
-		}
-	}
 	if c.recheck && (t.m.fallback != "" || t.policy) { // a test finds it, and other seeds rarely do
 		t.bag = &bag{}
 		return nil
@@ -36,13 +22,6 @@ func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flag
 		return err
 	}
 	enough := func() bool { return len(t.bag.kills) >= few || c.first && len(t.bag.kills) > 0 || t.policy }
-	if !c.recheck && !enough() && known >= uint64(c.from+c.number) {
-		again, err := c.hunt.seeds(ctx, binary, []uint64{known}, true, flags...)
-		if err != nil {
-			return err
-		}
-		t.known = again.kills
-	}
 	for next := c.from + t.bag.tried; !enough() && next < c.most; next = c.from + t.bag.tried {
 		more, err := c.hunt.seeds(ctx, binary, upTo(next, min(next+c.number, c.most)), c.first, flags...)
 		if err != nil {
@@ -50,7 +29,6 @@ func (c *mutantsCommand) look(ctx context.Context, binary string, t *trial, flag
 		}
 		t.bag.join(more)
 	}
-	t.known = slices.DeleteFunc(t.known, func(k kill) bool { return k.Seed < uint64(c.from+t.bag.tried) })
 	return nil
 }
 
@@ -74,24 +52,7 @@ func (b *bag) join(more *bag) {
 	b.tried, b.events, b.cpu = b.tried+more.tried, b.events+more.events, b.cpu+more.cpu
 }
 
-// knownSeeds reads from the page of the suite which seed found each mutant.
-func knownSeeds(root string) (map[string]uint64, error) {
-	page, err := bounded.ReadFile(filepath.Join(root, "sim", "mutants", "results.md"), bounded.Record)
-	if err != nil {
-		return nil, err
-	}
-	known := map[string]uint64{}
-	_, table, _ := strings.Cut(string(page), "<!-- generated table -->")
-	table, _, _ = strings.Cut(table, "<!-- end -->")
-	for id, row := range rowsOf(table) {
-		if seed, err := strconv.ParseUint(row[min(2, len(row)-1)], 10, 64); err == nil && strings.HasPrefix(id, "M") {
-			known[id] = seed
-		}
-	}
-	return known, nil
-}
-
-// cpu is how long it took until the first kill, or in vain until it was known from before.
+// cpu is how long it took until the first kill, or in vain.
 func (t *trial) cpu() time.Duration {
 	if len(t.bag.kills) > 0 {
 		return t.bag.cpuTo(t.bag.kills[0].spent)

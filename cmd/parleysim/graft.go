@@ -47,7 +47,7 @@ func (l *lab) grafted(ctx context.Context, tree string, all []mutant) error {
 		g := graft{tree: tree, lines: map[string][]insertion{}, files: map[string]string{}}
 		var in []string
 		for i := range all {
-			if m := &all[i]; m.graftable() && !bad[m.id] && l.plant(ctx, &g, m) == nil {
+			if m := &all[i]; m.graftable() && !bad[m.id] && g.plant(m) == nil {
 				in = append(in, m.id)
 			}
 		}
@@ -78,18 +78,12 @@ func (l *lab) named(ids []string) error {
 }
 
 // plant takes from the tree with the mutant in it what is other than in the tree without.
-func (l *lab) plant(ctx context.Context, g *graft, m *mutant) error {
+func (g *graft) plant(m *mutant) error {
 	before, err := sources(g.tree, m.files)
 	if err != nil {
 		return err
 	}
-	if _, err := l.in(ctx, g.tree, "git", "apply", m.file); err != nil {
-		return err
-	}
-	after, err := sources(g.tree, m.files)
-	if _, back := l.in(context.WithoutCancel(ctx), g.tree, "git", "apply", "-R", m.file); back != nil {
-		return back
-	}
+	after, err := applyPatch(g.tree, m.file)
 	if err != nil {
 		return err
 	}
@@ -99,7 +93,7 @@ func (l *lab) plant(ctx context.Context, g *graft, m *mutant) error {
 		if err != nil {
 			return err
 		}
-		now, err := parsed(after[i])
+		now, err := parsed([]byte(after[name]))
 		if err != nil {
 			return err
 		}

@@ -71,7 +71,7 @@ func (l *lab) tryGuards(ctx context.Context, s stdio, names []string) error {
 			return err
 		}
 		for _, m := range byPackage[pkg] {
-			err = errors.Join(err, l.made(ctx, &m, func(tree string) error { return l.tryGuard(ctx, s, tree, &m) }))
+			err = errors.Join(err, l.made(&m, func(tree string) error { return l.tryGuard(ctx, s, tree, &m) }))
 		}
 	}
 	return err

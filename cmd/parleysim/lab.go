@@ -152,27 +152,42 @@ func (l *lab) in(ctx context.Context, tree, name string, args ...string) ([]byte
 	return out, nil
 }
 
-// applies says what keeps a patch from applying to the tree, if anything.
-func (l *lab) applies(ctx context.Context, tree string, m *mutant) error {
-	if out, err := l.in(ctx, tree, "git", "apply", "--check", m.file); err != nil {
-		return fmt.Errorf("%s no longer applies; rebase the patch on the current code:\n%s", m.id, out)
-	}
-	return nil
-}
-
 // made gives a tree with the mutant in it, and takes it back afterwards.
-func (l *lab) made(ctx context.Context, m *mutant, use func(tree string) error) (err error) {
+func (l *lab) made(m *mutant, use func(tree string) error) (err error) {
 	tree := <-l.trees
 	defer func() { l.trees <- tree }()
-	if _, err := l.in(ctx, tree, "git", "apply", m.file); err != nil {
+	files, err := applyPatch(tree, m.file)
+	if err != nil {
 		return err
 	}
-	defer func() {
-		if _, back := l.in(context.WithoutCancel(ctx), tree, "git", "apply", "-R", m.file); err == nil {
-			err = back
+	for name, text := range files {
+		path := filepath.Join(tree, name)
+		if original, missing := bounded.ReadFile(path, bounded.Record); missing == nil {
+			defer func() { err = errors.Join(err, os.WriteFile(path, original, 0o666)) }()
+		} else {
+			defer func() { err = errors.Join(err, os.Remove(path)) }()
 		}
-	}()
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o777), os.WriteFile(path, []byte(text), 0o666)); err != nil {
+			return err
+		}
+	}
 	return use(tree)
+}
+
+// changedSince lists the files that differ from a revision, including untracked files.
+func (l *lab) changedSince(ctx context.Context, revision string) ([]string, error) {
+	var files []string
+	for _, args := range [][]string{
+		{"diff", "-z", "--name-only", "--no-renames", "--end-of-options", revision, "--"},
+		{"ls-files", "-z", "--others", "--exclude-standard"},
+	} {
+		out, err := l.in(ctx, l.root, "git", args...)
+		if err != nil {
+			return nil, fmt.Errorf("list the changed files: %w", err)
+		}
+		files = append(files, strings.Split(string(out), "\x00")...)
+	}
+	return files, nil
 }
 
 // red tells whether a test of the packages fails, of those whose names match.

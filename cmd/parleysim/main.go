@@ -150,7 +150,7 @@ For more information, see docs/internals/simulator.md.`,
 	root.SetErr(io.err)
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(newRun(io), newPlay(io), newFleet(io), interruptible(newReplay(io)), newShrink(io),
-		newReport(io), newMutants(io), newGuards(io), interruptible(newExplore(io)), interruptible(newCrashes(io)),
+		newReport(io), newMutants(io), newGuards(io), newOverlay(io), interruptible(newExplore(io)), interruptible(newCrashes(io)),
 		newConditions(io), newCoverage(io))
 	for _, c := range root.Commands() {
 		if c.Args == nil {

@@ -92,6 +92,7 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"shrink --seed=1", exitNo, "nothing to shrink"},
 		{"mutants --seeds=0", exitUsage, "must be at least 1"},
 		{"mutants M01 --table --recheck", exitUsage, "--table needs all seeds"},
+		{"mutants M01 --table", exitUsage, "--table needs all bugs"},
 		{"explore --nodes=9", exitUsage, "9 nodes"},
 		{"explore --rollbacks=some", exitUsage, "use quick, all, or one of rollback-small"},
 		{"explore --rollbacks=quick --crashes=2", exitUsage, "--crashes does not apply"},

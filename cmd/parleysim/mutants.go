@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,6 +31,7 @@ type mutantsCommand struct {
 	hunt
 	patches   string // where the mutants are; empty: in sim/mutants
 	keep      string // where the programs stay; empty: nowhere
+	changed   string // a revision; empty: changes don't select mutants
 	from      int    // the first seed
 	number    int    // of seeds
 	most      int    // seeds below this, for a mutant that those find rarely
@@ -47,9 +49,7 @@ type mutantsCommand struct {
 
 	progress *progress.Line
 
-	lab   *lab
-	suite []string          // all ids that there are
-	known map[string]uint64 // the seed that found a mutant before, by its id
+	lab *lab
 }
 
 func newMutants(s stdio) *cobra.Command {
@@ -57,17 +57,16 @@ func newMutants(s stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "mutants [ID…]", Short: "Plant bugs and count how many seeds find them",
 		Long: `Measure how well the simulator finds bugs. A mutant is a patch in sim/mutants that plants one bug.
-Each patch is applied to a copy of the repository and tested with the same seeds. If few of them
-find the bug, the seed recorded in sim/mutants/results.md is tried too. The output shows the first
-seed that finds the bug, how many seeds find it, which checker failed, and whether unit tests find
-it. For the method, see docs/internals/mutants.md.
+Each patch is applied to a copy of the repository and tested with the same seeds. The output shows
+the first seed that finds the bug, how many seeds find it, which checker failed, and whether unit
+tests find it. For the method, see docs/internals/mutants.md.
 
 A seed finds a bug if a checker fails with the patch and passes without it. Runs that hang or end in
 a runtime error don't count. A bug in the simulator itself (class harness) must fail the test named
 in the patch header. The same applies to a rare bug that no seed finds, if its header names a
 fallback test.
 
-Run this command from inside the repository. It requires git, tar and go. The exit code is 1 if a
+Run this command from inside the repository. It requires git and go. The exit code is 1 if a
 bug is not found, unless its header marks it as a survivor (a bug that the simulator is known to
 miss).
 
@@ -77,6 +76,7 @@ Your own patches don't need a header or a number. Change the code, then run:
   parleysim mutants --patches=/tmp/bugs --keep=/tmp/programs --first
   /tmp/programs/late-ack run --profile=std --seed=7      # the seed that found it`,
 		Example: `  parleysim mutants --sentinels
+  parleysim mutants --changed=main --units=false
   parleysim mutants M17 M32 --first --shrink`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, ids []string) error { return c.run(cmd.Context(), ids) },
@@ -93,17 +93,18 @@ Your own patches don't need a header or a number. Change the code, then run:
 	f.IntVar(&c.jobs, "jobs", runtime.GOMAXPROCS(0), "number of bugs to test in parallel")
 	f.BoolVar(&c.sentinels, "sentinels", false,
 		"test only a small sample of bugs, stopping at the first seed that finds each")
+	f.StringVar(&c.changed, "changed", "",
+		"test the sentinels, and the bugs whose patch or files have changed since the Git revision `REV` (implies --recheck)")
 	f.BoolVar(&c.survivors, "survivors", false,
 		"also test bugs that the simulator is known to miss; these never fail the run")
 	f.BoolVar(&c.first, "first", false, "move to the next bug as soon as one seed finds the current bug")
 	f.BoolVar(&c.recheck, "recheck", false,
-		"try the seed in sim/mutants/results.md first; if it misses, use the bug's fallback or policy test, "+
-			"or other seeds if it has neither (implies --first)")
+		"use a bug's fallback or policy test instead of seeds, if it has one (implies --first)")
 	f.BoolVar(&c.units, "units", true, "also run the unit tests of the patched packages")
 	f.BoolVar(&c.small, "shrink", false, "also shrink the first run that finds each bug")
 	f.BoolVar(&c.ablate, "ablate", false,
-		"also determine which faults and checkers each bug needs, and record them in sim/mutants/results.md")
-	f.BoolVar(&c.table, "table", false, "update each tested bug's row in sim/mutants/results.md (implies --survivors)")
+		"also determine which faults and checkers each bug needs")
+	f.BoolVar(&c.table, "table", false, "test all bugs and rewrite sim/mutants/results.md (implies --survivors)")
 	f.DurationVar(&c.patience, "patience", 3*time.Minute, "time limit per run")
 	return cmd
 }
@@ -112,7 +113,6 @@ Your own patches don't need a header or a number. Change the code, then run:
 type trial struct {
 	m       *mutant
 	bag     *bag
-	known   []kill // by a seed beyond those that were tried: it found this mutant before
 	failed  string // the tests that its header names, if they have failed
 	policy  bool   // the policy test saw it
 	seen    bool   // by unit tests, too
@@ -132,24 +132,30 @@ func (t *trial) kills() []kill {
 	if t.bag == nil {
 		return nil
 	}
-	return slices.Concat(t.bag.kills, t.known)
+	return t.bag.kills
 }
 
 func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
+	isSample := c.sentinels || c.changed != ""
 	switch {
 	case c.number < 1 || c.jobs < 1 || c.from < 0:
 		return usage("--seeds and --jobs must be at least 1, and --from at least 0")
 	case c.shard < 1 || c.shard > c.shards:
 		return usage("--shard=%d --shards=%d: the shard must be between 1 and the number of shards", c.shard, c.shards)
-	case c.table && (c.sentinels || c.recheck || c.from > 0):
-		return usage("--table needs all seeds in order, starting at 0: leave out --sentinels, --recheck and --from")
-	case c.patches != "" && (c.table || c.ablate || c.sentinels):
-		return usage("--table, --ablate and --sentinels cannot be combined with --patches")
+	case c.table && (c.recheck || c.from > 0):
+		return usage("--table needs all seeds in order, starting at 0: leave out --recheck and --from")
+	case c.table && (isSample || len(ids) > 0 || c.shards > 1):
+		return usage("--table needs all bugs: leave out the IDs, --sentinels, --changed and --shards")
+	case c.patches != "" && (c.table || c.ablate || isSample):
+		return usage("--table, --ablate, --sentinels and --changed cannot be combined with --patches")
 	}
 	if err := (&conditions{profile: c.profile, codec: "copy"}).check(); err != nil {
 		return err
 	}
-	if c.sentinels {
+	if c.changed != "" {
+		c.recheck = true
+	}
+	if isSample {
 		ids, c.first = append(ids, sentinels...), true
 	}
 	if c.recheck {
@@ -168,18 +174,17 @@ func (c *mutantsCommand) run(ctx context.Context, ids []string) error {
 	}
 	defer lab.close()
 	c.lab, c.clean = lab, lab.clean
-	if c.patches == "" {
-		if c.known, err = knownSeeds(lab.root); err != nil {
-			return err
-		}
-	}
 	all, err := c.chosen(ctx, ids)
 	if err != nil {
 		return err
 	}
 	built()
 	all = shardOf(all, c.shard, c.shards)
-	return c.report(all, c.tryAll(ctx, all))
+	trials := c.tryAll(ctx, all)
+	if c.table && ctx.Err() == nil {
+		err = c.writeTable(trials)
+	}
+	return errors.Join(err, c.report(all, trials))
 }
 
 // shardOf deals the mutants out in turn, because neighbours tend to take equally long.
@@ -203,10 +208,16 @@ func (c *mutantsCommand) chosen(ctx context.Context, ids []string) ([]mutant, er
 	tree := <-c.lab.trees
 	defer func() { c.lab.trees <- tree }()
 	for i := range all {
-		if err := c.lab.applies(ctx, tree, &all[i]); err != nil {
+		if _, err := applyPatch(tree, all[i].file); err != nil {
 			return nil, err
 		}
-		c.suite = append(c.suite, all[i].id)
+	}
+	if c.changed != "" {
+		files, err := c.lab.changedSince(ctx, c.changed)
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, affectedBy(all, c.lab.root, files)...)
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(all, func(m mutant) bool { return m.id == id }) {
@@ -226,6 +237,17 @@ func (c *mutantsCommand) chosen(ctx context.Context, ids []string) ([]mutant, er
 	}), nil
 }
 
+// affectedBy returns the IDs of the bugs whose patch or patched files are among the changed files, except survivors.
+func affectedBy(all []mutant, root string, changed []string) (ids []string) {
+	for _, m := range all {
+		affects := func(name string) bool { return slices.Contains(m.files, name) || filepath.Join(root, name) == m.file }
+		if m.survives == "" && slices.ContainsFunc(changed, affects) {
+			ids = append(ids, m.id)
+		}
+	}
+	return ids
+}
+
 // tryAll tries mutants, some at a time, and prints a line for each as soon as it is known.
 func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
 	defer c.progress.Start("trying planted bugs", int64(len(all)), progress.Items)()
@@ -240,14 +262,11 @@ func (c *mutantsCommand) tryAll(ctx context.Context, all []mutant) []trial {
 				start := time.Now()
 				t := &trials[i]
 				t.m = &all[i]
-				t.err = c.lab.made(ctx, t.m, func(tree string) error { return c.try(ctx, tree, t) })
+				t.err = c.lab.made(t.m, func(tree string) error { return c.try(ctx, tree, t) })
 				t.took = time.Since(start)
 				c.progress.Add(1)
 				print.Lock()
 				fmt.Fprintln(c.out, t.line())
-				if t.err == nil && (c.table || c.ablate) {
-					t.err = c.writeTable([]trial{*t}) // now: it took long, and all together take hours
-				}
 				print.Unlock()
 			}
 		})
@@ -403,7 +422,7 @@ func yes(is bool) string {
 	return ""
 }
 
-// report sums up, and writes the table if that is wanted.
+// report sums up.
 func (c *mutantsCommand) report(all []mutant, trials []trial) error {
 	var alive, news, byFallback []string
 	dead, unseen, unseenDead := 0, 0, 0

@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -72,7 +71,7 @@ func TestPatchesNeedNoHeader(t *testing.T) {
 	}
 }
 
-// Every patch of the suite has a good header, and its page has the blocks that are generated.
+// Every patch of the suite has a good header.
 func TestTheSuiteIsWellFormed(t *testing.T) {
 	all, err := loadMutants("../../sim/mutants", parseMutant)
 	if err != nil {
@@ -91,18 +90,6 @@ func TestTheSuiteIsWellFormed(t *testing.T) {
 		if all[i].shown != "" && !slices.Contains(sentinels, all[i].id) {
 			t.Errorf("%s is shown in the docs, and no sentinel: nobody would notice when it is not shown any more", all[i].id)
 		}
-	}
-	page, err := os.ReadFile("../../sim/mutants/results.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, block := range []string{"table", "ablation"} {
-		if _, err := replaceBlock(string(page), block, func(string) string { return "x" }); err != nil {
-			t.Error(err)
-		}
-	}
-	if got, err := replaceBlock("a\n<!-- generated t -->\nold\n<!-- end -->\nb", "t", func(string) string { return "new" }); err != nil || strings.Contains(got, "old") || !strings.HasPrefix(got, "a\n") || !strings.HasSuffix(got, "\nb") {
-		t.Errorf("%q, %v", got, err)
 	}
 }
 
@@ -132,28 +119,6 @@ func definesTest(t *testing.T, dir, name string) bool {
 		source, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(source), "func "+name+"(")
 	})
-}
-
-// All planted bugs apply to the code as it is. Otherwise a change would break them unnoticed until the night.
-func TestPatchesApply(t *testing.T) {
-	tier.Slow(t)
-	git := tier.Tool(t, "git")
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, dir := range []string{"sim/mutants", "realnet/testdata/guards", "cmd/parleystorm/testdata", "internal/testing/machinetest/testdata"} {
-		patches, err := findPatches(filepath.Join(root, dir))
-		if len(patches) == 0 {
-			t.Errorf("%s has no patches: %v", dir, err)
-		}
-		for _, patch := range patches {
-			// In another directory git would skip the files that are not below it.
-			if out, err := exec.Command(git, "-C", "../..", "apply", "--check", patch).CombinedOutput(); err != nil {
-				t.Errorf("%s does not apply any more; write it anew against the code as it is: %v\n%s", patch, err, out)
-			}
-		}
-	}
 }
 
 // Each mutant is in exactly one shard.
@@ -259,8 +224,7 @@ func TestWhatAKillDoesNotNeed(t *testing.T) {
 	}
 }
 
-// The curve counts who is alive after so many seeds, the tables who hangs on one thing. What was not tried
-// again stays as it was measured.
+// The curve counts who is alive after so many seeds, the tables who hangs on one thing.
 func TestTablesOfMutants(t *testing.T) {
 	dead := trial{m: &mutant{id: "M1", file: "M1-a-b.patch", expects: "raft"}, only: []string{"crash", "raft"},
 		bag: &bag{tried: 4, kills: []kill{{nth: 2, seedLine: seedLine{Seed: 2, Checker: "raft"}}}}}
@@ -269,31 +233,17 @@ func TestTablesOfMutants(t *testing.T) {
 	if !dead.dead() || alive.dead() || !broken.dead() {
 		t.Error("who is dead is not")
 	}
-	c := mutantsCommand{number: 4, suite: []string{"H1", "M1", "M2"}, lab: &lab{commit: "abc"}}
-	c.profile = "std"
-	first := c.scores("", []trial{alive, broken})
-	both := c.scores(first, []trial{dead})
-	for _, want := range []string{"| M1 | a b | 2 | 1 of 4 | ", "| M2 | c | – | 0 of 4 | ", "| H1 | d | TestD |\n", "| alive | 2 | 2 | 1 |\n"} {
+	failed := trial{m: &mutant{id: "M3"}, err: os.ErrNotExist}
+	both := scores([]trial{broken, dead, alive, failed})
+	for _, want := range []string{"| M1 | a b | 2 | 1 of 4 | ", "| M2 | c | – | 0 of 4 | ", "| H1 | d | TestD |\n", "| alive | 2 | 2 | 1 |\n", "M3 could not be tested"} {
 		if !strings.Contains(both, want) {
 			t.Errorf("%s\nwant %q in it", both, want)
 		}
 	}
-	if again := c.scores(both, nil); again != both {
-		t.Errorf("nothing tried, and another table:\n%s\n%s", again, both)
-	}
-	if c.profile = "lite"; strings.Contains(c.scores(both, nil), "M1") {
-		t.Error("rows of other worlds stay")
-	}
-	only := ablationTable("", []trial{dead, alive})
+	only := ablationTable([]trial{dead, alive})
 	for _, want := range []string{"| asked | M1 |", "| crash | M1/1 |", "| raft | M1/1 |", " pause, "} {
 		if !strings.Contains(only, want) {
 			t.Errorf("%s\nwant %q in it", only, want)
 		}
-	}
-	if again := ablationTable(only, nil); again != only {
-		t.Errorf("nothing tried, and another table:\n%s", again)
-	}
-	if again := ablationTable(only, []trial{{m: dead.m, bag: dead.bag}}); strings.Contains(again, "M1/") {
-		t.Errorf("M1 does not hang on anything any more:\n%s", again)
 	}
 }

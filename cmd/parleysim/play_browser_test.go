@@ -264,17 +264,17 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 	tier.Nightly(t, "play")
 	const lost = "although it was acknowledged: it is lost"
 	for _, c := range []struct {
-		lesson                             int
-		patch, source, without, card, step string
+		lesson                     int
+		patch, without, card, step string
 	}{
-		{1, "elections/M06-no-freshness-check", "core/raft/election.go", "", "FAIL completeness", lost},
-		{2, "sessions/M1101-replayed-send-gets-a-new-number", "core/session/answer.go", "", "FAIL exactly-once", ""},
-		{3, "storage/M55-the-cut-come-back", "core/raft/save.go", "", "FAIL disk", ""},
-		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "", "sends AppendEntries ack (index 1,", ""},
-		{5, "M24-follower-acknowledges-early", "core/raft/follow.go", "durable-ack", "FAIL completeness", lost},
+		{1, "elections/M06-no-freshness-check", "", "FAIL completeness", lost},
+		{2, "sessions/M1101-replayed-send-gets-a-new-number", "", "FAIL exactly-once", ""},
+		{3, "storage/M55-the-cut-come-back", "", "FAIL disk", ""},
+		{5, "M24-follower-acknowledges-early", "", "sends AppendEntries ack (index 1,", ""},
+		{5, "M24-follower-acknowledges-early", "durable-ack", "FAIL completeness", lost},
 	} {
 		t.Run(c.patch, func(t *testing.T) {
-			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch, c.source), "play",
+			play := exec.CommandContext(t.Context(), buildPlanted(t, c.patch), "play",
 				"--no-checker="+c.without)
 			output, _ := play.StdoutPipe() // Start fails too, if this does
 			if err := play.Start(); err != nil {
@@ -291,20 +291,20 @@ func TestLessonsEndInTheCardsOfPlantedBugs(t *testing.T) {
 	}
 }
 
-// buildPlanted builds parleysim with a patch of one source file. An overlay keeps the checkout as it is.
-func buildPlanted(t *testing.T, patch, source string) string {
-	dir := t.TempDir()
-	changed := filepath.Join(dir, "changed.go")
-	program := filepath.Join(dir, "parleysim")
-	overlay := file(t, "overlay.json", fmt.Sprintf(`{"Replace":{%q:%q}}`, source, changed))
-	for _, cmd := range []*exec.Cmd{
-		exec.Command(tier.Tool(t, "patch"), "-o", changed, source, "sim/mutants/"+patch+".patch"),
-		exec.Command("go", "build", "-overlay", overlay, "-o", program, "./cmd/parleysim"),
-	} {
-		cmd.Dir = "../.."
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", cmd, err, out)
-		}
+// buildPlanted builds parleysim with a patch. An overlay keeps the checkout as it is.
+func buildPlanted(t *testing.T, patch string) string {
+	files, err := applyPatch("../..", "../../sim/mutants/"+patch+".patch")
+	if err != nil {
+		t.Fatal(err)
+	}
+	overlay, err := writeOverlay(t.TempDir(), files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	program := filepath.Join(t.TempDir(), "parleysim")
+	build := exec.Command("go", "build", "-C", "../..", "-overlay", overlay, "-o", program, "./cmd/parleysim")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", build, err, out)
 	}
 	return program
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -61,20 +62,15 @@ type playerBuild struct {
 // buildPlayer builds one program that contains the planted bugs of all challenges. It uses a build overlay, which
 // leaves the checkout unchanged and lets Go reuse the cached packages that don't depend on a bug.
 func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
-	for _, tool := range []string{"go", "git"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			return fmt.Errorf(
-				"planted bugs are built with Go and git, and %s is not on PATH. Install it, and start parleysim again",
-				tool,
-			)
-		}
+	if _, err := exec.LookPath("go"); err != nil {
+		return errors.New("planted bugs are built with Go, and go is not on PATH. Install it, and start parleysim again")
 	}
 	scratch, err := os.MkdirTemp("", "parleysim-build-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	overlay, err := c.writeOverlay(ctx, scratch)
+	overlay, err := c.writeOverlay(scratch)
 	if err != nil {
 		return err
 	}
@@ -120,18 +116,14 @@ func runBuild(cmd *exec.Cmd, progress func(pkg string)) error {
 
 // writeOverlay inserts the planted bugs into copies of their source files in scratch, and returns the path of the file
 // to pass to go build -overlay.
-func (c checkout) writeOverlay(ctx context.Context, scratch string) (string, error) {
-	l := lab{dir: scratch, root: string(c)}
-	g := graft{tree: filepath.Join(scratch, "tree"), lines: map[string][]insertion{}, files: map[string]string{}}
+func (c checkout) writeOverlay(scratch string) (string, error) {
+	g := graft{tree: string(c), lines: map[string][]insertion{}, files: map[string]string{}}
 	for _, one := range challenge.All() {
 		m, _, err := c.mutant(one.Patch)
 		if err != nil {
 			return "", err
 		}
-		if err := l.copy(m.files, g.tree); err != nil {
-			return "", err
-		}
-		if err := l.plant(ctx, &g, &m); err != nil {
+		if err := g.plant(&m); err != nil {
 			return "", fmt.Errorf("plant %s: %w", m.id, err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"parley/cmd/parleysim/internal/challenge"
+	"parley/internal/sys/bounded"
 )
 
 // manifestName is the name of the file from which the playground page learns the list of challenges and where
@@ -35,13 +36,34 @@ func (c checkout) challenges() ([]challenge.Challenge, error) {
 		if err != nil {
 			return nil, err
 		}
-		hunks, err := challenge.ReadHunks(os.DirFS(string(c)), patch)
+		hunks, err := c.hunks(patch)
 		if err != nil {
 			return nil, fmt.Errorf("plant %s: %w", m.id, err)
 		}
 		all[i].Bug = &challenge.Bug{Source: m.source, Hunks: hunks}
 	}
 	return all, nil
+}
+
+// hunks returns a patch's hunks for display, with their line numbers in this checkout.
+func (c checkout) hunks(patch string) ([]challenge.Hunk, error) {
+	hunks, err := parseHunks(patch)
+	if err != nil {
+		return nil, err
+	}
+	var shown []challenge.Hunk
+	for _, h := range hunks {
+		source, err := bounded.ReadFile(filepath.Join(string(c), h.file), bounded.Record)
+		if err != nil {
+			return nil, err
+		}
+		edits, err := h.locate(strings.Split(string(source), "\n"))
+		if err != nil {
+			return nil, fmt.Errorf("%s has changed where the bug is planted. Undo that change, or update the patch", h.file)
+		}
+		shown = append(shown, challenge.Hunk{File: h.file, Line: edits[0].from + 1, Lines: h.lines})
+	}
+	return shown, nil
 }
 
 // challengeRunner runs the challenges for parleysim play. It builds the player program when the first challenge is

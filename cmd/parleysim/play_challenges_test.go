@@ -67,7 +67,7 @@ func TestChallengesPassOnTheRealCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := source.writeOverlay(t.Context(), t.TempDir()); err != nil {
+	if _, err := source.writeOverlay(t.TempDir()); err != nil {
 		t.Error(err)
 	}
 	for _, c := range all {

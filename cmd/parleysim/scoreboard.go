@@ -10,87 +10,38 @@ import (
 	"strconv"
 	"strings"
 
-	"parley/internal/sys/bounded"
 	"parley/sim"
 )
 
-// The page of the suite has blocks that are generated: between a line "<!-- generated NAME -->" and the
-// next "<!-- end -->".
-
+// writeTable replaces sim/mutants/results.md with the results of one run.
 func (c *mutantsCommand) writeTable(trials []trial) error {
-	name := filepath.Join(c.lab.root, "sim", "mutants", "results.md")
-	page, err := bounded.ReadFile(name, bounded.Record)
-	if err != nil {
-		return err
+	page := fmt.Sprintf("# Results\n\n`parleysim mutants --table` writes this file. "+
+		"The method is in [the manual](../../docs/internals/mutants.md).\n\n"+
+		"The runs use commit %s and the %s profile, and start at seed 0.\n\n%s", c.lab.commit, c.profile, scores(trials))
+	if c.ablate {
+		page += "\n" + ablationTable(trials)
 	}
-	text := string(page)
-	if c.table {
-		text, err = replaceBlock(text, "table", func(old string) string { return c.scores(old, trials) })
-	}
-	if err == nil && c.ablate {
-		text, err = replaceBlock(text, "ablation", func(old string) string { return ablationTable(old, trials) })
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return os.WriteFile(name, []byte(text), 0o666)
-}
-
-// replaceBlock puts another text into a block, made from the old one.
-func replaceBlock(page, name string, text func(old string) string) (string, error) {
-	mark := "<!-- generated " + name + " -->\n"
-	head, rest, ok := strings.Cut(page, mark)
-	old, tail, ends := strings.Cut(rest, "<!-- end -->")
-	if !ok || !ends {
-		return "", fmt.Errorf("there is no block between %q and %q", strings.TrimSpace(mark), "<!-- end -->")
-	}
-	return head + mark + "\n" + strings.TrimSpace(text(old)) + "\n\n<!-- end -->" + tail, nil
-}
-
-// rowsOf reads the rows of tables by what stands in their first column.
-func rowsOf(block string) map[string][]string {
-	rows := map[string][]string{}
-	for line := range strings.Lines(block) {
-		if cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), " | "); len(cells) > 1 {
-			for i := range cells {
-				cells[i] = strings.TrimSpace(cells[i])
-			}
-			rows[cells[0]] = cells
-		}
-	}
-	return rows
+	return os.WriteFile(filepath.Join(c.lab.root, "sim", "mutants", "results.md"), []byte(page), 0o666)
 }
 
 func tableRow(cells []string) string { return "| " + strings.Join(cells, " | ") + " |\n" }
 
-// scores is the table of all mutants, and the curve of those that still live. Rows of the old table stay if
-// their mutants were not tried now, and worlds are of the same kind.
-func (c *mutantsCommand) scores(old string, trials []trial) string {
+// scores is the table of all mutants, and the curve of those that still live.
+func scores(trials []trial) string {
 	var out strings.Builder
-	head := fmt.Sprintf("The runs use the %s profile and start at seed 0. Each row gives the number of seeds and the commit.",
-		c.profile)
-	rows := map[string][]string{}
-	if strings.HasPrefix(strings.TrimSpace(old), head) {
-		rows = rowsOf(old)
-	}
-	for i := range trials {
-		if t := &trials[i]; t.m.harness() {
-			rows[t.m.id] = t.harnessRow()
-		} else {
-			rows[t.m.id] = append(t.row(), c.lab.commit)
-		}
-	}
 	var bugs, harness [][]string
-	for _, id := range c.suite {
-		switch row := rows[id]; {
-		case len(row) > 3:
-			bugs = append(bugs, row)
-		case row != nil:
-			harness = append(harness, row)
+	for i := range trials {
+		switch t := &trials[i]; {
+		case t.err != nil:
+			fmt.Fprintf(&out, "**%s could not be tested.**\n\n", t.m.id)
+		case t.m.harness():
+			harness = append(harness, t.harnessRow())
+		default:
+			bugs = append(bugs, t.row())
 		}
 	}
-	out.WriteString(head + "\n\n| id | bug | first | found by | median seeds | spoke | expected | CPU s | small | at |\n")
-	out.WriteString("| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |\n")
+	out.WriteString("| id | bug | first | found by | median seeds | spoke | expected | CPU s | small |\n")
+	out.WriteString("| --- | --- | --- | --- | --- | --- | --- | --- | --- |\n")
 	for _, row := range bugs {
 		out.WriteString(tableRow(row))
 	}
@@ -196,16 +147,9 @@ func curveOf(bugs [][]string) string {
 // asked is the row of the ablation table that has all mutants it was made from.
 const asked = "asked"
 
-// ablationTable says of each kind of fault and each checker which mutants only it finds. What the old one says
-// of mutants that were not tried now stays.
-func ablationTable(old string, trials []trial) string {
+// ablationTable says of each kind of fault and each checker which mutants only it finds.
+func ablationTable(trials []trial) string {
 	only := map[string][]string{}
-	for name, row := range rowsOf(old) {
-		only[name] = slices.DeleteFunc(strings.Fields(row[1]), func(entry string) bool {
-			id, _, _ := strings.Cut(entry, "/")
-			return slices.ContainsFunc(trials, func(t trial) bool { return t.m.id == id })
-		})
-	}
 	for i := range trials {
 		if len(trials[i].kills()) > 0 {
 			only[asked] = append(only[asked], trials[i].m.id)

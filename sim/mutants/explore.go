@@ -78,17 +78,11 @@ func run(ids []string) error {
 	return nil
 }
 
-// explore makes the mutant in a copy of HEAD, and explores the scope there.
+// explore builds the mutant in dir, and explores the scope.
 func explore(dir, patch, scope string) (string, error) {
-	patch, err := filepath.Abs(patch)
-	if err != nil {
-		return "", err
-	}
 	for _, line := range []string{
 		"mkdir " + dir,
-		"git archive HEAD | tar x -C " + dir,
-		"cd " + dir + " && GIT_CEILING_DIRECTORIES=" + filepath.Dir(dir) + " git apply " + patch,
-		"cd " + dir + " && go test -c -trimpath -o explore.test ./sim/explore",
+		"overlay=$(go run ./cmd/parleysim overlay " + patch + " " + dir + ") && go test -c -overlay=$overlay -o " + dir + " ./sim/explore",
 	} {
 		if out, err := exec.Command("sh", "-c", line).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%s: %w\n%s", line, err, out)

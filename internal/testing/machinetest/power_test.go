@@ -4,11 +4,9 @@ package machinetest
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -142,16 +140,7 @@ func buildServer(t *testing.T, flags ...string) string {
 
 // plant applies a patch of testdata to a copy of its file, and returns an overlay for go build.
 func plant(t *testing.T, bug string) string {
-	patch := filepath.Join("testdata", bug+".patch")
-	dir := t.TempDir()
-	text, err := os.ReadFile(patch)
+	patch, err := filepath.Abs(filepath.Join("testdata", bug+".patch"))
 	check(t, err)
-	file := strings.TrimPrefix(find(t, `\+\+\+ b/.*`, string(text)), "+++ b/")
-	patched := filepath.Join(dir, "patched.go")
-	overlay := filepath.Join(dir, "overlay.json")
-	host(t, tier.Tool(t, "patch"), "--output", patched, filepath.Join(repository, file), patch)
-	text, err = json.Marshal(map[string]any{"Replace": map[string]string{file: patched}})
-	check(t, err)
-	check(t, os.WriteFile(overlay, text, 0o600))
-	return overlay
+	return strings.TrimSpace(host(t, "go", "run", "-C", repository, "./cmd/parleysim", "overlay", patch, t.TempDir()))
 }

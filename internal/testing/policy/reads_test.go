@@ -30,7 +30,6 @@ var limitedElsewhere = map[string]struct {
 	"sim/plan/file.go":                            {1, "deterministic packages open no files, so parleysim limits the reader"},
 	"sim/mutants/explore.go":                      {1, "it reads this repository's patches"},
 	"cmd/parleysim/coverage_blocks.go":            {2, "it reads this repository's sources"},
-	"cmd/parleysim/internal/challenge/bug.go":     {1, "it reads this repository's sources"},
 	"cmd/parleybench/compare/nats_rooms.go":       {1, "it reads from a server that the benchmark has started"},
 	"cmd/parleybench/compare/page.go":             {1, "it reads from a server that the benchmark has started"},
 	"cmd/parleybench/compare/syncs.go":            {1, "it reads from the tracer that the benchmark has started"},
