@@ -55,7 +55,7 @@ const backupFailureLife = 15 * time.Minute
 // recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
 // start. It must be called after openLives.
 func (s *Server) recallTenure(cfg *replica.Config, rec *replica.Recovered) {
-	if s.knows() < chat.Level13 || chat.StoredLevel(rec.Hot) >= s.knows() {
+	if chat.StoredLevel(rec.Hot) >= s.knows() {
 		cfg.RaiseAfter = 0
 		return
 	}

@@ -201,11 +201,11 @@ func TestLinkInClearText(t *testing.T) {
 	p.link(showing(p.n2), accepted)
 }
 
-// A peer that is older than 0.8 is told to upgrade, even if the handshake of its version has no level.
+// A peer that is older than 0.9 is told to upgrade, even if the handshake of its version has no level.
 func TestLinkBelowTheFloor(t *testing.T) {
 	p := newPair(t, false)
 	d := showing(p.n2)
-	for announced, knows := range map[uint32]string{0: "1", uint32(chat.FloorLevel) - 1: "11"} {
+	for announced, knows := range map[uint32]string{0: "1", uint32(chat.FloorLevel) - 1: "12"} {
 		d.alter = func(h *wire.PeerHello) { h.Level = announced }
 		p.link(d, "level "+knows+": ")
 	}

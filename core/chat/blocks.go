@@ -212,7 +212,7 @@ func (s *State) MayHaveBlocks(msg *Message) bool {
 
 // LongestBlocks returns the size of the blocks that a read must expect with each message.
 func (s *State) LongestBlocks() int {
-	if s.level < Level13 || len(s.programs.all) == 0 {
+	if len(s.programs.all) == 0 {
 		return 0
 	}
 	return MaxBlocksBytes

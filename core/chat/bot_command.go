@@ -19,8 +19,8 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 	}
 }
 
-// UploaderOf is like BotOf, but from feature level 13 on it also accepts the token of a webhook. Servers upload the full
-// text of a long post on its behalf.
+// UploaderOf is like BotOf, but it also accepts the token of a webhook. Servers upload the full text of a long post on
+// its behalf.
 func (s *State) UploaderOf(hash InviteHash) (UID, Code) {
 	if p := s.programs.byHash[hash]; p != nil && s.isUploadingHook(p.account.uid) {
 		return p.account.uid, OK

@@ -265,7 +265,6 @@ func TestWebhooksShareAFileQuota(t *testing.T) {
 
 // Reads expect blocks wherever a bot can store them.
 func TestReadsExpectBlocks(t *testing.T) {
-	equal(t, "level 12", withLeaver(t, Level12).s.LongestBlocks(), 0)
 	w := withApprover(t)
 	fetched, _, _ := BlocksOf(w.store.rows(blocksTable))
 	equal(t, "sizes", [...]int{w.s.LongestBlocks(), fetched.Bytes()}, [...]int{MaxBlocksBytes, len(approval.Encode())})

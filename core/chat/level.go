@@ -11,7 +11,7 @@ import (
 // applied with that level's rules, so an old log produces the same rows in every later version.
 // docs/reference/compatibility.md explains the effect on operators, and docs/internals/extending.md how to add a level.
 //
-// A level is closed once it has been released, and release 0.8 includes all levels up to Level12. A new command,
+// A level is closed once it has been released, and release 0.9 includes all levels up to Level13. A new command,
 // field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
 const (
 	// FirstLevel is supported by every version.
@@ -45,12 +45,14 @@ const (
 	// Level13 makes a revocation end what the revoked access created (revoke.go), closes several leaks, and adds
 	// buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
+	// Level14 is open, and has no rules of its own yet.
+	Level14 uint8 = 14
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored
 	// log, so nothing but Apply, Load and the offline tools has to handle them.
-	FloorLevel = Level12
+	FloorLevel = Level13
 	// NewestLevel is the highest level that this version supports.
-	NewestLevel = Level13
+	NewestLevel = Level14
 )
 
 // LevelOf returns the lowest feature level whose log entries may contain a command.

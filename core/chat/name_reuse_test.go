@@ -57,7 +57,6 @@ func TestUnchosenOpenRegistrationHoldsNames(t *testing.T) {
 	w.operated(Set{Name: "registration", Value: "open"}, OK)
 	w.join("lea", founding)
 	w.deleteLea()
-	equal(t, "before the raise", w.s.LevelNeededToReject(0, Signup{Name: "lea"}, founding), Level13)
 	w.at.Level = Level13
 	w.internal(Raise{Level: Level13})
 	equal(t, "with an invite", w.join("lea", founding), NameTaken)
@@ -82,14 +81,9 @@ func TestImportedFormerUserHoldsTheName(t *testing.T) {
 	w.operated(ImportAccount{Source: "U2", Name: "lea", Role: AsMember}, OK)
 }
 
-// Below the feature level, Apply keeps its old rules, and the leader is told to keep such sign-ups out of the log.
+// Entries from below level 13 keep their old rules.
 func TestUnavailableNamesBeforeSafeDefaults(t *testing.T) {
 	w := withDeletedLea(t, Level12)
-	for name, want := range map[string]uint8{"channel": Level13, "lea": Level13, "bob": FirstLevel, "cy": FirstLevel} {
-		equal(t, "sign-up of "+name, w.s.LevelNeededToReject(0, Signup{Name: name}, founding), want)
-		equal(t, "bot "+name, w.s.LevelNeededToReject(w.uid("ada"), CreateBot{Name: name}, InviteHash{}), want)
-		equal(t, "without an invite", w.s.LevelNeededToReject(0, Signup{Name: name}, InviteHash{}), FirstLevel)
-	}
 	equal(t, "old entry with a mention word", w.join("channel", founding), OK)
 	equal(t, "old entry with a deleted name", w.join("lea", founding), OK)
 }

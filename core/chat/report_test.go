@@ -27,7 +27,7 @@ func (w reportedAdmin) report(text string, want Code) {
 	w.t.Helper()
 	cmd := ReportMessage{In: w.in, Seq: w.seq, Reason: "daily"}
 	ev := w.evidence(dev("cy"), cmd)
-	if w.s.NeedsText(cmd) {
+	if w.s.Level() >= Level13 {
 		ev.Text = text
 	}
 	w.shows("cy", cmd, ev, want)
@@ -128,13 +128,9 @@ func TestSoleAdministratorIsNotToldOfAReport(t *testing.T) {
 	equal(t, "notices", w.summary("bob", Where{Name: WarningRoom}).Last, notices)
 }
 
-// Below the feature level, the leader is told to keep the subject's dismissal and removal out of the log.
-func TestSubjectIsStoppedBeforeSafeDefaults(t *testing.T) {
+// An entry from below level 13 can dismiss a report about its own caller.
+func TestSubjectDismissesInOldEntry(t *testing.T) {
 	w := withReportedAdmin(t, Level12)
-	for _, cmd := range []Command{DismissReport{w.in, w.seq}, RemoveMessage{w.in, w.seq}} {
-		equal(t, "subject", w.s.LevelNeededToReject(w.uid("bob"), cmd, InviteHash{}), Level13)
-		equal(t, "other administrator", w.s.LevelNeededToReject(w.uid("ada"), cmd, InviteHash{}), FirstLevel)
-	}
 	equal(t, "operator's level", LevelOf(ByOperator{Command: DismissReport{}}), Level13)
 	w.must(dev("bob"), DismissReport{w.in, w.seq})
 }

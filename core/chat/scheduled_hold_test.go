@@ -134,7 +134,7 @@ func TestBotHolderLearnsOfAHoldAfterARestore(t *testing.T) {
 
 // Belongings predicts what an offboarding holds, even if the bot's token is already revoked.
 func TestBelongingsPredictTheHold(t *testing.T) {
-	w := withBotItems(t, FloorLevel)
+	w := withBotItems(t, Level12)
 	w.must(dev("digest"), Schedule{Kind: StatusExpiry, Due: w.at.Date + hourMs, Body: "busy"})
 	w.must(dev("lea"), SetBotToken{Name: "digest"})
 	before, _ := w.s.Belongings(0, "lea", w.at.Time)

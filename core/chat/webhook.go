@@ -293,7 +293,7 @@ func (s *State) describeHook(p *program) Hook {
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.pauseOf(p.account.uid),
-		MakerSuspended: maker.suspended && (s.level < Level13 || s.pauseOf(p.account.uid) != 0),
+		MakerSuspended: maker.suspended && s.pauseOf(p.account.uid) != 0,
 		Refusal:        s.botRecord(p.account.uid).refusal,
 	}
 }

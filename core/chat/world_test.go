@@ -125,7 +125,7 @@ func (w *world) lookUp(dev DeviceID, cmd Command, info Info) (ev Evidence) {
 	if send, ok := cmd.(Send); ok && send.Placement != InConversation {
 		ev.Named = w.s.NamedIn(current.Body)
 	}
-	if _, edits := cmd.(Edit); edits {
+	if _, edits := cmd.(Edit); edits && w.s.Level() >= Level13 {
 		ev.Text = w.s.TextEvidence(cmd, &current)
 	}
 	if _, edits := cmd.(Edit); edits || ev.Named != "" {

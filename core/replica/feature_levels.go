@@ -161,16 +161,10 @@ func (Require) fromShell()                           {}
 func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (Require) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) }
 
-// levelToAdmit returns the feature level that must be in effect before a command is admitted. That includes commands
-// that an earlier level can encode, but doesn't handle safely.
-func (m *Machine) levelToAdmit(c *Call) uint8 {
-	return max(chat.LevelOf(c.Command), m.chat.LevelNeededToReject(m.who(c).uid, c.Command, c.Invite))
-}
-
 // lacks handles a command that needs a feature level that is not in effect, and reports whether it did. Only a leader
 // that has applied its log and has not been deposed can be sure of that, so the response waits for a read index.
 func (m *Machine) lacks(c *Call, out *Output) bool {
-	if !m.ready || m.unfit() || m.levelToAdmit(c) <= m.chat.Level() {
+	if !m.ready || m.unfit() || chat.LevelOf(c.Command) <= m.chat.Level() {
 		return false
 	}
 	if !chat.InfoOf(c.Command).FirstContact && m.sessions.Authenticate(c.Device, c.Token) != session.Known {
@@ -199,7 +193,7 @@ func (m *Machine) requestsRaise(c *Call, out *Output) bool {
 // recheckLevel continues with a command that needed a higher feature level than the one in effect, once a read index
 // has confirmed that the state is current.
 func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
-	if level := m.levelToAdmit(&w.call); m.leads() && level > m.chat.Level() {
+	if level := chat.LevelOf(w.call.Command); m.leads() && level > m.chat.Level() {
 		m.rejectBelowLevel(level, &w.call, out)
 		return
 	}

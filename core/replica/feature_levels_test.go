@@ -121,11 +121,28 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 	}
 }
 
-// needsNewest is an administrator's command that needs the newest feature level.
+// needsNewest is an administrator's command that needs the newest feature level. Replace it when that level gets one.
 var needsNewest = chat.SetRole{Name: "u0", Guest: true, Rooms: "#general"}
+
+func skipUnlessCommandNeedsNewest(t *testing.T) {
+	if chat.LevelOf(needsNewest) < chat.NewestLevel {
+		t.Skip("no command of a device or an operator needs the newest feature level yet")
+	}
+}
+
+// botCallNeedingNewest creates a bot, and returns a call from it that needs the newest feature level. It carries the
+// raise itself, which is the one command that every level has.
+func (c *trio) botCallNeedingNewest(leader int) replica.Call {
+	token := chat.InviteHash{7}
+	c.step(leader, replica.Calls{List: []replica.Call{{Conn: 9, ID: 1,
+		Query: replica.Operate{Command: chat.CreateBot{Name: "digest", Hash: token}}}}})
+	c.wait(time.Second)
+	return replica.Call{Conn: 9, ID: 2, Query: replica.Post{Hash: token, Command: chat.Raise{Level: chat.NewestLevel}}}
+}
 
 // A server without a leader cannot know the level, so it sends the client away.
 func TestCutOffServerSendsAwayACommandThatNeedsALevel(t *testing.T) {
+	skipUnlessCommandNeedsNewest(t)
 	for _, tt := range []struct {
 		own, others uint8 // the levels that it knows, and that it has last heard from them
 		code        replica.Code
@@ -283,11 +300,17 @@ func TestCommandDoesNotRaiseTheLevel(t *testing.T) {
 	call.Command = needsNewest
 	ask(people.leader, operator(chat.SetRole{Name: "u0", Admin: true}))
 
+	byBot := c.botCallNeedingNewest(people.leader)
+
 	refused := func(why string) {
 		t.Helper()
 		follower := (people.leader + 1) % 3
-		for _, r := range []replica.Reply{ask(people.leader, call), ask(people.leader, operator(needsNewest)),
-			ask(follower, operator(needsNewest))} {
+		replies := []replica.Reply{ask(people.leader, byBot), ask(follower, byBot)}
+		if chat.LevelOf(needsNewest) == chat.NewestLevel {
+			replies = append(replies, ask(people.leader, call), ask(people.leader, operator(needsNewest)),
+				ask(follower, operator(needsNewest)))
+		}
+		for _, r := range replies {
 			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) ||
 				!strings.HasSuffix(r.Why, why) {
 				t.Errorf("%d %s %q, want E_OLDER_SERVER and %q", r.Class, r.Code, r.Why, why)

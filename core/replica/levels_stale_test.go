@@ -12,19 +12,26 @@ import (
 // A leader that was frozen during an upgrade must not report that the new level is missing, because clients treat that
 // error as final.
 func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
-	for name, prepare := range map[string]func(*replica.Call){
-		"command of a device": func(call *replica.Call) {
+	for name, prepare := range map[string]func(*testing.T, *trio, *replica.Call){
+		"command of a device": func(t *testing.T, _ *trio, call *replica.Call) {
+			skipUnlessCommandNeedsNewest(t)
 			call.DSeq = 2
 			call.Through = 1
 			call.Command = needsNewest
 		},
-		"command of an operator": func(call *replica.Call) {
+		"command of an operator": func(t *testing.T, _ *trio, call *replica.Call) {
+			skipUnlessCommandNeedsNewest(t)
 			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: needsNewest}}
+		},
+		"command of a bot": func(_ *testing.T, c *trio, call *replica.Call) {
+			*call = c.botCallNeedingNewest(c.lead())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newTrio(t, 0)
 			people := c.signup(1)
+			call := people.calls[0]
+			prepare(t, c, &call)
 			frozen := people.leader
 			for id := range raft.ID(3) {
 				c.tell(id+1, chat.NewestLevel)
@@ -33,8 +40,6 @@ func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
 			frozenAt := c.now
 			c.upgradeWithout(frozen)
 
-			call := people.calls[0]
-			prepare(&call)
 			var out replica.Output
 			c.machines[frozen].Step(frozenAt, replica.Calls{List: []replica.Call{call}}, &out) // its clock stood still
 			replies := out.Replies

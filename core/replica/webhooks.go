@@ -44,7 +44,7 @@ type Post struct {
 	// AttachmentsLine is the 1-based line of the text at which Slack-style attachments start, or 0 if that is unknown.
 	AttachmentsLine uint64
 
-	// Files lists uploads to attach to Body, which must name them. It needs feature level 13.
+	// Files lists uploads to attach to Body, which must name them.
 	Files chat.FileIDs
 }
 
@@ -80,10 +80,6 @@ func (q Post) answer(m *Machine, a asking) {
 		Hash: q.Hash, Key: q.Key, To: chat.TruncateText(q.To, maxPostRecipientBytes), Body: chat.TruncateText(q.Body, set.MaxBody),
 		Date: a.call.Date, Since: uint64(m.applied),
 		AttachmentsLine: q.attachmentsLine(m), Files: q.Files,
-	}
-	if q.Files != "" && m.chat.Level() < chat.LevelOf(*post) {
-		m.rejectBelowLevel(chat.LevelOf(*post), a.call, a.out)
-		return
 	}
 	if after := m.pacePost(post, func() time.Duration { return postRateDelay(m, known.UID) }); after > 0 {
 		m.refuseFor(a.call, Rate, after, a.out)

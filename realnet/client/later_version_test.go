@@ -14,6 +14,10 @@ import (
 
 // An older server would misread a call of a later level. It never sees one, and other calls go on.
 func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
+	needsNewest := chat.SetRole{Name: "eve", Guest: true, Rooms: "#ops"} // replace it when the newest level gets a command
+	if chat.LevelOf(needsNewest) <= chat.FloorLevel {
+		t.Skip("no call needs the newest feature level yet")
+	}
 	cluster := newFakeCluster(t, 1) // its hello names no level
 	cluster.setFault(func(_ int, call *replica.Call) fakeFault {
 		switch call.Command.(type) {
@@ -31,7 +35,7 @@ func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 			t.Errorf("got %v, want E_OLDER_SERVER with the server's name", err)
 		}
 	}
-	wantRefused(c.Do(t.Context(), chat.SetRole{Name: "eve", Guest: true, Rooms: "#ops"}))
+	wantRefused(c.Do(t.Context(), needsNewest))
 	mustDo(t, c, send("after"))
 	wantSaid(t, cluster, "after")
 }

@@ -15,8 +15,8 @@ import (
 
 // The newest format that a release writes, and that release's feature level.
 const (
-	releasedFormat format = 10
-	releasedLevel         = chat.Level12
+	releasedFormat format = 11
+	releasedLevel         = chat.Level13
 )
 
 // firstDescribed is the oldest format with a golden file.

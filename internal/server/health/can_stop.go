@@ -45,7 +45,7 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) StopDecision {
 	case len(rs) == 0:
 		return denyStop("no server is responding")
 	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesFloor):
-		return StopDecision{IsFinal: true, Reason: "a server runs a version older than 0.8, which cannot be upgraded one server at a time. " +
+		return StopDecision{IsFinal: true, Reason: "a server runs a version older than 0.9, which cannot be upgraded one server at a time. " +
 			"Take a backup, stop all servers, install this version on each, and start them"}
 	case len(others) == 0:
 		return StopDecision{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}

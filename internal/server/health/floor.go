@@ -14,7 +14,7 @@ func awaitsFloor(r *wire.StatusReply) bool {
 	return hasState && r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() > uint32(chat.FloorLevel)
 }
 
-// predatesFloor reports whether a server is known to run a version older than 0.8.
+// predatesFloor reports whether a server is known to run a version older than 0.9.
 func predatesFloor(r *wire.StatusReply) bool {
 	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.FloorLevel)
 }
@@ -29,7 +29,7 @@ func MinLevelProblem(r *wire.StatusReply) string {
 			"have free disk space. Upgrade any remaining servers. If most servers are permanently lost, see docs/operating/troubleshooting.md",
 			id, r.GetLevel(), chat.FloorLevel)
 	case predatesFloor(r):
-		return fmt.Sprintf("%v runs a version older than 0.8, which cannot join this cluster. Upgrade it", id)
+		return fmt.Sprintf("%v runs a version older than 0.9, which cannot join this cluster. Upgrade it", id)
 	}
 	return ""
 }

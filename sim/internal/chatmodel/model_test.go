@@ -88,7 +88,7 @@ func (l *log) want(t *testing.T, words ...string) {
 func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l := inPrivateRoom()
 	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
-	l.want(t, `7 by bob (account 3) at level 12: leave "#ops"`,
+	l.want(t, `7 by bob (account 3) at level 13: leave "#ops"`,
 		"got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
 }
 

@@ -65,7 +65,7 @@ func TestStatusNamesNextStepOfUpgrade(t *testing.T) {
 		"hhh": "requires the new version on all servers",
 		"nnn": "cannot be undone. To activate it now: parleyd upgrade --data here\n",
 	} {
-		v := judgeReplies(mixedReplies(chat.Level12, servers))
+		v := judgeReplies(mixedReplies(chat.FloorLevel, servers))
 		if out, notes := printed(v, true); !strings.Contains(out, want) ||
 			(!v.isBrief() && !strings.Contains(out, "not compared")) || notes != "" {
 			t.Errorf("%s at a terminal:\n%s%s", servers, out, notes)
@@ -91,7 +91,7 @@ func TestStatusAfterUpgrade(t *testing.T) {
 // A server that went back too late is named once. JSON keeps each link.
 func TestStatusOfLockedOutServer(t *testing.T) {
 	replies := mixedReplies(chat.NewestLevel, "nno")
-	why := (&replica.OlderProgram{Level: chat.NewestLevel, MaxLevel: chat.Level12, Where: "n3"}).Error()
+	why := (&replica.OlderProgram{Level: chat.NewestLevel, MaxLevel: chat.FloorLevel, Where: "n3"}).Error()
 	for id := uint64(1); id <= 2; id++ {
 		replies[id].Behind = []uint64{3}
 		replies[id].Members[2].LinkError = why
@@ -121,7 +121,7 @@ func TestStatusOfAutomaticUpgrade(t *testing.T) {
 		"in a moment":                     {AfterMs: 72 * hour},
 		"after a successful backup on n3": {AfterMs: 24 * hour, BackupError: "no\nspace"},
 	} {
-		replies := mixedReplies(chat.Level12, "nnn")
+		replies := mixedReplies(chat.FloorLevel, "nnn")
 		for _, r := range replies {
 			r.Raise = &wire.RaiseStatus{AfterMs: 24 * hour}
 		}

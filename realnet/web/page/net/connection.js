@@ -85,7 +85,7 @@ const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_OFFLINE' });
 // LEVEL is the newest feature level whose events the web app understands. A tab that stays open during an upgrade
 // receives newer kinds of event as plain messages.
-export const LEVEL = 13;
+export const LEVEL = 14;
 // The web app handles these kinds of event. It skips and acknowledges all others, including those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = [
