@@ -86,18 +86,6 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 	return l
 }
 
-// restartReportLookups makes the queued reports read their message again after the feature level has risen. They will
-// be proposed at the new level, at which a report may need the message's text.
-func (m *Machine) restartReportLookups() {
-	for i := range m.door.batch {
-		w := &m.door.batch[i]
-		if _, isReport := w.call.Command.(chat.ReportMessage); isReport {
-			w.evidence = chat.Evidence{}
-			w.lookup = m.lookupFor(&w.call)
-		}
-	}
-}
-
 // withEvidence splits a batch into the commands that can be proposed now and those that must wait, either for the store
 // or for an earlier change to the same message. Later commands from the same device wait too, because Apply rejects
 // command numbers that are out of order.
