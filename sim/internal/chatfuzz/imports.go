@@ -127,7 +127,7 @@ func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
 	if asRoom {
 		cmd.Name = pick(c, c.roomName(), chat.General, fmt.Sprint("#r", c.next()), c.oddName("#"))
 	}
-	if c.model.Level() < chat.Level13 || !asRoom || !c.oneIn(2) {
+	if !asRoom || !c.oneIn(2) {
 		c.commitAsOperator(cmd)
 		return
 	}

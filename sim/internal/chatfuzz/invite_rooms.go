@@ -25,7 +25,7 @@ func (s *swarm) inviteRoomsTopic() topic {
 // inviteRooms returns the rooms for an invite, and often none.
 func (c *fuzzer) inviteRooms() string {
 	var names []string
-	for c.model.Level() >= chat.Level13 && c.oneIn(2) {
+	for c.oneIn(2) {
 		names = append(names, pick(c, chat.General, c.roomName(), c.roomName(), chat.WarningRoom))
 	}
 	return strings.Join(names, ",")

@@ -144,9 +144,6 @@ func (t *theft) post(token chat.InviteHash, cmd chat.Command) {
 
 // anyKeep returns what a revocation keeps, which is usually nothing.
 func (c *fuzzer) anyKeep() chat.Keep {
-	if c.model.Level() < chat.Level13 {
-		return 0
-	}
 	return pick(c, 0, 0, 0, 0, chat.KeepCreated, chat.KeepAddress, chat.KeepCreated|chat.KeepAddress)
 }
 
@@ -193,23 +190,19 @@ func (t *theft) administratorReacts(a *chatmodel.Account) {
 }
 
 func (t *theft) victimLeaves(a *chatmodel.Account) {
-	isNew := t.model.Level() >= chat.Level13
 	switch t.upTo(6) {
 	case 0:
 		t.commitAsOperator(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(t.next())})
 	case 1:
 		t.do(a.Name, chat.DeleteAccount{})
 	case 2, 3:
-		guest := chat.SetRole{Name: a.Name, Guest: true}
-		if isNew {
-			guest.Rooms = t.room.Name + ",#nowhere"
-			t.byOther(guest)
-			guest.Rooms = pick(t.fuzzer, "", t.room.Name, t.room.Name+","+chat.General)
-		}
+		guest := chat.SetRole{Name: a.Name, Guest: true, Rooms: t.room.Name + ",#nowhere"}
+		t.byOther(guest)
+		guest.Rooms = pick(t.fuzzer, "", t.room.Name, t.room.Name+","+chat.General)
 		t.byOther(guest)
 	default:
 		t.byOther(chat.Offboard{Name: a.Name, UID: a.UID, To: pick(t.fuzzer, t.other, t.other, ""),
-			KeepTokens: t.oneIn(4), KeepHooks: isNew && t.oneIn(3)})
+			KeepTokens: t.oneIn(4), KeepHooks: t.oneIn(3)})
 	}
 }
 
@@ -286,9 +279,6 @@ func (t *theft) keepSomething() {
 // resumePaused tries to resume a recently paused bot or webhook, often as someone who may not.
 func (c *fuzzer) resumePaused(name string) {
 	c.commit()
-	if c.model.Level() < chat.Level13 {
-		return
-	}
 	id := c.anyAccount().UID
 	if paused := c.model.Paused(); len(paused) > 0 && !c.oneIn(8) {
 		id = pick(c, paused[max(0, len(paused)-3):]...).Account.UID

@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file has the stories about names, reports, bots' reads and emptied rooms at feature level 13.
+// This file has the stories about names, reports, bots' reads and emptied rooms.
 
 // reuseName deletes an account while registration needs an invite. A user, a bot and an import then ask for its name
 // or a reserved word, before and after the name is released.
@@ -34,9 +34,7 @@ func (c *fuzzer) reuseName(by string) {
 		default:
 			c.signup(wish, invite.Hash)
 		}
-		if c.model.Level() >= chat.Level13 {
-			c.administer(by, chat.ReleaseName{Name: pick(c, name, name, name, c.anyName(), "nobody")})
-		}
+		c.administer(by, chat.ReleaseName{Name: pick(c, name, name, name, c.anyName(), "nobody")})
 		c.commit()
 	}
 	c.commitAsOperator(chat.Set{Name: "registration", Value: registration})
@@ -67,9 +65,7 @@ func (c *fuzzer) reportAdministrator(string) {
 	c.ask(admin, replica.ListReports{}, replica.ListBelongings{Name: admin})
 	c.order(Request{Query: replica.ReportsForOperator{}})
 	c.commit()
-	if c.model.Level() >= chat.Level13 {
-		c.commitAsOperator(chat.DismissReport{In: in, Seq: report.Seq})
-	}
+	c.commitAsOperator(chat.DismissReport{In: in, Seq: report.Seq})
 }
 
 // readAsOutsideBot has a bot read a public room before it joins, as a member and after it has left.

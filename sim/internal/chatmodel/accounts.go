@@ -435,7 +435,7 @@ func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
 			return refused
 		}
 		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs,
-			personal: m.revokes() && c.Uses == 1, rooms: rooms}
+			personal: c.Uses == 1, rooms: rooms}
 		v.uses.set(m.at.Index, c.Uses)
 		m.invites = append(m.invites, v)
 	}

@@ -173,7 +173,7 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 // mayReclaim reports whether an operator may give the room an owner after its last member has left.
 func (m *Model) mayReclaim(v *Conversation) bool {
 	isOrdinary := !v.IsGroup() && !v.Importing(Now) && v.key.now() != warningRoom
-	return m.at.Level >= chat.Level13 && v.Private && isOrdinary
+	return v.Private && isOrdinary
 }
 
 // reclaimRoom makes a user the owner of an emptied private room, with all its history. owner may be nil.

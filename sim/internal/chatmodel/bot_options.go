@@ -25,7 +25,7 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 		o.BacklogSec = c.Value
 	case c.Option == chat.BotEditEvents && c.Value <= 1:
 		o.EditEvents = c.Value == 1
-	case c.Option == chat.BotEvents && (c.Value < 32 || (c.Value < 256 && m.at.Level >= chat.Level13)):
+	case c.Option == chat.BotEvents && c.Value < 256:
 		o.Events = chat.EventSet(c.Value)
 	case c.Option == chat.BotRetryForever && c.Value <= 1:
 		o.RetryForever = c.Value == 1
@@ -52,7 +52,7 @@ func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
 func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 	p := m.TokenOwner(c.Hash, Now)
 	switch {
-	case p == nil || (p.Room != nil && m.at.Level < chat.Level13):
+	case p == nil:
 		return refusal(chat.NoSuchHook)
 	case c.Refusal.Error == "":
 		return refusal(chat.BadText)

@@ -238,10 +238,9 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response 
 
 func (m *Model) hook(p *Integration, pos uint64) chat.Hook {
 	maker := p.maker.at(pos)
-	isResumed := m.level.at(pos) >= chat.Level13 && p.pausedAt(pos) == 0
 	return chat.Hook{ID: p.Account.UID, Name: p.Account.Name, Room: p.Room.ID, RoomName: p.Room.name.at(pos),
 		Maker: maker.shownName(pos),
-		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos) && !isResumed,
+		Date:  p.date, LastDate: p.lastDate.at(pos), MakerSuspended: maker.suspended.at(pos) && p.pausedAt(pos) != 0,
 		RoomArchived: !p.Room.Active(pos), Paused: p.pausedAt(pos), Refusal: p.refusal.at(pos)}
 }
 
@@ -254,7 +253,7 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 	}
 	a := m.addAccount(c.Name)
 	m.setTokenHolder(m.registerProgram(a, c.Hash))
-	a.program.options.set(m.at.Index, when(m.at.Level >= chat.Level13, chat.BotOptions{BacklogSec: 15 * 60}))
+	a.program.options.set(m.at.Index, chat.BotOptions{BacklogSec: 15 * 60})
 	m.want.action = "made the bot " + a.Name
 	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
 }

@@ -432,7 +432,7 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 	}
 	msg := v.Messages[c.Seq-1]
 	allowedBySetting := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
-	allowedAtAnyAge := allowedBySetting || (by.IsIntegration() && m.at.Level >= chat.Level13)
+	allowedAtAnyAge := allowedBySetting || by.IsIntegration()
 	switch {
 	case !m.hasEvidence(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)

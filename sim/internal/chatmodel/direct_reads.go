@@ -28,7 +28,7 @@ func (withoutMarks) RecordMark(plan.Mark) {}
 
 // CompareLookups checks the lookups that a server makes in a state at the latest position, with random arguments.
 func (m *Model) CompareLookups(s *chat.State, upTo func(n int) int) {
-	if m.Level() < chat.Level13 || len(m.accounts) == 0 {
+	if len(m.accounts) == 0 {
 		return
 	}
 	quiet := *m
@@ -107,7 +107,7 @@ func (r directReads) compareProgram(p *Integration) {
 		!isRepeat && !isTooSoon)
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {
-		isLimited := p.options.now().BacklogSec != 0 && r.level.at(uint64(a.UID)) >= chat.Level13
+		isLimited := p.options.now().BacklogSec != 0
 		r.expect("SocketStart", a.Name, r.state.SocketStart(a.UID), when(isLimited, r.firstSocket(a)))
 	}
 }

@@ -16,7 +16,7 @@ func (r directReads) compareImportLookups() {
 	r.compareExportIDs()
 	held := r.state.ImportSite().HeldNames
 	for _, a := range r.accounts {
-		if !r.isTaken(a.Name) && !r.isReservedWord(a.Name) {
+		if !r.isTaken(a.Name) && !isBroadcast(lower(a.Name)) {
 			r.expect("ImportSite's HeldNames", a.Name, slices.Contains(held, a.lowerName),
 				r.refuseImportedName(a.Name).Code != chat.OK)
 		}

@@ -10,7 +10,7 @@ import (
 // This file models who can see the address of an emailed invitation, and for how long. Core erases the address at each
 // place where a link ends, whereas the model checks every link after every entry.
 
-// invitation is an invitation that was emailed at feature level 12 or later.
+// invitation is an invitation that was emailed.
 type invitation struct {
 	*QueuedEmail
 	by       *Account // nil for an operator

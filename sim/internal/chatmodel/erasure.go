@@ -71,7 +71,7 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 		after := cmp.Or(when(in == v, c.Seconds), when(in != v, in.retention.now()), when(v == nil, c.Seconds), when(v != nil, m.retention.now()))
 		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
 	}
-	if m.at.Level >= chat.Level13 && first(m.openReports(Now), shortens) != nil {
+	if first(m.openReports(Now), shortens) != nil {
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	}
 	if own.now() != c.Seconds {
@@ -125,7 +125,7 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 // reasons.
 func (m *Model) dropErasedAlertsAndReports(by *Account) {
 	m.want.changesErasure = true
-	survives := func(r *report) bool { return m.at.Level >= chat.Level13 && r.isAbout(m.want.caller) }
+	survives := func(r *report) bool { return r.isAbout(m.want.caller) }
 	for _, r := range filter(m.openReports(Now), func(r *report) bool { return r.by == by && survives(r) }) {
 		r.reason.set(m.at.Index, "")
 	}
@@ -152,7 +152,7 @@ func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 		return refusal(code)
 	case lower(c.Name) != v.key.now():
 		return refusal(chat.NotConfirmed)
-	case own != nil && m.at.Level >= chat.Level13:
+	case own != nil:
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	case v.Deleted(Now):
 		return chat.Result{Conversation: v.ID}

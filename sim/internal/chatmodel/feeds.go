@@ -37,8 +37,8 @@ func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from,
 	e := chat.Event{Kind: kind, Conversation: v.ID, From: from, To: to}
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
-		e.NewMention = m.at.Level >= chat.Level13 && a.IsIntegration() && slices.Contains(m.want.newlyMentioned, a)
-		e.Date = when(m.at.Level >= chat.Level13 && a.IsIntegration(), m.at.Date)
+		e.NewMention = a.IsIntegration() && slices.Contains(m.want.newlyMentioned, a)
+		e.Date = when(a.IsIntegration(), m.at.Date)
 		m.markIf(e.NewMention, coverage.MentionAddedByEdit)
 	}
 	m.appendEvent(a, e)

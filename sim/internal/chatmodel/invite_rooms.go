@@ -69,7 +69,7 @@ func (v *invite) roomNamesAt(pos uint64) string {
 // welcome adds an account to the rooms of the invite that it has used, which may be nil, and requires the notices about
 // that.
 func (m *Model) welcome(v *invite, a *Account) {
-	if v == nil || m.at.Level < chat.Level13 {
+	if v == nil {
 		return
 	}
 	for _, room := range v.roomsAt(Now) {

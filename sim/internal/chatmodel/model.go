@@ -125,7 +125,6 @@ type entry struct {
 	changedCounts []unreadKey
 	term          uint64
 	time          int64
-	level         uint8 // the feature level whose rules apply, which lags behind a raise that was not yet applied
 	// changesErasure is set if the entry erases in bulk, or changes a retention period or the take-back setting.
 	changesErasure bool
 	// actor is the account to which a change of a message's reactions, pin or thread is attributed.
@@ -479,11 +478,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.at.Date = cmp.Or(c.Date, m.at.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
-		before := m.Level()
 		m.raiseFeatureLevel(c.Level)
-		if before < chat.Level13 && m.revokes() {
-			m.pauseOrphans()
-		}
 	case chat.Heard:
 		m.applyAcks(c)
 	case chat.Expire:

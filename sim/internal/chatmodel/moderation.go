@@ -19,7 +19,7 @@ type report struct {
 	by      *Account
 	date    int64
 	reason  versioned[string]
-	text    string // the message's text when it was reported; empty below feature level 13
+	text    string // the message's text when it was reported
 }
 
 // isAbout reports whether the account wrote the reported message. a may be nil.
@@ -44,7 +44,7 @@ func (m *Model) keptUntil(text string) (until uint64) {
 
 // mayResolveReports reports whether an account may close the reports on a message. by is nil for an operator.
 func (m *Model) mayResolveReports(by *Account, msg *Message) bool {
-	isSubject := by != nil && by.UID == msg.Author && m.at.Level >= chat.Level13
+	isSubject := by != nil && by.UID == msg.Author
 	return by == nil || (by.Admin() && !isSubject)
 }
 
@@ -132,7 +132,7 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 		return refusal(code)
 	}
 	m.observer.RecordMark(coverage.MessageRemoved)
-	if m.at.Level < chat.Level13 || m.mayResolveReports(by, msg) {
+	if m.mayResolveReports(by, msg) {
 		m.closeReports(func(r *report) bool { return r.message == msg })
 	}
 	m.want.action = when(by.Admin(), "removed "+m.auditName(msg))
@@ -181,7 +181,7 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 // leader's read.
 func (m *Model) checkReportedText(msg *Message, text string) {
 	isGenuine := slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == text })
-	if m.at.Level >= chat.Level13 && (text == "" || !isGenuine) {
+	if text == "" || !isGenuine {
 		m.mismatch(ofErasure, "a report does not keep the text of its message",
 			textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("%q", msg.At(Now).Body)), "entry", m.entryText(m.at.Index))
 	}

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models which names a new account may take. From feature level 13 on, nobody can receive the
+// This file models which names a new account may take. Nobody can receive the
 // messages that are meant for everyone, or for a deleted account.
 
 // lastBearer returns the newest account or imported placeholder that has or had a name, or nil.
@@ -20,21 +20,16 @@ func (m *Model) lastBearer(name string) (last *Account) {
 	return last
 }
 
-func (m *Model) isReservedWord(name string) bool {
-	return m.at.Level >= chat.Level13 && isBroadcast(lower(name))
-}
-
 // refuseName returns the error for a valid name that a new account can't have. bearer is the account that the new one
 // could be mistaken for, or nil. isInvited is also true for SSO.
 func (m *Model) refuseName(name string, bearer *Account, isInvited bool) chat.Result {
 	isOpen := m.settings.registration == "open" && (m.settings.chosen || !isInvited)
-	isGuarded := m.at.Level >= chat.Level13 && !isOpen
 	switch {
-	case m.isReservedWord(name):
+	case isBroadcast(lower(name)):
 		return refusal(chat.BadName)
 	case m.isTaken(name):
 		return refusal(chat.NameTaken)
-	case isGuarded && bearer != nil && !bearer.nameReleased:
+	case !isOpen && bearer != nil && !bearer.nameReleased:
 		m.observer.RecordMark(coverage.DeletedNameRefused)
 		return chat.Result{Code: chat.NameTaken, Label: chat.DeletedNameLabel}
 	}

@@ -27,11 +27,7 @@ func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Integration {
 
 // setTokenHolder records who holds a bot's new token. If an operator requested the token, the bot itself is the holder.
 func (m *Model) setTokenHolder(bot *Integration) {
-	switch by := m.want.caller; {
-	case m.revokes() && by.descendsFrom(bot):
-	case by != nil && by.IsIntegration() && !m.revokes():
-		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
-	default:
+	if by := m.want.caller; !by.descendsFrom(bot) {
 		bot.maker.set(m.at.Index, cmp.Or(by, bot.Account))
 	}
 }
@@ -137,7 +133,7 @@ func (m *Model) handOverHook(p *Integration, to *Account, keep bool, nth int) {
 		return
 	}
 	m.pause(p, chat.PausedByDeparture)
-	if to != nil && m.revokes() && nth <= m.sizes.NamedPrograms {
+	if to != nil && nth <= m.sizes.NamedPrograms {
 		command := when(p.Room.readableBy(to, Now), p.Account.Name+" --new-url")
 		m.expectNoticeAbout([]*Account{to}, p.Account, "the webhook "+p.Account.Name, command)
 	}

@@ -33,7 +33,7 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 // pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
 // caused, so any other cause replaces that one. holders are the bots that this pause has come through.
 func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integration) {
-	if !m.revokes() || slices.Contains(holders, p) {
+	if slices.Contains(holders, p) {
 		return
 	}
 	was := p.pausedAt(Now)
@@ -113,35 +113,13 @@ func (m *Model) resumeProgram(by *Account, c chat.ResumeProgram) chat.Result {
 
 // managesHook reports whether an account may list, change and revoke a webhook.
 func (m *Model) managesHook(a *Account, p *Integration, pos uint64) bool {
-	holds := m.level.at(pos) >= chat.Level13 && p.maker.at(pos) == a && p.Room.readableBy(a, pos)
+	holds := p.maker.at(pos) == a && p.Room.readableBy(a, pos)
 	return holds || a.admin.at(pos) || p.Room.ownedBy(a, pos)
 }
 
 // refuseStopped returns the error for a post by a bot or webhook that is suspended or paused, or chat.OK.
 func (m *Model) refuseStopped(p *Integration) chat.Code {
-	makerIsSuspended := p.Room != nil && p.TokenIssuer().Suspended && !m.revokes()
-	return cmp.Or(when(p.Account.Suspended || makerIsSuspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
-}
-
-// pauseOrphans runs at the upgrade to feature level 13. It pauses the tokens of holders who left earlier.
-func (m *Model) pauseOrphans() {
-	for _, p := range m.programs {
-		holder := p.TokenIssuer()
-		if !p.hasToken(Now) || holder == nil || holder == p.Account {
-			continue
-		}
-		isOutside := p.Room != nil && !p.Room.readableBy(holder, Now)
-		link := holder.ssoIdentity.now()
-		switch {
-		case !holder.Exists(), isOutside, link.removed && link.ruleStatus.state == "":
-			m.pause(p, chat.PausedByDeparture)
-		case holder.Suspended && p.Room != nil:
-			// The room needs no notice, because the webhook's posts were already refused.
-			p.paused.set(m.at.Index, cmp.Or(p.pausedAt(Now), chat.PausedBySuspension))
-		case holder.Suspended, link.removed:
-			m.pause(p, chat.PausedBySuspension)
-		}
-	}
+	return cmp.Or(when(p.Account.Suspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
 }
 
 // notifiedAdministrators returns who receives a notice for the administrators: up to ten of them, oldest account first.

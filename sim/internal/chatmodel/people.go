@@ -44,7 +44,7 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	if c.Parts&chat.ProfileStatus != 0 {
 		p.status = c.Status
 	}
-	if c.Parts&chat.ProfileZone != 0 && m.at.Level >= chat.Level13 {
+	if c.Parts&chat.ProfileZone != 0 {
 		if c.Zone != "" && ZoneSpans(c.Zone, 0, 0) == nil {
 			return chat.Result{Code: chat.BadText, Label: "zone"}
 		}

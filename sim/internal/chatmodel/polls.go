@@ -34,16 +34,10 @@ func voteMeaning(text string, i int) string {
 
 // refuseChangedVotes returns the error for an edit that would change what a number reaction means.
 func (m *Model) refuseChangedVotes(e *Entry, msg *Message, body string) chat.Code {
-	if m.at.Level < chat.Level13 {
-		return chat.OK
-	}
 	current := m.draftOf(e, msg)
 	for i, vote := range Votes() {
 		switch {
 		case len(current.reactors(vote)) == 0:
-		case e.Evidence.Text == "":
-			m.want.evidenceAvailableAt = m.level.changed()
-			return chat.Retry
 		case voteMeaning(msg.At(Now).Body, i) != voteMeaning(body, i):
 			return chat.PollHasVotes
 		}

@@ -9,18 +9,11 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models what else ends with an account's access, from feature level 13 on. pauses.go models the
+// This file models what else ends with an account's access. pauses.go models the
 // paused bots and webhooks. The "revocation" checker verifies the purpose of these rules without relying on them.
-
-// revokes reports whether the revocation rules apply. They depend on the cluster's level and not on the entry's,
-// because an entry that was proposed before the upgrade can commit after it.
-func (m *Model) revokes() bool { return m.Level() >= chat.Level13 }
 
 // revoke stops whatever a thief could have created with the account's password, token or devices.
 func (m *Model) revoke(a *Account, keep chat.Keep) {
-	if !m.revokes() {
-		return
-	}
 	if keep&chat.KeepCreated == 0 {
 		m.holdForReview(a, coverage.ItemHeldByRevocation)
 		m.pauseAllHeldBy(a, chat.PausedByRevocation)
@@ -44,7 +37,7 @@ func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
 	f := a.Factors()
 	had := len(f.Passkeys)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })
-	if m.revokes() && keep&chat.KeepCreated == 0 && len(f.Passkeys) < had {
+	if keep&chat.KeepCreated == 0 && len(f.Passkeys) < had {
 		m.observer.RecordMark(coverage.PasskeyRevoked)
 		a.factors.set(m.at.Index, &f)
 		m.expectNoticeAbout([]*Account{a}, a, "The password change removed these passkeys")
@@ -77,14 +70,11 @@ func (a *Account) addressDevice(pos uint64) chat.DeviceID {
 
 // recordAddressDevice attributes the account's address to the device that sent the entry.
 func (m *Model) recordAddressDevice(a *Account) {
-	a.mail.confirmedBy.set(m.at.Index, when(m.revokes(), m.want.device))
+	a.mail.confirmedBy.set(m.at.Index, m.want.device)
 }
 
 // depart stops the bots and webhooks of an account that is deleted, or that the SSO provider has removed.
 func (m *Model) depart(a *Account) {
-	if !m.revokes() {
-		return
-	}
 	var bots []*Integration
 	for _, p := range m.tokensHeldBy(a, Now) {
 		if p.Room != nil {
@@ -120,7 +110,7 @@ func (a *Account) couldKnow(v *invite, pos uint64) bool {
 // counts.
 func (m *Model) endSharedInvites(a *Account) {
 	m.endInvites(func(v *invite) bool {
-		ends := m.revokes() && a.couldKnow(v, m.at.Index-1)
+		ends := a.couldKnow(v, m.at.Index-1)
 		m.markIf(ends && v.open(Now, m.at.Time), coverage.SharedInviteEnded)
 		return ends
 	})
@@ -173,7 +163,7 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 			m.pause(p, chat.PausedByDeparture)
 		}
 	}
-	if c.Guest && !wasGuest && m.revokes() {
+	if c.Guest && !wasGuest {
 		m.restrictToRooms(a, kept)
 	}
 	return r
@@ -193,7 +183,7 @@ func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 
 // signOutOthers runs when an account gets a stronger authentication method, which its other devices have never passed.
 func (m *Model) signOutOthers(a *Account, by string) {
-	for _, d := range when(m.revokes(), a.Devices) {
+	for _, d := range a.Devices {
 		if d.ID != m.want.device {
 			m.observer.RecordMark(coverage.WeakerDeviceSignedOut)
 			m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)

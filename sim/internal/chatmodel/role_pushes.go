@@ -19,7 +19,7 @@ func (s *Server) checkRolePushes(f *watchedFeed) {
 // changesShownRole reports whether the entry at a log position changes a role that a viewer must be told about.
 func (m *Model) changesShownRole(viewer *Account, pos uint64) bool {
 	e := m.entry(pos)
-	if e == nil || e.result.Code != chat.OK || e.level < chat.Level13 {
+	if e == nil || e.result.Code != chat.OK {
 		return false
 	}
 	cmd := e.command

@@ -85,7 +85,7 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 		return cmp.Or(r, chat.Result{Conversation: v.ID, Seq: v.Last()})
 	}
 	v.configuredAt = m.at.Index
-	return m.postNotice(v, by, m.noticeText(notice))
+	return m.postNotice(v, by, chat.CurrentWording(notice))
 }
 
 func checkMayConfigure(v *Conversation, by *Account, op chat.ConfigureOp) chat.Code {

@@ -23,7 +23,7 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 		if v.ownersOnly.now() != c.On {
 			v.ownersOnly.set(m.at.Index, c.On)
 			m.want.action = when(!v.ownedBy(by, Now), "changed "+v.Name)
-			return m.postNotice(v, by, m.noticeText(cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages")))
+			return m.postNotice(v, by, chat.CurrentWording(cmp.Or(when(c.On, ownersOnlyNotice), "let all members begin messages")))
 		}
 	case v == nil || !v.Active(Now) || (by != nil && !v.readableBy(by, Now)):
 		return refusal(chat.NoSuchRoom)

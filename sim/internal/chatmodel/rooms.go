@@ -251,9 +251,9 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		}
 	}
 	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
-	othersMustKnow := v.Private && v.Active(Now) && (third != nil || m.at.Level >= chat.Level13)
+	othersMustKnow := v.Private && v.Active(Now)
 	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsIntegration()
-	if botJoins && m.at.Level >= chat.Level13 && third != nil {
+	if botJoins && third != nil {
 		m.observer.RecordMark(coverage.BotJoinAnnounced)
 		notice = "joined the room"
 		othersMustKnow = true
@@ -276,7 +276,7 @@ func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) 
 			member.read = v.Last() + 1
 			member.olderOwn = 0
 			m.updateUnreadCounts(member)
-			if m.at.Level >= chat.Level13 && wasNew && !member.isNew(Now) {
+			if wasNew && !member.isNew(Now) {
 				member.keptNew.set(m.at.Index, true)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 type settings struct {
 	passwords    bool
 	registration string
-	chosen       bool // whether registration was set at feature level 13 or later
+	chosen       bool // whether registration was set by a command
 	multi        versioned[bool]
 	pageAccounts versioned[int]
 	pageMessages versioned[int]
@@ -100,10 +100,10 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 			return refusal(chat.BadSetting)
 		}
 	case "backup-location", "backup-off-site":
-		if m.at.Level >= chat.Level13 && m.want.caller != nil {
+		if m.want.caller != nil {
 			return refusal(chat.NotAllowed)
 		}
-		if m.at.Level < chat.Level13 || c.Value == "relative" {
+		if c.Value == "relative" {
 			return refusal(chat.BadSetting)
 		}
 	case "call-url":
@@ -127,7 +127,7 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		m.setLoginPolicy(c.Value == "multi")
 	case "registration":
 		s.registration = c.Value
-		s.chosen = m.Level() >= chat.Level13
+		s.chosen = true
 	case "send-rate":
 		s.sendRate = n
 	case "max-body":
@@ -297,7 +297,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 			return 2 * messageCost
 		}
 		botJoins := c.Op == chat.JoinRoom && v.readableBy(by, Now) && !v.showsMessagesTo(by, Now)
-		return when[int64](botJoins && m.Level() >= chat.Level13, messageCost)
+		return when[int64](botJoins, messageCost)
 	}
 	if text == "" {
 		return 0

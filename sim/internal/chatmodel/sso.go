@@ -89,7 +89,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	for _, a := range when(!sameClient, m.accounts) {
 		m.dropToken(a, false)
 	}
-	if p.Issuer != was.Issuer && (p.Issuer == "" || !m.revokes()) {
+	if p.Issuer != was.Issuer && p.Issuer == "" {
 		m.settings.setText(m.at.Index, "company-sign-in", "optional")
 	}
 	p.Version = m.at.Index

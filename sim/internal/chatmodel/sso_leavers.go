@@ -53,7 +53,7 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
 		when(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."),
-		when(isNew && !invited && m.revokes() && numbersDeleted, "A deleted account had that name, without the number."))
+		when(isNew && !invited && numbersDeleted, "A deleted account had that name, without the number."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
 	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
 		m.observer.RecordMark(coverage.AdmissionAnnounced)

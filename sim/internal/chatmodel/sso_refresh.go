@@ -191,7 +191,7 @@ func (m *Model) markRemoved(a *Account) {
 	m.markRejected(a)
 	m.depart(a)
 	isShared := func(v *invite) bool { return v.open(Now, m.at.Time) && a.couldKnow(v, m.at.Index-1) }
-	if m.revokes() && first(m.invites, isShared) != nil {
+	if first(m.invites, isShared) != nil {
 		m.expectNoticeAbout(m.notifiedAdministrators(), a, "The invites for several people were revoked", "parley invite")
 	}
 	m.endSharedInvites(a)

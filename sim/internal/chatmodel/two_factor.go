@@ -31,7 +31,7 @@ type Factor struct {
 	Counter uint64
 
 	added, used int64
-	lastDevice  chat.DeviceID // the last device to add or use a passkey, from feature level 13 on
+	lastDevice  chat.DeviceID // the last device to add or use a passkey
 }
 
 // RecoveryCodes splits the concatenated recovery codes of an enrolment.
@@ -148,7 +148,7 @@ func (m *Model) spendFactor(a *Account, p chat.Proof) {
 	}
 	f := a.Factors()
 	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey,
-		Counter: p.Counter, added: m.at.Date, lastDevice: when(m.revokes(), m.want.device)}
+		Counter: p.Counter, added: m.at.Date, lastDevice: m.want.device}
 	m.markIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
 	f.failures = 0
 	f.lockedUntil = 0

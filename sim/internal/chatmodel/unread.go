@@ -205,7 +205,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 		a := member.Account
 		byName := slices.Contains(names, a.lowerName) || reaches(groups, a)
 		byText := everybody || (here && a.leaseHolder() != nil) || byName
-		if !byText && a != by && m.at.Level >= chat.Level13 && a.hasKeywordIn(body) {
+		if !byText && a != by && a.hasKeywordIn(body) {
 			m.observer.RecordMark(coverage.KeywordMentioned)
 			byText = true
 		}

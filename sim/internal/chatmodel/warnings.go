@@ -83,13 +83,5 @@ func (m *Model) postWarning(text string) chat.Result {
 			m.removeMember(member, true)
 		}
 	}
-	return m.postToRoom(v, &Account{}, chat.Message{Body: m.noticeText(text)})
-}
-
-// noticeText returns the wording in which a notice is stored, which changed at feature level 13.
-func (m *Model) noticeText(text string) string {
-	if m.Level() < chat.Level13 {
-		return text
-	}
-	return chat.CurrentWording(text)
+	return m.postToRoom(v, &Account{}, chat.Message{Body: chat.CurrentWording(text)})
 }

@@ -147,7 +147,7 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	}
 	badHours := min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay
 	badQuietTime := badHours || n.QuietDays > 127 || strings.Contains(n.Zone, " ")
-	if c.Parts > 7+when(m.at.Level >= chat.Level13, chat.NotifyKeywords) || n.PausedUntil < 0 || badQuietTime {
+	if c.Parts > 7+chat.NotifyKeywords || n.PausedUntil < 0 || badQuietTime {
 		return refusal(chat.BadNotifySetting)
 	}
 	if c.Parts&chat.NotifyKeywords != 0 {

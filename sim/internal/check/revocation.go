@@ -152,13 +152,12 @@ func (r *revocationCheck) createdBy(account chat.UID, kinds ...assetKind) (list 
 	return list
 }
 
-// end records that the current entry ends the access behind the assets, some of which may be nil. Clusters promise that
-// from feature level 13 on.
+// end records that the current entry ends the access behind the assets, some of which may be nil.
 func (r *revocationCheck) end(assets ...*asset) *accessEnd {
 	end := &accessEnd{at: r.entry.Index}
 	for _, x := range assets {
 		isOver := x == nil || slices.ContainsFunc(r.endsOf(x), func(e *accessEnd) bool { return !e.isSuspension })
-		if !isOver && r.k.LevelAt(end.at) >= chat.Level13 {
+		if !isOver {
 			x.ends = append(x.ends, end)
 		}
 	}

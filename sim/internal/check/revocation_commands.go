@@ -144,7 +144,7 @@ func (r *revocationCheck) recordCreation(cmd chat.Command, result chat.Result) {
 	switch c := cmd.(type) {
 	case chat.Signup, chat.Login, chat.SignIn, chat.UseReset:
 		r.create(assetKey{kind: deviceAsset, device: r.caller.device})
-		isNewUser := uint64(own) == r.index() && r.k.LevelAt(r.entry.Index) >= chat.Level13
+		isNewUser := uint64(own) == r.index()
 		if invite := r.byKey[assetKey{kind: inviteAsset, secret: r.presentedCode()}]; invite != nil && isNewUser {
 			invite.learnedBy = append(invite.learnedBy, own)
 		}
@@ -214,11 +214,6 @@ func (r *revocationCheck) createToken(kind assetKind, hash chat.InviteHash, of c
 	token.program = of.UID
 	token.room = of.Conversation
 	r.programs[of.UID] = token
-	// Earlier feature levels didn't record that a bot obtained another bot's token.
-	isByBot := r.account(r.caller.account).IsIntegration() && r.k.LevelAt(r.entry.Index) < chat.Level13
-	if kind == botTokenAsset && isByBot {
-		token.creator = actor{}
-	}
 }
 
 func (r *revocationCheck) changesToken(c chat.SetBotToken, result chat.Result) bool {

@@ -37,10 +37,7 @@ func interact(c *world.Client, r *plan.Roll, op plan.Op) {
 	name := world.AccountName(firstBot + botNames) // no other operation revokes this bot's token
 	bot := m.Named(name, chatmodel.Now)
 	token := m.TokenOf(bot)
-	switch {
-	case m.Level() < chat.Level13:
-		return
-	case token == chat.InviteHash{}:
+	if token == (chat.InviteHash{}) {
 		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 		return
 	}
